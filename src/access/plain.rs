@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use super::{shown, Actions, Entry, Kind, Policy, PolicyType, Resource, Table, User};
+use crate::config::yaml::{self, YamlError};
 use crate::proto::addresses::Addresses;
 use crate::proto::message::{names, system};
 
@@ -43,17 +44,16 @@ struct Account {
 impl PlainAcl {
     /// Adds a file, and returns warnings of what has no effect. The error is the reason. Neither holds a secret.
     pub(crate) fn add(&mut self, yaml: &[u8]) -> Result<Vec<String>, String> {
-        if yaml.contains(&0) || std::str::from_utf8(yaml).is_err() {
+        let Some(text) = std::str::from_utf8(yaml).ok().filter(|text| !text.contains('\0')) else {
             return Err("it is in another encoding, such as UTF-16 or GBK; save it as UTF-8".to_owned());
-        }
-        // The parser's own message quotes what it found.
-        let malformed = |error: serde_norway::Error| match error.location() {
-            Some(at) => {
-                format!("line {}, column {}: not YAML, or not a key or value of plain_acl.yml", at.line(), at.column())
-            }
-            None => "it is not one YAML document in UTF-8".to_owned(),
         };
-        let file = serde_norway::from_slice::<Option<File>>(yaml).map_err(malformed)?.unwrap_or_default();
+        let without_secrets = |mut error: YamlError| {
+            if error.quotes_the_file {
+                error.reason = "not YAML, or not a key or value of plain_acl.yml".to_owned();
+            }
+            error.to_string()
+        };
+        let file: File = yaml::read(text).map_err(without_secrets)?.unwrap_or_default();
         let trusted = file.global_white_remote_addresses.into_iter().flatten().flatten();
         self.trusted = Addresses::of(&self.trusted.texts().into_iter().chain(trusted).collect::<Vec<_>>())?;
         let mut all = Vec::new();
@@ -218,6 +218,20 @@ dataVersion:
         assert!(parsed("# nothing\n").unwrap().accounts.users.is_empty());
         let windows = format!("\u{feff}{}", FILE.replace('\n', "\r\n"));
         assert_eq!(parsed(&windows).unwrap().accounts, parsed(FILE).unwrap().accounts);
+    }
+
+    #[test]
+    fn aliases_are_read_up_to_a_bound() {
+        let file = |accounts: usize| {
+            let first =
+                format!("accounts:\n- {{accessKey: a, secretKey: s, topicPerms: &p [{}]}}\n", "T=PUB,".repeat(1000));
+            let others =
+                (1..accounts).map(|number| format!("- {{accessKey: a{number}, secretKey: s, topicPerms: *p}}\n"));
+            first + &others.collect::<String>()
+        };
+        assert_eq!(parsed(&file(3)).unwrap().accounts.users.len(), 3);
+        assert!(parsed(&file(9000)).unwrap_err().contains("aliases"));
+        assert!(parsed(&format!("dataVersion: {}", "[ ']',".repeat(20_000))).unwrap_err().contains("nested"));
     }
 
     proptest! {

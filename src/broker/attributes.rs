@@ -64,6 +64,34 @@ pub enum AttributeError {
     },
 }
 
+#[cfg(feature = "operations")]
+impl AttributeError {
+    /// For a person who has written the key and sees it: what is wrong, and what would be right.
+    pub(crate) fn explained(&self, known: &[Attribute]) -> String {
+        match self {
+            AttributeError::Unsupported { .. } => {
+                let keys: Vec<&str> = known.iter().map(|attribute| attribute.key).collect();
+                format!("there is no such attribute; the attributes are {}", keys.join(", "))
+            }
+            AttributeError::Immutable { .. } => "it cannot be changed once the topic exists".to_owned(),
+            AttributeError::Unserved { value, why, .. } => format!("`{value}` is not supported: {why}"),
+            AttributeError::Value { key, value } => {
+                let expected = match key.as_str() {
+                    RESERVE_TIME => "a whole number of hours, or -1 for the default".to_owned(),
+                    DEDUPLICATION_WINDOW => "a whole number of milliseconds".to_owned(),
+                    PRIORITY_FACTOR => "a percentage from 0 to 100".to_owned(),
+                    _ => {
+                        let attribute = known.iter().find(|attribute| attribute.key == key);
+                        format!("one of {}", attribute.map_or(&[][..], |attribute| attribute.values).join(", "))
+                    }
+                };
+                format!("`{value}` is not {expected}")
+            }
+            _ => self.to_string(),
+        }
+    }
+}
+
 /// What an attribute may hold.
 #[derive(Clone, Copy, Debug)]
 pub struct Attribute {

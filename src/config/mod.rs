@@ -47,6 +47,7 @@ pub mod properties;
 mod rows;
 pub mod security;
 pub(crate) mod values;
+pub(crate) mod yaml;
 
 #[cfg(test)]
 #[allow(dead_code, reason = "its test needs the command line's feature")]

@@ -11,7 +11,7 @@ use super::data::JsonArray;
 use super::operation::Operation;
 use super::parameters::JSON;
 use crate::admin::brokers::{controllers, drain, health, list, orders, promote, settings, stats, tier};
-use crate::admin::definition::{self, ApplyArgs, Definition, Secrets};
+use crate::admin::definition::{self, ApplyArgs, Secrets};
 use crate::admin::messages::records::Message;
 use crate::admin::messages::saved::{decode_body, properties_of, Content};
 use crate::admin::messages::send::{SendMessages, SentMessage};
@@ -41,7 +41,7 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::new("GET /tier", "tier status", "Show each master's bytes in its bucket, and the age of its backup", tier::status),
     Operation::new("GET /definition", "cluster export", "Return the topics, groups and users' rights as the text of a file", definition::export::export),
     Operation::planned("POST /definition", "cluster apply", "Make the topics, groups and users' rights as a file says", async |cluster, ApplyText { definition, args }| {
-        definition::apply(cluster, Definition::parse("`definition`", definition.as_bytes())?, args, Secrets::default()).await
+        definition::apply_text(cluster, "`definition`", &definition, args).await
     }),
     Operation::new("GET /controllers", "cluster controllers", "List the controllers", |cluster, _: IdleDryRun| controllers::list(cluster)),
     Operation::planned("PATCH /controllers", "cluster controllers", "Add or remove a controller", controllers::change),

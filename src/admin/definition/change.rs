@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 
-use super::entries::{Attributes, Entry, GroupEntry, TopicEntry, UserEntry};
+use super::entries::{Attributes, Entry, GroupEntry, TopicEntry};
 use super::inventory::{Inventory, User};
+use super::user_entry::UserEntry;
 use crate::admin::{record, Cluster, Failure};
 use crate::broker::attributes::{alter, Attribute, GROUP_ATTRIBUTES, TOPIC_ATTRIBUTES};
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};

@@ -1,18 +1,18 @@
-//! A topic, a group and a user as the file has them. Their keys follow the flags of `topic create` and `group create`.
+//! A topic and a group as the file has them. Their keys follow the flags of `topic create` and `group create`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{anyhow, bail, ensure, Context, Result};
+use anyhow::{bail, ensure, Context, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::{json, Map, Value};
 
-use super::inventory::{Group, User};
-use crate::access::{self, Actions, Policy, PolicyType};
-use crate::admin::groups::change::{check_ranges, refuse_system_group};
+use super::checks::{check_attributes, check_range, refusal, wrong};
+use super::inventory::Group;
+use crate::admin::groups::change::{refuse_system_group, RETRY_QUEUES_MAX};
 use crate::admin::topics::change::Permission;
 use crate::admin::topics::message_type;
+use crate::broker::attributes::{GROUP_ATTRIBUTES, TOPIC_ATTRIBUTES};
 use crate::broker::topics::QUEUES_MAX;
-use crate::proto::addresses::Addresses;
 use crate::proto::body::group::{
     CustomizedRetryPolicy, ExponentialRetryPolicy, GroupRetryPolicy, GroupRetryPolicyType,
 };
@@ -52,7 +52,7 @@ pub trait Entry: Clone + Default + PartialEq + Serialize {
     }
 }
 
-fn flattened(entry: &impl Serialize) -> BTreeMap<String, String> {
+pub(super) fn flattened(entry: &impl Serialize) -> BTreeMap<String, String> {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let (entry, mut fields) = (json!(entry), BTreeMap::new());
     for (key, value) in
@@ -73,7 +73,7 @@ fn flattened(entry: &impl Serialize) -> BTreeMap<String, String> {
 }
 
 /// A null is no name, where YAML would read the text `null`.
-fn name<'de, D: serde::Deserializer<'de>>(input: D) -> Result<String, D::Error> {
+pub(super) fn name<'de, D: serde::Deserializer<'de>>(input: D) -> Result<String, D::Error> {
     Option::deserialize(input).map(Option::unwrap_or_default)
 }
 
@@ -82,7 +82,7 @@ fn merged(old: Attributes, named: &Attributes, prunes: bool) -> Attributes {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
-#[serde(default, deny_unknown_fields, rename_all = "camelCase", expecting = "a topic with `name` and `queues`")]
+#[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 pub struct TopicEntry {
     #[serde(deserialize_with = "name")]
     name: String,
@@ -125,14 +125,21 @@ impl Entry for TopicEntry {
     fn applied_to(&self, old: Option<&TopicConfig>, prunes: bool) -> Result<TopicConfig> {
         let queues = self.queues.context("`queues` is missing")?;
         let read_queue_nums = self.read_queues.unwrap_or(queues);
-        ensure!(
-            [queues, read_queue_nums].iter().all(|count| (0..=QUEUES_MAX).contains(count)),
-            "a topic has 0 to {QUEUES_MAX} queues"
-        );
+        check_range("queues", queues, QUEUES_MAX.into())?;
+        check_range("readQueues", read_queue_nums, QUEUES_MAX.into())?;
         ensure!(
             self.r#type.is_none() || !self.attributes.contains_key(ATTRIBUTE_MESSAGE_TYPE),
             "`type` is the attribute `message.type`; give one of them"
         );
+        let old_attributes = old.map(|old| &old.attributes);
+        check_attributes(&TOPIC_ATTRIBUTES, old_attributes, &self.attributes)?;
+        if let Some(kind) = &self.r#type {
+            if let Some(reason) =
+                refusal(&TOPIC_ATTRIBUTES, old_attributes, ATTRIBUTE_MESSAGE_TYPE, &kind.to_uppercase())
+            {
+                return Err(wrong("type", reason.to_lowercase()));
+            }
+        }
         let old = match old {
             Some(old) => old.clone(),
             None => validate_topic(&self.name).map(|()| TopicConfig::new(&self.name, queues, 0))?,
@@ -155,7 +162,7 @@ impl Entry for TopicEntry {
 }
 
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
-#[serde(default, deny_unknown_fields, rename_all = "camelCase", expecting = "a group with a `name`")]
+#[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 pub struct GroupEntry {
     #[serde(deserialize_with = "name")]
     name: String,
@@ -177,7 +184,7 @@ pub struct GroupEntry {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields, rename_all = "camelCase", expecting = "`initialMs`, `maxMs` and `multiplier`")]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
 struct Backoff {
     initial_ms: i64,
     max_ms: i64,
@@ -235,8 +242,14 @@ impl Entry for GroupEntry {
         refuse_system_group(&self.name)?;
         for topic in self.forbidden_topics.iter().filter(|topic| old.is_none_or(|old| !old.forbidden.contains(*topic)))
         {
-            validate_topic(topic).context("`forbiddenTopics`")?;
+            validate_topic(topic).map_err(|error| wrong("forbiddenTopics", error))?;
         }
+        check_range("retries", self.retries, i64::MAX)?;
+        check_range("retryQueues", self.retry_queues, RETRY_QUEUES_MAX)?;
+        check_range("readFrom", self.read_from, i64::MAX)?;
+        check_range("readSlowlyFrom", self.read_slowly_from, i64::MAX)?;
+        check_range("consumeTimeoutMinutes", self.consume_timeout_minutes, i64::MAX)?;
+        check_attributes(&GROUP_ATTRIBUTES, old.map(|old| &old.config.attributes), &self.attributes)?;
         let old = match old {
             Some(old) => old.config.clone(),
             None => validate_group(&self.name).map(|()| SubscriptionGroupConfig::new(&self.name))?,
@@ -256,18 +269,18 @@ impl Entry for GroupEntry {
             group_retry_policy: self.retry_policy()?,
             ..old
         };
-        ensure!(self.consume_timeout_minutes >= 0, "`consumeTimeoutMinutes` must be at least 0");
-        check_ranges(&config).map(|()| Group { config, forbidden: self.forbidden_topics.clone() })
+        Ok(Group { config, forbidden: self.forbidden_topics.clone() })
     }
 }
 
 impl GroupEntry {
     fn retry_policy(&self) -> Result<GroupRetryPolicy> {
-        let backoff = self.retry_backoff.iter().flat_map(|it| [it.initial_ms, it.max_ms, it.multiplier]);
-        ensure!(
-            backoff.chain(self.retry_waits_ms.clone()).all(|number| number >= 0),
-            "a wait for a retry must be at least 0"
-        );
+        if let Some(backoff) = self.retry_backoff {
+            check_range("initialMs", backoff.initial_ms, i64::MAX)?;
+            check_range("maxMs", backoff.max_ms, i64::MAX)?;
+            check_range("multiplier", backoff.multiplier, i64::MAX)?;
+        }
+        self.retry_waits_ms.iter().try_for_each(|wait| check_range("retryWaitsMs", *wait, i64::MAX))?;
         Ok(match (self.retry_backoff, self.retry_waits_ms.clone()) {
             (None, next) => GroupRetryPolicy {
                 customized_retry_policy: (!next.is_empty()).then_some(CustomizedRetryPolicy { next }),
@@ -282,111 +295,5 @@ impl GroupEntry {
             }
             _ => bail!("give `retryWaitsMs` or `retryBackoff`, not both"),
         })
-    }
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
-#[serde(default, deny_unknown_fields, expecting = "a user with a `name`")]
-pub struct UserEntry {
-    #[serde(deserialize_with = "name")]
-    name: String,
-    #[serde(rename = "super")]
-    is_super: bool,
-    disabled: bool,
-    rights: Vec<Right>,
-    brokers: Vec<String>,
-}
-
-#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields, expecting = "a right with `resource`, and `allow` or `deny`")]
-struct Right {
-    resource: String,
-    /// Actions, separated by `,`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    allow: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    deny: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    from: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    policy: Option<String>,
-}
-
-impl Right {
-    fn of(entry: &access::Entry) -> Right {
-        let actions = Some(entry.actions.names().join(","));
-        let (allow, deny) = if entry.allows { (actions, None) } else { (None, actions) };
-        let from = (!entry.from.is_empty()).then(|| entry.from.texts().join(","));
-        Right {
-            resource: entry.resource.to_string(),
-            allow,
-            deny,
-            from,
-            policy: (entry.policy == PolicyType::Default).then(|| "default".to_owned()),
-        }
-    }
-
-    fn entry(&self) -> Result<access::Entry, String> {
-        let (actions, allows) = match (&self.allow, &self.deny) {
-            (Some(actions), None) => (actions, true),
-            (None, Some(actions)) => (actions, false),
-            _ => return Err(format!("the right on {} needs either `allow` or `deny`", self.resource)),
-        };
-        let from: Option<Addresses> = self.from.as_deref().map(str::parse).transpose()?;
-        if from.as_ref().is_some_and(Addresses::is_empty) {
-            return Err(format!("`from` of the right on {} names no address", self.resource));
-        }
-        let (policy, actions) =
-            (PolicyType::parse(self.policy.as_deref())?, Actions::parse(&Vec::from_iter(actions.split(',')))?);
-        Ok(access::Entry { policy, resource: self.resource.parse()?, actions, from: from.unwrap_or_default(), allows })
-    }
-}
-
-impl Entry for UserEntry {
-    type Stored = User;
-    const NOUN: &str = "user";
-
-    fn of(name: &str, user: &User) -> UserEntry {
-        let rights = user.policy.entries().iter().map(Right::of).collect();
-        UserEntry {
-            name: name.to_owned(),
-            is_super: user.is_super,
-            disabled: !user.enabled,
-            rights,
-            brokers: Vec::new(),
-        }
-    }
-
-    fn name(&self) -> &str {
-        &self.name
-    }
-
-    fn brokers(&self) -> &[String] {
-        &self.brokers
-    }
-
-    fn applied_to(&self, old: Option<&User>, prunes: bool) -> Result<User> {
-        access::User::check_name(&self.name).map_err(|reason| anyhow!(reason))?;
-        let mut policy = old.filter(|_| !prunes).map_or_else(Policy::default, |old| old.policy.clone());
-        let entries: Vec<_> =
-            self.rights.iter().map(Right::entry).collect::<Result<_, _>>().map_err(|reason| anyhow!(reason))?;
-        for entry in entries.iter().filter(|entry| old.is_none_or(|old| !old.policy.entries().contains(entry))) {
-            entry.resource.idle_reason().map_or(Ok(()), |why| Err(anyhow!("`{entry}` would have no effect: {why}")))?;
-        }
-        policy.put(entries).map_err(|reason| anyhow!(reason))?;
-        Ok(User { is_super: self.is_super, enabled: !self.disabled, policy, secret: None })
-    }
-
-    /// With one field for each resource.
-    fn fields(&self) -> BTreeMap<String, String> {
-        let mut rights = BTreeMap::<String, BTreeSet<String>>::new();
-        for Right { resource, allow, deny, from, policy } in &self.rights {
-            let parts = [("allow", allow), ("deny", deny), ("from", from), ("policy", policy)];
-            let parts: Vec<_> =
-                parts.iter().filter_map(|(key, value)| Some(format!("{key} {}", value.as_ref()?))).collect();
-            rights.entry(resource.clone()).or_default().insert(parts.join(" "));
-        }
-        let rights = rights.into_iter().map(|(resource, all)| (resource, Vec::from_iter(all).join("; ")));
-        flattened(&UserEntry { rights: Vec::new(), ..self.clone() }).into_iter().chain(rights).collect()
     }
 }

@@ -11,6 +11,7 @@ use super::inventory::{is_applications, users_of, Inventory};
 use crate::admin::brokers::import::Kind;
 use crate::admin::{note, Cluster, Failure};
 use crate::client::Error;
+use crate::config::yaml;
 use crate::proto::remoting::response;
 
 #[derive(Debug, Args)]
@@ -51,7 +52,7 @@ pub async fn export(cluster: Cluster, args: ExportArgs) -> Result<String> {
             agreed("group", each().flat_map(|has| &has.groups).map(|(name, group)| (name, &group.config)))
         }
         None if args.json => Ok(serde_json::to_string_pretty(&written(&all))? + "\n"),
-        None => Ok(serde_norway::to_string(&written(&all))?),
+        None => Ok(yaml::write(&written(&all))?),
     }
 }
 

@@ -3,28 +3,56 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use anyhow::{bail, ensure, Context, Result};
-use serde::Deserialize;
+use anyhow::{anyhow, Context, Result};
+use serde::{Deserialize, Deserializer};
 use serde_json::{json, Map, Value};
+use serde_saphyr::Spanned;
 
-use super::entries::{Entry, GroupEntry, TopicEntry, UserEntry};
+use super::checks::Key;
+use super::entries::{Entry, GroupEntry, TopicEntry};
 use super::inventory::{is_applications, Inventory};
+use super::user_entry::UserEntry;
 use crate::admin::Failure;
 use crate::config::encoding::Encoding;
+use crate::config::yaml::{self, Place};
 use crate::env::Disk;
 use crate::proto::message::system::is_system_topic;
 
 pub const FILE_BYTES_MAX: usize = 16 << 20;
-/// Of brackets. The YAML parser's time grows with its square.
-const DEPTH_MAX: i32 = 64;
 
-/// A section that is absent says nothing, so `--prune` leaves its kind alone.
+/// A file that was read. A list that is absent says nothing, so `--prune` leaves its kind alone.
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, expecting = "the keys `topics`, `groups` and `users`")]
+#[serde(deny_unknown_fields)]
 pub struct Definition {
-    pub(super) topics: Option<Vec<TopicEntry>>,
-    pub(super) groups: Option<Vec<GroupEntry>>,
-    pub(super) users: Option<Vec<UserEntry>>,
+    pub(super) topics: List<TopicEntry>,
+    pub(super) groups: List<GroupEntry>,
+    pub(super) users: List<UserEntry>,
+    /// What errors call the file.
+    #[serde(skip)]
+    source: String,
+    /// Errors look up their lines in it.
+    #[serde(skip)]
+    text: String,
+}
+
+pub(super) type List<E> = Option<Vec<Listed<E>>>;
+
+/// An entry, and where it begins in the file.
+#[derive(Clone, Debug)]
+pub(super) struct Listed<E> {
+    pub entry: E,
+    place: Place,
+}
+
+impl<'de, E: Entry + Deserialize<'de>> Deserialize<'de> for Listed<E> {
+    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Listed<E>, D::Error> {
+        let Spanned { value: entry, defined, .. } = Spanned::<E>::deserialize(input)?;
+        // At once, since three bytes can make an entry that takes hundreds.
+        if entry.name().is_empty() {
+            return Err(serde::de::Error::custom(format!("a {} needs a `name`", E::NOUN)));
+        }
+        Ok(Listed { entry, place: defined.into() })
+    }
 }
 
 impl Definition {
@@ -36,13 +64,35 @@ impl Definition {
 
     /// Checks all that needs no broker. Errors begin with `source`.
     pub fn parse(source: &str, bytes: &[u8]) -> Result<Definition> {
-        decode(bytes).map_err(|error| Failure::usage(format!("{source}: {error:#}")).into())
+        let wrong = |reason: String| Failure::usage(format!("{source}: {reason}"));
+        if bytes.len() > FILE_BYTES_MAX {
+            return Err(wrong(format!("it has more than {} MiB; split it", FILE_BYTES_MAX >> 20)).into());
+        }
+        let text = Encoding::decode_lossy(bytes).map_err(wrong)?;
+        let lists: Definition = yaml::read(&text).map_err(|error| wrong(error.to_string()))?.unwrap_or_default();
+        if lists.topics.is_none() && lists.groups.is_none() && lists.users.is_none() {
+            return Err(wrong("it has none of the lists `topics`, `groups` and `users`".to_owned()).into());
+        }
+        let definition = Definition { source: source.to_owned(), text, ..lists };
+        definition.check(&definition.topics)?;
+        definition.check(&definition.groups)?;
+        definition.check(&definition.users)?;
+        definition.refuse_topics(|name| is_system_topic(name) || !is_applications(name))?;
+        Ok(definition)
+    }
+
+    /// Fails at the first topic that brokers make themselves.
+    pub(super) fn refuse_topics(&self, is_brokers_own: impl Fn(&str) -> bool) -> Result<(), Failure> {
+        match self.topics.iter().flatten().find(|topic| is_brokers_own(topic.entry.name())) {
+            Some(own) => Err(self.mistake(own, &anyhow!("brokers make it themselves; leave it out"))),
+            None => Ok(()),
+        }
     }
 
     /// The names in any `brokers`.
     pub(super) fn brokers(&self) -> BTreeSet<&String> {
-        fn of<E: Entry>(entries: &Option<Vec<E>>) -> impl Iterator<Item = &String> {
-            entries.iter().flatten().flat_map(E::brokers)
+        fn of<E: Entry>(list: &List<E>) -> impl Iterator<Item = &String> {
+            list.iter().flatten().flat_map(|listed| listed.entry.brokers())
         }
         of(&self.topics).chain(of(&self.groups)).chain(of(&self.users)).collect()
     }
@@ -50,75 +100,54 @@ impl Definition {
     /// The entries for a broker, as it is to have them.
     pub(super) fn wanted_at(&self, broker: &str, has: &Inventory, prunes: bool) -> Result<Inventory> {
         Ok(Inventory {
-            topics: wanted(&self.topics, broker, &has.topics, prunes)?,
-            groups: wanted(&self.groups, broker, &has.groups, prunes)?,
-            users: wanted(&self.users, broker, &has.users, prunes)?,
+            topics: self.wanted(&self.topics, broker, &has.topics, prunes)?,
+            groups: self.wanted(&self.groups, broker, &has.groups, prunes)?,
+            users: self.wanted(&self.users, broker, &has.users, prunes)?,
         })
     }
-}
 
-fn wanted<E: Entry>(
-    entries: &Option<Vec<E>>,
-    broker: &str,
-    has: &BTreeMap<String, E::Stored>,
-    prunes: bool,
-) -> Result<BTreeMap<String, E::Stored>> {
-    let here = entries
-        .iter()
-        .flatten()
-        .filter(|entry| entry.brokers().is_empty() || entry.brokers().iter().any(|name| name == broker));
-    let want = |entry: &E| {
-        let stored = entry.applied_to(has.get(entry.name()), prunes);
-        Ok((
-            entry.name().to_owned(),
-            stored.map_err(|error| Failure::usage(format!("{} `{}`: {error:#}", E::NOUN, entry.name())))?,
-        ))
-    };
-    here.map(want).collect()
-}
-
-fn decode(bytes: &[u8]) -> Result<Definition> {
-    ensure!(bytes.len() <= FILE_BYTES_MAX, "it has more than {} MiB; split it", FILE_BYTES_MAX >> 20);
-    let text = Encoding::decode_lossy(bytes).map_err(anyhow::Error::msg)?;
-    let step = |byte: u8| i32::from(b"[{".contains(&byte)) - i32::from(b"]}".contains(&byte));
-    let depth =
-        text.bytes().try_fold(0, |depth, byte| Some((depth + step(byte)).max(0)).filter(|depth| *depth <= DEPTH_MAX));
-    ensure!(depth.is_some(), "it has more than {DEPTH_MAX} open brackets");
-    // YAML lacks some of JSON's escapes.
-    let definition: Definition =
-        serde_norway::from_str(&text).or_else(|error| serde_json::from_str(&text).map_err(|_| error))?;
-    let Definition { topics, groups, users } = &definition;
-    ensure!(
-        topics.is_some() || groups.is_some() || users.is_some(),
-        "it has none of the lists `topics`, `groups` and `users`"
-    );
-    check(topics)?;
-    check(groups)?;
-    check(users)?;
-    if let Some(own) =
-        topics.iter().flatten().map(Entry::name).find(|name| is_system_topic(name) || !is_applications(name))
-    {
-        bail!("brokers make the topic `{own}` themselves; leave it out");
+    fn wanted<E: Entry>(
+        &self,
+        list: &List<E>,
+        broker: &str,
+        has: &BTreeMap<String, E::Stored>,
+        prunes: bool,
+    ) -> Result<BTreeMap<String, E::Stored>, Failure> {
+        let mut wanted = BTreeMap::new();
+        for listed @ Listed { entry, .. } in list.iter().flatten() {
+            if entry.brokers().is_empty() || entry.brokers().iter().any(|name| name == broker) {
+                let stored = entry.applied_to(has.get(entry.name()), prunes);
+                wanted.insert(entry.name().to_owned(), stored.map_err(|error| self.mistake(listed, &error))?);
+            }
+        }
+        Ok(wanted)
     }
-    Ok(definition)
-}
 
-fn check<E: Entry>(entries: &Option<Vec<E>>) -> Result<()> {
-    let (noun, mut seen) = (E::NOUN, BTreeMap::<&str, Vec<&[String]>>::new());
-    for (number, entry) in (1..).zip(entries.iter().flatten()) {
-        let (name, brokers) = (entry.name(), entry.brokers());
-        ensure!(!name.is_empty(), "{noun} number {number} has no `name`");
-        ensure!(
-            !json!(entry).to_string().contains('\u{fffd}'),
-            "{noun} number {number} has text that is not UTF-8; save the file as UTF-8"
-        );
-        let earlier = seen.entry(name).or_default();
-        let overlaps =
-            |other: &&[String]| other.is_empty() || brokers.is_empty() || other.iter().any(|it| brokers.contains(it));
-        ensure!(!earlier.iter().any(overlaps), "{noun} `{name}` is listed twice for one broker");
-        earlier.push(brokers);
+    fn check<E: Entry>(&self, list: &List<E>) -> Result<(), Failure> {
+        // For each name, the brokers that it was listed for. An empty set stands for all.
+        let mut seen = BTreeMap::<&str, BTreeSet<&String>>::new();
+        for listed @ Listed { entry, .. } in list.iter().flatten() {
+            if json!(entry).to_string().contains('\u{fffd}') {
+                return Err(self.mistake(listed, &anyhow!("it has text that is not UTF-8; save the file as UTF-8")));
+            }
+            let brokers = entry.brokers();
+            let overlaps = |earlier: &BTreeSet<&String>| {
+                earlier.is_empty() || brokers.is_empty() || brokers.iter().any(|broker| earlier.contains(broker))
+            };
+            if seen.get(entry.name()).is_some_and(overlaps) {
+                return Err(self.mistake(listed, &anyhow!("it is listed twice for one broker")));
+            }
+            seen.entry(entry.name()).or_default().extend(brokers);
+        }
+        Ok(())
     }
-    Ok(())
+
+    /// Names the file, the entry, and the line of the error's [`Key`], or else of the entry.
+    fn mistake<E: Entry>(&self, listed: &Listed<E>, error: &anyhow::Error) -> Failure {
+        let key = error.downcast_ref::<Key>();
+        let line = key.and_then(|key| yaml::line_of_key(&self.text, listed.place, &key.0)).unwrap_or(listed.place.line);
+        Failure::usage(format!("{}: line {line}: {} `{}`: {error:#}", self.source, E::NOUN, listed.entry.name()))
+    }
 }
 
 /// The file that describes these brokers. A name has one entry for each way in which they have it.

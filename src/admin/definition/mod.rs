@@ -1,6 +1,7 @@
 //! The cluster in a file: topics, groups and users' rights, without secrets.
 
 pub(super) mod change;
+mod checks;
 mod entries;
 pub mod export;
 pub(super) mod file;
@@ -8,6 +9,7 @@ pub(super) mod inventory;
 mod prune;
 #[cfg(test)]
 mod tests;
+mod user_entry;
 mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,17 +50,56 @@ struct Master {
     change: Change,
 }
 
+/// A master, and its topics and groups.
+struct Surveyed {
+    broker: BrokerData,
+    address: String,
+    has: Inventory,
+}
+
 /// Its result is the plan that was carried out.
 pub async fn apply(
     cluster: Cluster,
+    definition: Definition,
+    args: ApplyArgs,
+    secrets: Secrets,
+) -> Result<Plan<Vec<Difference>, Vec<Difference>>> {
+    let surveyed = survey(&cluster).await?;
+    plan(cluster, surveyed, definition, args, secrets).await
+}
+
+/// The same for a server, which parses the text only once the brokers have let its caller list their topics and groups.
+pub async fn apply_text(
+    cluster: Cluster,
+    source: &str,
+    text: &str,
+    args: ApplyArgs,
+) -> Result<Plan<Vec<Difference>, Vec<Difference>>> {
+    let surveyed = survey(&cluster).await?;
+    let definition = Definition::parse(source, text.as_bytes())?;
+    plan(cluster, surveyed, definition, args, Secrets::default()).await
+}
+
+/// It fails if there is no master.
+async fn survey(cluster: &Cluster) -> Result<Vec<Surveyed>> {
+    let mut surveyed = Vec::new();
+    for (broker, address) in cluster.admin.every_master().await? {
+        let has = Inventory::of(cluster, &broker).await?;
+        surveyed.push(Surveyed { broker, address, has });
+    }
+    Ok(surveyed)
+}
+
+async fn plan(
+    cluster: Cluster,
+    surveyed: Vec<Surveyed>,
     definition: Definition,
     args: ApplyArgs,
     mut secrets: Secrets,
 ) -> Result<Plan<Vec<Difference>, Vec<Difference>>> {
     check_names(&cluster, &definition).await?;
     let (mut masters, mut unnamed, mut has_extras) = (Vec::new(), Vec::new(), false);
-    for (broker, address) in cluster.admin.every_master().await? {
-        let mut has = Inventory::of(&cluster, &broker).await?;
+    for Surveyed { broker, address, mut has } in surveyed {
         if definition.users.is_some() {
             has.users = users_of(&cluster, &broker).await?;
         }
@@ -117,10 +158,7 @@ async fn check_names(cluster: &Cluster, definition: &Definition) -> Result<()> {
         return Err(cluster.no_broker(unknown, known.keys()).into());
     }
     let kinds = Kinds::of(cluster).await?;
-    match definition.topics.iter().flatten().map(entries::Entry::name).find(|topic| kinds.kind(topic) != "normal") {
-        Some(own) => Err(Failure::usage(format!("brokers make the topic `{own}` themselves; leave it out")).into()),
-        None => Ok(()),
-    }
+    Ok(definition.refuse_topics(|topic| kinds.kind(topic) != "normal")?)
 }
 
 /// The rule of `topic update`: queues with unread messages stay readable.

@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use super::change::Difference;
 use super::entries::Entry;
-use super::file::Definition;
+use super::file::{Definition, List};
 use super::inventory::is_applications;
 use super::Master;
 use crate::admin::text::count;
@@ -17,12 +17,12 @@ use crate::proto::remoting::request;
 
 pub(super) fn unnamed(definition: &Definition, master: &Master) -> Vec<Difference> {
     fn rows<'a, E: Entry>(
-        entries: &Option<Vec<E>>,
+        entries: &List<E>,
         present: impl Iterator<Item = &'a String>,
         broker: &str,
     ) -> Vec<Difference> {
         let Some(entries) = entries else { return Vec::new() };
-        let named: BTreeSet<&str> = entries.iter().map(E::name).collect();
+        let named: BTreeSet<&str> = entries.iter().map(|listed| listed.entry.name()).collect();
         let row = |name: &String| Difference {
             kind: E::NOUN,
             name: name.clone(),

@@ -1,6 +1,7 @@
 use super::change::Change;
 use super::file::{written, Definition};
 use super::inventory::Inventory;
+use crate::config::yaml;
 
 const FILE: &str = "\
 topics:
@@ -11,7 +12,7 @@ topics:
   ordered: true
   type: fifo
   attributes:
-    reserve.time: '168'
+    reserve.time: \"168\"
 groups:
 - name: billing
   retries: 3
@@ -45,12 +46,12 @@ fn plan(text: &str, has: &Inventory, prunes: bool) -> Vec<String> {
 #[test]
 fn an_export_is_the_file_that_was_applied_in_any_encoding() {
     let utf16: Vec<u8> = format!("\u{feff}{FILE}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let json = serde_json::to_string_pretty(&serde_norway::from_str::<serde_json::Value>(FILE).unwrap()).unwrap();
+    let json = serde_json::to_string_pretty(&yaml::read::<serde_json::Value>(FILE).unwrap()).unwrap();
     let gbk_comment = [b"# \xb6\xa9\x85\x81\n", FILE.as_bytes()].concat();
-    let windows = format!("\u{feff}{}", FILE.replace('\n', "\r\n").replace("'168'", "168"));
+    let windows = format!("\u{feff}{}", FILE.replace('\n', "\r\n").replace("\"168\"", "168"));
     for file in [FILE.into(), utf16, json.replace("  ", "\t").into(), gbk_comment, windows.into()] {
         let has = applied(&file, &Inventory::default(), false).unwrap();
-        assert_eq!(serde_norway::to_string(&written(&[("a", &has)])).unwrap(), FILE);
+        assert_eq!(yaml::write(&written(&[("a", &has)])).unwrap(), FILE);
         assert_eq!(plan(FILE, &has, true), [""; 0]);
     }
 }
@@ -85,25 +86,106 @@ fn brokers_that_differ_get_an_entry_each() {
 #[test]
 fn mistakes_are_refused_by_name() {
     for (file, expected) in [
-        (FILE.replace("  perm:", "  partitions:").as_bytes(), "unknown field `partitions`"),
+        (FILE.replace("  perm:", "  partitions:").as_bytes(), "unknown key `partitions`"),
         (FILE.replace("  perm:", "  partitions:").as_bytes(), "line 5"),
         (b"", "none of the lists"),
         (b"topics: [{name: T}]", "`queues` is missing"),
-        (b"topics: [{queues: 1}]", "topic number 1 has no `name`"),
-        (b"topics: [{name: T, queues: 1, queues: 2}]", "duplicate field `queues`"),
-        (b"topics: [{name: T, queues: -1}]", "0 to 16384 queues"),
-        (b"topics: [{name: T, queues: 1, type: fast}]", "message.type"),
+        (b"topics: [{queues: 1}]", "a topic needs a `name`"),
+        (b"topics: [{name: T, queues: 1, queues: 2}]", "`queues` is there twice"),
+        (b"topics: [{name: T, queues: -1}]", "`queues`: it must be at least 0"),
+        (b"topics: [{name: T, queues: 1, type: fast}]", "`type`: `fast` is not one of"),
         (b"topics: [{name: a b, queues: 1}]", "has characters other than"),
         (b"topics: [{name: TBW102, queues: 1}]", "themselves"),
         (b"groups: [{name: g}, {name: g, brokers: [a]}]", "listed twice"),
         (b"groups: [{name: g, retries: -1}]", "at least 0"),
-        (b"users: [{name: u, secret: x}]", "unknown field `secret`"),
+        (b"users: [{name: u, secret: x}]", "unknown key `secret`"),
         (b"users: [{name: \xb6\xa9}]", "not UTF-8"),
         (b"users: [{name: u, rights: [{resource: 'Topic:T'}]}]", "either `allow` or `deny`"),
         (b"users: [{name: u, rights: [{resource: 'Topic:A,B', deny: Pub}]}]", "no effect"),
-        (&[b'['; 100_000], "open brackets"),
     ] {
         let error = applied(file, &Inventory::default(), false).err().unwrap_or_default();
         assert!(error.contains(expected), "{error:?} lacks {expected}");
     }
+}
+
+fn refusal(text: &str) -> String {
+    applied(text, &Inventory::default(), false).err().unwrap_or_default()
+}
+
+#[test]
+fn dj_11_an_error_has_the_line_the_key_and_what_would_be_right() {
+    let time = "reserve.time: \"168\"";
+    for (right, wrong, expected) in [
+        (time, "reserve.time: 8760\n    reserve.time: 1", "line 10, column 5: `reserve.time` is there twice"),
+        (time, "reserve.time: 7d", "line 9: topic `Orders`: `reserve.time`: `7d` is not a whole number of hours"),
+        (time, "retention: 1", "line 9: topic `Orders`: `retention`: there is no such attribute; the attributes are"),
+        (
+            "type: fifo",
+            "type: ordered",
+            "line 7: topic `Orders`: `type`: `ordered` is not one of unspecified, normal, fifo",
+        ),
+        ("queues: 4", "queues: '8'", "line 3, column 11: `queues` takes a whole number"),
+        ("ordered: true", "ordered: yes", "line 6, column 12: `ordered` takes true or false"),
+        ("perm: r", "perm: all", "line 5, column 9: `perm` is `all`; the values are `rw`, `r`, `w`, `none`"),
+        ("- name: billing", "\t- name: billing", "a tab is not allowed here; indent with spaces"),
+        ("retries: 3", "retries: -1", "line 12: group `billing`: `retries`: it must be at least 0"),
+        ("maxMs: 20", "maxMs: -1", "line 15: group `billing`: `maxMs`: it must be at least 0"),
+        ("- name: shop\n  disabled", "- disabled", "line 20, column 3: a user needs a `name`"),
+        ("allow: Pub,Sub", "allow: {Pub: true}", "line 24, column 12: `allow` takes names, as a list or"),
+        ("allow: Pub,Sub", "allow: Read", "line 22: user `shop`: `rights`: `Read` is not an action"),
+        ("resource: Topic:Orders", "resource: *Orders", "line 23, column 15: `resource` begins with `*`"),
+        ("users:", "---\nusers:", "several YAML documents"),
+    ] {
+        let error = refusal(&FILE.replace(right, wrong));
+        assert!(error.starts_with("f: ") && error.contains(expected), "{error:?} lacks {expected}");
+    }
+}
+
+#[test]
+fn dj_11_merge_keys_lists_and_a_last_separator_are_read() {
+    let has = applied(FILE, &Inventory::default(), false).unwrap();
+    let with_lists = FILE.replace("Pub,Sub", "[Pub, Sub]").replace("10.0.0.0/8", "[10.0.0.0/8]");
+    assert_eq!(plan(&format!("---\n{with_lists}---\n"), &has, true), [""; 0]);
+
+    let merged = "topics:\n- &defaults {name: A, queues: 4, perm: r}\n- <<: *defaults\n  name: B\n  queues: 8\n";
+    let topics = applied(merged, &Inventory::default(), false).unwrap().topics;
+    assert_eq!((topics["B"].write_queue_nums, topics["B"].perm), (8, topics["A"].perm));
+}
+
+#[test]
+fn dj_11_an_export_quotes_names_that_other_readers_take_for_booleans_numbers_or_dates() {
+    for name in ["no", "on", "1_000", "2026-12-29", "null", "010"] {
+        let has = applied(format!("topics: [{{name: '{name}', queues: 1}}]"), &Inventory::default(), false).unwrap();
+        let exported = yaml::write(&written(&[("a", &has)])).unwrap();
+        assert!(exported.contains(&format!("name: \"{name}\"\n")), "{exported}");
+        assert_eq!(plan(&exported, &has, true), [""; 0]);
+    }
+}
+
+/// An export of 0.3.0 left these unquoted, and used single quotes.
+#[test]
+fn an_export_of_0_3_reads_the_same() {
+    let names = ["no", "on", "y", "1_000", "2026-12-29", "'010'", "'true'", "a|b"];
+    let entries: String = names.iter().map(|name| format!("- name: {name}\n  queues: 1\n")).collect();
+    let topics = applied(format!("topics:\n{entries}groups: []\n"), &Inventory::default(), false).unwrap().topics;
+    assert!(names.iter().all(|name| topics.contains_key(name.trim_matches('\''))), "{:?}", topics.keys());
+}
+
+#[test]
+fn dj_1_the_parser_bounds_depth_and_what_aliases_add() {
+    let rights = "{resource: 'Topic:T', allow: Pub},".repeat(900);
+    let users = |count: usize| {
+        let others: String = (1..count).map(|number| format!("- {{name: u{number}, rights: *r}}\n")).collect();
+        format!("users:\n- {{name: u, rights: &r [{rights}]}}\n{others}")
+    };
+    assert_eq!(applied(users(3), &Inventory::default(), false).unwrap().users.len(), 3);
+
+    let long_text = format!("groups:\n- {{name: g, brokers: [&a {}, {}]}}", "a".repeat(100_000), "*a,".repeat(10_000));
+    let merges: String = (1..30).map(|n| format!("- &g{n} {{<<: [*g{0}, *g{0}, *g{0}]}}\n", n - 1)).collect();
+    for bomb in [users(400), long_text, format!("groups:\n- &g0 {{name: g}}\n{merges}")] {
+        assert!(refusal(&bomb).contains("aliases"), "{}", refusal(&bomb));
+    }
+    let in_merges = format!("groups: [{}", "{<<: ".repeat(20_000));
+    assert!(refusal(&in_merges).contains("nested"), "{}", refusal(&in_merges));
+    assert!(refusal(&format!("topics: {}", "[ ']',".repeat(20_000))).starts_with("f: line 1"));
 }

@@ -10,7 +10,7 @@ use crate::admin::{note, Cluster, Failure};
 use crate::proto::body::SubscriptionGroupConfig;
 use crate::proto::message::system::is_system_group;
 
-const RETRY_QUEUES_MAX: i64 = 1024;
+pub const RETRY_QUEUES_MAX: i64 = 1024;
 
 #[derive(Debug, Args)]
 pub struct CreateGroup {

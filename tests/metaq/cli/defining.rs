@@ -13,7 +13,7 @@ topics:
   queues: 4
   type: fifo
   attributes:
-    reserve.time: '168'
+    reserve.time: \"168\"
 groups:
 - name: billing
   retries: 3
@@ -31,7 +31,7 @@ fn og_10_a_file_is_applied_once_read_back_and_deletes_only_with_prune() {
     let server = Server::with_http(&[]);
     let apply = |flags: &str, file: &str| server.run_with(&format!("cluster apply - {flags}"), file);
     let typo = apply("--yes", &FILE.replace("retries", "retry"));
-    assert!(typo.code == Some(2) && typo.says("unknown field `retry`") && typo.says("line 9"), "{typo:?}");
+    assert!(typo.code == Some(2) && typo.says("unknown key `retry`") && typo.says("line 9"), "{typo:?}");
     assert!(apply("--dry-run", FILE).says("this would create 1 group, create 1 topic, create 1 user"));
     assert_eq!(server.done("cluster export"), "topics: []\ngroups: []\n");
     assert!(apply("--yes", FILE).says("user `shop` cannot log in yet"));

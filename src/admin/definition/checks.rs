@@ -1,0 +1,45 @@
+//! Checks of an entry's values. Each error names the key as the file has it, and what would be right.
+
+use anyhow::{anyhow, Result};
+
+use super::entries::Attributes;
+use crate::broker::attributes::{alter, Attribute};
+
+/// The context of an error that is about this key of an entry.
+#[derive(Debug)]
+pub struct Key(pub String);
+
+impl std::fmt::Display for Key {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(out, "`{}`", self.0)
+    }
+}
+
+pub fn wrong(key: &str, reason: impl std::fmt::Display) -> anyhow::Error {
+    anyhow!("{reason}").context(Key(key.to_owned()))
+}
+
+pub fn check_range(key: &str, value: impl Into<i64>, max: i64) -> Result<()> {
+    match value.into() {
+        ..0 => Err(wrong(key, "it must be at least 0")),
+        value if value > max => Err(wrong(key, format!("it must be at most {max}"))),
+        _ => Ok(()),
+    }
+}
+
+/// Why a broker would refuse to give an attribute this value, and what it would take. `old` is `None` for a new entry.
+pub fn refusal(known: &[Attribute], old: Option<&Attributes>, key: &str, value: &str) -> Option<String> {
+    let change = Attributes::from([(format!("+{key}"), value.to_owned())]);
+    let present = old.map(|old| old.get_key_value(key).map(|(key, value)| (key.clone(), value.clone())));
+    let present: Option<Attributes> = present.map(|present| present.into_iter().collect());
+    alter(known, present.as_ref(), &change).err().map(|error| error.explained(known))
+}
+
+pub fn check_attributes(known: &[Attribute], old: Option<&Attributes>, named: &Attributes) -> Result<()> {
+    for (key, value) in named {
+        if let Some(reason) = refusal(known, old, key, value) {
+            return Err(wrong(key, reason));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,149 @@
+//! A user and its rights as the file has them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{anyhow, Result};
+use serde::{Deserialize, Serialize};
+
+use super::checks::wrong;
+use super::entries::{flattened, name, Entry};
+use super::inventory::User;
+use crate::access::{self, Actions, Policy, PolicyType};
+use crate::proto::addresses::Addresses;
+
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct UserEntry {
+    #[serde(deserialize_with = "name")]
+    name: String,
+    #[serde(rename = "super")]
+    is_super: bool,
+    disabled: bool,
+    rights: Vec<Right>,
+    brokers: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+struct Right {
+    resource: String,
+    /// Actions, separated by `,`.
+    #[serde(default, deserialize_with = "joined", skip_serializing_if = "Option::is_none")]
+    allow: Option<String>,
+    #[serde(default, deserialize_with = "joined", skip_serializing_if = "Option::is_none")]
+    deny: Option<String>,
+    #[serde(default, deserialize_with = "joined", skip_serializing_if = "Option::is_none")]
+    from: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    policy: Option<String>,
+}
+
+/// Reads `Pub,Sub` and `[Pub, Sub]` alike.
+fn joined<'de, D: serde::Deserializer<'de>>(input: D) -> Result<Option<String>, D::Error> {
+    struct Joined;
+
+    impl<'de> serde::de::Visitor<'de> for Joined {
+        type Value = Option<String>;
+
+        fn expecting(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+            out.write_str("names, as a list or separated by `,`")
+        }
+
+        fn visit_unit<E>(self) -> Result<Option<String>, E> {
+            Ok(None)
+        }
+
+        fn visit_str<E>(self, text: &str) -> Result<Option<String>, E> {
+            Ok(Some(text.to_owned()))
+        }
+
+        fn visit_seq<A: serde::de::SeqAccess<'de>>(self, mut list: A) -> Result<Option<String>, A::Error> {
+            let items = std::iter::from_fn(|| list.next_element::<String>().transpose());
+            Ok(Some(items.collect::<Result<Vec<_>, _>>()?.join(",")))
+        }
+    }
+
+    input.deserialize_any(Joined)
+}
+
+impl Right {
+    fn of(entry: &access::Entry) -> Right {
+        let actions = Some(entry.actions.names().join(","));
+        let (allow, deny) = if entry.allows { (actions, None) } else { (None, actions) };
+        let from = (!entry.from.is_empty()).then(|| entry.from.texts().join(","));
+        Right {
+            resource: entry.resource.to_string(),
+            allow,
+            deny,
+            from,
+            policy: (entry.policy == PolicyType::Default).then(|| "default".to_owned()),
+        }
+    }
+
+    fn entry(&self) -> Result<access::Entry, String> {
+        let (actions, allows) = match (&self.allow, &self.deny) {
+            (Some(actions), None) => (actions, true),
+            (None, Some(actions)) => (actions, false),
+            _ => return Err(format!("the right on {} needs either `allow` or `deny`", self.resource)),
+        };
+        let from: Option<Addresses> = self.from.as_deref().map(str::parse).transpose()?;
+        if from.as_ref().is_some_and(Addresses::is_empty) {
+            return Err(format!("`from` of the right on {} names no address", self.resource));
+        }
+        let (policy, actions) =
+            (PolicyType::parse(self.policy.as_deref())?, Actions::parse(&Vec::from_iter(actions.split(',')))?);
+        Ok(access::Entry { policy, resource: self.resource.parse()?, actions, from: from.unwrap_or_default(), allows })
+    }
+}
+
+impl Entry for UserEntry {
+    type Stored = User;
+    const NOUN: &str = "user";
+
+    fn of(name: &str, user: &User) -> UserEntry {
+        let rights = user.policy.entries().iter().map(Right::of).collect();
+        UserEntry {
+            name: name.to_owned(),
+            is_super: user.is_super,
+            disabled: !user.enabled,
+            rights,
+            brokers: Vec::new(),
+        }
+    }
+
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn brokers(&self) -> &[String] {
+        &self.brokers
+    }
+
+    fn applied_to(&self, old: Option<&User>, prunes: bool) -> Result<User> {
+        access::User::check_name(&self.name).map_err(|reason| anyhow!(reason))?;
+        let mut policy = old.filter(|_| !prunes).map_or_else(Policy::default, |old| old.policy.clone());
+        let entries: Vec<_> =
+            self.rights.iter().map(Right::entry).collect::<Result<_, _>>().map_err(|reason| wrong("rights", reason))?;
+        for entry in entries.iter().filter(|entry| old.is_none_or(|old| !old.policy.entries().contains(entry))) {
+            entry
+                .resource
+                .idle_reason()
+                .map_or(Ok(()), |why| Err(wrong("rights", format!("`{entry}` would have no effect: {why}"))))?;
+        }
+        policy.put(entries).map_err(|reason| wrong("rights", reason))?;
+        Ok(User { is_super: self.is_super, enabled: !self.disabled, policy, secret: None })
+    }
+
+    /// With one field for each resource.
+    fn fields(&self) -> BTreeMap<String, String> {
+        let mut rights = BTreeMap::<String, BTreeSet<String>>::new();
+        for Right { resource, allow, deny, from, policy } in &self.rights {
+            let parts = [("allow", allow), ("deny", deny), ("from", from), ("policy", policy)];
+            let parts: Vec<_> =
+                parts.iter().filter_map(|(key, value)| Some(format!("{key} {}", value.as_ref()?))).collect();
+            rights.entry(resource.clone()).or_default().insert(parts.join(" "));
+        }
+        let rights = rights.into_iter().map(|(resource, all)| (resource, Vec::from_iter(all).join("; ")));
+        flattened(&UserEntry { rights: Vec::new(), ..self.clone() }).into_iter().chain(rights).collect()
+    }
+}

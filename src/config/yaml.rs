@@ -1,0 +1,235 @@
+//! Reads and writes YAML. All readers come through here, so all have the same bounds.
+
+use serde::de::DeserializeOwned;
+use serde_saphyr::budget::BudgetBreach;
+use serde_saphyr::granit_parser::{ErrorKind, Event, Parser};
+use serde_saphyr::{Error, ExternalMessageSource, Location, MessageFormatter, Options, UserMessageFormatter};
+
+/// Lists and mappings inside each other.
+const DEPTH_MAX: usize = 32;
+/// Keys, values and brackets that the aliases of any file may add. A file above 1 MB may add one for every four of its bytes.
+const ALIASED_ITEMS_MIN: usize = 250_000;
+/// Bytes of text that aliases may add, beyond the file's own length.
+const ALIASED_BYTES: usize = 4 << 20;
+
+/// Why a text is not the YAML that was expected.
+#[derive(Debug)]
+pub(crate) struct YamlError {
+    /// `None` if the whole file is meant.
+    pub place: Option<Place>,
+    /// What is wrong, and what would be right.
+    pub reason: String,
+    /// Whether the reason can hold text of the file.
+    pub quotes_the_file: bool,
+}
+
+/// A place in a text. Both numbers begin at 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Place {
+    pub line: u64,
+    pub column: u64,
+}
+
+impl From<Location> for Place {
+    fn from(location: Location) -> Place {
+        Place { line: location.line(), column: location.column() }
+    }
+}
+
+impl std::fmt::Display for YamlError {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.place {
+            Some(Place { line, column }) => write!(out, "line {line}, column {column}: {}", self.reason),
+            None => out.write_str(&self.reason),
+        }
+    }
+}
+
+impl std::error::Error for YamlError {}
+
+/// The one document of a text, or `None` if it has none. Empty documents do not count.
+pub(crate) fn read<T: DeserializeOwned>(text: &str) -> Result<Option<T>, YamlError> {
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    let mut documents = serde_saphyr::iter_from_str_with_options(text, options(text.len()));
+    let mut next = || documents.next().transpose().map_err(|error| explain(text, &error));
+    let first = next()?;
+    if first.is_some() && next()?.is_some() {
+        let reason = "it has several YAML documents, separated by `---`; join them into one".to_owned();
+        return Err(YamlError { place: None, reason, quotes_the_file: false });
+    }
+    Ok(first)
+}
+
+/// Quotes each text that a reader of YAML 1.1 or 1.2 would take for something else.
+#[cfg(feature = "operations")]
+pub(crate) fn write(value: &serde_json::Value) -> Result<String, serde_saphyr::SerializeError> {
+    serde_saphyr::to_string_with_options(value, serde_saphyr::ser_options! { prefer_block_scalars: false })
+}
+
+/// The line of `key` in the mapping that begins at `mapping`, or in one inside it.
+#[cfg(feature = "operations")]
+pub(crate) fn line_of_key(text: &str, mapping: Place, key: &str) -> Option<u64> {
+    let mut steps = walk(text).skip_while(|step| step.place < mapping || !step.opens_mapping);
+    let depth = steps.next()?.depth;
+    let mut inside = steps.take_while(|step| step.depth >= depth);
+    inside.find(|step| step.key.as_deref() == Some(key)).map(|step| step.place.line)
+}
+
+fn options(text_len: usize) -> Options {
+    let aliased_items = ALIASED_ITEMS_MIN.max(text_len / 4);
+    serde_saphyr::options! {
+        // The caller bounds the text's length, and with it all that is written out. Only aliases can add to that.
+        budget: serde_saphyr::budget! {
+            max_events: usize::MAX,
+            max_nodes: usize::MAX,
+            max_aliases: usize::MAX,
+            max_anchors: usize::MAX,
+            max_merge_keys: usize::MAX,
+            enforce_alias_anchor_ratio: false,
+            max_depth: DEPTH_MAX,
+            flow_nesting_limit: DEPTH_MAX,
+            max_recorded_anchor_events: aliased_items,
+            max_recorded_anchor_bytes: text_len + ALIASED_BYTES,
+            max_total_scalar_bytes: 2 * text_len + ALIASED_BYTES,
+        },
+        alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: aliased_items },
+        // `no`, `010` and `1_000` mean one thing in YAML 1.1 and another in 1.2, so they are only text here.
+        strict_booleans: true,
+        leading_zero_numbers_as_strings: true,
+        allow_numeric_underscores: false,
+        // Where text is expected, every value is taken as it is written.
+        null_as_string: true,
+        ignore_binary_tag_for_string: true,
+        reject_tagged_field_names: false,
+        with_snippet: false,
+    }
+}
+
+/// The parser's error in the words of somebody who edits the file.
+fn explain(text: &str, error: &Error) -> YamlError {
+    let place = error.location().map(Place::from);
+    let cause = error.original_error();
+    if let Some(reason) = explain_form(cause) {
+        return YamlError { place, reason, quotes_the_file: false };
+    }
+    let one_of = |names: &[&str]| Vec::from_iter(names.iter().map(|name| format!("`{name}`"))).join(", ");
+    let key = place.and_then(|place| walk(text).take_while(|step| step.place <= place).last()?.key);
+    let subject = key.map_or_else(|| "the file".to_owned(), |key| format!("`{key}`"));
+    let reason = match cause {
+        Error::SerdeUnknownField { field, expected, .. } => {
+            format!("unknown key `{field}`; the keys here are {}", one_of(expected))
+        }
+        Error::SerdeMissingField { field, .. } => format!("`{field}` is missing"),
+        Error::DuplicateMappingKey { key: Some(key), .. } => format!("`{key}` is there twice; remove one"),
+        Error::SerdeUnknownVariant { variant, expected, .. } => {
+            format!("{subject} is `{variant}`; the values are {}", one_of(expected))
+        }
+        Error::Message { msg, .. } => msg.clone(),
+        Error::UnknownAnchor { .. } => {
+            format!("{subject} begins with `*`, but no anchor has that name; put a text in quotes")
+        }
+        _ => match expectation(cause) {
+            Some(expected) => format!("{subject} takes {expected}"),
+            None => UserMessageFormatter.format_message(cause).into_owned(),
+        },
+    };
+    YamlError { place, reason, quotes_the_file: true }
+}
+
+/// For a text that exceeds a bound, or whose white space is wrong.
+fn explain_form(cause: &Error) -> Option<String> {
+    let too_deep = || format!("more than {DEPTH_MAX} lists and mappings are nested");
+    let too_many_aliases = || "anchors and aliases (`&name`, `*name`) repeat too much; split the file".to_owned();
+    match cause {
+        Error::Budget { breach: BudgetBreach::Depth { .. }, .. } => Some(too_deep()),
+        Error::Budget { breach: BudgetBreach::Documents { .. }, .. } => Some("it has too many `---`".to_owned()),
+        Error::Budget { .. } | Error::AliasReplayLimitExceeded { .. } => Some(too_many_aliases()),
+        Error::ExternalMessage { source, .. } => match &**source {
+            ExternalMessageSource::Parser(error) => match error.kind() {
+                ErrorKind::RecursionLimitExceeded => Some(too_deep()),
+                ErrorKind::CommentNotSeparated => Some("put a space before the `#` of a comment".to_owned()),
+                ErrorKind::TabNotAllowed
+                | ErrorKind::TabInBlockIndentation
+                | ErrorKind::TabInIndentation
+                | ErrorKind::TabInPlainScalar
+                | ErrorKind::TabAtBlockScalarStart => Some("a tab is not allowed here; indent with spaces".to_owned()),
+                _ => None,
+            },
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// What should stand where a value of another kind was found.
+fn expectation(cause: &Error) -> Option<&str> {
+    match cause {
+        Error::InvalidBooleanStrict { .. } | Error::InvalidScalar { ty: "boolean", .. } => {
+            Some("true or false, without quotes")
+        }
+        Error::InvalidScalar { ty: "i32", .. } => Some("a whole number of up to 9 digits, without quotes"),
+        Error::InvalidScalar { ty: "i64", .. } => Some("a whole number of up to 18 digits, without quotes"),
+        Error::NumericUnderscoresDisabled { .. } => Some("a whole number without `_`"),
+        Error::Unexpected { expected, .. } if expected.contains("sequence") => Some("a list"),
+        Error::Unexpected { expected, .. } if expected.contains("mapping") => {
+            Some("keys with values, as in `key: value`")
+        }
+        Error::Unexpected { expected, .. } if expected.contains("scalar") => Some("a single value"),
+        Error::ExternallyTaggedEnumExpectedScalarOrMapping { .. } => Some("a single value"),
+        Error::SerdeInvalidType { expected, .. } | Error::SerdeInvalidValue { expected, .. } => Some(expected),
+        _ => None,
+    }
+}
+
+/// A value, or a list's or mapping's beginning or end.
+#[cfg_attr(not(feature = "operations"), allow(dead_code, reason = "only a definition looks for a key's line"))]
+struct Step {
+    place: Place,
+    /// Lists and mappings that are open after it.
+    depth: usize,
+    opens_mapping: bool,
+    /// The innermost key that it belongs to. A key belongs to itself.
+    key: Option<String>,
+}
+
+/// A list or mapping that has begun.
+struct Open {
+    is_mapping: bool,
+    expects_key: bool,
+    key: Option<String>,
+}
+
+/// Goes over a text up to its first syntax error, without following aliases.
+fn walk(text: &str) -> impl Iterator<Item = Step> + '_ {
+    let mut open: Vec<Open> = Vec::new();
+    Parser::new_from_str(text).map_while(Result::ok).filter_map(move |(event, span)| {
+        let opens_mapping = matches!(event, Event::MappingStart { .. });
+        let opens = opens_mapping || matches!(event, Event::SequenceStart { .. });
+        match &event {
+            Event::MappingEnd { .. } | Event::SequenceEnd { .. } => drop(open.pop()),
+            Event::Scalar { value, .. } => open.last_mut().into_iter().for_each(|parent| parent.on_item(Some(value))),
+            Event::Alias { .. } | Event::MappingStart { .. } | Event::SequenceStart { .. } => {
+                open.last_mut().into_iter().for_each(|parent| parent.on_item(None));
+            }
+            _ => return None,
+        }
+        let key = open.iter().rev().find_map(|parent| parent.key.clone());
+        if opens {
+            open.push(Open { is_mapping: opens_mapping, expects_key: opens_mapping, key: None });
+        }
+        let place = Place { line: span.start.line() as u64, column: span.start.col() as u64 + 1 };
+        Some(Step { place, depth: open.len(), opens_mapping, key })
+    })
+}
+
+impl Open {
+    /// In a mapping, keys and values take turns.
+    fn on_item(&mut self, text: Option<&str>) {
+        /// A longer key is no key of ours, and each step copies it.
+        const KEY_CHARS_MAX: usize = 64;
+        if self.expects_key {
+            self.key = text.map(|text| text.chars().take(KEY_CHARS_MAX).collect());
+        }
+        self.expects_key = self.is_mapping && !self.expects_key;
+    }
+}
