@@ -14,7 +14,7 @@ mod users;
 pub(crate) use plain::PlainAcl;
 pub(crate) use policy::{Entry, Policy, PolicyType, Resource};
 pub(crate) use rights::{Actions, Kind, Need, Right};
-pub(crate) use rules::{Caller, Denied, Mode, Rules};
+pub(crate) use rules::{Caller, Denied, Mode, Rules, SMALL_BODY_BYTES};
 pub(crate) use source::Source;
 pub(crate) use users::{subject_user, ChangeError, Table, User, TABLE_BYTES_MAX};
 

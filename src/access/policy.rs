@@ -186,6 +186,10 @@ impl Policy {
         &self.entries
     }
 
+    pub(crate) fn allows_anything(&self) -> bool {
+        self.entries.iter().any(|entry| entry.allows)
+    }
+
     /// Adds entries. As in RocketMQ, they replace those of the same resource and policy type.
     pub(crate) fn put(&mut self, new: Vec<Entry>) -> Result<(), String> {
         let too_many = || format!("a user has at most {ENTRIES_MAX} entries; one that ends in `*` covers many names");

@@ -8,6 +8,9 @@ use crate::config::security::{request_codes, AccessConfig};
 use crate::env::{Credentials, Secret};
 use crate::proto::addresses::Addresses;
 
+/// The body that is decoded for every user.
+pub(crate) const SMALL_BODY_BYTES: usize = 64 << 10;
+
 /// What a broker's settings say about access.
 #[derive(Debug, Default)]
 pub(crate) struct Mode {
@@ -85,6 +88,8 @@ pub(crate) enum Denied {
     Revoked(String),
     #[error("access denied: user `{user}` lacks the right {right}")]
     Lacks { user: String, right: Right<'static> },
+    #[error("access denied: user `{0}` has no right at all")]
+    NoRights(String),
     #[error("access denied: only a super user may {0}")]
     NeedsSuper(&'static str),
     #[error("access denied: another user's connection has the client id `{}`", shown(.0))]
@@ -205,6 +210,17 @@ impl Rules {
     /// Whether requests with this code need rights.
     pub(crate) fn authorizes(&self, code: i32) -> bool {
         self.mode.authorizes && !self.mode.free_codes.contains(&code)
+    }
+
+    /// Whether a request with this `code` may have a body above [`SMALL_BODY_BYTES`]. Its needs are known only once the body
+    /// is decoded, and a user who can meet none does not get that work done.
+    pub(crate) fn permit_large_body(&self, caller: &Caller, code: i32) -> Result<(), Denied> {
+        match &caller.who {
+            Who::User(user, _) if !user.is_super && self.authorizes(code) && !user.policy.allows_anything() => {
+                Err(Denied::NoRights(user.name.clone()))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Checks one need of a request with this `code`. Only a super user passes a [`Need::Message`] that is not resolved.

@@ -1,6 +1,6 @@
 //! `/api/v1`: reads a request, checks who may make it, and runs its operation.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use futures::future::{select, Either};
@@ -13,12 +13,13 @@ use percent_encoding::percent_decode_str;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::json;
+use tokio::sync::OwnedSemaphorePermit;
 
 use super::guard::{header, Peer};
 use super::operation::Operation;
 use super::operations::OPERATIONS;
 use super::parameters::{self, Parameters};
-use super::reply::{json_reply, success, Problem, Reply};
+use super::reply::{reply, success, Problem, Reply};
 use super::{login, openapi, Site};
 use crate::client::{ClientOptions, Credentials};
 use crate::env::real::process::on_blocking_thread;
@@ -27,6 +28,8 @@ pub(super) const PREFIX: &str = "/api/v1/";
 /// Operations that run at one time. Each has a thread.
 pub(super) const OPERATIONS_MAX: usize = 4;
 const BODY_BYTES_MAX: usize = 1 << 20;
+/// Of a login, which anybody may send.
+const LOGIN_BYTES_MAX: usize = 32 << 10;
 /// How long a body may take to arrive, and an operation may wait for its turn.
 const WAIT_LIMIT: Duration = Duration::from_secs(10);
 
@@ -34,7 +37,9 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
     let (head, body) = request.into_parts();
     let (method, path) = (head.method.as_str(), &head.uri.path()[PREFIX.len() - 1..]);
     if (method, path) == ("GET", "/openapi.json") {
-        return Ok(json_reply(StatusCode::OK, &openapi::document()));
+        // Anybody may ask, so it is made only once.
+        static DOCUMENT: LazyLock<String> = LazyLock::new(|| format!("{}\n", openapi::document()));
+        return Ok(reply(StatusCode::OK, "application/json", DOCUMENT.as_str()));
     }
     let servers = site.servers.get().ok_or_else(|| Problem::new(StatusCode::SERVICE_UNAVAILABLE, "starting"))?;
     if path == "/session" {
@@ -54,7 +59,10 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
     }
     let takes_json =
         |name: &str| operation.parameters().iter().any(|(own, arg)| own == name && Operation::takes_json(arg));
-    let parameters = parameters::parse(head.uri.query().unwrap_or_default(), &read(site, body).await?, takes_json)?;
+    let body = read(site, body, BODY_BYTES_MAX).await?;
+    // Parameters can take thirty times the body's size, so only the operations that run have theirs.
+    let turn = take_turn(site).await?;
+    let parameters = parameters::parse(head.uri.query().unwrap_or_default(), &body, takes_json)?;
     let is_dry_run = parameters.get("dryRun").is_some_and(|values| *values == ["true"]);
     let user = credentials.as_ref().map_or("-".to_owned(), |credentials| credentials.user.clone());
     // Logged before it runs: the operation goes on if the client disconnects.
@@ -62,7 +70,7 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
         tracing::info!(user, peer = %peer.remote, method, path, "a change is requested over HTTP");
     }
     let connection = (servers.nameservers.clone(), site.client_for(peer.remote, credentials));
-    let result = run(site, operation, subject, parameters, connection).await;
+    let result = run(turn, operation, subject, parameters, connection).await;
     if let (true, Err(problem)) = (changes && !is_dry_run, &result) {
         tracing::info!(user, method, path, status = problem.status().as_u16(), "the change has failed");
         if [StatusCode::BAD_GATEWAY, StatusCode::GATEWAY_TIMEOUT].contains(&problem.status()) {
@@ -92,29 +100,31 @@ fn find(method: &str, path: &str) -> Result<(&'static Operation, Option<String>)
     }
 }
 
-async fn read(site: &Site, body: Incoming) -> Result<Bytes, Problem> {
-    match select(Box::pin(Limited::new(body, BODY_BYTES_MAX).collect()), site.env.clock.sleep(WAIT_LIMIT)).await {
+async fn read(site: &Site, body: Incoming, len_max: usize) -> Result<Bytes, Problem> {
+    match select(Box::pin(Limited::new(body, len_max).collect()), site.env.clock.sleep(WAIT_LIMIT)).await {
         Either::Left((Ok(body), _)) => Ok(body.to_bytes()),
         Either::Left((Err(_), _)) => {
-            Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "the body is incomplete or larger than 1 MiB"))
+            let reason = format!("the body is incomplete or larger than {} KiB", len_max >> 10);
+            Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, reason))
         }
         Either::Right(_) => Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time")),
     }
 }
 
+async fn take_turn(site: &Site) -> Result<OwnedSemaphorePermit, Problem> {
+    match select(Box::pin(Arc::clone(&site.operations).acquire_owned()), site.env.clock.sleep(WAIT_LIMIT)).await {
+        Either::Left((turn, _)) => turn.map_err(|_| Problem::internal()),
+        Either::Right(_) => Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many operations are running")),
+    }
+}
+
 async fn run(
-    site: &Site,
+    turn: OwnedSemaphorePermit,
     operation: &'static Operation,
     subject: Option<String>,
     parameters: Parameters,
     connection: (String, ClientOptions),
 ) -> Result<Reply, Problem> {
-    let turn = match select(Box::pin(Arc::clone(&site.operations).acquire_owned()), site.env.clock.sleep(WAIT_LIMIT))
-        .await
-    {
-        Either::Left((turn, _)) => turn,
-        Either::Right(_) => return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many operations are running")),
-    };
     let work = move || {
         let _turn = turn;
         operation.run(subject, parameters, connection)
@@ -142,8 +152,8 @@ async fn session(site: &Site, peer: Peer, head: &Parts, body: Incoming) -> Resul
         }
         "GET" => (None, None),
         "POST" if is_required => {
-            let mut given =
-                parameters::parse(head.uri.query().unwrap_or_default(), &read(site, body).await?, |_| false)?;
+            let body = read(site, body, LOGIN_BYTES_MAX).await?;
+            let mut given = parameters::parse(head.uri.query().unwrap_or_default(), &body, |_| false)?;
             let [user, secret] = ["user", "secret"].map(|name| given.remove(name).unwrap_or_default().concat());
             (Some(user.clone()), Some(login::begin(site, peer.remote, Credentials::new(user, secret)).await?))
         }

@@ -122,7 +122,9 @@ fn reason(denied: &Denied) -> usize {
         Denied::Unsigned => 0,
         Denied::Signature(_) | Denied::Disabled(_) | Denied::Revoked(_) => 1,
         Denied::Other(remark) if remark.starts_with("authentication") => 1,
-        Denied::Lacks { .. } | Denied::NeedsSuper(_) | Denied::ClientId(_) | Denied::Other(_) => 2,
+        Denied::Lacks { .. } | Denied::NoRights(_) | Denied::NeedsSuper(_) | Denied::ClientId(_) | Denied::Other(_) => {
+            2
+        }
     }
 }
 

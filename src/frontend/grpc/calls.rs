@@ -17,7 +17,7 @@ use super::connection::Connection;
 use super::exchange::{discard, Reader, Responder, Unread};
 use super::links::Forwarder;
 use super::{acks, members, receive, routes, send, telemetry, transactions};
-use crate::access::{shown, Caller, Denied, Need};
+use crate::access::{shown, Caller, Denied, Need, SMALL_BODY_BYTES};
 use crate::actors::state::{lock, Node};
 use crate::broker::admin::statistics::Protocol;
 use crate::broker::flow::Permit;
@@ -82,6 +82,10 @@ impl Call {
             rights.try_for_each(|need| ticket.seen.rules.permit(&ticket.caller, ticket.code, need))
         });
         checked.map_err(|denied| self.refuse(&denied))
+    }
+
+    fn permit_large_body(&self) -> Result<(), Denied> {
+        self.ticket.as_ref().map_or(Ok(()), |ticket| ticket.seen.rules.permit_large_body(&ticket.caller, ticket.code))
     }
 
     /// Logs a refusal, and returns its status.
@@ -236,14 +240,19 @@ pub(super) async fn read<T: Rpc>(
     body: &mut RecvStream,
     responder: &mut Responder,
 ) -> Result<T, Status> {
-    let (mut reader, clock) =
-        (Reader::new(body, frame::MESSAGE_BYTES_MAX, call.is_gzip), &call.connection.backend.node.env.clock);
+    let large_body = call.permit_large_body();
+    let len_max = if large_body.is_ok() { frame::MESSAGE_BYTES_MAX } else { SMALL_BODY_BYTES };
+    let mut reader = Reader::new(body, len_max, call.is_gzip);
+    let clock = &call.connection.backend.node.env.clock;
     // Most requests are there already and need no timer.
     let read = match select(pin!(reader.only(&mut call.permit)), pin!(async { clock.sleep(READ_LIMIT).await })).await {
         Either::Left((read, _)) => read,
         Either::Right(_) => Err(Unread::Late),
     };
-    read.map_err(|unread| unread_status(T::METHOD, unread, responder))
+    read.map_err(|unread| match (unread, large_body) {
+        (Unread::Frame(FrameError::TooLong { .. }), Err(denied)) => call.refuse(&denied),
+        (unread, _) => unread_status(T::METHOD, unread, responder),
+    })
 }
 
 /// A request in an unknown compression is refused here, in the way that gRPC prescribes.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::owed::RunEnd;
 use crate::access::requests::{describe_change, needs, Needs};
-use crate::access::{Caller, Denied, Need, Rules, Source};
+use crate::access::{Caller, Denied, Need, Rules, Source, SMALL_BODY_BYTES};
 use crate::actors::security::{AccessControl, Snapshot};
 use crate::env::Canary;
 use crate::frontend::Backend;
@@ -113,6 +113,9 @@ pub(super) fn check<'a>(
     };
     let is_by = |secret: &_| signed.as_ref().is_some_and(|signed| signed.is_by(secret));
     let caller = rules.authenticate(source, code, name, is_by).map_err(refused)?;
+    if body.len() > SMALL_BODY_BYTES {
+        rules.permit_large_body(&caller, code).map_err(refused)?;
+    }
     let needs = needs(code, &head.ext, body).map_err(|unfit| unfit.response(code))?;
     for need in needs.iter().filter(|need| !matches!(need, Need::Message { .. })) {
         let permitted = rules.permit(&caller, code, need);

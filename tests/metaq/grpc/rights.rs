@@ -127,3 +127,13 @@ async fn a_revocation_ends_waiting_receives_and_the_telemetry_stream() {
         assert!(matches!(telemetry.next(LIMIT).await, Err(GrpcError::Failed(transport::UNAVAILABLE, _))));
     }
 }
+
+#[tokio::test]
+async fn a_large_request_is_not_read_for_a_user_without_any_right() {
+    let scene = protected(Topics::Local).await;
+    let large = sending(Message { body: vec![0; 100_000].into(), ..plain("large") });
+    let status = status_of(&scene.grpc, "SendMessage", frame::encode(&large)).await;
+    assert!(status.code == UNAUTHORIZED && status.message.contains("has no right at all"), "{status:?}");
+    allow(scene.holders().next().unwrap(), &["Pub"], &format!("Topic:{TOPIC}")).await;
+    assert_eq!(scene.code(&large).await, OK);
+}

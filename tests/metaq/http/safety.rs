@@ -3,7 +3,7 @@
 use base64::prelude::{Engine, BASE64_STANDARD};
 use tempfile::TempDir;
 
-use crate::support::{HttpPort, Process, Server, ANY};
+use crate::support::{set_flags, HttpPort, Process, Server, ANY};
 
 const CREATE: (&str, &str) = ("POST /api/v1/topics", r#"{"topic":"T"}"#);
 
@@ -73,4 +73,35 @@ fn a_whitelisted_console_address_lets_nobody_in() {
     let up = Server::with_http(&["--set", "aclEnable=true", "--set", &format!("aclFile={}", file.display())]);
     assert_eq!(up.http().get("/api/v1/topics").status, 401);
     assert_eq!(up.http().ask(CREATE.0, &[&basic("anybody", "anything")], CREATE.1).status, 403);
+}
+
+/// DJ-1. Each of these definitions once took a gigabyte, or seconds.
+#[test]
+fn dj_1_a_definition_is_parsed_only_for_who_may_list_and_within_bounds() {
+    let folder = TempDir::new().unwrap();
+    let admin = r#"initAuthenticationUser={"username":"admin","password":"first"}"#;
+    let settings = set_flags(&["authenticationEnabled=true", "authorizationEnabled=true", admin]);
+    let up = Server::in_directory(folder.path(), &[&["--http", ANY], &settings[..]].concat());
+    let admin = basic("admin", "first");
+    let created = up.http().ask("POST /api/v1/users", &[&admin], r#"{"name":"bob"}"#);
+    let secret = serde_json::from_str::<serde_json::Value>(&created.body).unwrap()["data"].take();
+    let bob = basic("bob", secret.as_str().unwrap());
+
+    let rights: String = (0..4000).map(|n| format!("  - {{resource: 'Topic:T{n}', allow: Pub}}\n")).collect();
+    let others: String = (0..9000).map(|n| format!("- {{name: u{n}, rights: *r}}\n")).collect();
+    let aliases = format!("users:\n- name: u\n  rights: &r\n{rights}{others}");
+    let brackets = format!("topics: {}", "[ ']',".repeat(20_000));
+    for (definition, reason) in [(aliases, "aliases"), (brackets, "line 1")] {
+        let body = serde_json::json!({ "definition": definition, "dryRun": true }).to_string();
+        let refused = up.http().ask("POST /api/v1/definition", &[&bob], &body);
+        assert!(refused.status == 403 && refused.body.contains("lacks the right List"), "{refused:?}");
+        let refused = up.http().ask("POST /api/v1/definition", &[&admin], &body);
+        assert!(refused.status == 400 && refused.body.contains(reason), "{refused:?}");
+    }
+    let status = std::fs::read_to_string(format!("/proc/{}/status", up.process.id())).unwrap();
+    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.trim().strip_suffix(" kB")).unwrap();
+    assert!(peak.parse::<u64>().unwrap() < 256 << 10, "{peak} kB");
+
+    let long_login = format!(r#"{{"user":"bob","secret":"{}"}}"#, "x".repeat(40_000));
+    assert_eq!(up.http().ask("POST /api/v1/session", &[], &long_login).status, 413);
 }

@@ -131,3 +131,13 @@ async fn a_relayed_request_does_not_give_a_consumer_the_callers_signature() {
     let relayed = mallory.client.wait_asked(request::GET_CONSUMER_RUNNING_INFO).await;
     assert_eq!((relayed.ext("clientId"), relayed.ext("Signature")), (Some("c"), None));
 }
+
+#[tokio::test]
+async fn a_large_body_is_not_decoded_for_a_user_without_any_right() {
+    let (broker, admin, mallory) = with_mallory("").await;
+    let nobody = admin.creates(&broker, "nobody", &["Deny All Topic:Own"]).await;
+    let large = || Command::request(request::HEART_BEAT).with_body(format!("{{{}}}", " ".repeat(100_000)));
+    nobody.refused(large(), "has no right at all").await;
+    nobody.refused(send_command("Own", "small", &[]), "lacks the right Pub").await;
+    mallory.get(large()).await;
+}

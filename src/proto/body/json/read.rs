@@ -89,6 +89,7 @@ impl<'de> de::SeqAccess<'de> for &mut Elements<'_, 'de> {
         while !self.done {
             self.done = self.reader.closes(b']', &mut self.first)?;
             if !self.done && !self.reader.takes_null()? {
+                self.reader.add_element(size_of::<T::Value>())?;
                 return seed.deserialize(&mut *self.reader).map(Some);
             }
         }

@@ -4,6 +4,8 @@ use super::JsonError;
 
 /// Deeper nesting is refused, so that no body can use up the stack.
 const DEPTH_MAX: usize = 64;
+/// Memory that the elements of all lists may take, beyond twice the text's length. `{},` can be an element of 200 bytes.
+const ELEMENT_BYTES_MAX: usize = 32 << 20;
 
 /// A place in a text.
 pub(super) struct Reader<'de> {
@@ -12,6 +14,8 @@ pub(super) struct Reader<'de> {
     pub(super) at: usize,
     /// Lists and objects that are open.
     depth: usize,
+    /// Memory that the elements of all lists have taken.
+    element_bytes: usize,
 }
 
 /// A value that is no list and no object, as it stands in the text.
@@ -39,7 +43,16 @@ impl Text<'_> {
 
 impl<'de> Reader<'de> {
     pub(super) fn new(text: &'de str) -> Reader<'de> {
-        Reader { text, at: 0, depth: 0 }
+        Reader { text, at: 0, depth: 0, element_bytes: 0 }
+    }
+
+    /// Counts an element that takes so much memory in its list.
+    pub(super) fn add_element(&mut self, bytes: usize) -> Result<(), JsonError> {
+        self.element_bytes += bytes;
+        if self.element_bytes > ELEMENT_BYTES_MAX + 2 * self.text.len() {
+            return Err(self.error("the lists have too many elements"));
+        }
+        Ok(())
     }
 
     pub(super) fn error(&self, what: impl Into<String>) -> JsonError {

@@ -113,3 +113,14 @@ fn the_pretty_form_packs_integer_keys() {
     let value = BTreeMap::from([("a", BTreeMap::from([(1, 10), (2, 20)])), ("b", BTreeMap::new())]);
     assert_eq!(String::from_utf8(to_vec_pretty(&value)).unwrap(), "{\n\t\"a\":{\"1\":10,\"2\":20\n\t},\n\t\"b\":{}\n}");
 }
+
+#[test]
+fn empty_elements_cannot_take_a_hundred_times_their_text() {
+    use crate::proto::body::SubscriptionGroupList;
+
+    let list = |element: &str, count| format!(r#"{{"groupConfigList":[{}]}}"#, vec![element; count].join(","));
+    let error = from_slice::<SubscriptionGroupList>(list("{}", 1_000_000).as_bytes()).unwrap_err();
+    assert_eq!(error.what, "the lists have too many elements");
+    let all_groups = from_slice::<SubscriptionGroupList>(list(r#"{"groupName":"g"}"#, 100_000).as_bytes());
+    assert_eq!(all_groups.unwrap().group_config_list.len(), 100_000);
+}
