@@ -126,12 +126,21 @@ pub async fn delete(cluster: Cluster, OneUser { name }: OneUser) -> Result<Plan<
 pub fn read_secret(disk: &dyn Disk, path: &Path) -> Result<String> {
     let unreadable = || format!("cannot read the secret in {}", path.display());
     let bytes = disk.read_to_end(path, SECRET_FILE_BYTES_MAX).with_context(unreadable)?;
-    let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
-    let line = text
-        .as_deref()
-        .and_then(|text| text.trim_start_matches('\u{feff}').split(['\r', '\n']).next())
-        .filter(|line| !line.is_empty());
-    Ok(line.context("its first line is empty or not UTF-8").with_context(unreadable)?.to_owned())
+    Ok(secret_in(&bytes).with_context(unreadable)?.to_owned())
+}
+
+/// A heading must not become a user's secret: anybody could guess it.
+fn secret_in(bytes: &[u8]) -> Result<&str> {
+    let text = std::str::from_utf8(bytes).ok().filter(|text| !text.contains('\0')).unwrap_or_default();
+    let text = text.trim_start_matches('\u{feff}');
+    let (first, rest) = text.split_once(['\r', '\n']).unwrap_or((text, ""));
+    anyhow::ensure!(!first.is_empty(), "its first line is empty or not UTF-8");
+    let is_heading = first.starts_with('#') || first.starts_with('[') && first.ends_with(']');
+    anyhow::ensure!(
+        !is_heading || rest.trim().is_empty(),
+        "its first line looks like a comment or a heading; leave only the secret in the file"
+    );
+    Ok(first)
 }
 
 pub(super) fn not_found(cluster: &Cluster, user: &str) -> Failure {
@@ -179,4 +188,19 @@ pub(super) fn merge_brokers<R: Debug>(rows: Vec<R>, brokers: fn(&mut R) -> &mut 
         brokers(merged.entry(format!("{row:?}")).or_insert(row)).extend(own);
     }
     merged.into_values().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::secret_in;
+
+    #[test]
+    fn dj_9_a_comment_or_heading_is_no_secret() {
+        for file in ["#prod\nhunter2\n", "[default]\r\nsecret=hunter2", "\nhunter2"] {
+            assert!(secret_in(file.as_bytes()).is_err(), "{file}");
+        }
+        for (file, secret) in [("#hunter2\n", "#hunter2"), ("\u{feff}hunter2\r\nnotes\r\n", "hunter2")] {
+            assert_eq!(secret_in(file.as_bytes()).unwrap(), secret);
+        }
+    }
 }

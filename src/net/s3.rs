@@ -24,6 +24,7 @@ use percent_encoding::{utf8_percent_encode, AsciiSet, NON_ALPHANUMERIC};
 use time::format_description::well_known::Rfc3339;
 
 use super::http2::Http2Io;
+use super::s3_credentials;
 use super::tls::{ClientOptions, Connector};
 use super::watched::{Files, Watched};
 use crate::env::{offload, Bucket, BucketCall, BucketError, Env, Listed, Millis};
@@ -69,7 +70,7 @@ impl S3 {
         let trust = ClientOptions { trusted: options.trusted.clone(), ..ClientOptions::default() };
         let tls = options.is_tls.then(|| Connector::follow(env, trust)).transpose();
         let follow = |path: PathBuf| {
-            let load = move |files: &mut Files<'_>| files.read(&path, parse_credentials);
+            let load = move |files: &mut Files<'_>| files.read(&path, s3_credentials::parse);
             Watched::follow(env, "the bucket's credentials", Arc::default(), load)
         };
         let credentials = options.credentials.clone().map(follow).transpose();
@@ -212,20 +213,6 @@ impl Bucket for S3 {
             let page = parse_listing(&self.call(request, Bytes::new(), XML_BYTES_MAX).await?, own);
             page.ok_or_else(|| BucketError::Unavailable("the response is no listing of objects".to_owned()))
         })
-    }
-}
-
-fn parse_credentials(bytes: &[u8]) -> Result<Credentials, String> {
-    let text = String::from_utf8_lossy(bytes);
-    let lines: Vec<_> =
-        text.trim_start_matches('\u{feff}').lines().map(str::trim).filter(|line| !line.is_empty()).collect();
-    match lines[..] {
-        [key, secret, ref token @ ..]
-            if token.len() < 2 && lines.concat().bytes().all(|byte| byte.is_ascii_graphic()) =>
-        {
-            Ok(Credentials::new(key, secret, token.first().map(ToString::to_string), None, "file"))
-        }
-        _ => Err("a key, its secret and an optional session token are expected, each alone on a line".to_owned()),
     }
 }
 

@@ -126,8 +126,8 @@ settings! {
     tiered_store_region: String = "us-east-1".to_owned();
     /// PEM file with the CAs or the certificate of the bucket's server. Without one, the system's CAs are trusted. metaq only.
     tiered_store_trust_cert_path: String = String::new(), path;
-    /// File with the bucket's key, its secret and an optional session token, a line each. It is read again when it changes.
-    /// Without one, requests are not signed. metaq only.
+    /// File with the bucket's key, its secret and an optional session token: a line each, or under their names as in AWS's
+    /// credentials file. It is read again when it changes. Without one, requests are not signed. metaq only.
     tiered_store_credentials_file: String = String::new(), path;
     /// Hours that messages stay in the bucket, unless their topic has the attribute `reserve.time`.
     tiered_store_file_reserved_time: u32 = 72, live;
