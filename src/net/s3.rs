@@ -34,6 +34,8 @@ const XML_BYTES_MAX: usize = 8 << 20;
 const IDLE_CONNECTIONS_MAX: usize = 16;
 /// Servers and middleboxes drop idle connections, some without a word.
 const IDLE_MS_MAX: u64 = 15_000;
+const NO_CA: &str = "the bucket's server cannot be verified, because this machine has no CA certificates; install the \
+                     package ca-certificates, or name a file in tieredStoreTrustCertPath";
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 pub(crate) struct S3Options {
@@ -74,8 +76,12 @@ impl S3 {
             Watched::follow(env, "the bucket's credentials", Arc::default(), load)
         };
         let credentials = options.credentials.clone().map(follow).transpose();
+        let tls = tls.map_err(|why| format!("tieredStoreTrustCertPath: {why}"))?;
+        if tls.as_ref().is_some_and(|tls| tls.get().trusts_nobody()) {
+            tracing::error!("{NO_CA}");
+        }
         Ok(S3 {
-            tls: tls.map_err(|why| format!("tieredStoreTrustCertPath: {why}"))?,
+            tls,
             credentials: credentials.map_err(|why| format!("tieredStoreCredentialsFile: {why}"))?,
             env: env.clone(),
             options,
@@ -134,6 +140,9 @@ impl S3 {
         let address =
             if has_port { authority.clone() } else { format!("{authority}:{}", if *is_tls { 443 } else { 80 }) };
         let failed = |error| BucketError::Unavailable(format!("cannot connect to {address}: {error}"));
+        if self.tls.as_ref().is_some_and(|tls| tls.get().trusts_nobody()) {
+            return Err(BucketError::Refused(NO_CA.to_owned()));
+        }
         let mut stream = self.env.connect_plain(&address).await.map_err(failed)?;
         if let Some(tls) = &self.tls {
             stream = tls.get().connect(stream, &address).await.map_err(failed)?;

@@ -25,6 +25,9 @@ const SYSTEM_CAS: [&str; 4] = [
     "/etc/ssl/cert.pem",
 ];
 
+const NO_CA: &str =
+    "this machine has no CA certificates; install the package ca-certificates, or name the file of the server's CA";
+
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ClientOptions {
     /// Accept any certificate.
@@ -38,7 +41,10 @@ pub(crate) struct ClientOptions {
 }
 
 /// Starts TLS on connections to servers.
-pub(crate) struct Connector(Arc<ClientConfig>);
+pub(crate) struct Connector {
+    config: Arc<ClientConfig>,
+    trusts_nobody: bool,
+}
 
 impl Connector {
     /// Loads the files, and again when they change. The error says which one is wrong.
@@ -68,6 +74,7 @@ impl Connector {
         clock: &Arc<dyn Clock>,
     ) -> Result<Connector, String> {
         let verifier = Verifier::load(files, options)?;
+        let trusts_nobody = !verifier.insecure && verifier.trusted.is_empty();
         let builder = ClientConfig::builder_with_details(Arc::new(provider()), Arc::new(Time(Arc::clone(clock))))
             .with_safe_default_protocol_versions()
             .map_err(|error| error.to_string())?
@@ -78,13 +85,23 @@ impl Connector {
             None => builder.with_no_client_auth(),
         };
         config.resumption = Resumption::disabled();
-        Ok(Connector(Arc::new(config)))
+        Ok(Connector { config: Arc::new(config), trusts_nobody })
+    }
+
+    /// Whether no file names a CA, and the system has none either.
+    #[cfg(feature = "tokio")]
+    pub(crate) fn trusts_nobody(&self) -> bool {
+        self.trusts_nobody
     }
 
     /// Runs the handshake with the server at `host:port`.
     pub(crate) async fn connect(&self, stream: Box<dyn Stream>, address: &str) -> io::Result<Box<dyn Stream>> {
+        if self.trusts_nobody {
+            return Err(io::Error::other(NO_CA));
+        }
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-        let connection = ClientConnection::new(Arc::clone(&self.0), server_name(host)?).map_err(io::Error::other)?;
+        let connection =
+            ClientConnection::new(Arc::clone(&self.config), server_name(host)?).map_err(io::Error::other)?;
         Ok(Box::new(TlsStream::handshake(stream, connection.into()).await.map_err(with_cure)?))
     }
 }

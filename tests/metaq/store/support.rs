@@ -282,6 +282,8 @@ pub struct Faults {
     pub no_descriptors: AtomicBool,
     /// A bad sector in the commit log.
     pub log_reads_fail: AtomicBool,
+    /// The machine has no CA certificates, as a slim container image.
+    pub no_system_cas: AtomicBool,
     /// How often `topics.json` was put in its place.
     pub topics_saved: AtomicUsize,
 }
@@ -336,6 +338,9 @@ impl Disk for TestDisk {
     }
 
     fn metadata(&self, path: &Path) -> io::Result<Metadata> {
+        if path.starts_with("/etc") {
+            failing(&self.faults.no_system_cas, io::ErrorKind::NotFound)?;
+        }
         self.inner.metadata(path)
     }
 

@@ -154,6 +154,25 @@ async fn a_disk_without_room_for_another_segment_recovers_after_an_outage() {
     cluster.stop().await.unwrap();
 }
 
+#[tokio::test]
+async fn bk_6_a_machine_without_cas_says_so_and_names_the_setting() {
+    let site = Site::with_folder();
+    let s3 = S3::start();
+    let (env, faults) = failing_world();
+    faults.no_system_cas.store(true, Ordering::Relaxed);
+    let settings =
+        format!("tieredStoreUrl=https://{}/bucket\ndiskSpaceEnoughBytes=1\n{}", s3.address, FILES.join("\n"));
+    let cluster = Embedded::start(&env, &site.path("data"), &settings).await.unwrap();
+    fill(&client_of(&cluster).await, "Orders").await;
+    let tools = Tools::new(cluster.nameserver());
+    eventually(async || {
+        let status = tools.run_async("tier status").await;
+        status.says("no CA certificates") && status.says("tieredStoreTrustCertPath")
+    })
+    .await;
+    cluster.stop().await.unwrap();
+}
+
 async fn client_of(cluster: &Embedded) -> Client {
     let listed = Tools::new(cluster.nameserver()).run_async(&["cluster", "list", "--format", "{address}"]).await;
     Client::connect(listed.out.trim()).await
