@@ -11,10 +11,11 @@ use crate::controller::{Change, Groups};
 type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, u64>;
 pub(super) type RaftVote = openraft::Vote<LeaderId>;
 pub(super) type RaftLogId = LogId<LeaderId>;
-pub(super) type RaftEntry = openraft::Entry<LeaderId, EntryPayload<Proposal, u64, String>>;
-pub(super) type RaftMembership = StoredMembership<LeaderId, u64, String>;
-pub(super) type RaftMeta = openraft::SnapshotMeta<LeaderId, u64, String>;
-pub(super) type RaftSnapshot = openraft::Snapshot<LeaderId, u64, String, Image>;
+type Members = Membership<u64, String>;
+pub(super) type RaftEntry = openraft::Entry<LeaderId, EntryPayload<Proposal, Members>>;
+pub(super) type RaftMembership = StoredMembership<LeaderId, Members>;
+pub(super) type RaftMeta = openraft::SnapshotMeta<LeaderId, Members>;
+pub(super) type RaftSnapshot = openraft::Snapshot<LeaderId, Members, Image>;
 
 /// Of [`Envelope`] and everything in it.
 pub(super) const WIRE_VERSION: u32 = 1;

@@ -9,7 +9,7 @@ use futures::future::{select, Either};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::RPCOption;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
     VoteRequest, VoteResponse,
 };
 use openraft::{RaftNetworkFactory, RaftNetworkV2};
@@ -50,8 +50,8 @@ impl Peer {
 
     async fn ask_vote(&self, request: VoteRequest<Types>, trial: bool) -> Result<VoteResponse<Types>, RPCError<Types>> {
         let (ballot, last) = (request.vote.into(), request.last_log_id.map(Into::into));
-        match self.send(Message::Vote { ballot, last, trial, invited: request.leadership_transfer }, CALL_LIMIT).await?
-        {
+        let invited = request.leadership_transfer_from.is_some();
+        match self.send(Message::Vote { ballot, last, trial, invited }, CALL_LIMIT).await? {
             Reply::Vote { ballot, last, granted } => {
                 Ok(VoteResponse { vote: ballot.into(), vote_granted: granted, last_log_id: last.map(Into::into) })
             }
@@ -71,18 +71,19 @@ impl RaftNetworkV2<Types> for Peer {
         &mut self,
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let limit = if request.entries.is_empty() { CALL_LIMIT } else { STORE_LIMIT };
+        let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
         let message = Message::Append {
             ballot: request.vote.into(),
             after: request.prev_log_id.map(Into::into),
             records: request.entries.into_iter().map(Into::into).collect(),
             committed: request.leader_commit.map(Into::into),
         };
-        match self.send(message, limit).await? {
-            Reply::Done => Ok(AppendEntriesResponse::Success),
-            Reply::Conflict if request.prev_log_id.is_some() => Ok(AppendEntriesResponse::Conflict),
-            Reply::Ballot(higher) => Ok(AppendEntriesResponse::HigherVote(higher.into())),
+        match (self.send(message, limit).await?, request.prev_log_id) {
+            (Reply::Done, _) => Ok(Ok(last)),
+            (Reply::Conflict, Some(log_id)) => Ok(Err(AppendError::Conflict { log_id, hint: None })),
+            (Reply::Ballot(higher), _) => Ok(Err(AppendError::HigherVote(higher.into()))),
             _ => Err(unexpected().into()),
         }
     }

@@ -120,6 +120,14 @@ impl openraft_rt::Instant for Moment {
     fn now() -> Moment {
         ENV.with(|env| Moment::of(env))
     }
+
+    fn checked_add(&self, duration: Duration) -> Option<Moment> {
+        self.0.checked_add(duration).map(Moment)
+    }
+
+    fn checked_sub(&self, duration: Duration) -> Option<Moment> {
+        self.0.checked_sub(duration).map(Moment)
+    }
 }
 
 impl Add<Duration> for Moment {

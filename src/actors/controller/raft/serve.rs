@@ -1,10 +1,10 @@
 //! Answers the requests of other controllers.
 
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
+use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest};
 use openraft::Snapshot;
 use serde::Deserialize;
 
-use super::formats::{is_sequence, Call, Envelope, Hello, Message, Reply, WIRE_VERSION};
+use super::formats::{is_sequence, Call, Envelope, Hello, Message, Place, Reply, WIRE_VERSION};
 use super::voter::Voter;
 use super::{Id, Observation};
 
@@ -62,12 +62,10 @@ impl Voter {
                     leader_commit: committed.map(Into::into),
                 };
                 let reply = match self.raft.append_entries(request).await.map_err(text)? {
-                    AppendEntriesResponse::HigherVote(higher) => return Ok(Reply::Ballot(higher.into())),
-                    AppendEntriesResponse::PartialSuccess(_) => {
-                        return Err("the entries were stored in part".to_owned())
-                    }
-                    AppendEntriesResponse::Conflict => Reply::Conflict,
-                    AppendEntriesResponse::Success => Reply::Done,
+                    Err(AppendError::HigherVote(higher)) => return Ok(Reply::Ballot(higher.into())),
+                    Err(AppendError::Conflict { .. }) => Reply::Conflict,
+                    Ok(stored) if stored.map(Place::from) == last.or(after) => Reply::Done,
+                    Ok(_) => return Err("the entries were stored in part".to_owned()),
                 };
                 if let (Reply::Done, Some(last)) = (&reply, last) {
                     self.site.observe(|| Observation::Stored { voter: self.id, term: ballot.term, index: last.index });
@@ -76,10 +74,13 @@ impl Voter {
                 Ok(reply)
             }
             Message::Vote { ballot, last, trial, invited } => {
+                // The request does not say who invited, so it counts as this voter's leader. That ends the leader's lease
+                // early, on which no read depends.
+                let inviter = self.files.state().ballot.filter(|_| invited);
                 let request = VoteRequest {
                     vote: ballot.into(),
                     last_log_id: last.map(Into::into),
-                    leadership_transfer: invited,
+                    leadership_transfer_from: inviter.map(Into::into),
                 };
                 let (voter, term, candidate) = (self.id, ballot.term, ballot.candidate);
                 if !trial {
