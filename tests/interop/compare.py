@@ -50,8 +50,13 @@ def number(value: float) -> str:
 
 
 def cell(ours: list[float], theirs: list[float]) -> str:
-    ratio = statistics.median(our / their for our, their in zip(ours, theirs, strict=True))
-    return f"{number(statistics.median(ours))} / {number(statistics.median(theirs))} = {number(ratio)}"
+    our, their = statistics.median(ours), statistics.median(theirs)
+    return f"{number(our)} / {number(their)} = {number(our / their)}"
+
+
+def by_rounds(ours: list[float], theirs: list[float]) -> str:
+    """The median of each round's own ratio, which a machine's changing speed affects less."""
+    return number(statistics.median(our / their for our, their in zip(ours, theirs, strict=True)))
 
 
 def measure(load: Load, ours: Side, theirs: Side, options: argparse.Namespace) -> list[str]:
@@ -65,7 +70,8 @@ def measure(load: Load, ours: Side, theirs: Side, options: argparse.Namespace) -
     for count in range(options.rounds):
         for side in (theirs, ours) if count % 2 else (ours, theirs):
             turns[side].append(side.run(load, options.seconds))
-    return [cell(*([getattr(turn, figure) for turn in turns[side]] for side in turns)) for figure in FIGURES]
+    rates, *others = ([[getattr(turn, figure) for turn in turns[side]] for side in turns] for figure in FIGURES)
+    return [cell(*rates), by_rounds(*rates), *(cell(*sides) for sides in others)]
 
 
 def compare(name: str, options: argparse.Namespace) -> None:
@@ -75,7 +81,9 @@ def compare(name: str, options: argparse.Namespace) -> None:
         ground = Ground(stack, Path(directory).resolve(), options.metaq, options.heap, dict(options.set))
         ours, theirs = SETUPS[name].start(ground)
         print(f"\n`{name}`: metaq / Apache {toolchain.APACHE_VERSION}\n")
-        print(f"| workload | {' | '.join(FIGURES.values())} |\n{'| --- ' * (1 + len(FIGURES))}|")
+        rate, *others = FIGURES.values()
+        columns = ["workload", rate, "by rounds", *others]
+        print(f"| {' | '.join(columns)} |\n{'| --- ' * len(columns)}|")
         for load in SETUPS[name].loads:
             print(f"| {load.name} | {' | '.join(measure(load, ours, theirs, options))} |", flush=True)
         memory = cell([ours.anonymous_megabytes()], [theirs.anonymous_megabytes()])
