@@ -53,7 +53,7 @@ const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("META
 /// timed out, 70 internal error.
 ///
 /// RocketMQ clients (4.x or 5.x, remoting protocol) connect with
-/// NAMESRV_ADDR=127.0.0.1:9876
+/// NAMESRV_ADDR=127.0.0.1:9876, and the gRPC SDKs to the endpoint 127.0.0.1:8081.
 #[derive(Debug, Parser)]
 #[command(name = "metaq", version = VERSION, verbatim_doc_comment, arg_required_else_help = true)]
 #[command(mut_subcommands = output::with_log_format)]

@@ -170,5 +170,5 @@ fn row(arg: &Arg) -> String {
     if takes_value && !values.is_empty() {
         meaning += &format!(". Values: {}", values.join(", "));
     }
-    format!("| `{}` | {default} | {} |\n", name.trim(), meaning.replace('|', "\\|"))
+    format!("| `{}` | {default} | {} |\n", name.trim().replace('|', "\\|"), meaning.replace('|', "\\|"))
 }

@@ -299,6 +299,9 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
     if let BenchCommand::CopySink(args) = &args.command {
         match copy::serve(args)? {}
     }
+    if cfg!(debug_assertions) {
+        tell!("warning: this is a debug build, whose figures are about ten times worse; build with `--release`");
+    }
     process::catch_interrupts();
     let bench = Bench { clock: Arc::clone(&real::env().clock) };
     match args.command {

@@ -438,6 +438,9 @@ pub fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> 
     let serving: LocalBoxFuture<'_, _> = Box::pin(serving);
     // The console reads messages with the client library, whose progress is no event of a server.
     start_logging("info,metaq::client=warn");
+    if cfg!(debug_assertions) {
+        tracing::info!("this is a debug build, about ten times slower than one with `--release`");
+    }
     real::process::give_back_large_buffers();
     if let Err(error) = real::process::raise_open_files() {
         tracing::warn!(%error, "cannot raise the open file limit");

@@ -1,6 +1,7 @@
 """Builds the drivers into a cache outside the source tree; a second run reuses all of it."""
 
 import hashlib
+import json
 import os
 import shutil
 import subprocess
@@ -54,11 +55,12 @@ def java_sdk():
 def rust():
     """Compiles the Rust driver; returns the binary.
 
-    The way `cargo test --workspace` does, which has built it already in CI. In any other way Cargo would compile the whole
-    library once more, for an example gets other features of its dependencies than the server.
+    It links the library that `cargo test --workspace` has built. With another selection of packages, Cargo would compile the
+    whole library once more.
     """
-    _run(["cargo", "build", "--workspace", "--example", "interop"], REPOSITORY)
-    return Path(os.environ.get("CARGO_TARGET_DIR") or REPOSITORY / "target") / "debug/examples/interop"
+    build = ["cargo", "test", "--workspace", "--test", "interop", "--no-run", "--message-format=json-render-diagnostics"]
+    built = (json.loads(line) for line in _run(build, REPOSITORY).splitlines())
+    return Path(next(it["executable"] for it in built if it.get("executable") and it["target"]["name"] == "interop"))
 
 
 def go(name="go", source=HERE / "go"):
@@ -118,3 +120,4 @@ def _run(argv, cwd):
     if done.returncode != 0:
         output = (done.stdout + done.stderr).strip()
         raise RuntimeError(f"{argv[0]} failed in {Path(cwd).name}: {output[-1500:]}")
+    return done.stdout
