@@ -66,6 +66,9 @@ mod http;
 #[doc(hidden)]
 pub mod cli;
 mod compat;
+#[cfg(any(test, fuzzing))]
+#[cfg(feature = "tokio")]
+pub mod fuzzing;
 mod sync;
 
 #[cfg(feature = "sim")]

@@ -31,6 +31,7 @@ fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("http", [&server[..], &["client", "admin"]].concat()),
         ("cli", [&server[..], &["client", "audit", "admin", "http"]].concat()),
         ("compat", server.to_vec()),
+        ("fuzzing", [&server[..], &["client", "admin"]].concat()),
     ]);
     allowed
 }

@@ -234,7 +234,7 @@ fn text_of<'a>(parent: roxmltree::Node<'a, '_>, name: &str) -> Option<&'a str> {
 }
 
 /// Of an error's body only the code and the region are repeated: its other parts can quote the request with its credentials.
-fn judge(response: Response<Bytes>) -> Result<Bytes, BucketError> {
+pub(crate) fn judge(response: Response<Bytes>) -> Result<Bytes, BucketError> {
     let status = response.status();
     if status.is_success() {
         return Ok(response.into_body());
@@ -268,7 +268,7 @@ fn judge(response: Response<Bytes>) -> Result<Bytes, BucketError> {
     Err(BucketError::Refused(format!("{said}: {cure}")))
 }
 
-fn parse_listing(bytes: &[u8], prefix: &str) -> Option<(Vec<Listed>, Option<String>)> {
+pub(crate) fn parse_listing(bytes: &[u8], prefix: &str) -> Option<(Vec<Listed>, Option<String>)> {
     let document = roxmltree::Document::parse(std::str::from_utf8(bytes).ok()?).ok()?;
     let root = Some(document.root_element()).filter(|root| root.tag_name().name() == "ListBucketResult")?;
     let listed = |entry| {

@@ -17,6 +17,9 @@ use futures::future::{select, Either};
 use ractor::Actor;
 
 use self::actor::{Arguments, ControllerActor, Message};
+#[cfg(any(test, fuzzing))]
+#[cfg(feature = "tokio")]
+pub(crate) use self::raft::fuzzing;
 use self::raft::Consensus;
 pub(crate) use self::raft::{address_in_cluster, Setup};
 use super::address::{Address, Stopping};

@@ -14,7 +14,7 @@ use crate::proto::tier::{LogRange, Object};
 use crate::store::snapshot::Kind;
 use crate::store::Store;
 
-const KIND: Kind = Kind { magic: *b"metaqTBK", version: 1 };
+pub(super) const KIND: Kind = Kind { magic: *b"metaqTBK", version: 1 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Backup {

@@ -10,9 +10,9 @@ use crate::env::Millis;
 use crate::proto::tier::{LogRange, QueueName};
 use crate::store::snapshot::{Kind, SnapshotError};
 
-const HEAD: Kind = Kind { magic: *b"metaqTIH", version: 1 };
-const QUEUES: Kind = Kind { magic: *b"metaqTIQ", version: 1 };
-const POSITIONS: Kind = Kind { magic: *b"metaqTIP", version: 1 };
+pub(super) const HEAD: Kind = Kind { magic: *b"metaqTIH", version: 1 };
+pub(super) const QUEUES: Kind = Kind { magic: *b"metaqTIQ", version: 1 };
+pub(super) const POSITIONS: Kind = Kind { magic: *b"metaqTIP", version: 1 };
 /// About the content of a page.
 const PAGE_BYTES: usize = 64 << 10;
 

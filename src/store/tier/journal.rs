@@ -13,7 +13,7 @@ use crate::store::snapshot::{self, Kind};
 use crate::store::{AppendBatch, Store, StoreError, TagsCode};
 
 const VERSION: u8 = 1;
-const CHANGE: Kind = Kind { magic: *b"metaqTCC", version: 1 };
+pub(super) const CHANGE: Kind = Kind { magic: *b"metaqTCC", version: 1 };
 /// Less with segments that are not four times as large.
 const PART_BYTES_MAX: u64 = 64 << 10;
 const PARTS_IN_BATCH: usize = 16;

@@ -8,6 +8,9 @@ mod block;
 mod cache;
 mod folder;
 mod follow;
+#[cfg(any(test, fuzzing))]
+#[cfg(feature = "operations")]
+pub(crate) mod fuzzing;
 mod index;
 pub(crate) mod journal;
 mod objects;

@@ -3,6 +3,9 @@
 mod channels;
 mod files;
 mod formats;
+#[cfg(any(test, fuzzing))]
+#[cfg(feature = "tokio")]
+pub(crate) mod fuzzing;
 mod links;
 mod log;
 mod machine;

@@ -118,7 +118,7 @@ impl Voter {
     }
 }
 
-fn decode(body: &[u8]) -> Result<Call, String> {
+pub(super) fn decode(body: &[u8]) -> Result<Call, String> {
     #[derive(Deserialize)]
     struct Versioned {
         version: u32,

@@ -1,0 +1,11 @@
+//! Bodies of a controller's requests and responses. `cargo +nightly fuzz run controller`
+#![no_main]
+
+use libfuzzer_sys::fuzz_target;
+
+#[global_allocator]
+static ALLOCATOR: metaq_fuzz::Bounded = metaq_fuzz::Bounded;
+
+fuzz_target!(|bytes: &[u8]| {
+    metaq::fuzzing::controller(bytes);
+});

@@ -1,0 +1,11 @@
+//! The file of `cluster apply`. `cargo +nightly fuzz run definition`
+#![no_main]
+
+use libfuzzer_sys::fuzz_target;
+
+#[global_allocator]
+static ALLOCATOR: metaq_fuzz::Bounded = metaq_fuzz::Bounded;
+
+fuzz_target!(|bytes: &[u8]| {
+    metaq::fuzzing::definition(bytes);
+});

@@ -1,0 +1,11 @@
+//! Bytes between a master and a slave. `cargo +nightly fuzz run replication`
+#![no_main]
+
+use libfuzzer_sys::fuzz_target;
+
+#[global_allocator]
+static ALLOCATOR: metaq_fuzz::Bounded = metaq_fuzz::Bounded;
+
+fuzz_target!(|bytes: &[u8]| {
+    metaq::fuzzing::replication(bytes);
+});

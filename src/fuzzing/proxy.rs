@@ -1,0 +1,16 @@
+//! The PROXY header.
+
+use crate::proto::proxy::{parse, Beginning};
+
+/// The first bytes of a connection. A header reads the same however it is cut, and whatever follows it.
+pub fn proxy(bytes: &[u8]) -> bool {
+    let Ok(header @ Beginning::Header { len, client }) = parse(bytes) else { return false };
+    assert_eq!(parse(&bytes[..len]), Ok(header));
+    for cut in 0..len {
+        assert_eq!(parse(&bytes[..cut]), Ok(Beginning::Incomplete));
+    }
+    if let Some(client) = client {
+        assert_eq!(client.ip(), client.ip().to_canonical(), "access rules compare canonical addresses");
+    }
+    true
+}
