@@ -7,6 +7,9 @@
 //! is the last one that works (3.0 is an empty crate) and gets no more changes, which is what a file format wants; it
 //! stands behind these two functions, so that another library or version is a change in one place.
 
+use bincode::de::read::{Reader, SliceReader};
+use bincode::de::{BorrowDecode, Decoder, DecoderImpl};
+use bincode::serde::BorrowCompat;
 use serde::de::DeserializeOwned;
 use serde::Serialize;
 
@@ -79,10 +82,7 @@ pub fn decode<T: DeserializeOwned>(kind: Kind, bytes: &[u8]) -> Result<T, Snapsh
     if crc32fast::hash(covered).to_be_bytes() != *checksum {
         return Err(SnapshotError::Checksum);
     }
-    match bincode::serde::decode_from_slice(content, config()) {
-        Ok((value, used)) if used == content.len() => Ok(value),
-        _ => Err(SnapshotError::Content),
-    }
+    decode_content(content).ok_or(SnapshotError::Content)
 }
 
 /// Bytes of the snapshot that begins here, by its own words; `None` if there are too few to tell. For files that hold one
@@ -90,6 +90,16 @@ pub fn decode<T: DeserializeOwned>(kind: Kind, bytes: &[u8]) -> Result<T, Snapsh
 pub fn length(bytes: &[u8]) -> Option<usize> {
     let content = bytes.get(HEAD_LEN - 4..HEAD_LEN)?.first_chunk().map(|length| u32::from_be_bytes(*length))? as usize;
     (content <= CONTENT_LEN_MAX).then_some(HEAD_LEN + content + CRC_LEN)
+}
+
+/// `None` unless `content` is exactly one value.
+fn decode_content<T: DeserializeOwned>(content: &[u8]) -> Option<T> {
+    let mut decoder = DecoderImpl::new(SliceReader::new(content), config(), ());
+    // bincode allocates a string by its stated length if that fits into what is left of the limit. The limit is a
+    // constant, so all of it that the content does not need is used up first.
+    decoder.claim_bytes_read(CONTENT_LEN_MAX.checked_sub(content.len())?).ok()?;
+    let BorrowCompat(value) = BorrowCompat::<T>::borrow_decode(&mut decoder).ok()?;
+    decoder.reader().peek_read(1).is_none().then_some(value)
 }
 
 fn config() -> impl bincode::config::Config {
