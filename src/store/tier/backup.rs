@@ -48,6 +48,7 @@ impl Backup {
         let is_sound = backup.segment_size > 0
             && backup.start.is_multiple_of(backup.segment_size)
             && backup.start < backup.end
+            && backup.end.checked_add(backup.segment_size).is_some()
             && backup.ranges.iter().all(|range| range.from < range.to && range.to - range.from <= backup.segment_size);
         is_sound.then_some(backup).ok_or(Flaw::Corrupt("its positions are impossible"))
     }

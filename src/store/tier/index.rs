@@ -74,6 +74,9 @@ impl Head {
     /// `from` and `run` are those in the object's name.
     pub(crate) fn decode(bytes: &[u8], from: u64, run: u64) -> Result<Head, Flaw> {
         let head: Head = unseal_value(HEAD, bytes)?;
+        if head.range.from >= head.range.to {
+            return Err(Flaw::Corrupt("its range is empty"));
+        }
         let is_own = (head.range.from, head.range.run) == (from, run);
         is_own.then_some(head).ok_or(Flaw::Corrupt("it is the index of another range"))
     }
@@ -83,7 +86,13 @@ impl Head {
         let (Head { range, queue_pages, .. }, mut pages) = (Head::decode(bytes, from, run)?, bytes);
         super::block::unseal(&mut pages)?;
         let mut queues = Vec::new();
+        let mut read_to = 0;
         for (_, Place { at, len }) in queue_pages {
+            // Otherwise a short index could name one page a million times.
+            if u64::from(at) < read_to {
+                return Err(Flaw::Corrupt("its pages overlap"));
+            }
+            read_to = u64::from(at) + u64::from(len);
             let page = pages.get(at as usize..).and_then(|rest| rest.get(..len as usize));
             queues.extend(QueueIndex::decode_page(page.ok_or(Flaw::Corrupt("a page is cut off"))?)?);
         }
@@ -116,7 +125,7 @@ impl PositionPage {
     pub(crate) fn find(&self, first: u64, position: u64) -> Option<&(QueueName, u64)> {
         let mut at = first;
         let (_, block) = self.records.iter().find(|(distance, _)| {
-            at += u64::from(*distance);
+            at = at.saturating_add(u64::from(*distance));
             at == position
         })?;
         self.blocks.get(usize::from(*block))
@@ -180,7 +189,7 @@ mod tests {
         let index_of =
             |(queue, entry): &(QueueName, _)| QueueIndex { queue: queue.clone(), next: 1, blocks: vec![*entry] };
         let queues: Vec<_> = blocks.iter().map(index_of).collect();
-        let range = LogRange { from: 1_000, run: 7, ..LogRange::default() };
+        let range = LogRange { from: 1_000, to: 3_001_000, run: 7, ..LogRange::default() };
         let records = (0..30_000).map(|n| (1_000 + u64::from(n) * 100, n % 3_000));
         let (bytes, head_len) = encode(&range, &queues, &blocks, records.clone()).unwrap();
 

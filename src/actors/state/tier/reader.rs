@@ -169,8 +169,8 @@ impl Tier {
     ) -> Result<Arc<Block>, TierError> {
         let (key, name) = (Key::Block(queue.serial(), entry.end), name_of(queue));
         let decode = move |bytes: Bytes| Ok(Value::Block(Arc::new(Block::decode(&bytes, &name, &entry)?)));
-        let holds =
-            || format!("offsets {} to {} of queue {} of {}", entry.first, entry.end - 1, queue.id(), queue.topic());
+        let last = entry.end.saturating_sub(1);
+        let holds = || format!("offsets {} to {last} of queue {} of {}", entry.first, queue.id(), queue.topic());
         let value = self.cached(key, range.pack_name(entry.pack), entry.place.behind(0), decode).await;
         match value.map_err(|error| error.holding(&holds()))? {
             Value::Block(block) => Ok(block),
