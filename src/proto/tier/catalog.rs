@@ -192,19 +192,19 @@ impl Catalog {
             Change::Add(added) => self.add(added, at),
             Change::Drop(dropped) => self.remove(dropped, at),
             Change::Tail(tail) => {
-                self.bytes += tail.len;
+                self.bytes = self.bytes.saturating_add(tail.len);
                 self.tails.push(tail);
             }
             Change::Backup(backup) => {
-                self.bytes += backup.object.len;
-                self.next_serial += 1;
+                self.bytes = self.bytes.saturating_add(backup.object.len);
+                self.next_serial = self.next_serial.saturating_add(1);
                 self.backups.push(backup);
             }
             Change::Deleted(names) => {
                 let names = BTreeSet::from_iter(names);
                 for trash in [&mut self.trash, &mut self.backup_trash] {
                     let gone = trash.iter().filter(|it| names.contains(&it.object.name));
-                    self.bytes = self.bytes.saturating_sub(gone.map(|it| it.object.len).sum());
+                    self.bytes = gone.map(|it| it.object.len).fold(self.bytes, u64::saturating_sub);
                     trash.retain(|it| !names.contains(&it.object.name));
                 }
             }
@@ -230,7 +230,7 @@ impl Catalog {
         (self.to, self.cut_at) = (range.to, cut_at);
         let packed = self.tails.extract_if(.., |tail| tail.name.tail().end <= range.to);
         self.trash.extend(packed.map(|object| Trash { object, dropped_at: at }));
-        self.bytes += range.objects().map(|object| object.len).sum::<u64>();
+        self.bytes = range.objects().map(|object| object.len).fold(self.bytes, u64::saturating_add);
         self.ranges.push_back(range);
     }
 

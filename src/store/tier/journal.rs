@@ -17,6 +17,8 @@ pub(super) const CHANGE: Kind = Kind { magic: *b"metaqTCC", version: 1 };
 /// Less with segments that are not four times as large.
 const PART_BYTES_MAX: u64 = 64 << 10;
 const PARTS_IN_BATCH: usize = 16;
+/// RocketMQ's positions are signed. Below this, the end of a position's segment can be computed.
+const POSITION_MAX: u64 = i64::MAX as u64;
 
 pub(super) struct Part<'a> {
     pub id: u64,
@@ -42,7 +44,14 @@ impl Part<'_> {
 }
 
 pub(super) fn decode(parts: &[u8]) -> Result<Change, Flaw> {
-    Ok(snapshot::decode(CHANGE, parts)?)
+    let change = snapshot::decode(CHANGE, parts)?;
+    let highest_position = match &change {
+        Change::State(state) => state.to.max(state.whole_from),
+        Change::Add(added) => added.range.from.max(added.range.to),
+        Change::Drop(dropped) => dropped.left_to,
+        _ => 0,
+    };
+    (highest_position <= POSITION_MAX).then_some(change).ok_or(Flaw::Corrupt("its positions are impossible"))
 }
 
 /// The records of a change, which a disk takes even when it refuses sends. They are to be appended in order, and no other

@@ -120,7 +120,8 @@ impl Check {
         };
         let (orphans, packed_to) = self.catalog(unknown).await?;
         self.report(|report| {
-            (report.orphans, report.orphan_bytes) = (orphans.len() as u64, orphans.values().map(|it| it.len).sum());
+            report.orphans = orphans.len() as u64;
+            report.orphan_bytes = orphans.values().map(|it| it.len).fold(0, u64::saturating_add);
         });
         if !self.deletes_orphans {
             return Ok(());

@@ -81,7 +81,7 @@ pub(super) async fn rebuild(
                 catalog.apply(Change::Backup(KeptBackup { object, time, end }), 0);
             }
             Name::Tail { .. } => {
-                catalog.bytes += object.len;
+                catalog.bytes = catalog.bytes.saturating_add(object.len);
                 catalog.trash.push_back(Trash { object, dropped_at: 0 });
             }
             _ => {}
