@@ -157,7 +157,8 @@ impl<'a> Adoption<'a> {
             epoch => epoch,
         };
         let versions = pasts().map(|past| past.version).chain(before.map(|group| group.version));
-        let version = versions.max().filter(|version| *version > 0).map_or(1, |version| version + VERSION_GAP);
+        let version =
+            versions.max().filter(|version| *version > 0).map_or(1, |version| version.saturating_add(VERSION_GAP));
         let id = self.members().find_map(|applicant| applicant.group).or(before.map(|group| group.id));
         Some(Group {
             id: id.unwrap_or(drawn >> 11),

@@ -118,6 +118,9 @@ impl Groups {
             _ => self.0.get_mut(&change.name).filter(|group| !group.manual).ok_or(Refusal::Unknown)?,
         };
         let current = group.version;
+        if current == u64::MAX {
+            return because("the group has used up its version numbers");
+        }
         let at = |version: u64| if version == current { Ok(()) } else { Err(Refusal::Stale) };
         match &change.step {
             Step::Adopt(_) => unreachable!("an adoption needs no group"),
