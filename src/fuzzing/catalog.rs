@@ -27,7 +27,9 @@ pub fn catalog(bytes: &[u8]) -> bool {
 
 fn look_up(catalog: &Catalog) {
     for object in catalog.objects() {
-        assert_eq!(Name::parse(&object.name.to_string()), Some(object.name));
+        // No writer has a negative epoch, whose sign would read as a separator.
+        let is_writable = !matches!(object.name, Name::Backup { epoch: ..0, .. });
+        assert_eq!(Name::parse(&object.name.to_string()), is_writable.then_some(object.name));
     }
     for kept in catalog.queues.values() {
         assert!(catalog.ranges_from(kept.since).count() <= catalog.ranges.len());
