@@ -219,6 +219,9 @@ fn check_lines(source: &Source, findings: &mut Vec<String>) {
         if !source.name.starts_with("env/real") {
             forbid(&WORLD, "stands behind the traits of `env`");
         }
+        if source.name != "env/task.rs" {
+            forbid(&["concurrency::spawn("], "compiles the executor once more: use env::spawn");
+        }
         if !owns_role {
             forbid(&CHANGES_ROLE, "only ha::leadership changes the role");
         }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::controller::address_in_cluster;
-use crate::env::{name_and_port, Canary, Env};
+use crate::env::{name_and_port, spawn, Canary, Env};
 use crate::net::{serve_dialed, ConnectionHandle, Service};
 
 const CHECK_EVERY: Duration = Duration::from_secs(2);
@@ -28,7 +28,7 @@ pub(crate) async fn connect<S: Service>(
     let connection = serve_dialed(env, stream, address, service);
     if name_and_port(address).is_some() && !env.canary(Canary::MisledBrokerStays) {
         let (env, address, connection) = (env.clone(), address.to_owned(), connection.clone());
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             if turns_out_misled(&env, &address, peer, &connection).await {
                 tracing::info!(address, was = %peer, "the name leads to another address now; connecting again");
                 connection.close();

@@ -11,7 +11,7 @@ use futures::future::join_all;
 
 use super::instance::Shared;
 use super::rules::route::MASTER_ID;
-use crate::env::Env;
+use crate::env::{spawn, Env};
 
 const TICK: Duration = Duration::from_millis(500);
 /// After so many ticks of silence only every other one asks: an idle consumer's long polls are silent too.
@@ -59,7 +59,7 @@ impl Shared {
         if !has_failover {
             followed.groups.remove(broker);
         } else if followed.groups.insert(broker.to_owned()) && !std::mem::replace(&mut followed.is_watched, true) {
-            ractor::concurrency::spawn(watch(Weak::clone(&self.own), self.env.clone()));
+            spawn(watch(Weak::clone(&self.own), self.env.clone()));
         }
     }
 

@@ -12,7 +12,7 @@ use http::HeaderMap;
 use tokio::sync::oneshot;
 
 use super::ClientOptions;
-use crate::env::{Clock, Credentials, Env};
+use crate::env::{spawn, Clock, Credentials, Env};
 use crate::net::tls::Connector;
 use crate::net::Http2Io;
 use crate::proto::grpc::frame::{self, Frames};
@@ -79,7 +79,7 @@ impl Channel {
         };
         let (requests, connection) = within(&*env.clock, CONNECT_LIMIT, handshake).await?;
         let (open, closed) = oneshot::channel();
-        ractor::concurrency::spawn(async move { drop(select(closed, Box::pin(connection)).await) });
+        spawn(async move { drop(select(closed, Box::pin(connection)).await) });
         let (clock, client_id) = (Arc::clone(&env.clock), client_id.to_owned());
         let channel = Channel { clock, requests, client_id, authorization: None, _open: Arc::new(open) };
         Ok(channel.signed_by(options.credentials.as_ref()))

@@ -19,7 +19,7 @@ use super::requests::Requests;
 use super::rules::route::{Route, RouteTable};
 use super::scope::Scope;
 use super::trace::Tracer;
-use crate::env::{Credentials, Env};
+use crate::env::{spawn, Credentials, Env};
 use crate::net::tls::Connector;
 use crate::net::watched::Watched;
 use crate::net::Dialer;
@@ -134,7 +134,7 @@ impl Client {
             env: env.clone(),
             id,
         });
-        ractor::concurrency::spawn(upkeep(Arc::downgrade(&shared), env.clone()));
+        spawn(upkeep(Arc::downgrade(&shared), env.clone()));
         Ok(Client { shared })
     }
 
@@ -212,7 +212,7 @@ impl Shared {
     /// would wait for all before it.
     pub fn refresh_soon(self: &Arc<Self>, topic: &str) {
         let (client, topic) = (Arc::clone(self), topic.to_owned());
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             if client.fetching(&topic).try_lock().is_ok() {
                 let _ = client.fresh_route(&topic).await;
             }

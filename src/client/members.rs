@@ -10,7 +10,7 @@ use super::instance::Shared;
 use super::message::Received;
 use super::remote::ANSWER_LIMIT;
 use super::rules::seats::{Seat, Seats};
-use crate::env::BoxFuture;
+use crate::env::{spawn, BoxFuture};
 use crate::proto::body::{
     to_vec, ConsumeMessageDirectlyResult, ConsumerData, HeartbeatData, MessageQueue, ProducerData,
 };
@@ -154,7 +154,7 @@ impl Shared {
             return;
         }
         let (client, address) = (Arc::clone(self), address.to_owned());
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             if let Some(body) = client.heartbeat_body() {
                 client.heartbeat_to(address, body, false).await;
             }

@@ -14,7 +14,7 @@ use super::{Client, MessageQueue};
 use crate::audit::file::{encode, Block, Consumer, Entry, Zero, FILE_LEN_MAX};
 use crate::audit::history::{Event, Place, Queue};
 use crate::audit::mark::{number, Mark, FOREIGN, PROPERTY};
-use crate::env::{Env, File, OpenMode};
+use crate::env::{spawn, Env, File, OpenMode};
 use crate::proto::message::{delay_levels, properties, DelayLevels};
 
 /// Events that wait to be written, at most.
@@ -104,7 +104,7 @@ impl Recorder {
         output.write(&first).map_err(|error| Error::File(format!("history {}: {error}", path.display())))?;
         let inner =
             Arc::new(Inner { env: env.clone(), id, name, path, gathered: Mutex::default(), file: Mutex::new(output) });
-        ractor::concurrency::spawn(write_now_and_then(Arc::downgrade(&inner), env.clone()));
+        spawn(write_now_and_then(Arc::downgrade(&inner), env.clone()));
         Ok(Recorder { inner })
     }
 

@@ -10,7 +10,7 @@ use super::instance::Shared;
 use super::members::GroupMember;
 use super::message::Received;
 use super::producer::Named;
-use crate::env::Canary;
+use crate::env::{spawn, Canary};
 use crate::net::{Answer, ConnectionHandle, Output, Service};
 use crate::proto::body::{from_slice, to_vec, GetConsumerStatusBody, MessageQueue, ResetOffsetBody};
 use crate::proto::message::properties;
@@ -154,7 +154,7 @@ impl ServerRequests {
         let turn = turn.map_err(|_| format!("{CHECKS_MAX} back-checks are already pending"))?;
         let (offset, position) = (header.tran_state_table_offset, header.commit_log_offset);
         let connection = connection.clone();
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let (topic, id) = (message.topic.clone(), message.message_id());
             let decision = checker(message).await;
             let named = Named { topic: Some(&topic), group: &group, id: &id, offset, position };

@@ -14,7 +14,7 @@ use super::message::Received;
 use super::producer::{SendError, Sent};
 use super::timing::{within, Deadline};
 use super::{Error, Message};
-use crate::env::Clock;
+use crate::env::{spawn, Clock};
 use crate::proto::message::names::validate_topic;
 use crate::proto::message::properties;
 use crate::proto::message::system::{is_system_topic, TRACE_TOPIC};
@@ -72,7 +72,7 @@ impl Client {
             return Err(Error::Invalid("tracing is already enabled on this client".into()));
         }
         let (client, clock) = (Arc::downgrade(&self.shared), Arc::clone(&self.shared.env.clock));
-        ractor::concurrency::spawn(write(client, clock, topic.to_owned(), noted));
+        spawn(write(client, clock, topic.to_owned(), noted));
         Ok(())
     }
 }

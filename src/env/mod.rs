@@ -20,6 +20,7 @@ mod net;
 #[cfg(feature = "client")]
 pub mod real;
 mod rng;
+mod task;
 
 use std::sync::Arc;
 
@@ -42,6 +43,7 @@ pub use marks::{is_listed, listen, reached, MARKS};
 pub(crate) use names::name_and_port;
 pub use net::{ConnectionId, Executor, Listener, Net, Stream};
 pub use rng::Rng;
+pub(crate) use task::spawn;
 
 /// All doors of one node, cheap to clone.
 #[derive(Clone)]

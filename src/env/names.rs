@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use futures::future::{select, Either, FutureExt, Shared};
 
-use super::{BoxFuture, Canary, Clock, Env, Net};
+use super::{spawn, BoxFuture, Canary, Clock, Env, Net};
 
 /// How long a look-up may take. glibc tries up to three servers twice, for 5 s each.
 const LOOK_UP_LIMIT: Duration = Duration::from_secs(30);
@@ -71,7 +71,7 @@ impl Env {
             Some(outcome) => outcome,
             None => {
                 if is_new {
-                    ractor::concurrency::spawn(look_up.clone().map(drop));
+                    spawn(look_up.clone().map(drop));
                 }
                 match &kept {
                     None => look_up.await,

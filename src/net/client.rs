@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::listener::next_connection_id;
 use super::session::Session;
 use super::{Budget, BudgetOptions, ConnectionHandle, Output, Service};
-use crate::env::{Env, Stream};
+use crate::env::{spawn, Env, Stream};
 use crate::proto::remoting::{Head, RawFrame};
 
 /// A service for connections on which the peer sends no requests: they are ignored.
@@ -61,7 +61,7 @@ pub(crate) fn serve_dialed<S: Service>(
         identity: env.identity.clone(),
     };
     let address = address.to_owned();
-    ractor::concurrency::spawn(async move {
+    spawn(async move {
         let end = session.run().await;
         tracing::debug!(address, %end, "connection ended");
     });

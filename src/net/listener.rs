@@ -12,7 +12,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
 use super::session::{End, Malformed, Session};
 use super::{within_open_files, Budget, BudgetOptions, ConnectionHandle, Service};
-use crate::env::{ConnectionId, Env, Listener, LogLimit, Millis, Pass, SocketUse, Stream};
+use crate::env::{spawn, ConnectionId, Env, Listener, LogLimit, Millis, Pass, SocketUse, Stream};
 
 /// How often idle connections are looked for.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
@@ -177,7 +177,7 @@ impl<S: Service> Actor for ListenerActor<S> {
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
         let Arguments { env, listener, service, options, budget } = arguments;
-        let accepting = ractor::concurrency::spawn(accept(env.clone(), listener, myself.clone()));
+        let accepting = spawn(accept(env.clone(), listener, myself.clone()));
         myself.send_interval(SWEEP_EVERY.min(options.idle_max / 4), || ListenerMessage::Sweep);
         Ok(State {
             env,
@@ -282,7 +282,7 @@ impl<S: Service> State<S> {
         };
         match threads {
             Some(threads) => threads.spawn(serve),
-            None => drop(ractor::concurrency::spawn(serve)),
+            None => drop(spawn(serve)),
         }
     }
 

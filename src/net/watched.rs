@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
-use crate::env::{offload, Disk, Env, Metadata};
+use crate::env::{offload, spawn, Disk, Env, Metadata};
 
 /// How often the files are looked at. A change is loaded once it has stood for one such period, so that a certificate and its
 /// key are replaced together and a half-written file is not read.
@@ -70,13 +70,7 @@ impl<T: Send + Sync + 'static> Watched<T> {
         let mut files = Files::on(&*env.disk);
         let watched = Watched::new(load(&mut files)?, changes);
         if !files.stamps.is_empty() {
-            ractor::concurrency::spawn(reload(
-                env.clone(),
-                what,
-                Arc::downgrade(&watched),
-                files.stamps,
-                Arc::new(load),
-            ));
+            spawn(reload(env.clone(), what, Arc::downgrade(&watched), files.stamps, Arc::new(load)));
         }
         Ok(watched)
     }

@@ -10,6 +10,7 @@ use super::run::{Run, Setup};
 use crate::actors::failover::{Failover, Phase};
 use crate::actors::state::{lock, Settings};
 use crate::config::broker::BrokerRole;
+use crate::env::spawn;
 use crate::frontend::Backend;
 
 /// How long sessions get to take their last answers.
@@ -31,7 +32,7 @@ impl Runs {
     pub(super) fn new(setup: Setup, front: Front, first: Run) -> Arc<Runs> {
         let runs = Arc::new(Runs { setup, front, present: Mutex::new(Arc::new(first)), is_over: false.into() });
         if let Some(failover) = runs.setup.failover.clone() {
-            ractor::concurrency::spawn(reopen_when_asked(Arc::downgrade(&runs), failover));
+            spawn(reopen_when_asked(Arc::downgrade(&runs), failover));
         }
         runs
     }

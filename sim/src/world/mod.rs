@@ -15,6 +15,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures::channel::oneshot;
+use futures::FutureExt;
 use madsim::runtime::Handle;
 use metaq::env::{Canary, Env};
 use metaq::PopProbe;
@@ -292,7 +293,8 @@ impl World {
         F::Output: Send + 'static,
     {
         let machine = self.with(node, |n| n.machine);
-        self.0.runtime.get_node(machine).expect("every node has a machine").spawn(future)
+        // Boxed, so that the executor's code is compiled once for each type of result, and not for each task.
+        self.0.runtime.get_node(machine).expect("every node has a machine").spawn(future.boxed())
     }
 
     /// The same for a task that is not `Send`, which `start` makes on that node.
@@ -301,7 +303,7 @@ impl World {
         node: NodeId,
         start: impl FnOnce() -> F + Send + 'static,
     ) {
-        self.spawn(node, async move { drop(madsim::task::spawn_local(start())) });
+        self.spawn(node, async move { drop(madsim::task::spawn_local(start().boxed_local())) });
     }
 
     /// Moves a node's wall clock.
@@ -397,7 +399,7 @@ impl World {
 
     /// Starts a task that no fault reaches.
     pub fn spawn_here(&self, future: impl Future<Output = ()> + Send + 'static) {
-        madsim::task::spawn(future);
+        madsim::task::spawn(future.boxed());
     }
 
     /// The random stream of this run for `purpose`.

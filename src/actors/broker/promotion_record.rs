@@ -19,7 +19,7 @@ use crate::actors::settings_file::SettingsFile;
 use crate::actors::state::options::is_slave;
 use crate::broker::role::MASTER_ID;
 use crate::config::broker::{BrokerConfig, BrokerRole};
-use crate::env::{Disk, Env, OpenMode};
+use crate::env::{spawn, Disk, Env, OpenMode};
 use crate::proto::remoting::requests::Standing;
 use crate::proto::remoting::{own_request, response, Command};
 
@@ -128,7 +128,7 @@ impl PromotionRecord {
 pub(crate) fn forget_role(env: &Env, config: &BrokerConfig) {
     let record = PromotionRecord::of(env, config);
     if record.disk.exists(&record.path) {
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             if let Err(error) = record.remove().await {
                 tracing::warn!("{error:#}");
             }

@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 use super::raft::{Consensus, View};
 use super::Declined;
 use crate::controller::{Change, Groups, Judge, Ordered, Refusal, Step, TICK_MS};
-use crate::env::{ConnectionId, Env, Millis};
+use crate::env::{spawn, ConnectionId, Env, Millis};
 use crate::proto::controller::{Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order};
 
 /// The pause after a proposal that the rules refused, before its group gets the next.
@@ -185,7 +185,7 @@ impl State {
         self.proposing.insert(name.to_owned());
         let (consensus, clock, myself) =
             (Arc::clone(&self.consensus), Arc::clone(&self.env.clock), turn.myself.clone());
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let (name, step) = (change.name.clone(), change.step.clone());
             match consensus.propose(change).await {
                 Ok(()) => log(&name, &step),

@@ -12,7 +12,7 @@ use serde::Serialize;
 use crate::actors::by_name;
 use crate::actors::locking::lock;
 use crate::actors::published::Published;
-use crate::env::{Env, Millis};
+use crate::env::{spawn, Env, Millis};
 use crate::net::{ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest};
 use crate::proto::remoting::{own_request, response, Command};
@@ -99,7 +99,7 @@ impl Links {
 
     fn start(self: &Arc<Self>, link: Arc<Link>) {
         let links = Arc::clone(self);
-        ractor::concurrency::spawn(async move { links.beat(&link).await });
+        spawn(async move { links.beat(&link).await });
     }
 
     /// A controller that was added after this broker's settings were written can become the leader.

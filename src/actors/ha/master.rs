@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 
 use super::session::{End, Session};
 use super::HaState;
-use crate::env::{Listener, LogLimit, Millis, Pass, SocketUse, Stream};
+use crate::env::{spawn, Listener, LogLimit, Millis, Pass, SocketUse, Stream};
 use crate::ha::link::Link;
 use crate::net::within_open_files;
 
@@ -155,7 +155,7 @@ impl Actor for HaMaster {
     ) -> Result<Self::State, ActorProcessingErr> {
         let HaMasterArguments { ha, listener, options } = arguments;
         let (accepting, stop) = oneshot::channel();
-        ractor::concurrency::spawn(accept(ha.clone(), listener, myself, stop));
+        spawn(accept(ha.clone(), listener, myself, stop));
         Ok(State {
             ha,
             options,
@@ -253,7 +253,7 @@ impl State {
             hello: None,
         };
         let myself = myself.clone();
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let end = session.run().await;
             let why = match end {
                 // The numbers in it would make each one new.

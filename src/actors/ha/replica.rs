@@ -17,7 +17,7 @@ use super::damage::MasterDamage;
 use super::master_link::{MasterLink, RECORD_BYTES_MAX};
 use super::{FollowState, Followed, HaState};
 use crate::actors::log_writer::{Change, LogWriterHandle};
-use crate::env::{Canary, Millis};
+use crate::env::{spawn, Canary, Millis};
 use crate::ha::follower::{FollowError, Protocol};
 use crate::store::config_file::ConfigSaveError;
 use crate::store::{ReplicateError, StoreError};
@@ -148,7 +148,7 @@ impl Actor for Replica {
                 state.followed = None;
                 state.arguments.ha.set_following(None, FollowState::Alone);
                 let turn = Arc::clone(&state.turn);
-                ractor::concurrency::spawn(async move {
+                spawn(async move {
                     let _turn = turn.lock().await;
                     let _ = done.send(());
                 });
@@ -174,7 +174,7 @@ impl Actor for Replica {
                 let lost_before = followed.map_or(0, |followed| followed.hello.lost_before).into();
                 let following = Following { ha, writer, broker_id, followed, master, stop, damage, lost_before };
                 let turn = Arc::clone(&state.turn);
-                ractor::concurrency::spawn(async move {
+                spawn(async move {
                     let _turn = turn.lock().await;
                     following.run().await;
                 });

@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
-use crate::env::{BuggifySite, Canary, Env, Millis};
+use crate::env::{spawn, BuggifySite, Canary, Env, Millis};
 use crate::proto::body::ExpiredQueues;
 use crate::store::{
     AppendBatch, AppendItem, AppendResult, Deduplication, FlushMode, GroupId, JobDone, LogWriter, Progress, StoreError,
@@ -340,7 +340,7 @@ impl State {
         }
         if let Some(sync) = self.writer.as_mut().and_then(LogWriter::start_sync) {
             let (myself, clock, timing) = (myself.clone(), Arc::clone(&self.env.clock), Arc::clone(&self.timing));
-            ractor::concurrency::spawn(async move {
+            spawn(async move {
                 let begun = clock.monotonic();
                 let done = sync.await;
                 timing.syncs.record(clock.monotonic().saturating_sub(begun), 1);
@@ -383,7 +383,7 @@ impl State {
         for job in writer.maintain(self.env.clock.monotonic_ms()) {
             self.jobs += 1;
             let myself = myself.clone();
-            ractor::concurrency::spawn(async move {
+            spawn(async move {
                 let done = job.await;
                 let _ = myself.cast(LogMessage::JobDone { done });
             });

@@ -25,7 +25,7 @@ use crate::broker::flow::Permit;
 use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
 use crate::config::security::SecurityConfig;
-use crate::env::{Canary, ConnectionId, Env, Millis};
+use crate::env::{spawn, Canary, ConnectionId, Env, Millis};
 use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer};
 use crate::net::tls::Expiry;
 use crate::net::{Charge, ConnectionHandle, Gauge, ListenerHandle, ListenerOptions};
@@ -362,7 +362,7 @@ impl State {
         let mut effects = Vec::new();
         let mut answer = self.answer(&request, &mut effects);
         let unsaved_counts = self.env.canary(Canary::UnsavedKvCounts);
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let mut counts = None;
             for effect in effects {
                 let saved = files.save(&effect).await;

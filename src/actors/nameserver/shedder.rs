@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::actors::controller::ControllerHandle;
 use crate::actors::locking::lock;
-use crate::env::{Canary, ConnectionId, Env};
+use crate::env::{spawn, Canary, ConnectionId, Env};
 use crate::nameserver::{Freshness, Shedding};
 use crate::net::ConnectionHandle;
 use crate::proto::remoting::Head;
@@ -31,7 +31,7 @@ impl Shedder {
         }
         let rules = Mutex::new(Shedding::new(closes_beside_master));
         let shedder = Arc::new(Shedder { env: env.clone(), rules, connections: Mutex::default() });
-        ractor::concurrency::spawn(tick(Arc::downgrade(&shedder), controller));
+        spawn(tick(Arc::downgrade(&shedder), controller));
         Some(shedder)
     }
 

@@ -10,7 +10,7 @@ use anyhow::{anyhow, Context, Result};
 use super::{AuditLog, Members, Security};
 use crate::access::{ChangeError, Mode, PlainAcl, Rules, Table, TABLE_BYTES_MAX};
 use crate::config::security::AccessConfig;
-use crate::env::{Canary, Env};
+use crate::env::{spawn, Canary, Env};
 use crate::net::watched::{Changes, Files, Watched};
 use crate::store::private_file;
 
@@ -187,7 +187,7 @@ impl AccessControl {
     ) -> Result<(), ChangeError> {
         let (control, (done, outcome)) = (Arc::clone(self), futures::channel::oneshot::channel());
         // A task of its own: if the connection that asked closes, file and memory must not end up different.
-        ractor::concurrency::spawn(async move { drop(done.send(control.save(change).await)) });
+        spawn(async move { drop(done.send(control.save(change).await)) });
         outcome.await.unwrap_or_else(|_| Err(ChangeError::Failed("the broker is stopping".to_owned())))
     }
 

@@ -10,7 +10,7 @@ use std::task::Poll;
 use futures::future::{select, Either};
 use tokio::sync::{oneshot, OwnedSemaphorePermit, Semaphore};
 
-use crate::env::{offload, Canary, Disk, Env};
+use crate::env::{offload, spawn, Canary, Disk, Env};
 use crate::net::Gauge;
 
 /// Threads that read for clients at one time. Each keeps all records of its pull in the device's queue.
@@ -75,7 +75,7 @@ impl Lane {
         let _own = self.own.acquire().await;
         let (lane, (mut send, result)) = (self.clone(), oneshot::channel());
         // A task of its own: a session whose peer does not read stops polling, and must not keep a place meanwhile.
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let _place = match select(Box::pin(send.closed()), Box::pin(lane.place())).await {
                 Either::Left(_) => return,
                 Either::Right((place, _)) => place,

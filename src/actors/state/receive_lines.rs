@@ -14,7 +14,7 @@ use tokio::sync::{oneshot, Notify};
 
 use super::{lock, Node};
 use crate::broker::QueueKey;
-use crate::env::Millis;
+use crate::env::{spawn, Millis};
 use crate::proto::QueueOffset;
 use crate::store::{ConsumeQueue, WaiterId};
 
@@ -107,7 +107,7 @@ impl ReceiveLines {
         let mut lines = lock(&self.lines);
         let line = lines.entry(Arc::clone(group)).or_default().entry(wish).or_insert_with_key(|wish| {
             let (line, key) = (Arc::<Line>::default(), (Arc::clone(group), wish.clone()));
-            ractor::concurrency::spawn(Arc::clone(&line).attend(Arc::clone(node), Arc::clone(&self.lines), key));
+            spawn(Arc::clone(&line).attend(Arc::clone(node), Arc::clone(&self.lines), key));
             line
         });
         let (line, (wake, woken)) = (Arc::clone(line), oneshot::channel());

@@ -14,7 +14,7 @@ use crate::client::error::Error;
 use crate::client::rules::start::{start, Start};
 use crate::client::timing::within;
 use crate::client::MessageQueue;
-use crate::env::Canary;
+use crate::env::{spawn, Canary};
 use crate::proto::message::names::is_retry_topic;
 
 /// How long a queue that is taken away waits for its listener before it is left for later.
@@ -84,14 +84,14 @@ impl State {
         // It outlives the rebalance that it comes of.
         let span = tracing::debug_span!(parent: None, "queue", group = core.group, topic, broker, queue_id);
         if let Handler::Scheduled(_) = self.core.handler {
-            ractor::concurrency::spawn(scheduled::run(core, owned).instrument(span));
+            spawn(scheduled::run(core, owned).instrument(span));
             return;
         }
         if let Handler::Orderly(_) = self.core.handler {
             let worker = orderly::run(Arc::clone(&core), Arc::clone(&owned));
-            ractor::concurrency::spawn(worker.instrument(span.clone()));
+            spawn(worker.instrument(span.clone()));
         }
-        ractor::concurrency::spawn(pull::run(core, owned).instrument(span));
+        spawn(pull::run(core, owned).instrument(span));
     }
 
     /// Gives queues back: nothing begins in them any more; where a listener still runs in order, the rest waits for it.

@@ -18,7 +18,7 @@ use super::owned::OwnedQueue;
 use crate::client::message::Received;
 use crate::client::timing::within;
 use crate::client::trace::ConsumeCode;
-use crate::env::Canary;
+use crate::env::{spawn, Canary};
 
 /// When a message that could be neither consumed nor handed back is tried again here.
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(5);
@@ -62,7 +62,7 @@ fn change<T>(core: &Arc<Core>, change: impl FnOnce(&mut State) -> T) -> T {
     if !row.begins && !row.waiting.is_empty() && row.workers < most {
         (row.begins, row.workers) = (true, row.workers + 1);
         drop(row);
-        ractor::concurrency::spawn(work(Arc::clone(core)));
+        spawn(work(Arc::clone(core)));
     }
     changed
 }

@@ -28,7 +28,7 @@ use crate::client::rules::ranges::in_range;
 use crate::client::rules::seats::Seat;
 use crate::client::rules::start::ConsumeFrom;
 use crate::client::MessageQueue;
-use crate::env::{Canary, Millis};
+use crate::env::{spawn, Canary, Millis};
 use crate::proto::filter::SubscriptionData;
 use crate::proto::message::names::retry_topic;
 
@@ -221,7 +221,7 @@ impl Core {
     pub fn rebalance_after(self: &Arc<Self>, pause: Duration) {
         let core = Arc::downgrade(self);
         let clock = Arc::clone(&self.client.env.clock);
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             clock.sleep(pause).await;
             if let Some(core) = core.upgrade() {
                 core.rebalance();

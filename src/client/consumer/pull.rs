@@ -16,6 +16,7 @@ use crate::client::instance::{refusal, Shared};
 use crate::client::message::Received;
 use crate::client::timing::within;
 use crate::client::MessageQueue;
+use crate::env::spawn;
 use crate::proto::filter::{ExpressionType, SubscriptionData};
 use crate::proto::remoting::requests::{PullHeader, PullResponse};
 use crate::proto::remoting::{request, response, Command};
@@ -210,7 +211,7 @@ pub(super) fn after_error(core: &Arc<Core>, owned: &OwnedQueue, error: &Error) -
         // A broker that restarted has forgotten its members.
         Some(response::SUBSCRIPTION_NOT_EXIST | response::SUBSCRIPTION_NOT_LATEST) => {
             let client = Arc::clone(&core.client);
-            ractor::concurrency::spawn(async move { client.heartbeat_all().await });
+            spawn(async move { drop(client.heartbeat_all().await) });
         }
         None => {
             owned.commit_in_doubt.store(true, Ordering::Release);

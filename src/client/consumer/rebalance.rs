@@ -20,6 +20,7 @@ use crate::client::error::ANY_BROKER;
 use crate::client::nameservers::read_body;
 use crate::client::remote::ANSWER_LIMIT;
 use crate::client::MessageQueue;
+use crate::env::spawn;
 use crate::proto::body::small::GetConsumerListByGroupResponseBody;
 use crate::proto::body::TopicRouteData;
 use crate::proto::remoting::requests::GetConsumerListByGroup;
@@ -226,6 +227,6 @@ impl State {
     /// Commits in a task of its own: a broker that does not answer holds up nothing else.
     fn commit_all(&self) {
         let core = Arc::clone(&self.core);
-        ractor::concurrency::spawn(async move { core.commit_owned().await });
+        spawn(async move { core.commit_owned().await });
     }
 }

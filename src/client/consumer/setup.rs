@@ -19,6 +19,7 @@ use super::stop::Held;
 use crate::client::error::Error;
 use crate::client::remote::ANSWER_LIMIT;
 use crate::client::{Client, MessageQueue};
+use crate::env::spawn;
 use crate::proto::body::{to_vec, CheckClientRequestBody};
 use crate::proto::filter::{ExpressionType, SubscriptionData};
 use crate::proto::message::names::{retry_topic, validate_group, validate_topic, NameFault};
@@ -168,7 +169,7 @@ impl Core {
         let (actor, _) = spawned.map_err(|error| Error::Invalid(format!("the consumer cannot start: {error}")))?;
         let _ = self.actor.set(actor);
         if self.needs_locks() {
-            ractor::concurrency::spawn(locks::keep(Arc::downgrade(self), Arc::clone(&self.client.env.clock)));
+            spawn(locks::keep(Arc::downgrade(self), Arc::clone(&self.client.env.clock)));
         }
         for topic in &topics {
             // What has no route yet is looked for again.

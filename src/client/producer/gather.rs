@@ -9,6 +9,7 @@ use super::{Inner, Producer, Target};
 use crate::client::error::Error;
 use crate::client::rules::accumulator::Accumulator;
 use crate::client::Message;
+use crate::env::spawn;
 use crate::proto::message::{batch::ITEM_OVERHEAD, properties};
 
 /// What the messages of a batch have in common: topic, and whether they wait.
@@ -37,11 +38,11 @@ impl Producer {
         };
         for full in pushed.full {
             let inner = Arc::clone(&self.inner);
-            ractor::concurrency::spawn(async move { inner.send_gathered(full).await });
+            spawn(async move { inner.send_gathered(full).await });
         }
         if let Some(number) = pushed.opened {
             let (inner, hold) = (Arc::clone(&self.inner), settings.auto_batch.unwrap_or_default().hold);
-            ractor::concurrency::spawn(async move {
+            spawn(async move {
                 inner.client.env.clock.sleep(hold).await;
                 let batch = inner.gathering.lock().expect("no holder panics").take(&kind, number);
                 if let Some(batch) = batch {

@@ -9,7 +9,7 @@ use super::{Durability, Inner, Producer, ProducerBuilder, SendError, Sent, Targe
 use crate::client::error::Error;
 use crate::client::members::Checker;
 use crate::client::{Message, Received};
-use crate::env::BoxFuture;
+use crate::env::{spawn, BoxFuture};
 use crate::proto::message::{ids, properties, sys_flag};
 use crate::proto::remoting::requests::EndTransaction;
 use crate::proto::remoting::{request, Command};
@@ -105,7 +105,7 @@ impl ProducerBuilder {
         let producer = self.join(Some(checker))?;
         let client = Arc::clone(&producer.inner.client);
         // Transactions of an earlier process may wait for their answers.
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             client.find_askers().await;
             client.heartbeat_all().await;
         });

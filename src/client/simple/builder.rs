@@ -12,6 +12,7 @@ use super::{Core, SimpleConsumer};
 use crate::client::consumer::check_subscribed;
 use crate::client::rules::ranges::in_range;
 use crate::client::{Client, ConsumeFrom, Error};
+use crate::env::spawn;
 use crate::proto::filter::{ExpressionType, SubscriptionData};
 use crate::proto::message::names::validate_group;
 
@@ -109,7 +110,7 @@ impl SimpleConsumerBuilder {
         let seat = core.client.join_consumers(&core.group, Arc::new(Member(Arc::downgrade(&core)))).await?;
         let (alive, dropped) = oneshot::channel();
         let consumer = SimpleConsumer { core: Arc::clone(&core), seat, _alive: alive };
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let _ = dropped.await;
             core.client.leave_consumers(&core.group, seat).await;
         });

@@ -13,6 +13,7 @@ use crate::client::consumer::wants;
 use crate::client::instance::refusal;
 use crate::client::timing::{within, Deadline};
 use crate::client::{ConsumeFrom, Error};
+use crate::env::spawn;
 use crate::proto::body::permission;
 use crate::proto::remoting::requests::{PopMessage, PopQueue};
 use crate::proto::remoting::{request, response, Command};
@@ -82,7 +83,7 @@ impl Core {
     /// A task outlives a caller that gives up, and gives back what the broker leases afterwards.
     async fn pop_in_task(self: &Arc<Core>, source: Source, hold: Option<Duration>) -> Result<Vec<Leased>, Error> {
         let (core, (done, result)) = (Arc::clone(self), oneshot::channel());
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             if let Err(Ok(mut unwanted)) = done.send(core.pop_and_note(&source, hold).await) {
                 // If this fails, they come back after their invisible time.
                 join_all(unwanted.iter_mut().map(|message| core.change_invisible(message, Duration::ZERO))).await;
@@ -113,7 +114,7 @@ impl Core {
             }
         };
         if !std::mem::replace(&mut state.is_watched, true) {
-            ractor::concurrency::spawn(Arc::clone(self).watch(source.clone(), pause));
+            spawn(Arc::clone(self).watch(source.clone(), pause));
         }
         result
     }

@@ -26,7 +26,7 @@ use crate::actors::state::{lock, BackCheck, FrontEnd, Node};
 use crate::broker::clients::EXPIRY_MS;
 use crate::broker::flow::ByteBudget;
 use crate::broker::pop::Holder;
-use crate::env::{Canary, ConnectionId, LogLimit, Millis};
+use crate::env::{spawn, Canary, ConnectionId, LogLimit, Millis};
 use crate::frontend::Backend;
 use crate::net::watched::Changes;
 use crate::net::{next_connection_id, CallError, Charge, Gauge};
@@ -245,7 +245,7 @@ impl Visit {
         });
         all.by_id.insert(client.id, Arc::downgrade(&client));
         all.by_holder.insert(holder, client.id);
-        ractor::concurrency::spawn(Arc::clone(&client).attend());
+        spawn(Arc::clone(&client).attend());
         Ok(Visit(client))
     }
 

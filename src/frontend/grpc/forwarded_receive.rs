@@ -17,6 +17,7 @@ use super::places::{self, Master};
 use super::receive::{deliver, nothing, while_wanted};
 use crate::actors::state::lock;
 use crate::broker::pop::{Hide, HELD_AFTER_LOSS_MS};
+use crate::env::spawn;
 use crate::net::Charge;
 use crate::ops::pop::Wanted;
 use crate::proto::grpc::handles::ReceiptHandle;
@@ -40,7 +41,7 @@ pub(super) async fn receive(
     let ((answer, answered), (delivered, is_delivered)) = (oneshot::channel(), oneshot::channel());
     let polled = async {
         let link = responses.with_room(true, client.link(master)).await?;
-        ractor::concurrency::spawn(Poll::new(call, wanted, master)?.run(link, answer, is_delivered));
+        spawn(Poll::new(call, wanted, master)?.run(link, answer, is_delivered));
         answered.await.map_err(|_| nothing())?
     };
     // After "no new message" the consumer asks again at once, and that receive goes to the next master.

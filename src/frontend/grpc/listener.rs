@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 
 use super::connection::{self, End};
 use crate::actors::state::lock;
-use crate::env::{Clock, Listener, LogLimit, Pass, SocketUse, Stream};
+use crate::env::{spawn, Clock, Listener, LogLimit, Pass, SocketUse, Stream};
 use crate::frontend::Backend;
 use crate::net::watched::Changes;
 use crate::net::{within_open_files, Budget, SessionThreads};
@@ -88,7 +88,7 @@ impl GrpcPort {
         let (stop, logged, (running, _running)) =
             (Arc::<Stop>::default(), Mutex::new(LogLimit::new(LOG_EVERY)), mpsc::channel(1));
         let port = Port { backend: Arc::clone(backend), budget, threads, logged, stop: Arc::clone(&stop), _running };
-        ractor::concurrency::spawn(Arc::new(port).accept(within_open_files(env, listener, SocketUse::Client)));
+        spawn(Arc::new(port).accept(within_open_files(env, listener, SocketUse::Client)));
         GrpcPort { clock: Arc::clone(&env.clock), stop, running }
     }
 
@@ -140,7 +140,7 @@ impl Port {
         };
         match moves {
             true => self.threads.spawn(serve),
-            false => drop(ractor::concurrency::spawn(serve)),
+            false => drop(spawn(serve)),
         }
     }
 

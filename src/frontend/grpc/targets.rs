@@ -10,7 +10,7 @@ use super::avoided::Health;
 use super::calls::Call;
 use super::links::Link;
 use super::places::{Holder, Place};
-use crate::env::Canary;
+use crate::env::{spawn, Canary};
 use crate::proto::grpc::{code, inbound, Status};
 
 /// A master that takes longer for a send counts as silent. That has to be known before the client's next attempt.
@@ -119,7 +119,7 @@ fn health(call: &Call, topic: &str, broker_name: &str, place: &Place) -> Health 
         Place::Here => avoided.on_life(broker_name),
         Place::There(master) if avoided.is_time_to_ask(broker_name, now) => {
             let (client, master) = (Arc::clone(&call.client), master.clone());
-            ractor::concurrency::spawn(async move {
+            spawn(async move {
                 let Ok(link) = client.link(&master).await else { return };
                 if link.shows_life(&client.backend).await {
                     client.backend.grpc.avoided.on_life(&master.name);

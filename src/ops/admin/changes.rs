@@ -13,7 +13,7 @@ use crate::broker::groups::GroupView;
 use crate::broker::role::MASTER_ID;
 use crate::broker::{BrokerError, Effect};
 use crate::config::broker::Update;
-use crate::env::Canary;
+use crate::env::{spawn, Canary};
 use crate::ops::only_on_master;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 use crate::proto::message::names;
@@ -66,7 +66,7 @@ async fn delete_when_confirmed(tables: Arc<Tables>, mut effects: Vec<Effect>) ->
     let later: Vec<Effect> = effects.extract_if(.., destroys).collect();
     effects.push(Effect::PersistTopics);
     let (done, outcome) = oneshot::channel();
-    ractor::concurrency::spawn(async move {
+    spawn(async move {
         let mut result = tables.apply(effects).await;
         if result.is_ok() {
             result = tables.apply(later).await;

@@ -15,7 +15,7 @@ use crate::broker::groups::GroupView;
 use crate::broker::pop::{Burial, Handle, Validity};
 use crate::broker::send_back::dead_letter;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
-use crate::env::Canary;
+use crate::env::{spawn, Canary};
 use crate::ops::send::tags_code;
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{encode_record, ids, parse, BodyCrc, NewRecord, Parsed};
@@ -91,7 +91,7 @@ impl Mover {
     /// One message at a time, so that one is in memory. The result is that of the last.
     fn spawn(self, burials: Vec<(QueueKey, Burial)>) -> oneshot::Receiver<Result<(), BrokerError>> {
         let (done, result) = oneshot::channel();
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let mut last = Ok(());
             for (queue, burial) in burials {
                 last = self.bury(&queue, burial).await;

@@ -14,7 +14,7 @@ use crate::actors::state::{lock, store_failure, Lane, Log, Node, Tables};
 use crate::broker::pop::BATCH_MAX;
 use crate::broker::send_back::fitted;
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::env::Canary;
+use crate::env::{spawn, Canary};
 use crate::ops::offsets::owed;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::receipt::Origin;
@@ -97,7 +97,7 @@ impl Mover {
         let (node, log, tables) = (Arc::clone(node), Arc::clone(log), Arc::clone(tables));
         let (mover, (first, moved)) =
             (Mover { node, log, tables, lane: lane.unmetered(), group: group.into() }, oneshot::channel());
-        ractor::concurrency::spawn(mover.run(queues, Some(first)));
+        spawn(mover.run(queues, Some(first)));
         Some(moved)
     }
 

@@ -9,7 +9,7 @@ use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
 use crate::actors::failover::REFUSED;
 use crate::actors::ha::Followed;
 use crate::broker::role::MASTER_ID;
-use crate::env::Canary;
+use crate::env::{spawn, Canary};
 use crate::ha::group::ReplicaGroup;
 use crate::ha::leadership;
 use crate::ha::member::heartbeat::is_urgent;
@@ -66,7 +66,7 @@ impl Agent {
             Command::LogUnfit(fitness) => tracing::warn!("this master {fitness}, and another member can take over"),
             Command::HandOver { to } => {
                 tracing::info!("handing the mastership over");
-                ractor::concurrency::spawn(hand_over::run(self.parts.clone(), self.myself.clone(), to));
+                spawn(hand_over::run(self.parts.clone(), self.myself.clone(), to));
             }
             Command::AllowStop => self.stop_waiters.clear(),
             Command::Resign { why, refuses_writes } => {
@@ -111,7 +111,7 @@ impl Agent {
     fn begin_promotion(&self, epoch: i32) {
         tracing::info!(epoch, "the controllers have elected this broker");
         let (role, myself) = (self.parts.role.clone(), self.myself.clone());
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let outcome = role.take_over().await;
             if let Err(why) = &outcome {
                 tracing::error!(why, "the promotion failed: opening the store again");
@@ -123,7 +123,7 @@ impl Agent {
     fn begin_alter(&self, alter: Alter) {
         let (failover, myself) = (self.parts.failover.clone(), self.myself.clone());
         let Some(request) = failover.request(Wish::Alter(alter)) else { return myself.tell(AgentMessage::Altered) };
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             match failover.links.ask_leader(&request, ALTER_LIMIT).await {
                 Ok(group) => tracing::info!(set = ?group.set, "the in-sync set has changed"),
                 Err(why) => tracing::debug!(why, "the in-sync set was not changed"),

@@ -27,6 +27,7 @@ use crate::actors::ha::FollowState;
 use crate::actors::state::options::checked_retention_policy;
 use crate::actors::state::{lock, Log, Node, Replication, Tables};
 use crate::broker::role::MASTER_ID;
+use crate::env::spawn;
 use crate::ha::member::heartbeat::Start;
 use crate::ha::member::messages::{Event, Facts};
 use crate::ha::member::Member;
@@ -98,8 +99,8 @@ impl Actor for FailoverAgent {
         (parts, file): Self::Arguments,
     ) -> Result<Option<Agent>, ActorProcessingErr> {
         let myself = AgentHandle::from(myself);
-        ractor::concurrency::spawn(wake(parts.clone(), myself.clone()));
-        ractor::concurrency::spawn(cut_off::watch(parts.clone()));
+        spawn(wake(parts.clone(), myself.clone()));
+        spawn(cut_off::watch(parts.clone()));
         let (member, wait_log) = (parts.new_member(&file), WaitLog::new(parts.node.now()));
         Ok(Some(Agent { member, parts, myself, file, wait_log, returns: 0, stop_waiters: Vec::new() }))
     }

@@ -11,7 +11,7 @@ use crate::actors::log_writer::NotConfirmed;
 use crate::actors::state::Done;
 use crate::broker::role::MASTER_ID;
 use crate::broker::Effect;
-use crate::env::Canary;
+use crate::env::{spawn, Canary};
 
 /// The set's word on one commit of the flusher; `None` where none is needed.
 pub(super) struct Confirmation(Option<Shared<BoxFuture<'static, Result<(), NotConfirmed>>>>);
@@ -53,7 +53,7 @@ impl Confirmation {
             Ok(())
         };
         let confirmed = confirmed.boxed().shared();
-        ractor::concurrency::spawn(confirmed.clone());
+        spawn(confirmed.clone().map(drop));
         Confirmation(Some(confirmed))
     }
 
@@ -61,7 +61,7 @@ impl Confirmation {
     pub(super) fn hold(&self, effects: &[Effect], done: Done) -> Done {
         let Some(confirmed) = self.0.clone().filter(|_| effects.iter().any(is_change)) else { return done };
         let (held, outcome) = oneshot::channel::<Result<(), String>>();
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let Ok(outcome) = outcome.await else { return };
             let outcome = match outcome {
                 Ok(()) => confirmed.await.map_err(|error| error.to_string()),

@@ -22,7 +22,7 @@ use crate::actors::state::{Done, FlusherMessage, Log, Node, Peers, Replication, 
 use crate::broker::admin::statistics::local_day;
 use crate::broker::clients::{Notices, TELL_EVERY_MS};
 use crate::broker::Effect;
-use crate::env::{Canary, ConnectionId, LogLimit, Pass};
+use crate::env::{spawn, Canary, ConnectionId, LogLimit, Pass};
 
 /// How often members that are silent for too long are looked for.
 const SCAN_EVERY: Duration = Duration::from_secs(10);
@@ -200,7 +200,7 @@ impl State {
             (Some(done), true) => {
                 let registered = self.arguments.registrar.registered();
                 let limit = self.arguments.node.env.clock.sleep(REGISTER_WAIT);
-                ractor::concurrency::spawn(async move {
+                spawn(async move {
                     select(pin!(registered), limit).await;
                     let _ = done.send(result);
                 });

@@ -31,7 +31,7 @@ use super::handle::RoleHandle;
 use crate::actors::address::{Address, Stopping};
 use crate::actors::failover::Phase;
 use crate::actors::state::{Node, Tables};
-use crate::env::{Clock, LogLimit, Millis};
+use crate::env::{spawn, Clock, LogLimit, Millis};
 use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
 use crate::net::{ConnectionHandle, OwnedConnection};
@@ -105,7 +105,7 @@ impl RegistrarHandle {
 
     fn retry_at(&self, clock: &Arc<dyn Clock>, at: Millis) {
         let (registrar, clock) = (self.clone(), Arc::clone(clock));
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             while clock.monotonic_ms() < at {
                 clock.sleep(Duration::from_millis(at.since(clock.monotonic_ms()))).await;
             }
@@ -115,7 +115,7 @@ impl RegistrarHandle {
 
     fn tick_after(&self, clock: &dyn Clock, pause: Duration) {
         let (registrar, pause) = (self.clone(), clock.sleep(pause));
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             pause.await;
             registrar.tell(RegistrarMessage::Tick);
         });
@@ -220,7 +220,7 @@ impl Actor for Registrar {
         let period = Duration::from_millis(settings.config.register_name_server_period.clamp(10_000, 60_000));
         myself.send_interval(period, || RegistrarMessage::Tick);
         if node.failover.is_some() {
-            ractor::concurrency::spawn(refresh(Arc::downgrade(&node), myself.clone()));
+            spawn(refresh(Arc::downgrade(&node), myself.clone()));
         }
         Ok(State {
             node,
@@ -341,7 +341,7 @@ impl State {
         let Some(connection) = connection.map(OwnedConnection) else { return };
         let (clock, goodbye) = (Arc::clone(&self.node.env.clock), self.goodbye());
         let myself = myself.clone();
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let _ = connection.call(&*clock, goodbye, UNREGISTER_LIMIT).await;
             // The NameServer may be on the list again, and this may have removed its new registration.
             let _ = myself.cast(RegistrarMessage::Tick);
@@ -368,7 +368,7 @@ impl State {
         // Routes to a master that was fenced would keep clients from the slaves, which have what it lacks.
         if self.node.role.is_fenced() {
             nameserver.told = self.change;
-            ractor::concurrency::spawn(report_fenced(Arc::clone(&self.node), nameserver.address.clone()));
+            spawn(report_fenced(Arc::clone(&self.node), nameserver.address.clone()));
             return;
         }
         if std::mem::replace(&mut nameserver.busy, true) {
@@ -381,7 +381,7 @@ impl State {
         let (known, whole) = (nameserver.accepted.take(), std::mem::take(&mut nameserver.whole));
         let myself = myself.clone();
         let change = self.change;
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let failed = |connection, error: anyhow::Error| {
                 tracing::debug!(nameserver = address, error = format!("{error:#}"), "a registration failed");
                 connection

@@ -17,6 +17,7 @@ use crate::actors::broker::slave_sync::SlaveSyncHandle;
 use crate::actors::broker::timed::TimerHandle;
 use crate::actors::state::{lock, Log, Node, Replication, Tables};
 use crate::broker::Effect;
+use crate::env::spawn;
 use crate::ha::leadership::{Command, Event, Leadership};
 use crate::nameserver::Master;
 use crate::proto::PhysicalOffset;
@@ -118,7 +119,7 @@ impl RoleOwner {
             tracing::info!(master = master.address, "leaving the master: another slave is being promoted");
         }
         let (stopped, tables) = (self.replication.replica.begin_stop(), Arc::clone(&self.tables));
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             stopped.await;
             tables.submit(vec![Effect::Register]);
             if let Some(done) = done {
@@ -129,7 +130,7 @@ impl RoleOwner {
 
     fn ask_shunned(&self, master: Master) {
         let (env, myself) = (self.node.env.clone(), self.myself.clone());
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             if let Some(standing) = standing_of(&env, &master.address).await.filter(|standing| standing.is_master) {
                 myself.notify(Event::ShunnedIsMaster { master, state_version: standing.state_version });
             }

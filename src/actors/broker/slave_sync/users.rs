@@ -15,7 +15,7 @@ use crate::actors::ha::HaState;
 use crate::actors::security::Upstream;
 use crate::actors::state::Node;
 use crate::broker::metadata_sync::{ASK_EVERY_MS, HOLD_MS, RETRY_MS};
-use crate::env::Canary;
+use crate::env::{spawn, Canary};
 use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::body::from_slice;
 use crate::proto::remoting::requests::WaitAccessChange;
@@ -31,7 +31,7 @@ pub(super) fn copy_from(node: &Arc<Node>, ha: HaState, master: String) {
         return;
     }
     let copying = Copying { round: node.access.next_copying(), node: Arc::clone(node), ha, master };
-    ractor::concurrency::spawn(async move {
+    spawn(async move {
         select(pin!(copying.node.access.copying.since(copying.round)), pin!(copying.run())).await;
     });
 }

@@ -11,7 +11,7 @@ use super::TierParts;
 use crate::actors::broker::role::serving::check_master;
 use crate::actors::state::tier::{Concern, Tier, TierHandle};
 use crate::broker::tier::{needed, HOUR_MS};
-use crate::env::{offload, Listed};
+use crate::env::{offload, spawn, Listed};
 use crate::proto::tier::{Catalog, CheckReport, Name, Object};
 use crate::store::tier::{verify, Follower, Objects, TierError};
 
@@ -37,10 +37,10 @@ impl Check {
         }
         status.check = Some(CheckReport::default());
         drop(status);
-        ractor::concurrency::spawn(Box::pin(async move {
+        spawn(async move {
             let error = self.run().await.err().map(|error| error.to_string());
             self.report(|report| (report.error, report.is_done) = (error, true));
-        }));
+        });
         Ok(())
     }
 

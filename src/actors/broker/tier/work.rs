@@ -11,7 +11,7 @@ use super::TierParts;
 use crate::actors::state::tier::{Concern, Tier, TierMessage};
 use crate::broker::metadata_sync::Marks;
 use crate::broker::tier::{self as rules, Expiry, LogFacts, Turns, Work};
-use crate::env::{Canary, Millis};
+use crate::env::{spawn, Canary, Millis};
 use crate::proto::body::config_files::ConfigFile;
 use crate::proto::tier::{Change, Dropped};
 use crate::store::tier::{Backup, TierError};
@@ -179,7 +179,7 @@ impl Worker {
         };
         let ((abort, registration), actor) = (AbortHandle::new_pair(), self.actor.clone());
         self.running = Some(abort);
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             if let Ok((changes, result)) = Abortable::new(Box::pin(job), registration).await {
                 let _ = actor.cast(TierMessage::Ended { work, changes, result });
             }

@@ -39,7 +39,7 @@ use self::site::Site;
 use self::voter::{End, Voter};
 use super::{Declined, Observation, Observer, Status};
 use crate::controller::{Change, Groups, Refusal};
-use crate::env::Env;
+use crate::env::{spawn, Env};
 use crate::proto::controller::{ControllerChange, ControllerReport};
 
 /// The pause before files that have failed are opened again.
@@ -117,7 +117,7 @@ impl Consensus {
         let (stopping, stopped) = (Notify::new(), Notify::new());
         let consensus = Arc::new(Consensus { site, voter: Mutex::default(), stopping, stopped });
         let running = Arc::clone(&consensus);
-        ractor::concurrency::spawn(scoped(&consensus.site.env, async move { running.run(files).await }.boxed()));
+        spawn(scoped(&consensus.site.env, async move { running.run(files).await }.boxed()));
         Ok(consensus)
     }
 

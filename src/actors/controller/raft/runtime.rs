@@ -95,14 +95,14 @@ impl AsyncRuntime for EnvRuntime {
     }
 }
 
-/// Not generic, so that the executor's code exists once for all of openraft's tasks.
+/// Runs a task of openraft's with the `Env` of the one that starts it.
 fn spawn_boxed(task: BoxFuture<'static, ()>) {
     let env = ENV.get();
     if env.is_simulated() {
         // A panic fails the simulation.
-        ractor::concurrency::spawn(scoped(&env, task));
+        crate::env::spawn(scoped(&env, task));
     } else {
-        ractor::concurrency::spawn(scoped(&env, AssertUnwindSafe(task).catch_unwind().map(drop)));
+        crate::env::spawn(scoped(&env, AssertUnwindSafe(task).catch_unwind().map(drop)));
     }
 }
 

@@ -16,7 +16,7 @@ use tokio::sync::Semaphore;
 
 use super::Tier;
 use crate::actors::state::{lock, Lane};
-use crate::env::Millis;
+use crate::env::{spawn, Millis};
 use crate::proto::tier::{LogRange, Name, QueueName};
 use crate::store::tier::{Block, BlockEntry, Flaw, Head, Key, QueueIndex, TierError, Value};
 use crate::store::{ConsumeQueue, StoreError};
@@ -102,7 +102,7 @@ impl Tier {
             let _ = done.send(Err(TierError::Other("too many reads wait for it".to_owned())));
             return Err(outcome);
         };
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let (_task, _turn) = (task, turns.acquire().await);
             let result = work.await;
             if !matches!(result, Err(TierError::Store(_))) {
@@ -122,7 +122,7 @@ impl Tier {
         let readers = lock(&self.reads.readers).len().max(1);
         let (tier, queue, mut room) =
             (Arc::clone(self), Arc::clone(queue), self.store.tier.cache().bytes_max() / 2 / readers);
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let mut found = tier.find(&queue, offset).await;
             for _ in 0..=AHEAD_BLOCKS {
                 // The reader hears of a failure when it gets there.
@@ -137,7 +137,7 @@ impl Tier {
                 if tier.store.tier.cache().get(key).is_none() && !lock(&tier.reads.fetching).contains_key(&key) {
                     let permit = Arc::clone(&tier.reads.ahead_gets).acquire_owned().await;
                     let (tier, queue) = (Arc::clone(&tier), Arc::clone(&queue));
-                    ractor::concurrency::spawn(async move { drop((tier.block(&queue, &range, entry).await, permit)) });
+                    spawn(async move { drop((tier.block(&queue, &range, entry).await, permit)) });
                 }
                 found = tier.locate(&queue, entry.end, near).await;
             }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::reader::{name_of, Load};
 use super::Tier;
 use crate::actors::state::{Lane, Log};
-use crate::env::Millis;
+use crate::env::{spawn, Millis};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::tier::{Block, Head, PositionPage, TierError, Value};
 use crate::store::{Boundary, ConsumeQueue, StoreError};
@@ -47,7 +47,7 @@ impl Log {
         if let Some(tier) = self.tier.get().filter(|_| read.start < queue.min().0) {
             tier.read_ahead(queue, read.end);
         } else if let Some(job) = self.store.preload_job(queue, read) {
-            ractor::concurrency::spawn(job);
+            spawn(job);
         }
     }
 

@@ -26,7 +26,7 @@ use super::service::{has_short_response, BrokerService};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::published::Subscriber;
 use crate::actors::state::lock;
-use crate::env::{ConnectionId, Env, LogLimit, Pass};
+use crate::env::{spawn, ConnectionId, Env, LogLimit, Pass};
 use crate::frontend::Backend;
 use crate::net::{Budget, ConnectionHandle, Entrance, Gauge, Output, Service, SessionThreads};
 use crate::proto::remoting::{Head, RawFrame};
@@ -82,7 +82,7 @@ impl MemberService {
             logged: Mutex::new(LogLimit::new(LOG_EVERY)),
         });
         service.attach(backend);
-        ractor::concurrency::spawn(wake_at_changes(Arc::downgrade(&service), failover.watch()));
+        spawn(wake_at_changes(Arc::downgrade(&service), failover.watch()));
         service
     }
 

@@ -25,7 +25,7 @@ use crate::broker::log_progress::{HeldProgress, LogProgress};
 use crate::broker::metadata_sync::{rest_ms, PROGRESS_EVERY_MS};
 use crate::broker::table_copy::Question;
 use crate::broker::Effect;
-use crate::env::Millis;
+use crate::env::{spawn, Millis};
 use crate::net::watched::Changes;
 use crate::proto::body::DeletedTopics;
 use crate::proto::PhysicalOffset;
@@ -84,7 +84,7 @@ impl Mirror {
     /// Copies from each master that the standing names, until [`Mirror::stop`].
     pub(super) fn start(self: &Arc<Self>) {
         let (mirror, round) = (Arc::clone(self), self.round.count());
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             while mirror.round.count() == round {
                 match Source::of(&mirror.failover.standing()) {
                     Some(source) => mirror.copy_from(source, round).await,

@@ -21,7 +21,7 @@ use crate::broker::log_progress::{HeldProgress, LogProgress};
 use crate::broker::metadata_sync::{rest_ms, Marks, ASK_EVERY_MS, RETRY_MS};
 use crate::broker::offsets::Teller;
 use crate::broker::Effect;
-use crate::env::Canary;
+use crate::env::{spawn, Canary};
 use crate::proto::body::DeletedTopics;
 use crate::proto::PhysicalOffset;
 use crate::store::Trouble;
@@ -106,7 +106,7 @@ impl Poller {
         let MetadataSyncArguments { node, log, replication, .. } = &self.arguments;
         let (node, log, replication) = (Arc::clone(node), Arc::clone(log), Arc::clone(replication));
         let (seen, numbered_at, myself) = (self.seen, self.numbered_at, myself.clone());
-        ractor::concurrency::spawn(async move {
+        spawn(async move {
             let outcome = poll(&node, &log, &replication, &master, seen, numbered_at).await;
             let outcome = outcome.map(Box::new).inspect_err(|_| master.close());
             // An actor that is gone means that the broker is stopping.
