@@ -43,7 +43,8 @@ impl Bench {
         let options =
             StoreOptions { index_enabled: false, segment_size: 256 << 20, ..StoreOptions::new(directory.path()) };
         let opened = runtime.block_on(open(&env(), options)).expect("an open store");
-        let (store, mut writer) = (opened.store, opened.writer);
+        let store = opened.store;
+        let mut writer = opened.writer;
         writer.set_deduplication(Deduplication::new(KEYS as usize));
         let mut batch = AppendBatch::default();
         let queue = store.queue_or_create("TopicTest", 0).expect("a queue");

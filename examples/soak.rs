@@ -52,7 +52,8 @@ fn main() -> ExitCode {
         let own = std::env::current_exe().expect("the operating system knows it");
         own.parent().and_then(Path::parent).expect("it lies in target/…/examples").join(name)
     };
-    let (metaq, sim) = (args.metaq.unwrap_or_else(|| beside("metaq")), args.sim.unwrap_or_else(|| beside("sim")));
+    let metaq = args.metaq.unwrap_or_else(|| beside("metaq"));
+    let sim = args.sim.unwrap_or_else(|| beside("sim"));
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     let runtime = runtime.expect("threads can be started");
     let end = Instant::now() + Duration::from_secs_f64(args.minutes * 60.0);

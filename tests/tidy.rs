@@ -154,7 +154,8 @@ impl Source {
     fn paths(&self) -> Vec<Vec<String>> {
         let lines =
             shipped_lines(&self.text).map(|(_, line)| line).filter(|line| !line.starts_with("pub use crate::compat::"));
-        let (code, mut paths) = (lines.collect::<Vec<_>>().join("\n"), Vec::new());
+        let code = lines.collect::<Vec<_>>().join("\n");
+        let mut paths = Vec::new();
         for (at, _) in code.match_indices("crate::").chain(code.match_indices("super::")) {
             if !code[..at].ends_with("::") {
                 expand(&self.module(), &mut &code[at..], &mut paths);
@@ -269,7 +270,8 @@ fn check_actors(sources: &[Source], findings: &mut Vec<String>) {
 }
 
 fn findings(sources: &[Source]) -> Vec<String> {
-    let (allowed, mut findings) = (allowed(), Vec::new());
+    let allowed = allowed();
+    let mut findings = Vec::new();
     for source in
         sources.iter().filter(|source| !source.name.ends_with("tests.rs") || !RULES.contains(&&*source.module()[0]))
     {

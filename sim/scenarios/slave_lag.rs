@@ -33,7 +33,8 @@ pub const SCENARIO: Scenario = Scenario {
 };
 
 fn clogged_link(d: &mut Draw<'_>) -> Fault {
-    let (from, to) = (d.roster.brokers[0].clone(), d.random.pick(&d.roster.slaves).clone());
+    let from = d.roster.brokers[0].clone();
+    let to = d.random.pick(&d.roster.slaves).clone();
     Fault::Net(NetFault::Clog { from, to, for_us: d.random.between(1_000_000, 5_000_000) })
 }
 

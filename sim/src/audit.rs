@@ -55,8 +55,10 @@ impl Summary {
 
     /// One line.
     pub fn text(&self) -> String {
-        let (hours, cpu) = (self.simulated_s / 3_600.0, self.cpu_ms as f64 / 1e3);
-        let (differed, failed) = (self.differed.len(), self.failed.len());
+        let hours = self.simulated_s / 3_600.0;
+        let cpu = self.cpu_ms as f64 / 1e3;
+        let differed = self.differed.len();
+        let failed = self.failed.len();
         format!(
             "{} runs made twice, {differed} differed, {failed} failed; {hours:.1} simulated hours, {cpu:.0} s of CPU",
             self.compared
@@ -69,10 +71,12 @@ impl Audit {
     pub fn run(&self, tell: &(dyn Fn(&Summary) + Sync)) -> Summary {
         let summary = Mutex::new(Summary::default());
         let lock = || summary.lock().unwrap_or_else(PoisonError::into_inner);
-        let (count, scenarios) = (self.runs.end.saturating_sub(self.runs.start), self.scenarios.len() as u64);
+        let count = self.runs.end.saturating_sub(self.runs.start);
+        let scenarios = self.scenarios.len() as u64;
         in_parallel(self.jobs, count as usize, &|index| {
             let number = self.runs.start + index as u64;
-            let (scenario, seed) = (self.scenarios[(number % scenarios) as usize], number / scenarios);
+            let scenario = self.scenarios[(number % scenarios) as usize];
+            let seed = number / scenarios;
             let runs = [&self.binary, &self.other].map(|binary| child(binary, scenario, seed, &Default::default()));
             let mut summary = lock();
             summary.add(&runs[0], &runs[1]);

@@ -164,7 +164,9 @@ impl Door {
         (what, name): (&'static str, &str),
         work: impl FnOnce(&mut State, Duration, Option<BucketFault>) -> Result<T, BucketError> + Send + 'static,
     ) -> BucketCall<'_, T> {
-        let (bucket, node, name) = (self.bucket.clone(), self.node, name.to_owned());
+        let bucket = self.bucket.clone();
+        let node = self.node;
+        let name = name.to_owned();
         Box::pin(async move {
             let now = bucket.agenda.now();
             let (fault, mut delay_us, is_unreachable) = {
@@ -178,7 +180,8 @@ impl Door {
                 Some(BucketFault::BucketSlow { later_us, .. }) => delay_us += later_us,
                 _ => {}
             }
-            let ((done, result), arrives) = (oneshot::channel(), now + Duration::from_micros(delay_us));
+            let (done, result) = oneshot::channel();
+            let arrives = now + Duration::from_micros(delay_us);
             self.bucket.agenda.at(arrives, move || {
                 bucket.trace.note(node, what, &[], &name);
                 let outcome = match fault {
@@ -202,7 +205,8 @@ fn lost() -> BucketError {
 /// A log position up to which an object of this name holds the log, as far as the name says.
 fn reach_of(name: &str) -> Option<u64> {
     let mut parts = name.rsplit('/');
-    let (mut numbers, kind) = (parts.next()?.split('-'), parts.next()?);
+    let mut numbers = parts.next()?.split('-');
+    let kind = parts.next()?;
     numbers.nth(usize::from(kind == "tail")).filter(|_| kind != "backup")?.parse().ok()
 }
 

@@ -127,7 +127,8 @@ impl Campaign {
     pub fn run(&self, failed: &(dyn Fn(&ChildRun) + Sync), progress: &(dyn Fn(&Summary) + Sync)) -> Summary {
         let stopwatch = Stopwatch::start();
         let summary = Mutex::new(Summary { commit: commit(), first_seed: self.first_seed, ..Summary::default() });
-        let (told, over) = (Mutex::new(0), AtomicBool::new(false));
+        let told = Mutex::new(0);
+        let over = AtomicBool::new(false);
         in_parallel(self.jobs, usize::MAX, &|index| {
             if over.load(Ordering::Relaxed) || stopwatch.elapsed() >= self.lasts {
                 over.store(true, Ordering::Relaxed);
@@ -220,7 +221,8 @@ impl Summary {
 
     /// One line for those who wait.
     pub fn progress(&self) -> String {
-        let (hours, speed) = (self.simulated_s / 3_600.0, self.simulated_s / self.wall_s.max(0.001));
+        let hours = self.simulated_s / 3_600.0;
+        let speed = self.simulated_s / self.wall_s.max(0.001);
         let failed = self.failures.len();
         format!("{} runs, {failed} failed, {hours:.1} simulated hours, {speed:.0} times real time", self.runs)
     }
@@ -232,7 +234,9 @@ impl Summary {
             "scenario", "runs", "failed", "simulated h", "mark", "ms/run"
         );
         for (name, Part { runs, failed, simulated_s, reached, cpu_ms }) in &self.scenarios {
-            let (hours, percent, each_ms) = (simulated_s / 3_600.0, reached * 100 / runs, cpu_ms / runs);
+            let hours = simulated_s / 3_600.0;
+            let percent = reached * 100 / runs;
+            let each_ms = cpu_ms / runs;
             let _ = writeln!(text, "{name:<32} {runs:>6} {failed:>6} {hours:>11.2} {percent:>4} % {each_ms:>6}");
         }
         text

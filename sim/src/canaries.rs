@@ -425,7 +425,9 @@ pub fn make_small(binary: &Path, hunt: &Hunt) -> Option<Small> {
     })?;
     let mut plan = scenarios::find(hunt.scenario)?.plan(hunt.seeds - 1);
     plan.canaries.insert(planted.canary);
-    let (binary, runs_max, cpu_ms_max) = (binary.to_owned(), usize::MAX, SHRINK_CPU_MS);
+    let binary = binary.to_owned();
+    let runs_max = usize::MAX;
+    let cpu_ms_max = SHRINK_CPU_MS;
     let effort = Effort { binary, jobs: 1, runs_max, cpu_ms_max, schedules: 2 };
     let Shrunk { plan: small, runs, cpu_ms, .. } = shrink(&plan, &effort, &|_, _| {})?;
     let faults = [&small, &plan].map(|plan| plan.faults.len() + plan.lasting.len());
@@ -467,9 +469,10 @@ pub fn table(hunts: &[Hunt]) -> String {
     }
     let mut seeds: Vec<u64> = hunts.iter().map(|hunt| hunt.seeds).collect();
     seeds.sort_unstable();
-    let (found, cpu) =
-        (hunts.iter().filter(|hunt| hunt.found).count(), hunts.iter().map(|hunt| hunt.cpu_ms).sum::<u64>());
-    let (median, most) = (seeds.get(seeds.len() / 2).unwrap_or(&0), seeds.last().unwrap_or(&0));
+    let found = hunts.iter().filter(|hunt| hunt.found).count();
+    let cpu = hunts.iter().map(|hunt| hunt.cpu_ms).sum::<u64>();
+    let median = seeds.get(seeds.len() / 2).unwrap_or(&0);
+    let most = seeds.last().unwrap_or(&0);
     text + &format!(
         "{found} of {} found; seeds: median {median}, most {most}; {:.1} s of CPU\n",
         hunts.len(),

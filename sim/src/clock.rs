@@ -92,7 +92,8 @@ impl Oscillator {
 
     /// Wall-clock time as this machine believes it.
     pub fn now(&self) -> Millis {
-        let (now, state) = (self.agenda.now(), self.lock());
+        let now = self.agenda.now();
+        let state = self.lock();
         if let Some(frozen) = state.frozen {
             marks::mattered("clock_freeze");
             return frozen;
@@ -192,7 +193,9 @@ mod tests {
             let clock = world.env(node).clock;
             for ppm in [200, -200, 100_000, -100_000] {
                 world.oscillator(node).drift(ppm);
-                let (wall, own, real) = (clock.now(), clock.monotonic(), world.now());
+                let wall = clock.now();
+                let own = clock.monotonic();
+                let real = world.now();
                 clock.sleep(Duration::from_secs(1_000)).await;
                 let counted = clock.monotonic() - own;
                 assert!(counted >= Duration::from_secs(1_000) && counted < Duration::from_millis(1_000_100));
@@ -206,7 +209,8 @@ mod tests {
     #[test]
     fn a_drifting_machine_s_timers_drift_too() {
         simulate(1, |world| async move {
-            let (fast, right) = (world.add_node("fast"), world.add_node("right"));
+            let fast = world.add_node("fast");
+            let right = world.add_node("right");
             world.oscillator(fast).drift(100_000);
             let waited = |node| {
                 let clock = world.clone();
@@ -218,7 +222,8 @@ mod tests {
                     (clock.now() - from).as_millis()
                 })
             };
-            let (fast, right) = (waited(fast).await.unwrap(), waited(right).await.unwrap());
+            let fast = waited(fast).await.unwrap();
+            let right = waited(right).await.unwrap();
             assert!((110_000..110_010).contains(&fast), "100,000 ppm too fast: {fast} ms");
             assert!((121_000..121_010).contains(&right), "{right} ms");
         });
@@ -228,7 +233,8 @@ mod tests {
     fn the_wall_clock_jumps_swings_and_stands_still_and_waits_do_not_care() {
         simulate(1, |world| async move {
             let node = world.add_node("machine");
-            let (clock, oscillator) = (world.env(node).clock, world.oscillator(node));
+            let clock = world.env(node).clock;
+            let oscillator = world.oscillator(node);
             let began = clock.now();
             oscillator.shift(-3_600_000);
             assert_eq!(clock.now().0 - began.0, -3_600_000);
@@ -244,7 +250,8 @@ mod tests {
                 clock.sleep(Duration::from_secs(1)).await;
                 seen.push(clock.now().0 - began.0 - world.now().as_millis() as i64);
             }
-            let (low, high) = (seen.iter().min().unwrap(), seen.iter().max().unwrap());
+            let low = seen.iter().min().unwrap();
+            let high = seen.iter().max().unwrap();
             assert!((1_900..=2_000).contains(&(high - low)), "from {low} to {high}");
             oscillator.swing(0, Duration::ZERO);
             assert!(clock.now().0 - began.0 - (world.now().as_millis() as i64) < 10);

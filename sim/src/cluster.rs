@@ -121,7 +121,8 @@ impl Cluster {
         let brokers: Vec<NodeId> = roster.brokers.iter().map(machine).collect();
         let mut slaves = Vec::new();
         for (index, name) in roster.slaves.iter().enumerate() {
-            let (broker, id) = (index / plan.slaves, (index % plan.slaves) as u64 + 1);
+            let broker = index / plan.slaves;
+            let id = (index % plan.slaves) as u64 + 1;
             slaves.push(Slave { node: machine(name), broker, id });
         }
         let copies = brokers.iter().enumerate().map(|(broker, master)| {
@@ -132,7 +133,8 @@ impl Cluster {
         let config = plan.config().expect("a plan that was read or drawn has good settings");
         let admin = world.add_node("admin");
         let groups = plan.groups().into_iter().map(str::to_owned).collect();
-        let (world, named) = (world.clone(), plan.named);
+        let world = world.clone();
+        let named = plan.named;
         let masters = brokers.iter().map(|first| Mutex::new(Masters::new(*first))).collect();
         let replicas = brokers.iter().enumerate().map(|(broker, master)| {
             let slaves = slaves.iter().filter(|slave| slave.broker == broker).map(|slave| slave.node);
@@ -154,18 +156,21 @@ impl Cluster {
             quorum,
         };
         for node in &cluster.nameservers {
-            let (node, settings) = (*node, plan.nameserver_config().expect("a plan has good settings"));
+            let node = *node;
+            let settings = plan.nameserver_config().expect("a plan has good settings");
             world.set_program(node, move |world| run_nameserver(world, node, settings.clone()));
             world.run_program(node);
         }
         for (index, node) in cluster.brokers.iter().enumerate() {
-            let (node, config) = (*node, cluster.settings_of(index));
+            let node = *node;
+            let config = cluster.settings_of(index);
             world.set_program(node, move |world| run_broker(world, node, config.clone()));
             world.run_program(node);
             cluster.make_topic(index).await;
         }
         for slave in &cluster.slaves {
-            let (node, config) = (slave.node, cluster.settings_of_slave(slave));
+            let node = slave.node;
+            let config = cluster.settings_of_slave(slave);
             world.set_program(node, move |world| run_broker(world, node, config.clone()));
             world.run_program(node);
         }
@@ -198,7 +203,9 @@ impl Cluster {
 
     /// The master's machine is lost for good, and a slave goes on in its place.
     pub async fn replace_by(&mut self, slave: Slave) {
-        let (lost, node, config) = (self.brokers[slave.broker], slave.node, self.settings_of(slave.broker));
+        let lost = self.brokers[slave.broker];
+        let node = slave.node;
+        let config = self.settings_of(slave.broker);
         self.master_changes();
         self.world.set_program(lost, |_| {});
         for gone in [lost, node] {
@@ -232,7 +239,8 @@ impl Cluster {
         let old = Slave { node: self.brokers[slave.broker], broker: slave.broker, id };
         self.brokers[slave.broker] = slave.node;
         self.master_changes();
-        let (master, demoted) = (self.settings_of(slave.broker), self.settings_of_slave(&old));
+        let master = self.settings_of(slave.broker);
+        let demoted = self.settings_of_slave(&old);
         self.world.set_program(slave.node, move |world| run_broker(world, slave.node, master.clone()));
         self.world.set_program(old.node, move |world| run_broker(world, old.node, demoted.clone()));
         self.slaves.retain(|other| other.node != slave.node);
@@ -274,7 +282,8 @@ impl Cluster {
 
     fn settings_of_slave(&self, slave: &Slave) -> BrokerSettings {
         let mut settings = self.settings_of(slave.broker);
-        (settings.config.broker_role, settings.config.broker_id) = (BrokerRole::Slave, slave.id);
+        settings.config.broker_role = BrokerRole::Slave;
+        settings.config.broker_id = slave.id;
         settings
     }
 
@@ -421,13 +430,15 @@ impl Cluster {
     }
 
     async fn find(&self, queue: Queue) -> Result<(), ClientError> {
-        let (world, nameservers) = (self.world.clone(), self.nameserver_addresses());
+        let world = self.world.clone();
+        let nameservers = self.nameserver_addresses();
         Consumer::new(world, self.admin, &nameservers, queue, AUDITORS).find_all().await
     }
 }
 
 fn run_nameserver(world: &World, node: NodeId, settings: NameServerSettings) {
-    let (world, env) = (world.clone(), world.env(node));
+    let env = world.env(node);
+    let world = world.clone();
     let address = SocketAddr::new(world.ip(node).into(), NAMESERVER_PORT);
     world.clone().spawn(node, async move {
         let start = async {
@@ -448,7 +459,8 @@ fn run_nameserver(world: &World, node: NodeId, settings: NameServerSettings) {
 
 /// Runs a broker. It must start, whatever happened to its store before, and keep running until it is asked to stop.
 fn run_broker(world: &World, node: NodeId, settings: BrokerSettings) {
-    let (world, env) = (world.clone(), crate::ledger::watch(world, node, &settings.config));
+    let env = crate::ledger::watch(world, node, &settings.config);
+    let world = world.clone();
     let address = SocketAddr::new(world.ip(node).into(), BROKER_PORT);
     let (stop, asked_to_stop) = oneshot::channel();
     world.can_be_stopped(node, stop);
@@ -482,10 +494,12 @@ fn run_broker(world: &World, node: NodeId, settings: BrokerSettings) {
 fn with_changes(world: &World, node: NodeId, env: &Env, mut changed: BrokerSettings) -> anyhow::Result<BrokerSettings> {
     let config = &changed.config;
     let text = SettingsFile::read_if_there(&*env.disk, &config.settings_path())?;
-    let (broker_role, broker_id) = (config.broker_role, config.broker_id);
+    let broker_role = config.broker_role;
+    let broker_id = config.broker_id;
     security::apply(world, node, &mut changed)?;
     changed.apply(&text)?;
-    (changed.config.broker_role, changed.config.broker_id) = (broker_role, broker_id);
+    changed.config.broker_role = broker_role;
+    changed.config.broker_id = broker_id;
     Ok(changed)
 }
 

@@ -68,7 +68,8 @@ async fn carry_out(world: &World, node: NodeId, steps: &[Step], promised: &Promi
     let Promised { appended, acknowledged, living, anytime } = promised;
     let mut env = world.env(node);
     let mut opened = open(&env, options()).await.unwrap();
-    let (mut master, mut ends) = (None, Vec::new());
+    let mut master = None;
+    let mut ends = Vec::new();
     let next = || appended.replace(appended.get() + 1);
     for step in steps {
         let Opened { writer, dispatcher, store, .. } = &mut opened;
@@ -136,7 +137,8 @@ async fn from_master(world: &World, master: &mut Option<Opened>, message: u64, l
         *master = open(&env, options()).await.ok();
     }
     let Opened { writer, store, .. } = master.as_mut().unwrap();
-    let (from, mut bytes) = (writer.end().0, Vec::new());
+    let from = writer.end().0;
+    let mut bytes = Vec::new();
     append(&env, writer, message, len, KEY).await.unwrap();
     // Byte by byte, since a segment may end on the way.
     (from..writer.end().0).for_each(|at| assert!(store.transfer(PhysicalOffset(at), 1, &mut bytes).unwrap()));
@@ -291,7 +293,8 @@ fn config_files_are_complete_at_every_moment() {
         loop {
             let choices = &mut odometer;
             simulate(1, |world| async move {
-                let (node, saved) = (world.add_node("broker"), Cell::new(1));
+                let node = world.add_node("broker");
+                let saved = Cell::new(1);
                 let env = world.env(node);
                 env.disk.create_dir_all(Path::new("/data")).unwrap();
                 let (mut file, _) = ConfigFile::open(env.disk.clone(), PATH.into(), 10_000, parse).unwrap();

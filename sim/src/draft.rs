@@ -87,7 +87,8 @@ impl Draft {
         self.fit_workloads();
         self.plan.faults.sort_by_key(|timed| timed.at_us);
         let mut random = self.random("habits");
-        let (bursts, seeks) = (random.chance(400), random.chance(300));
+        let bursts = random.chance(400);
+        let seeks = random.chance(300);
         if bursts && !self.is_usual {
             self.bursts(self.random("bursts"));
         }
@@ -150,7 +151,8 @@ impl Draft {
     /// Three controllers elect the master among three members of each broker. Returns the layout, to be changed.
     pub fn failover(&mut self) -> &mut Layout {
         if self.plan.failover.is_none() {
-            (self.plan.nameservers, self.plan.slaves) = (3, 2);
+            self.plan.nameservers = 3;
+            self.plan.slaves = 2;
         }
         self.plan.failover.get_or_insert_default()
     }
@@ -274,7 +276,8 @@ impl Draft {
         for client in &mut self.plan.clients {
             if let Client::Producer { sends, .. } = client {
                 for send in sends.iter_mut().filter(|send| send.timer_ms > 0) {
-                    let (chosen, near) = (random.chance(per_mille), random.below(2) == 0);
+                    let chosen = random.chance(per_mille);
+                    let near = random.below(2) == 0;
                     let end = u64::from(send.timer_ms) + 1_000;
                     let at = if near { random.between(end.saturating_sub(1_500), end) } else { random.between(1, end) };
                     send.recall_ms = if chosen { at.max(1) as u32 } else { 0 };
@@ -358,7 +361,8 @@ impl Draft {
         let first = self.plan.faults.len();
         self.aimed(times, names, &[Moment::LogWrite]);
         for trigger in self.plan.faults[first..].iter_mut().flat_map(|timed| &mut timed.after) {
-            (trigger.delay_us, trigger.within_us) = (trigger.delay_us % SYNC_MIN_US, 0);
+            trigger.delay_us %= SYNC_MIN_US;
+            trigger.within_us = 0;
         }
         self
     }
@@ -385,9 +389,11 @@ impl Draft {
     fn aim_from(&mut self, first: usize, moments: &[Moment]) -> &mut Draft {
         for index in first..self.plan.faults.len() {
             let mut random = self.random(&format!("aim {index}"));
-            let (timed, event) = (&mut self.plan.faults[index], random.pick(moments).clone());
+            let timed = &mut self.plan.faults[index];
+            let event = random.pick(moments).clone();
             let on = timed.fault.machine().filter(|machine| event.is_at_server() && machine.starts_with("broker"));
-            let (nth, most_us) = (*random.pick(&[1, 1, 1, 2, 3]), *random.pick(&AIM_US));
+            let nth = *random.pick(&[1, 1, 1, 2, 3]);
+            let most_us = *random.pick(&AIM_US);
             timed.after = Some(Trigger { event, on, nth, delay_us: random.below(most_us), within_us: AIM_WITHIN_US });
         }
         self

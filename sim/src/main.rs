@@ -200,7 +200,8 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Action::Run { which, json, branch } => play(&which, Watch { print: false, branch }, json),
         Action::Replay { which, filter } => replay(&which, &filter),
         Action::Shrink { which, out, jobs, runs, cpu } => {
-            let (binary, cpu_ms_max) = (std::env::current_exe()?, cpu * 1_000);
+            let binary = std::env::current_exe()?;
+            let cpu_ms_max = cpu * 1_000;
             explain::shrink(&which.plan()?, out, Effort { binary, jobs, runs_max: runs, cpu_ms_max, schedules: 2 })
         }
         Action::Show { which, out, compare } => explain::show(&which.plan()?, &which.words(), out, compare),
@@ -253,7 +254,8 @@ fn verdict(which: &Which, plan: &Plan, outcome: &Outcome, json: bool) -> anyhow:
 
 /// Hunts planted bugs and prints the table.
 fn hunt_canaries(only: &str, jobs: usize, json: bool, shrink: bool, quick: bool) -> anyhow::Result<ExitCode> {
-    let (binary, small) = (std::env::current_exe()?, Mutex::new(Vec::new()));
+    let binary = std::env::current_exe()?;
+    let small = Mutex::new(Vec::new());
     let earlier = if quick { canaries::KEPT_TABLE } else { "" };
     let hunts = canaries::hunt_all(&binary, only, earlier, jobs, &|hunt| {
         let state = if hunt.found { "found" } else { "NOT FOUND" };

@@ -330,7 +330,8 @@ impl Plan {
             (0..self.brokers).flat_map(|broker| roles.iter().map(move |role| role::of(role, broker))).collect()
         };
         let nameservers = vec![role::LEADER.to_owned(), role::FOLLOWER.to_owned()];
-        let (brokers, slaves) = (of_each(&[role::MASTER]), of_each(&[role::SLAVE, role::LAST_SLAVE]));
+        let brokers = of_each(&[role::MASTER]);
+        let slaves = of_each(&[role::SLAVE, role::LAST_SLAVE]);
         Roster { nameservers, brokers, slaves, ..roster }
     }
 

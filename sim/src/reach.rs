@@ -68,7 +68,8 @@ impl Reader<'_> {
 
     /// Deaths and lives of machines.
     fn machine(&mut self, event: &Noted) {
-        let (node, is_broker) = (event.node, self.is(event.node, "broker-"));
+        let node = event.node;
+        let is_broker = self.is(event.node, "broker-");
         sometimes!(
             matches!(event.what, "killed" | "power cut" | "paused") && self.connected.contains(&node),
             "a connected client died or stood still"

@@ -79,7 +79,8 @@ async fn refuses(cluster: &Cluster, node: NodeId) -> bool {
 /// The files of both, as running processes see them.
 fn compare(cluster: &Cluster, slave: &Slave) -> Result<(), String> {
     let world = &cluster.world;
-    let (theirs, own) = (files(world, cluster.brokers[slave.broker])?, files(world, slave.node)?);
+    let theirs = files(world, cluster.brokers[slave.broker])?;
+    let own = files(world, slave.node)?;
     same_log(&theirs, &own, world.disk(slave.node).has_lied())
         .map_err(|place| format!("{} differs from its master at {place}", world.name(slave.node)))
 }

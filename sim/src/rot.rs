@@ -27,7 +27,8 @@ pub fn flip(
     let disk = disk_of(world, victim);
     let mut records = Vec::new();
     for entry in disk.read_dir(Path::new(LOG)).unwrap_or_default() {
-        let (path, base) = (Path::new(LOG).join(&entry.name), entry.name.parse().unwrap_or(0_u64));
+        let path = Path::new(LOG).join(&entry.name);
+        let base = entry.name.parse().unwrap_or(0_u64);
         let Ok(file) = disk.open(&path, OpenMode::Read) else { continue };
         let mut bytes = vec![0; file.len().unwrap_or(0) as usize];
         if file.read_at(0, &mut bytes).is_err() {
@@ -35,7 +36,8 @@ pub fn flip(
         }
         let mut at = 0;
         while let Ok(Parsed::Record(record)) = parse(&bytes[at..], BodyCrc::Verify) {
-            let (len, begins) = (record.bytes().len(), base + at as u64);
+            let len = record.bytes().len();
+            let begins = base + at as u64;
             if let Some(message) = message_of(&record).ok().filter(|_| part.contains(&begins)) {
                 let behind_body = record.topic_bytes().len() + 1 + record.properties_bytes().len() + 2;
                 let body = len - behind_body - record.body().len();

@@ -66,7 +66,8 @@ async fn look(cluster: &Cluster, bounds: Bounds, nameserver: usize, pairs: &[Pai
         if state(cluster, nameserver, broker) != pair.state {
             continue;
         }
-        let (name, lasts) = (world.name(cluster.members()[broker]), asked.saturating_sub(pair.since));
+        let name = world.name(cluster.members()[broker]);
+        let lasts = asked.saturating_sub(pair.since);
         let named = known.contains(&name);
         if pair.state.hears && !named && lasts > bounds.registered + START_LIMIT {
             let finding =
@@ -83,7 +84,8 @@ async fn look(cluster: &Cluster, bounds: Bounds, nameserver: usize, pairs: &[Pai
 
 /// A NameServer hears a broker if both run and packets pass both ways.
 fn state(cluster: &Cluster, nameserver: usize, broker: usize) -> State {
-    let (nameserver, broker) = (cluster.nameservers[nameserver], cluster.members()[broker]);
+    let nameserver = cluster.nameservers[nameserver];
+    let broker = cluster.members()[broker];
     let world = &cluster.world;
     let hears = world.is_up(nameserver) && world.is_serving(broker) && world.is_linked(nameserver, broker);
     let lives = (world.incarnation(nameserver), world.incarnation(broker));

@@ -88,7 +88,8 @@ fn latch_panics() {
     std::panic::set_hook(Box::new(move |info| {
         // Outside a simulation the time is unknown, inside it every panic is one of some task.
         let place = TimeHandle::try_current().map_or(String::new(), |time| {
-            let (at, (node, name)) = (time.elapsed(), current_machine());
+            let at = time.elapsed();
+            let (node, name) = current_machine();
             tap::send(|| Observed::Said { at, node, what: "panic", text: format!("PANIC {info}") });
             format!("at {:.6} s on {name}: ", at.as_secs_f64())
         });
@@ -116,7 +117,8 @@ pub(crate) fn run_observed(plan: &Plan, watch: Watch, mut reader: Option<&mut dy
     }
     let scenario = plan.scenario().expect("a plan of a scenario");
     let plan = plan.clone();
-    let ((send, outcome), (tap, observed)) = (mpsc::channel(), mpsc::channel());
+    let (send, outcome) = mpsc::channel();
+    let (tap, observed) = mpsc::channel();
     let thread = std::thread::Builder::new().name("simulation".to_owned()).stack_size(STACK_BYTES);
     let simulation = move || {
         if watch.print {
@@ -125,7 +127,8 @@ pub(crate) fn run_observed(plan: &Plan, watch: Watch, mut reader: Option<&mut dy
         drop(send.send(simulate(scenario, plan, watch)));
     };
     let thread = thread.spawn(simulation).expect("a thread starts");
-    let (stopwatch, mut looked) = (Stopwatch::start(), Duration::ZERO);
+    let stopwatch = Stopwatch::start();
+    let mut looked = Duration::ZERO;
     let violation = loop {
         match &mut reader {
             Some(read) => match observed.recv_timeout(LOOK_EVERY) {
@@ -151,7 +154,8 @@ pub(crate) fn run_observed(plan: &Plan, watch: Watch, mut reader: Option<&mut dy
             break Some(Violation::new("time limit", finding));
         }
     };
-    let (zero, recording) = (Duration::ZERO, Recording::default());
+    let zero = Duration::ZERO;
+    let recording = Recording::default();
     Outcome { violation, hash: 0, events: 0, simulated: zero, began: zero, recording }
 }
 
@@ -176,7 +180,9 @@ fn simulate(scenario: &'static Scenario, plan: Plan, watch: Watch) -> Outcome {
     }));
     let (world, time) = world.lock().unwrap_or_else(PoisonError::into_inner).take().expect("the world began");
     let (hash, events) = world.digest();
-    let (violation, simulated, began) = (judge(verdict.ok()), time.elapsed(), world.began());
+    let violation = judge(verdict.ok());
+    let simulated = time.elapsed();
+    let began = world.began();
     let recording = world.take_recording();
     reach(&recording);
     let outcome = Outcome { violation, hash, events, simulated, began, recording };

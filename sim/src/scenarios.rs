@@ -155,12 +155,14 @@ pub(crate) const MARKS: &[&[&str]] = &[
 /// All scenarios, in the order of [`SUBJECTS`].
 pub const ALL: &[Scenario] = &{
     let mut all = [SUBJECTS[0].scenarios[0].0; count()];
-    let (mut next, mut subject) = (0, 0);
+    let mut next = 0;
+    let mut subject = 0;
     while subject < SUBJECTS.len() {
         let mut index = 0;
         while index < SUBJECTS[subject].scenarios.len() {
             all[next] = SUBJECTS[subject].scenarios[index].0;
-            (next, index) = (next + 1, index + 1);
+            next += 1;
+            index += 1;
         }
         subject += 1;
     }
@@ -168,7 +170,8 @@ pub const ALL: &[Scenario] = &{
 };
 
 const fn count() -> usize {
-    let (mut count, mut subject) = (0, 0);
+    let mut count = 0;
+    let mut subject = 0;
     while subject < SUBJECTS.len() {
         count += SUBJECTS[subject].scenarios.len();
         subject += 1;

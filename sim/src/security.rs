@@ -60,7 +60,8 @@ pub(crate) fn apply(world: &World, node: NodeId, settings: &mut BrokerSettings) 
         settings.apply(USERS)?;
     }
     if IN_FORCE.get() == Security::Tls {
-        let (disk, path) = (world.env(node).disk, Path::new("/data/identity.pem"));
+        let disk = world.env(node).disk;
+        let path = Path::new("/data/identity.pem");
         if world.disk(node).peek_cached(path, 0, usize::MAX).as_deref() != Some(IDENTITY) {
             disk.create_dir_all(Path::new("/data"))?;
             disk.open(path, OpenMode::CreateOrOpen)?.write_at(0, IDENTITY)?;

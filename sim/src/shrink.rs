@@ -53,7 +53,8 @@ struct Shrinker<'a> {
 pub fn shrink(plan: &Plan, effort: &Effort, progress: &dyn Fn(&Plan, usize)) -> Option<Shrunk> {
     let first = child_of_plan(&effort.binary, plan, None);
     let checker = first.checker()?.to_owned();
-    let (runs, cpu_ms) = (AtomicUsize::new(1), AtomicU64::new(first.report.cpu_ms));
+    let runs = AtomicUsize::new(1);
+    let cpu_ms = AtomicU64::new(first.report.cpu_ms);
     let mut shrinker = Shrinker { effort, checker, runs, cpu_ms, best: plan.clone() };
     shrinker.cut_the_tail(&first);
     loop {

@@ -15,9 +15,12 @@ pub const KEY: &str = "KEYS\u{1}k\u{2}";
 /// Its settings.
 pub fn options() -> StoreOptions {
     let mut options = StoreOptions::new("/data/store");
-    (options.segment_size, options.queue_file_size) = (2_048, 20 * 8);
-    (options.index_slots, options.index_entries) = (16, 64);
-    (options.max_message_size, options.flush) = (1_200, FlushMode::Sync);
+    options.segment_size = 2_048;
+    options.queue_file_size = 20 * 8;
+    options.index_slots = 16;
+    options.index_entries = 64;
+    options.max_message_size = 1_200;
+    options.flush = FlushMode::Sync;
     options
 }
 

@@ -82,7 +82,8 @@ impl Moment {
     }
 
     fn is(&self, event: &Noted, segments: &Segments) -> bool {
-        let (what, words) = (event.what, &*event.words);
+        let what = event.what;
+        let words = &*event.words;
         let is_mark = |name: &str| what == "mark" && words == name;
         let in_log = || event.numbers.first().is_some_and(|file| segments.contains(&(event.node, *file)));
         let is_numbered = || words.rsplit('/').next().is_some_and(|name| name.bytes().all(|b| b.is_ascii_digit()));
@@ -155,7 +156,8 @@ impl Triggers {
             if !counts || armed.seen < armed.trigger.nth {
                 return true;
             }
-            let (delay, fault) = (Duration::from_micros(armed.trigger.delay_us), armed.fault.clone());
+            let delay = Duration::from_micros(armed.trigger.delay_us);
+            let fault = armed.fault.clone();
             *over_at = (*over_at).max(event.at + delay + fault.lasts());
             let here = event.node;
             world.later(delay, move |world| {
@@ -215,7 +217,8 @@ mod tests {
 
     fn in_world<F: std::future::Future<Output = ()>>(test: impl FnOnce(World, NodeId, NodeId) -> F) {
         simulate(1, |world| {
-            let (a, b) = (world.add_node("a"), world.add_node("b"));
+            let a = world.add_node("a");
+            let b = world.add_node("b");
             test(world, a, b)
         });
     }

@@ -82,8 +82,10 @@ pub fn why(plan: &Plan, outcome: &Outcome, effort: &Effort, progress: &dyn Fn(&M
         failed == effort.branches
     };
     // Bisection: `low` leaves a way out, `high` does not.
-    let (mut low, mut high) = (0, times.len().checked_sub(1)?);
-    let (lost_from_the_start, lost_at_the_end) = (look(times[low]), look(times[high]));
+    let mut low = 0;
+    let mut high = times.len().checked_sub(1)?;
+    let lost_from_the_start = look(times[low]);
+    let lost_at_the_end = look(times[high]);
     if !lost_from_the_start && lost_at_the_end {
         while high - low > 1 {
             let middle = low + (high - low) / 2;
@@ -121,7 +123,8 @@ fn without_faults_from(plan: &Plan, outcome: &Outcome, at: Duration) -> Plan {
     };
     for timed in &mut plan.faults {
         if timed.after.is_none() && !has_struck(&timed.fault, outcome.began + Duration::from_micros(timed.at_us)) {
-            let (event, within_us) = (triggers::Moment::Step(String::new()), timed.fault.lasts().as_micros() as u64);
+            let event = triggers::Moment::Step(String::new());
+            let within_us = timed.fault.lasts().as_micros() as u64;
             timed.after = Some(Trigger { event, on: None, nth: u32::MAX, delay_us: 0, within_us });
         }
     }
@@ -166,7 +169,8 @@ mod tests {
         let events = vec![noted(2, 0, "fault", &json), noted(2, 1, "killed", ""), noted(5, 1, "power cut", "")];
         plan.faults = vec![Timed { at_us: 999_999, after: None, fault }];
         let recording = Recording { names: vec!["world".into(), "broker-0".into()], events };
-        let (began, simulated) = (Duration::from_secs(1), Duration::from_secs(9));
+        let began = Duration::from_secs(1);
+        let simulated = Duration::from_secs(9);
         (plan, Outcome { violation: None, hash: 0, events: 3, simulated, began, recording })
     }
 

@@ -52,7 +52,8 @@ fn a_shown_run_has_the_hash_of_an_unshown_one() {
         let mut plan = scenarios::find(scenario).expect("a scenario").plan(1);
         plan.clients.retain(|client| !matches!(client, Client::Seeker { .. }));
         let path = written(&plan, directory.path());
-        let (verdict, trace) = (sim(&["run", &path]), sim(&["replay", &path]));
+        let verdict = sim(&["run", &path]);
+        let trace = sim(&["replay", &path]);
         assert!(verdict.contains("hash") && trace.ends_with(&verdict), "{scenario}: {verdict}");
         assert!(trace.starts_with("time (s) machine event") && trace.contains(frame), "{scenario} shows no {frame}");
     }
@@ -122,9 +123,10 @@ fn why_and_shrink_handle_a_fault_with_a_trigger() {
     let mut plan = lost_plan();
     let trigger = |event, nth| Some(Trigger { event, on: None, nth, delay_us: 500, within_us: 1_000_000 });
     let mut needless = plan.faults[0].clone();
-    (needless.after, needless.fault) =
-        (trigger(Moment::Restart, 1), Fault::Process(ProcessFault::Pause { machine: "ns-0".into(), for_us: 1_000 }));
-    (plan.faults[0].at_us, plan.faults[0].after) = (0, trigger(Moment::Acknowledged, 1));
+    needless.after = trigger(Moment::Restart, 1);
+    needless.fault = Fault::Process(ProcessFault::Pause { machine: "ns-0".into(), for_us: 1_000 });
+    plan.faults[0].at_us = 0;
+    plan.faults[0].after = trigger(Moment::Acknowledged, 1);
     plan.faults.push(needless);
     let directory = tempfile::tempdir().expect("a temporary directory");
     let path = written(&plan, directory.path());

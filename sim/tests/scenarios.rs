@@ -44,7 +44,8 @@ fn trials() -> anyhow::Result<Vec<Trial>> {
     })?;
     let share = variable("METAQ_SIM_FULL", |_| Ok(1))?.unwrap_or(QUICK_SHARE);
     let trial = |(scenario, count): &'static (Scenario, u64)| {
-        let (seeds, is_chosen) = (chosen.clone().unwrap_or(0..(count / share).max(1)), chosen.is_some());
+        let seeds = chosen.clone().unwrap_or(0..(count / share).max(1));
+        let is_chosen = chosen.is_some();
         let label = match seeds.end - seeds.start {
             1 => format!("seed {}", seeds.start),
             _ => format!("seeds {seeds:?}"),
@@ -128,7 +129,8 @@ fn reach_the_mark(
 ) -> Result<(), Failed> {
     while reached * 2 < runs {
         if runs >= SEEDS_FOR_THE_MARK {
-            let (name, mark) = (scenario.name, scenario.mark);
+            let name = scenario.name;
+            let mark = scenario.mark;
             let finding = format!("only {reached} of {runs} runs reached the mark \"{mark}\"");
             return Err(format!("{finding}\n  cargo run -p sim -- sweep {name} --seeds 0..{runs}").into());
         }

@@ -38,7 +38,8 @@ fn assert_passed(runs: &[ChildRun]) {
 #[test]
 fn every_seed_replays() {
     for (scenario, seeds) in [("ping", 10), ("store_power_cut", 10), ("broker_power_cut", 3), ("failover_leader", 1)] {
-        let (first, second) = (runs(scenario, seeds), runs(scenario, seeds));
+        let first = runs(scenario, seeds);
+        let second = runs(scenario, seeds);
         assert_passed(&first);
         for (a, b) in first.iter().zip(&second) {
             assert_eq!(a.line, b.line, "seed {} of {scenario} ran differently in two processes", a.seed);
@@ -70,10 +71,8 @@ fn a_plan_and_its_seed_are_the_same_run() {
     // That each scenario's plans survive their text form is a test of `plan`.
     for name in ["ping", "store_power_cut", "swarm", "replication"] {
         let scenario = scenarios::find(name).expect("a scenario");
-        let (run, replayed) = (
-            child(binary(), scenario.name, seed, &BTreeSet::new()),
-            child_of_plan(binary(), &scenario.plan(seed), None),
-        );
+        let run = child(binary(), scenario.name, seed, &BTreeSet::new());
+        let replayed = child_of_plan(binary(), &scenario.plan(seed), None);
         assert_eq!(run.line, replayed.line, "{}", scenario.name);
     }
 }
@@ -114,7 +113,8 @@ fn without_its_last_fault_a_run_is_the_same_up_to_it() {
     let plan = scenarios::find("swizzle").expect("a scenario").plan(5);
     let mut shorter = plan.clone();
     let last = shorter.faults.pop().expect("a fault");
-    let (with, without) = (events(&plan), events(&shorter));
+    let with = events(&plan);
+    let without = events(&shorter);
     let differs = with.iter().zip(&without).position(|(a, b)| a != b).expect("the fault is missing");
     let text = format!("fault {}:", last.fault.kind().name);
     assert!(with[differs].contains(&text), "the first difference is {} against {}", with[differs], without[differs]);

@@ -109,7 +109,8 @@ impl Account {
             for line in listed.iter().flatten() {
                 let (name, text) =
                     line.split_once('=').ok_or_else(|| format!("`{}` is not NAME=PERMISSION", shown(line)))?;
-                let (name, allowed) = (name.trim(), permission(text)?);
+                let name = name.trim();
+                let allowed = permission(text)?;
                 // Other entries than the default can allow these.
                 let is_special = names::is_dlq_topic(name) || name == system::TRACE_TOPIC;
                 let is_all_denied = allowed == Actions::NONE;
@@ -185,7 +186,8 @@ dataVersion:
     #[test]
     fn a_listed_name_overrides_the_default() {
         let acl = parsed(FILE).unwrap();
-        let (shop, operator) = (&acl.accounts.users["shop"], &acl.accounts.users["operator"]);
+        let shop = &acl.accounts.users["shop"];
+        let operator = &acl.accounts.users["operator"];
         assert_eq!(shop.secret.reveal(), "0987654321", "a secret of digits is a text");
         assert!(operator.is_super && !shop.is_super && acl.trusted.contains([10, 1, 0, 9].into()));
         let allows = |kind, name: &str, actions| {

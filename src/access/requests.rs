@@ -52,8 +52,12 @@ impl From<JsonError> for Unfit {
 
 /// What a request needs.
 pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<Needs<'a>, Unfit> {
-    let (publish, subscribe, update, delete) = (Actions::PUB, Actions::SUB, Actions::UPDATE, Actions::DELETE);
-    let (read, write) = (subscribe | Actions::GET, Actions::CREATE | update);
+    let publish = Actions::PUB;
+    let subscribe = Actions::SUB;
+    let update = Actions::UPDATE;
+    let delete = Actions::DELETE;
+    let read = subscribe | Actions::GET;
+    let write = Actions::CREATE | update;
     let one = |need| smallvec![need];
     // The needs of a request that names a topic, a group or both in these fields of its header.
     macro_rules! named {

@@ -148,7 +148,8 @@ impl<'a> Need<'a> {
         let Ok(Parsed::Record(record)) = parse(record, BodyCrc::Trust) else {
             return Need::Super("use a record that cannot be read");
         };
-        let (topic, text) = (record.topic(), record.properties());
+        let topic = record.topic();
+        let text = record.properties();
         let real = properties::find(&text, properties::REAL_TOPIC).filter(|_| system::is_internal_topic(&topic));
         Need::topic(real.unwrap_or(&topic).to_owned(), actions)
     }

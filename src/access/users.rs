@@ -168,7 +168,8 @@ impl Table {
         let mut user = self.copy_of(info.username.as_deref().unwrap_or_default())?;
         user.take_type_and_status(info)?;
         if let Some(secret) = info.password.as_deref().filter(|secret| !secret.is_empty()) {
-            (user.secret, user.previous_secret) = (checked_secret(secret)?, None);
+            user.secret = checked_secret(secret)?;
+            user.previous_secret = None;
         }
         self.put(user, by_super)
     }
@@ -291,7 +292,8 @@ impl Table {
             previous_password: user.previous_secret.as_ref().map(|secret| secret.reveal().to_owned()),
             policies: user.policy.infos(|_| true),
         };
-        let (revision, initial_user) = (self.revision, self.initial_user.clone());
+        let revision = self.revision;
+        let initial_user = self.initial_user.clone();
         let stored = Stored { revision, initial_user, users: self.users.values().map(stored).collect() };
         serde_json::to_vec(&stored).expect("its keys are texts")
     }
@@ -340,7 +342,9 @@ mod tests {
     const FIXTURE: &[u8] = include_bytes!("../../tests/released/3/access.json");
 
     fn info(name: &str, secret: Option<&str>, user_type: &str) -> UserInfo {
-        let (username, password, user_type) = (Some(name.into()), secret.map(Into::into), Some(user_type.into()));
+        let username = Some(name.into());
+        let password = secret.map(Into::into);
+        let user_type = Some(user_type.into());
         UserInfo { username, password, user_type, ..UserInfo::default() }
     }
 
@@ -371,7 +375,8 @@ mod tests {
 
     #[test]
     fn a_restart_does_not_bring_a_deleted_initial_user_back() {
-        let (mut table, initial) = (Table::default(), Credentials::new("admin", "first"));
+        let mut table = Table::default();
+        let initial = Credentials::new("admin", "first");
         table.add_initial_user(&initial).unwrap();
         table.update_user(&info("admin", Some("second"), ""), true).unwrap();
         table.add_initial_user(&initial).unwrap();

@@ -27,7 +27,9 @@ pub(crate) async fn connect<S: Service>(
     let peer = stream.peer_addr()?.ip();
     let connection = serve_dialed(env, stream, address, service);
     if name_and_port(address).is_some() && !env.canary(Canary::MisledBrokerStays) {
-        let (env, address, connection) = (env.clone(), address.to_owned(), connection.clone());
+        let env = env.clone();
+        let address = address.to_owned();
+        let connection = connection.clone();
         spawn(async move {
             if turns_out_misled(&env, &address, peer, &connection).await {
                 tracing::info!(address, was = %peer, "the name leads to another address now; connecting again");

@@ -32,7 +32,9 @@ impl<T> Inner<T> {
 
 impl<T> Published<T> {
     pub(crate) fn new(value: T) -> Published<T> {
-        let (value, version, publishers) = (RwLock::new(value), AtomicU64::new(0), AtomicUsize::new(1));
+        let value = RwLock::new(value);
+        let version = AtomicU64::new(0);
+        let publishers = AtomicUsize::new(1);
         Published(Arc::new(Inner { value, version, publishers, changed: Notify::new() }))
     }
 

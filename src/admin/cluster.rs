@@ -110,7 +110,9 @@ impl Session {
     pub fn open(self, env: Env) -> Result<Cluster, Error> {
         let scope = Scope { cluster: self.scope.only_cluster.clone(), broker: self.scope.only_broker.clone() };
         let client = Client::within(&env, &self.nameservers, scope.clone(), self.options.clone())?;
-        let (admin, limits, session) = (client.admin(), self.limits, Rc::new(self));
+        let admin = client.admin();
+        let limits = self.limits;
+        let session = Rc::new(self);
         Ok(Cluster {
             client,
             admin,

@@ -86,7 +86,8 @@ pub async fn search(cluster: Cluster, args: SearchArgs) -> Result<Vec<OffsetAtTi
     let time = cluster.start_time(args.time)?;
     let mut rows = Vec::new();
     for queue in cluster.admin.queues(&args.topic).await? {
-        let (begin, end) = (cluster.admin.min_offset(&queue).await?, cluster.admin.max_offset(&queue).await?);
+        let begin = cluster.admin.min_offset(&queue).await?;
+        let end = cluster.admin.max_offset(&queue).await?;
         let offset = cluster.admin.search_offset(&queue, time).await?;
         rows.push(OffsetAtTime {
             broker: queue.broker_name,

@@ -161,7 +161,8 @@ async fn change(
         Some(Secret::Given(secret)) => (Some(secret), None),
         Some(Secret::Generated(keep)) => (Some(new_secret(&cluster.env)), Some(keep)),
     };
-    (info.username, info.password) = (Some(name.to_owned()), password);
+    info.username = Some(name.to_owned());
+    info.password = password;
     let masters = cluster.admin.every_master().await?;
     for (broker, master) in &masters {
         warn(cluster, &broker.broker_name, cluster.admin.change_user(master, code, &info).await?);

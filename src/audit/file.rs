@@ -214,7 +214,8 @@ mod tests {
 
     #[test]
     fn many_looks_at_a_coarse_clock_make_a_fine_one() {
-        let (mut zero, real_us) = (Zero::default(), 1_700_000_000_123_456_i64);
+        let mut zero = Zero::default();
+        let real_us = 1_700_000_000_123_456_i64;
         for at in (0..2_000_000_u64).step_by(617) {
             zero.look((real_us + at as i64) / 1_000, at);
         }

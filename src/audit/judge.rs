@@ -63,7 +63,8 @@ pub fn judge(merged: &Merged, terms: Terms) -> Vec<Judged> {
         };
         judged.push(Judged { promise, outcome });
     };
-    let (events, read) = (&case.events, &case.read);
+    let events = &case.events;
+    let read = &case.read;
     let unread = merged.read.is_empty().then_some(NOT_READ);
     let loses = terms.may_lose.then_some(LOSSES);
     let again = case.comes_again.then_some(COPIES);

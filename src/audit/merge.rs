@@ -91,7 +91,8 @@ pub fn merge(histories: &[Recorded]) -> Merged {
         }
         merged.events.push((index, (at, event)));
     }
-    (merged.foreign, merged.untold) = (names.places.len(), names.untold.len());
+    merged.foreign = names.places.len();
+    merged.untold = names.untold.len();
     merged
 }
 
@@ -257,7 +258,8 @@ mod tests {
         let seen = [got(FOREIGN, 4), got(FOREIGN, 4), got(number(99, 1), 5), Event::HandedBack("g".into(), FOREIGN)];
         let entries = seen.into_iter().map(|event| Entry::Event(1, event)).collect();
         let merged = merge(&[recorded(1, 0, entries)]);
-        let (one, other) = (FOREIGN_FROM, FOREIGN_FROM + 1);
+        let one = FOREIGN_FROM;
+        let other = FOREIGN_FROM + 1;
         let expected = [Event::Sending(one), got(one, 4), got(one, 4), Event::Sending(other), got(other, 5)]
             .map(|event| (0, event));
         assert_eq!((events(&merged), merged.foreign), (expected.to_vec(), 2));

@@ -193,7 +193,8 @@ impl Model {
             members.remove(client);
         }
         for lock in self.locks.values_mut().filter(|lock| lock.client == client) {
-            (lock.lease, lock.connected) = (LEASE_WITHOUT_CONNECTION, false);
+            lock.lease = LEASE_WITHOUT_CONNECTION;
+            lock.connected = false;
         }
     }
 
@@ -337,9 +338,11 @@ mod tests {
 
     #[test]
     fn locks_last_a_minute_or_as_long_as_a_lost_client_trusts_in_them() {
-        let (mut model, second) = (model(), Duration::from_secs(1));
+        let mut model = model();
+        let second = Duration::from_secs(1);
         let lock = |model: &mut Model, client: &str, at: u32| {
-            let (group, queues) = ("g".to_owned(), BTreeSet::from([queue()]));
+            let group = "g".to_owned();
+            let queues = BTreeSet::from([queue()]);
             let request = Request::Lock(group, client.to_owned(), queues);
             matches!(model.answer(&request, second * at), Answer::Held(held) if !held.is_empty())
         };

@@ -77,7 +77,8 @@ impl<V> Cache<V> {
             self.recent = Some(match self.entries.get_key_value(name) {
                 Some((name, entry)) => (Arc::clone(name), Arc::clone(entry)),
                 None => {
-                    let (name, entry): (Arc<str>, _) = (name.into(), directory.get(name)?);
+                    let entry = directory.get(name)?;
+                    let name: Arc<str> = name.into();
                     self.entries.insert(Arc::clone(&name), Arc::clone(&entry));
                     (name, entry)
                 }
@@ -98,7 +99,8 @@ mod tests {
 
     #[test]
     fn a_cache_follows_its_directory() {
-        let (directory, mut cache) = (Directory::default(), Cache::default());
+        let directory = Directory::default();
+        let mut cache = Cache::default();
         assert_eq!(cache.get(&directory, "a"), None);
         directory.publish("a".into(), Arc::new(1));
         assert_eq!(cache.get(&directory, "a"), Some(&Arc::new(1)));
@@ -110,7 +112,8 @@ mod tests {
 
     #[test]
     fn a_cache_is_bounded() {
-        let (directory, mut cache) = (Directory::default(), Cache::default());
+        let directory = Directory::default();
+        let mut cache = Cache::default();
         for n in 0..CACHED_MAX * 3 {
             directory.publish(n.to_string().into(), Arc::new(n));
         }

@@ -43,7 +43,8 @@ impl HeldProgress {
     pub fn hold(&mut self, told: LogProgress) {
         let place = if self.oldest.is_none() { &mut self.oldest } else { &mut self.newest };
         let before = place.take().unwrap_or_default();
-        let (delays, transactions) = (told.delays.or(before.delays), told.transactions.or(before.transactions));
+        let delays = told.delays.or(before.delays);
+        let transactions = told.transactions.or(before.transactions);
         *place = Some(LogProgress { end: told.end, delays, transactions });
     }
 

@@ -162,8 +162,8 @@ mod tests {
 
     #[test]
     fn a_newer_table_replaces() {
-        let (own, new) =
-            (table(&[("a", "a1"), ("b", "b1"), ("c", "c1")]), table(&[("a", "a1"), ("b", "b2"), ("d", "d1")]));
+        let own = table(&[("a", "a1"), ("b", "b1"), ("c", "c1")]);
+        let new = table(&[("a", "a1"), ("b", "b2"), ("d", "d1")]);
         assert_eq!(changes((&own, 5), None, (&new, 7)), (strings(&["b2", "d1"]), strings(&["c"]), true));
         assert_eq!(changes((&new, 7), Some(&new), (&new, 7)), (vec![], vec![], true));
     }
@@ -182,7 +182,8 @@ mod tests {
 
     #[test]
     fn what_a_slave_made_itself_stays_while_it_follows() {
-        let (own, before) = (table(&[("a", "a1"), ("mine", "m")]), table(&[("a", "a1")]));
+        let own = table(&[("a", "a1"), ("mine", "m")]);
+        let before = table(&[("a", "a1")]);
         assert_eq!(changes((&own, 9), Some(&before), (&before, 8)), (vec![], vec![], false));
     }
 

@@ -134,7 +134,8 @@ mod tests {
 
     #[test]
     fn a_slave_keeps_only_the_modes_of_groups_that_its_master_has_lost() {
-        let (mut slave, mut effects) = (ModeTable::default(), Vec::new());
+        let mut slave = ModeTable::default();
+        let mut effects = Vec::new();
         ["lost", "known"].into_iter().for_each(|group| slave.set("T", group, POP).unwrap());
         slave.follow(RequestModes::default(), |group| group == "lost", &mut effects);
         assert_eq!((slave.get("T", "lost"), slave.get("T", "known")), (Some(POP), None));

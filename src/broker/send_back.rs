@@ -86,7 +86,8 @@ pub fn plan(
     if !retry_topic.is_writable() {
         return Err(BrokerError::RetryTopicNotWritable { topic: retry_name.to_string() });
     }
-    let (text, origin) = (record.properties(), record.topic());
+    let text = record.properties();
+    let origin = record.topic();
     let asked = request.max_reconsume_times.filter(|_| request.client_version >= version::V3_4_9);
     let max = asked.unwrap_or(group.retry_max_times());
     let tried = record.reconsume_times();
@@ -128,10 +129,12 @@ pub(crate) fn dead_letter(
     (origin, message_id): (&str, &str),
     reconsume_times: i32,
 ) -> SendBackPlan {
-    let (text, mut edits) = (record.properties(), edits_of_copy(origin, message_id));
+    let text = record.properties();
+    let mut edits = edits_of_copy(origin, message_id);
     edits.push(Edit::Set(properties::DELAY, "0"));
     let entry_code = EntryCode::Tag(properties::find(&text, properties::TAGS).map_or(0, hash::tags_code));
-    let (topic, properties) = (names::dlq_topic(group), fitted(properties::edited(&text, &edits)));
+    let topic = names::dlq_topic(group);
+    let properties = fitted(properties::edited(&text, &edits));
     SendBackPlan { topic, queue_id: 0, properties, reconsume_times, entry_code }
 }
 
@@ -151,7 +154,8 @@ pub(crate) fn fitted(text: String) -> String {
     }
     let mut all: Vec<_> = properties::iterate(&text).filter(|(name, _)| *name != DROPPED_PROPERTIES).collect();
     all.sort_by_key(|(name, value)| (!NAMING.contains(name), name.len() + value.len()));
-    let (mut kept, mut dropped) = (String::new(), 0);
+    let mut kept = String::new();
+    let mut dropped = 0;
     for (name, value) in all {
         match kept.len() + name.len() + value.len() <= PROPERTIES_MAX - SPARE_BYTES {
             true => properties::append(&mut kept, name, value),

@@ -70,7 +70,8 @@ const PROXY_OPTIONS: [(&str, &str); 3] =
 
 /// Parses `words`, of which the first is the program's name. A server's `--log-format` counts from here on.
 pub(super) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Cli, Error> {
-    let (mut root, mut words) = (Cli::command(), words.into_iter().collect::<Vec<OsString>>());
+    let mut root = Cli::command();
+    let mut words = words.into_iter().collect::<Vec<OsString>>();
     move_options_behind_command(&root, &mut words);
     spell_out_proxy_options(&mut words);
     let mut matches = root.try_get_matches_from_mut(&words).map_err(|error| with_our_word(error, &words))?;
@@ -83,13 +84,16 @@ pub(super) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Cli, Er
 fn move_options_behind_command(root: &Command, words: &mut [OsString]) {
     let mut shared = ListArgs::augment_args(ClusterArgs::augment_args(Command::new("shared")));
     shared = shared.arg(Arg::new("log_format").long("log-format").action(ArgAction::Set));
-    let (mut command, mut path_end, mut at) = (Some(root), 1, 1);
+    let mut command = Some(root);
+    let mut path_end = 1;
+    let mut at = 1;
     while let (Some(parent), Some(word)) = (command.filter(|command| command.has_subcommands()), words.get(at)) {
         if !word.as_encoded_bytes().starts_with(b"-") {
             // An unknown word ends the path but belongs to it, so that the error is about that word.
             command = parent.find_subcommand(word);
             words[path_end..=at].rotate_right(1);
-            (path_end, at) = (path_end + 1, at + 1);
+            path_end += 1;
+            at += 1;
             continue;
         }
         let word = word.to_string_lossy();

@@ -98,7 +98,8 @@ fn section(page: &mut String, command: &Command, parents: &[&str], shared: &Shar
     if arguments(command).next().is_some() {
         *page += &format!("\n```\n{}\n```\n", command.clone().render_usage());
     }
-    let (mut own, mut groups) = (Vec::from_iter(arguments(command).map(row)), Vec::new());
+    let mut own = Vec::from_iter(arguments(command).map(row));
+    let mut groups = Vec::new();
     for (name, rows) in shared {
         let taken: Vec<String> = own.extract_if(.., |row| rows.contains(row)).collect();
         let link = format!("[{name}](#{})", name.to_lowercase());

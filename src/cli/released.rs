@@ -42,7 +42,8 @@ fn check(root: &mut Command, line: &str) -> Result<(), clap::Error> {
 
 #[test]
 fn every_released_command_and_flag_parses() {
-    let (mut root, mut broken) = (Cli::command(), Vec::new());
+    let mut root = Cli::command();
+    let mut broken = Vec::new();
     for line in RELEASES.iter().flat_map(|list| list.lines()) {
         let mut parts = line.split(" | ");
         let command = parts.next().expect("a line has a command");

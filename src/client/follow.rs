@@ -102,7 +102,9 @@ impl Shared {
     /// One topic for each doubted group, and those whose route lacks a master that may have been elected since.
     fn topics_to_fetch(&self, mut doubted: BTreeSet<&str>) -> Vec<String> {
         let groups = self.followed().groups.clone();
-        let (routes, mut topics, mut masterless) = (self.routes(), Vec::new(), Vec::new());
+        let routes = self.routes();
+        let mut topics = Vec::new();
+        let mut masterless = Vec::new();
         for (topic, route, fetched_at) in routes.all() {
             let mut brokers = route.data.broker_datas.iter().filter(|broker| groups.contains(&broker.broker_name));
             if brokers.clone().filter(|broker| doubted.remove(broker.broker_name.as_str())).count() > 0 {

@@ -80,7 +80,8 @@ impl Channel {
         let (requests, connection) = within(&*env.clock, CONNECT_LIMIT, handshake).await?;
         let (open, closed) = oneshot::channel();
         spawn(async move { drop(select(closed, Box::pin(connection)).await) });
-        let (clock, client_id) = (Arc::clone(&env.clock), client_id.to_owned());
+        let clock = Arc::clone(&env.clock);
+        let client_id = client_id.to_owned();
         let channel = Channel { clock, requests, client_id, authorization: None, _open: Arc::new(open) };
         Ok(channel.signed_by(options.credentials.as_ref()))
     }

@@ -111,7 +111,8 @@ impl Client {
         let tls = options.tls.map(|tls| Connector::follow(env, tls)).transpose().map_err(Error::Invalid)?;
         let credentials = Watched::new(options.credentials.map(Arc::new).into_iter().collect(), Arc::default());
         let dialing = Dialer { tls, credentials: Arc::clone(&credentials), on_behalf: options.on_behalf }.attach(env);
-        let (address, instance) = (env.net.own_address(), env.rng.next_u64());
+        let address = env.net.own_address();
+        let instance = env.rng.next_u64();
         // Two clients with one id would each be given the same queues: ids are random, so they cannot be configured
         // into a clash (REB-1).
         let id = format!("{address}@{instance:016x}");
@@ -211,7 +212,8 @@ impl Shared {
     /// Has [`Shared::fresh_route`] done beside the caller, unless a fetch is under way: while NameServers are silent, each
     /// would wait for all before it.
     pub fn refresh_soon(self: &Arc<Self>, topic: &str) {
-        let (client, topic) = (Arc::clone(self), topic.to_owned());
+        let client = Arc::clone(self);
+        let topic = topic.to_owned();
         spawn(async move {
             if client.fetching(&topic).try_lock().is_ok() {
                 let _ = client.fresh_route(&topic).await;

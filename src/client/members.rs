@@ -153,7 +153,8 @@ impl Shared {
         if !self.member_brokers().contains(address) {
             return;
         }
-        let (client, address) = (Arc::clone(self), address.to_owned());
+        let client = Arc::clone(self);
+        let address = address.to_owned();
         spawn(async move {
             if let Some(body) = client.heartbeat_body() {
                 client.heartbeat_to(address, body, false).await;

@@ -236,7 +236,8 @@ impl Received {
     /// The messages in the body of an answer of broker `broker`. Compressed bodies stay packed.
     pub(super) fn all_in(broker: &str, mut records: &[u8]) -> Result<Vec<Received>, Error> {
         let malformed = |what: String| Error::Malformed { address: broker.to_owned(), what };
-        let (mut found, mut origin) = (Vec::new(), None);
+        let mut found = Vec::new();
+        let mut origin = None;
         while !records.is_empty() {
             match parse(records, BodyCrc::Verify).map_err(|error| malformed(error.to_string()))? {
                 Parsed::Record(record) => {
@@ -296,7 +297,8 @@ struct Origin {
 
 impl Origin {
     fn new(broker: &str, record: &RecordView<'_>) -> Origin {
-        let (topic, broker_name) = (record.topic().into_owned(), broker.to_owned());
+        let topic = record.topic().into_owned();
+        let broker_name = broker.to_owned();
         Origin {
             topic: topic.as_str().into(),
             queue: Arc::new(MessageQueue { topic, broker_name, queue_id: record.queue_id() }),

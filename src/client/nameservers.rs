@@ -58,7 +58,9 @@ impl Shared {
         let ask = |index: usize| {
             self.ask(&addresses[index], command.clone(), ANSWER_LIMIT).map(move |answer| (index, answer))
         };
-        let (mut asked, mut refused, mut failed) = (FuturesUnordered::new(), None, None);
+        let mut asked = FuturesUnordered::new();
+        let mut refused = None;
+        let mut failed = None;
         let mut stale = None;
         for step in 0.. {
             if step < addresses.len() {
@@ -101,7 +103,8 @@ impl Shared {
             Some(response::TOPIC_NOT_EXIST) => Error::NoRoute { topic: topic.to_owned() },
             _ => error,
         })?;
-        let (route, epochs) = (read_body::<TopicRouteData>(&answer)?.without_standbys(), epochs_in(&answer));
+        let route = read_body::<TopicRouteData>(&answer)?.without_standbys();
+        let epochs = epochs_in(&answer);
         for BrokerData { broker_name, .. } in &route.broker_datas {
             self.note_failover(broker_name, epochs.contains_key(broker_name));
         }
@@ -111,12 +114,14 @@ impl Shared {
     /// Asks all NameServers for a route, and takes the one with the newest epochs and then the most masters. A NameServer
     /// that is cut off together with a deposed master still names that one.
     async fn ask_for_newest(&self, command: Command) -> Result<Command, Error> {
-        let (clock, NameServers { addresses, current }) = (&*self.env.clock, &self.nameservers);
+        let clock = &*self.env.clock;
+        let NameServers { addresses, current } = &self.nameservers;
         let ask = |index: usize| {
             self.ask(&addresses[index], command.clone(), ANSWER_LIMIT).map(move |answer| (index, answer))
         };
         let mut asked: FuturesUnordered<_> = (0..addresses.len()).map(ask).collect();
-        let (mut best, mut until) = (None, Deadline::after(clock, ANSWER_LIMIT));
+        let mut best = None;
+        let mut until = Deadline::after(clock, ANSWER_LIMIT);
         let mut failure = Error::NoNameServer { reason: format!("no response within {} ms", ANSWER_LIMIT.as_millis()) };
         while let Some(Some((index, answer))) = within(clock, until.left(clock), asked.next()).await {
             let patience = match answer {

@@ -163,7 +163,8 @@ impl Recorder {
             }
             // Looked at with the lock held, so that times and order agree.
             let clock = &self.inner.env.clock;
-            let (wall, monotonic) = (clock.now().0, clock.monotonic().as_micros() as u64);
+            let wall = clock.now().0;
+            let monotonic = clock.monotonic().as_micros() as u64;
             gathered.zero.look(wall, monotonic);
             gathered.entries.extend(entries(monotonic));
             gathered.entries.len() >= GATHERED_MAX

@@ -152,10 +152,12 @@ impl ServerRequests {
         let checker = checker.ok_or_else(|| format!("this client has no transactional producer of group `{group}`"))?;
         let turn = Arc::clone(&self.checks).try_acquire_owned();
         let turn = turn.map_err(|_| format!("{CHECKS_MAX} back-checks are already pending"))?;
-        let (offset, position) = (header.tran_state_table_offset, header.commit_log_offset);
+        let offset = header.tran_state_table_offset;
+        let position = header.commit_log_offset;
         let connection = connection.clone();
         spawn(async move {
-            let (topic, id) = (message.topic.clone(), message.message_id());
+            let topic = message.topic.clone();
+            let id = message.message_id();
             let decision = checker(message).await;
             let named = Named { topic: Some(&topic), group: &group, id: &id, offset, position };
             // If it does not arrive, the broker asks again.
@@ -169,7 +171,8 @@ impl ServerRequests {
         if head.is_oneway() {
             return Ok(());
         }
-        let (serialization, opaque) = (frame.serialization, head.opaque);
+        let serialization = frame.serialization;
+        let opaque = head.opaque;
         match reply {
             Reply::Now(response) => encode_response(&mut output.bytes, serialization, opaque, &response),
             Reply::Later(response) => output.later(Box::pin(async move {

@@ -9,7 +9,8 @@ use crate::env::Clock;
 
 /// What `future` gives, unless `limit` passes first.
 pub(super) async fn within<T>(clock: &dyn Clock, limit: Duration, future: impl Future<Output = T>) -> Option<T> {
-    let (mut future, mut timer) = (pin!(future), None);
+    let mut future = pin!(future);
+    let mut timer = None;
     poll_fn(|cx| {
         if let Poll::Ready(value) = future.as_mut().poll(cx) {
             return Poll::Ready(Some(value));

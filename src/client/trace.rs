@@ -71,7 +71,8 @@ impl Client {
         if self.shared.tracer.set(tracer).is_err() {
             return Err(Error::Invalid("tracing is already enabled on this client".into()));
         }
-        let (client, clock) = (Arc::downgrade(&self.shared), Arc::clone(&self.shared.env.clock));
+        let client = Arc::downgrade(&self.shared);
+        let clock = Arc::clone(&self.shared.env.clock);
         spawn(write(client, clock, topic.to_owned(), noted));
         Ok(())
     }
@@ -239,7 +240,9 @@ pub(super) enum ConsumeCode {
 async fn write(client: Weak<Shared>, clock: Arc<dyn Clock>, topic: String, mut notes: mpsc::Receiver<Note>) {
     while let Some(note) = notes.recv().await {
         let deadline = Deadline::after(&*clock, HOLD);
-        let (mut batch, mut flush, mut next) = (Batch::default(), None, Some(note));
+        let mut batch = Batch::default();
+        let mut flush = None;
+        let mut next = Some(note);
         while let Some(note) = next.take() {
             match note {
                 Note::Trace(trace) => batch.add(&trace),

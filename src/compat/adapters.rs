@@ -66,13 +66,17 @@ pub struct DelayArguments {
 
 adapter!(DelayActor, delayed::DelayActor, DelayMessage, Offloaded<delayed::State>, |myself, given: DelayArguments| {
     let parts = &given.shared.backend;
-    let (node, log, tables) = (parts.node.clone(), parts.log.clone(), parts.tables.clone());
+    let node = parts.node.clone();
+    let log = parts.log.clone();
+    let tables = parts.tables.clone();
     delayed::DelayArguments { node, log, tables, file: given.file }
 });
 
 adapter!(TimerActor, timed::TimerActor, TimerMessage, Offloaded<timed::State>, |myself, shared: Arc<Shared>| {
     let parts = &shared.backend;
-    let (node, log, tables) = (parts.node.clone(), parts.log.clone(), parts.tables.clone());
+    let node = parts.node.clone();
+    let log = parts.log.clone();
+    let tables = parts.tables.clone();
     timed::TimerArguments { node, log, tables, status: parts.timer.clone() }
 });
 

@@ -60,7 +60,8 @@ impl Actor for PromotionActor {
         myself: ActorRef<Self::Msg>,
         given: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        let (parts, owner) = (&given.shared.backend, &given.shared.owner);
+        let parts = &given.shared.backend;
+        let owner = &given.shared.owner;
         given.shared.start_role(myself.get_cell()).await?;
         owner.slave_sync.bind(given.metadata_sync.clone());
         owner.delay.bind(given.delay.clone());

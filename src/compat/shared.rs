@@ -145,8 +145,8 @@ impl Shared {
     pub fn new(parts: Parts) -> Self {
         let Parts { env, store, writer, advertised, ha_address, role, ha, replica, replica_group, .. } = parts;
         let Parts { settings, modules, topics, groups, locks, offsets, delays, .. } = parts;
-        let (settings, protection) =
-            (settings.into_snapshot(Default::default(), Default::default()), Protection::none(&env));
+        let settings = settings.into_snapshot(Default::default(), Default::default());
+        let protection = Protection::none(&env);
         let node = Node::new(NodeArguments {
             env,
             advertised,

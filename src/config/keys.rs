@@ -210,7 +210,8 @@ pub fn with<S: Serialize + DeserializeOwned>(settings: &S, key: &str, value: &st
 
 /// `into` with the values that `from` has for `keys`.
 pub fn merged<S: Clone + Serialize + DeserializeOwned>(into: &S, from: &S, keys: &[&str]) -> S {
-    let (mut values, mut newer) = (fields(into), fields(from));
+    let mut values = fields(into);
+    let mut newer = fields(from);
     for key in keys {
         if let Some(value) = newer.remove(*key) {
             values.insert((*key).to_owned(), value);

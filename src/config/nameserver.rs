@@ -108,7 +108,8 @@ impl NameServerSettings {
     /// These settings changed by the body of UPDATE_NAMESRV_CONFIG, a properties text. Unknown keys are ignored, as in
     /// RocketMQ. With them come the keys and values that were taken.
     pub fn changed_by(&self, text: &str) -> Result<(Self, Vec<(String, String)>), ChangeError> {
-        let (mut changed, mut changes) = (self.clone(), Vec::new());
+        let mut changed = self.clone();
+        let mut changes = Vec::new();
         for (key, value) in keys::requested_pairs(Server::NameServer, text)? {
             if self.protects(&key) {
                 return Err(ChangeError::Protected);

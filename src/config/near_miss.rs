@@ -33,7 +33,8 @@ fn meant(key: &str) -> Option<String> {
             known.push(key);
         }
     }
-    let (wanted, known) = (stem(key), known.iter().copied());
+    let wanted = stem(key);
+    let known = known.iter().copied();
     known.clone().find(|known| stem(known) == wanted).or_else(|| keys::nearest(key, known)).map(str::to_owned)
 }
 

@@ -26,7 +26,8 @@ pub(crate) struct Pair {
 
 /// [`parse`] with the place of each pair.
 pub(crate) fn pairs(text: &str) -> Vec<Pair> {
-    let (mut pairs, mut at) = (Vec::new(), 0);
+    let mut pairs = Vec::new();
+    let mut at = 0;
     let mut lines = lines(text).zip(1..);
     while let Some((first, line)) = lines.next() {
         let start = at;

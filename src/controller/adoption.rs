@@ -138,7 +138,9 @@ impl<'a> Adoption<'a> {
         let taken = self.members().filter_map(|applicant| applicant.id).chain(self.expected());
         let mut next_id = taken.max().unwrap_or(0) + 1;
         let state_version = pasts().map(|past| past.state_version).max().unwrap_or(0);
-        let (mut members, mut set, mut doubted) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+        let mut members = BTreeMap::new();
+        let mut set = BTreeSet::new();
+        let mut doubted = BTreeSet::new();
         for applicant in self.members() {
             let id = applicant.id.unwrap_or(next_id);
             next_id += u64::from(applicant.id.is_none());

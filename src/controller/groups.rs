@@ -226,13 +226,15 @@ fn alter_set(group: &mut Group, epoch: i32, alter: &Alter, canaries: &Canaries) 
     if shrinks && trusted.len() < alter.min_in_sync && !canaries.has(Canary::ShrinkBelowMin) {
         return because("the set would have fewer than minInSyncReplicas trusted members");
     }
-    (group.set, group.doubted) = (alter.set.clone(), alter.doubted.clone());
+    group.set = alter.set.clone();
+    group.doubted = alter.doubted.clone();
     group.min_in_sync = alter.min_in_sync.max(1);
     Ok(())
 }
 
 fn depose(group: &mut Group) {
-    (group.master, group.masterless_since) = (None, group.version + 1);
+    group.master = None;
+    group.masterless_since = group.version + 1;
 }
 
 /// Whether enough trusted members stay without this one.
@@ -251,14 +253,18 @@ fn elect(group: &mut Group, id: u64, forced: bool) -> Result<(), Refusal> {
         group.doubted.remove(&id);
         if forced {
             // The others may have what this log lacks, so none of them is a copy of it.
-            (group.set, group.doubted, group.forced_epoch) = ([id].into(), BTreeSet::new(), epoch);
+            group.set = [id].into();
+            group.doubted = BTreeSet::new();
+            group.forced_epoch = epoch;
         }
     }
     group.min_in_sync = min_in_sync;
     if let Some(old) = group.master.filter(|old| *old != id && may_leave(group, *old)) {
         group.set.remove(&old);
     }
-    (group.master, group.elected, group.epoch) = (Some(id), id, epoch);
+    group.master = Some(id);
+    group.elected = id;
+    group.epoch = epoch;
     Ok(())
 }
 

@@ -58,7 +58,8 @@ pub(crate) enum Ordered {
 impl Judge {
     /// `timeout_ms` is `controllerHeartBeatTimeoutMills`.
     pub(crate) fn new(timeout_ms: u64, canaries: Canaries, now: Millis) -> Judge {
-        let (contacts, watches) = (Contacts::new(timeout_ms), BTreeMap::new());
+        let contacts = Contacts::new(timeout_ms);
+        let watches = BTreeMap::new();
         Judge { timeout_ms, canaries, contacts, awake_since: now, ticked: now, watches }
     }
 
@@ -157,7 +158,8 @@ impl Judge {
     /// The applicants for a group that is not managed, and when the last of those came that it cannot do without.
     fn adoption(&self, groups: &Groups, name: &str, now: Millis) -> (Adoption<'_>, Option<Millis>) {
         let opening = self.contacts.opening(name, now).filter(|_| !self.canaries.has(Canary::OpeningNotAwaited));
-        let (mut adoption, mut complete_since) = (Adoption::new(opening), None);
+        let mut adoption = Adoption::new(opening);
+        let mut complete_since = None;
         for (application, since) in self.applicants(groups, name, now) {
             let report = self.contacts.get(name, application.member.start).map(|it| &it.heartbeat.report);
             let report = report.filter(|_| !self.canaries.has(Canary::AdoptedBeforeCatchUp));
@@ -213,7 +215,8 @@ impl Judge {
                 let all = self.applicants(groups, name, now).into_iter();
                 let added: Vec<_> = all.map(|(it, _)| (it.member.start, adoption.add(it, None))).collect();
                 let (adoption, _) = self.adoption(groups, name, now);
-                (answer.awaited, answer.running_master) = (adoption.awaited(), adoption.running_master());
+                answer.awaited = adoption.awaited();
+                answer.running_master = adoption.running_master();
                 let own = added.into_iter().find(|(start, _)| *start == heartbeat.start);
                 own.and_then(|(_, added)| added.err()).filter(|_| has_lasted)
             }
@@ -266,7 +269,8 @@ impl Judge {
                 )),
             };
         };
-        let (ballot, version) = (self.ballot(name, group, now), group.version);
+        let ballot = self.ballot(name, group, now);
+        let version = group.version;
         let master_lives = group.master.is_some_and(|id| ballot.living.contains_key(&id));
         let step = match *order {
             Order::Forget { id, .. } if ballot.living.contains_key(&id) => {
@@ -344,7 +348,8 @@ fn successor(ballot: &Ballot<'_>, wanted: Option<u64>) -> Result<u64, Refusal> {
 
 /// Refuses a switch-over to a member that would hand back at once.
 fn check_stays(ballot: &Ballot<'_>, id: u64) -> Result<(), Refusal> {
-    let (master, fitness) = (ballot.group.master.and_then(|it| ballot.living.get(&it)), ballot.living[&id].fitness);
+    let master = ballot.group.master.and_then(|it| ballot.living.get(&it));
+    let fitness = ballot.living[&id].fitness;
     if master.is_some_and(|master| master.fitness.relieves(fitness)) {
         return because(format!(
             "member {id} {fitness}, or has handed over for that reason in the last minute; see `metaq cluster health`"

@@ -30,7 +30,8 @@ impl Bench {
     }
 
     fn start(&mut self, store: u64, start: u64, clean_start: Option<u64>) {
-        let (address, ha_address) = (format!("m{store}:1"), format!("m{store}:2"));
+        let address = format!("m{store}:1");
+        let ha_address = format!("m{store}:2");
         let member = Member { store, start, address, ha_address, min_in_sync: 2, ..Member::default() };
         let application = Some(Application { cluster: "c".into(), member, clean_start, ..Application::default() });
         let report = Report { ready: true, epochs: Some("0\n0\n".into()), ..Report::default() };
@@ -47,7 +48,8 @@ impl Bench {
             self.now = self.now.plus(TICK_MS as i64);
             let group = self.groups.get(NAME).cloned().unwrap_or_default();
             for broker in &mut self.brokers {
-                (broker.report.version, broker.report.epoch) = (group.version, group.epoch);
+                broker.report.version = group.version;
+                broker.report.epoch = group.epoch;
                 self.judge.on_heartbeat(broker.store, broker, self.now).unwrap();
             }
             self.judge.on_tick(&self.groups, self.now);
@@ -146,7 +148,9 @@ impl Bench {
         self.start(store, store, None);
         let broker = self.brokers.last_mut().unwrap();
         let past = &mut broker.application.as_mut().unwrap().past;
-        (past.epoch, past.was_master, past.is_master) = (epoch, is_master, is_master);
+        past.epoch = epoch;
+        past.was_master = is_master;
+        past.is_master = is_master;
         broker.report.end = 60 << 20;
     }
 
@@ -160,7 +164,8 @@ fn a_running_master_is_adopted_once_a_second_member_has_caught_up() {
     let mut bench = Bench::empty();
     bench.move_in(1, 500_000, true);
     (2..=3).for_each(|store| bench.start(store, store, None));
-    (bench.brokers[1].report.behind, bench.brokers[2].report.behind) = (Some(3 << 20), Some(0));
+    bench.brokers[1].report.behind = Some(3 << 20);
+    bench.brokers[2].report.behind = Some(0);
     bench.pass(10_000);
     let answer = bench.answer(1);
     assert_eq!(answer.awaited.unwrap(), "a second member to catch up (m2:1 lacks 3.0 MiB, m3:1 is not following yet)");
@@ -236,7 +241,9 @@ fn an_unfit_member_is_elected_last_and_of_fit_ones_the_log_that_begins_first() {
         let mut bench = Bench::settled();
         bench.kill(1);
         for (broker, (fitness, begin)) in bench.brokers.iter_mut().zip([second, third]) {
-            (broker.report.fitness, broker.report.begin, broker.report.misses_master) = (fitness, begin, true);
+            broker.report.fitness = fitness;
+            broker.report.begin = begin;
+            broker.report.misses_master = true;
         }
         bench.pass(TICK_MS);
         assert_eq!(bench.group().master, Some(elected), "{second:?} or {third:?}");

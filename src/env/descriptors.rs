@@ -100,7 +100,8 @@ impl Descriptors {
 
     /// The bound of [`Descriptors::sockets`].
     pub(crate) fn sockets_max(&self, usage: SocketUse) -> usize {
-        let (limit, stores) = (self.limit(), self.stores());
+        let limit = self.limit();
+        let stores = self.stores();
         let replication = (limit / 32).min(REPLICATION_MAX * stores.len());
         if usage == SocketUse::Replication {
             return replication;

@@ -56,7 +56,8 @@ impl FileCache {
         files.open.insert(key, (file, used));
         files.by_use.insert(used, key);
         if files.open.len() > files.max && !std::mem::replace(&mut files.was_full, true) {
-            let (kind, open_max) = (self.kind, files.max);
+            let kind = self.kind;
+            let open_max = files.max;
             tracing::info!(open_max, "more {kind} are in use than may stay open; they are reopened as needed");
         }
         files.trim();

@@ -127,7 +127,8 @@ mod tests {
 
     #[test]
     fn look_ups_are_shared_and_the_last_answer_outlasts_failures() {
-        let (names, answer) = (Names::default(), vec![IpAddr::from([10, 0, 0, 1])]);
+        let names = Names::default();
+        let answer = vec![IpAddr::from([10, 0, 0, 1])];
         let failure = Err((ErrorKind::NotFound, String::new()));
         assert_eq!(ask(&names, "a", 0, Some(Ok(answer.clone()))), (true, None));
         assert_eq!(ask(&names, "a", 0, None), (false, None), "the answer is fresh");

@@ -130,7 +130,8 @@ impl Follower {
     pub fn room<'a>(&'a mut self, log: &'a mut PartBuffer, most: usize) -> &'a mut [u8] {
         if self.consumed > 0 {
             self.input.copy_within(self.consumed..self.filled, 0);
-            (self.filled, self.consumed) = (self.filled - self.consumed, 0);
+            self.filled -= self.consumed;
+            self.consumed = 0;
         }
         self.direct = self.filled == 0 && self.part_left >= DIRECT_MIN;
         if self.direct {
@@ -189,7 +190,9 @@ impl Follower {
     /// Asks for the log from `end` on, where it ends here; its last epoch is `epoch`, and its files have `segment_size`
     /// bytes each.
     pub fn begin(&mut self, end: u64, epoch: Option<Epoch>, segment_size: u64, now: Millis, out: &mut Vec<u8>) {
-        (self.expected, self.epoch, self.segment_size) = (Some(end), epoch, segment_size);
+        self.expected = Some(end);
+        self.epoch = epoch;
+        self.segment_size = segment_size;
         self.report(end, now, out);
     }
 
@@ -267,12 +270,14 @@ impl Follower {
             self.expected = Some(at);
         }
         if changes {
-            (taken.epoch, self.epoch) = (epoch, epoch);
+            taken.epoch = epoch;
+            self.epoch = epoch;
         }
         self.confirmed = self.confirmed.max(confirmed);
         self.part_left = size as usize;
         self.long_parts = self.part_left > 2 * DIRECT_MIN;
-        (taken.news, self.has_taken) = (true, true);
+        taken.news = true;
+        self.has_taken = true;
         self.consumed += head;
         Ok(true)
     }
@@ -316,7 +321,8 @@ impl Follower {
             Protocol::Switch => out.extend_from_slice(&switch::report(PhysicalOffset(end))),
             Protocol::Plain => out.extend_from_slice(&plain::report(PhysicalOffset(end))),
         }
-        (self.reported, self.last_write) = (Some(end), now);
+        self.reported = Some(end);
+        self.last_write = now;
     }
 }
 
@@ -328,7 +334,8 @@ mod tests {
 
     fn frame(at: u64, epoch: (i32, u64), confirmed: u64, part: &[u8]) -> Vec<u8> {
         let epoch = Epoch { number: epoch.0, start: PhysicalOffset(epoch.1) };
-        let (at, confirmed) = (PhysicalOffset(at), PhysicalOffset(confirmed));
+        let at = PhysicalOffset(at);
+        let confirmed = PhysicalOffset(confirmed);
         let header = switch::DataHeader { size: part.len() as u32, at, epoch, confirmed };
         [&header.encode()[..], part].concat()
     }
@@ -377,7 +384,9 @@ mod tests {
         let frames = [frame(0, (1, 0), 7, &part), frame(part.len() as u64, (1, 0), 9, &part)].concat();
         let whole = [&part[..], &part[..]].concat();
         for step in [1, 50, DIRECT_MIN, 3 * DIRECT_MIN + 7, frames.len()] {
-            let (mut follower, mut log, mut direct) = (following(0), PartBuffer::default(), false);
+            let mut follower = following(0);
+            let mut log = PartBuffer::default();
+            let mut direct = false;
             for bytes in frames.chunks(step) {
                 on_bytes(&mut follower, bytes, &mut log).unwrap();
                 direct |= follower.direct;

@@ -102,13 +102,15 @@ impl InSyncSet {
             // The reports of a slave's earlier start say nothing of what it has now.
             let replaced = |id, start| start_of(&self.group, id) == Some(start) && start_of(&group, id) != Some(start);
             self.slaves.retain(|(id, start), _| !replaced(*id, *start));
-            (self.group, self.asked) = (group, None);
+            self.group = group;
+            self.asked = None;
         }
     }
 
     /// The members whose reports a confirmation waits for, the master included.
     pub(crate) fn counted(&self) -> impl Iterator<Item = u64> + '_ {
-        let (mut one, mut other) = (&self.group.set, self.asked.as_ref().map_or(&self.group.set, |asked| &asked.set));
+        let mut one = &self.group.set;
+        let mut other = self.asked.as_ref().map_or(&self.group.set, |asked| &asked.set);
         if self.canaries.has(Canary::JoinerNotCounted) {
             other = one;
         } else if self.canaries.has(Canary::ShrinkAtOnce) {
@@ -143,8 +145,10 @@ impl InSyncSet {
     pub(crate) fn on_acked(&mut self, hello: &Hello, connection: u64, acked: u64) {
         let Some(slave) = self.entry(hello.id, hello.start, hello.epoch) else { return };
         if slave.connection.is_none_or(|newest| newest <= connection) {
-            (slave.connection, slave.was_connected) = (Some(connection), true);
-            (slave.acked, slave.lost_before) = (Some(acked), hello.lost_before);
+            slave.connection = Some(connection);
+            slave.was_connected = true;
+            slave.acked = Some(acked);
+            slave.lost_before = hello.lost_before;
         }
     }
 
@@ -272,7 +276,8 @@ impl InSyncSet {
 
     fn next_change(&self, own: MasterLog, now: Millis) -> Option<Alter> {
         let group = &self.group;
-        let (mut set, mut doubted) = (group.set.clone(), group.doubted.clone());
+        let mut set = group.set.clone();
+        let mut doubted = group.doubted.clone();
         for id in group.members.keys().filter(|id| !group.trusts(**id) && self.may_join(**id, own, now)) {
             set.insert(*id);
             doubted.remove(id);
@@ -389,7 +394,8 @@ mod tests {
 
     #[test]
     fn reports_of_a_slave_s_earlier_start_do_not_count() {
-        let (mut set, mut restarted) = (master_of(&[1, 2]), group(2, &[1, 2]));
+        let mut set = master_of(&[1, 2]);
+        let mut restarted = group(2, &[1, 2]);
         report(&mut set, 2, 100);
         restarted.members.get_mut(&2).unwrap().start = 21;
         set.on_group(Arc::new(restarted));

@@ -267,12 +267,15 @@ impl Link {
             // A heartbeat at the end belongs to the last epoch.
             let (epoch, until) = epochs.of(PhysicalOffset(next)).ok_or(LinkError::NoEpoch { at: next })?;
             len = len.min(until.map_or(u64::MAX, |until| until.0 - next));
-            let (at, confirmed) = (PhysicalOffset(next), PhysicalOffset(confirmed));
+            let at = PhysicalOffset(next);
+            let confirmed = PhysicalOffset(confirmed);
             out.extend_from_slice(&switch::DataHeader { size: len as u32, at, epoch, confirmed }.encode());
         } else {
             out.extend_from_slice(&plain::DataHeader { at: PhysicalOffset(next), size: len as u32 }.encode());
         }
-        (self.told, self.has_news, self.last_write) = (confirmed, false, now);
+        self.told = confirmed;
+        self.has_news = false;
+        self.last_write = now;
         self.pace.left = self.pace.left.saturating_sub(len);
         self.state = State::Transfer { next: next + len };
         Ok(Some(Batch { at: next, len: len as u32 }))
@@ -399,7 +402,8 @@ mod tests {
 
     #[test]
     fn a_plain_slave_gets_the_log_in_parts_that_cross_no_file() {
-        let (mut link, log) = (Link::new(400, Millis(0)), Log(0, 1100, 1100));
+        let mut link = Link::new(400, Millis(0));
+        let log = Log(0, 1100, 1100);
         assert_eq!(batches(&mut link, 0, &log), [], "nothing before the first report");
         assert_eq!(feed(&mut link, 0, &log, &[0; 8]), Ok(vec![]));
         assert_eq!(batches(&mut link, 0, &log), [(0, 400), (400, 400), (800, 200), (1000, 100)]);
@@ -429,7 +433,8 @@ mod tests {
 
     #[test]
     fn a_slave_with_epochs_shakes_hands_first() {
-        let (mut link, log) = (Link::new(400, Millis(0)), Log(1000, 2100, 1600));
+        let mut link = Link::new(400, Millis(0));
+        let log = Log(1000, 2100, 1600);
         // Byte by byte.
         let mut answer = Vec::new();
         for byte in switch_slave(7) {
@@ -475,7 +480,8 @@ mod tests {
 
     #[test]
     fn silence_ends_it() {
-        let (mut link, log) = (Link::new(400, Millis(0)), Log(0, 0, 0));
+        let mut link = Link::new(400, Millis(0));
+        let log = Log(0, 0, 0);
         assert_eq!(link.on_tick(Millis(20_000), &log), Ok(()));
         assert_eq!(link.on_tick(Millis(20_001), &log), Err(LinkError::Silent));
     }

@@ -57,7 +57,8 @@ impl Succession {
     }
 
     pub(crate) fn on_measured(&mut self, fitness: Fitness, now: Millis) {
-        (self.fitness, self.measured_at) = (fitness, Some(now));
+        self.fitness = fitness;
+        self.measured_at = Some(now);
         self.unfit_since = self.unfit_since.or(Some(now)).filter(|_| fitness.is_unfit());
         self.was_last_resort &= fitness != Fitness::Fit;
     }

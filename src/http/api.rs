@@ -35,7 +35,8 @@ const WAIT_LIMIT: Duration = Duration::from_secs(10);
 
 pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incoming>) -> Result<Reply, Problem> {
     let (head, body) = request.into_parts();
-    let (method, path) = (head.method.as_str(), &head.uri.path()[PREFIX.len() - 1..]);
+    let method = head.method.as_str();
+    let path = &head.uri.path()[PREFIX.len() - 1..];
     if (method, path) == ("GET", "/openapi.json") {
         // Anybody may ask, so it is made only once.
         static DOCUMENT: LazyLock<String> = LazyLock::new(|| format!("{}\n", openapi::document()));

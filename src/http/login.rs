@@ -96,7 +96,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// Whether the cluster has access control. While no broker responds, the last verdict holds.
 pub(super) async fn is_required(site: &Site) -> bool {
-    let (now, known) = (site.env.clock.monotonic(), *lock(&site.logins.needs_login));
+    let now = site.env.clock.monotonic();
+    let known = *lock(&site.logins.needs_login);
     match (&site.logins.protection, known) {
         (Protection::Off, _) => false,
         (Protection::On { .. }, _) => true,
@@ -119,7 +120,8 @@ pub(super) async fn identify(
     let basic = header(headers, "authorization").filter(|value| value.starts_with("Basic "));
     let basic_here = basic.map(|basic| format!("{basic};{}", visitor.ip()));
     let Some(key) = basic_here.as_deref().or(token(headers)) else { return Ok(None) };
-    let (now, known) = (site.env.clock.monotonic(), lock(&site.logins.sessions).get(key).cloned());
+    let now = site.env.clock.monotonic();
+    let known = lock(&site.logins.sessions).get(key).cloned();
     let (credentials, begun) = match (known.filter(|session| now < session.begun + SESSION_LIFETIME), basic) {
         (Some(session), _) if now < session.verified + VERDICT_LIFETIME => return Ok(Some(session.credentials)),
         (Some(session), _) => {
@@ -136,7 +138,8 @@ pub(super) async fn identify(
 /// Returns the new session's token.
 pub(super) async fn begin(site: &Site, visitor: SocketAddr, credentials: Credentials) -> Result<String, Problem> {
     let credentials = log_in(site, visitor, credentials).await?;
-    let (token, now) = (new_secret(&site.env), site.env.clock.monotonic());
+    let token = new_secret(&site.env);
+    let now = site.env.clock.monotonic();
     site.logins.save(token.clone(), Session { credentials, begun: now, verified: now });
     Ok(token)
 }
@@ -162,11 +165,13 @@ fn wrong_credentials() -> Problem {
 
 /// Verifies a new login, and logs the outcome.
 async fn log_in(site: &Site, visitor: SocketAddr, credentials: Credentials) -> Result<Credentials, Problem> {
-    let (verdict, user) = (verify(site, visitor, &credentials).await, credentials.user.as_str());
+    let verdict = verify(site, visitor, &credentials).await;
+    let user = credentials.user.as_str();
     match verdict.as_ref().map_err(|problem| problem.status().as_u16()) {
         Ok(()) => tracing::info!(peer = %visitor, user, "a login over HTTP"),
         Err(status) => {
-            let (mut refusals, now) = (lock(&site.logins.refusals), site.env.clock.monotonic_ms());
+            let mut refusals = lock(&site.logins.refusals);
+            let now = site.env.clock.monotonic_ms();
             for (peer, held_back) in refusals.on_tick(now).into_iter().filter(|(_, held_back)| *held_back > 0) {
                 tracing::warn!(%peer, held_back, "more logins over HTTP were refused");
             }

@@ -161,7 +161,9 @@ impl Http {
             return Ok(Http::default());
         }
         let thread = env.net.start_thread("http".to_owned())?.context("HTTP needs a thread")?;
-        let (env, runtime, (started, outcome)) = (env.clone(), Handle::current(), oneshot::channel());
+        let env = env.clone();
+        let runtime = Handle::current();
+        let (started, outcome) = oneshot::channel();
         thread.spawn(Box::pin(async move {
             let _ = started.send(open(env, runtime, args, host, ports, note).await);
         }));

@@ -81,7 +81,8 @@ fn schema(arg: &Arg) -> Value {
         TypeId::of::<usize>,
         TypeId::of::<NonZeroUsize>,
     ];
-    let (parsed, values) = (arg.get_value_parser().type_id(), arg.get_possible_values());
+    let parsed = arg.get_value_parser().type_id();
+    let values = arg.get_possible_values();
     let mut schema = match arg.get_action() {
         ArgAction::Append => json!({ "type": "array", "items": { "type": "string" } }),
         _ if Operation::takes_json(arg) => json!({ "anyOf": [{ "type": "object" }, { "type": "string" }] }),

@@ -118,7 +118,8 @@ impl Operation {
 
     /// `Some` if it has this path, with the segment in braces.
     pub(super) fn matches<'a>(&self, path: &'a str) -> Option<Option<&'a str>> {
-        let (mut segments, mut subject) = (path.split('/'), None);
+        let mut segments = path.split('/');
+        let mut subject = None;
         for expected in self.path.split('/') {
             match segments.next()? {
                 segment if expected.starts_with('{') && !segment.is_empty() => subject = Some(segment),
@@ -153,7 +154,8 @@ impl Operation {
         let matches = self.parse(subject, parameters)?;
         let scope = ScopeArgs::from_arg_matches(&matches).map_err(|_| Problem::internal())?;
         let notes = Rc::new(Notes::default());
-        let (hint_flags, caller) = (String::new(), notes.clone());
+        let hint_flags = String::new();
+        let caller = notes.clone();
         let session =
             Session { nameservers, options, scope, awaits_brokers: false, hint_flags, limits: LIMITS, caller };
         let data = session.run(|cluster| (self.run)(cluster, matches))?;
@@ -166,7 +168,9 @@ impl Operation {
         if self.method == "GET" && counts.any(|count| count.parse::<u64>().is_ok_and(|count| count > MESSAGES_MAX)) {
             return Err(Problem::bad_request(format!("one request reads at most {MESSAGES_MAX} messages")));
         }
-        let (known, mut flags, mut positionals) = (self.parameters(), Vec::new(), Vec::from_iter(subject));
+        let known = self.parameters();
+        let mut flags = Vec::new();
+        let mut positionals = Vec::from_iter(subject);
         for (name, arg) in &known {
             let values = given.remove(name).unwrap_or_default();
             match (arg.get_long(), arg.get_action()) {

@@ -76,7 +76,8 @@ pub(super) async fn metrics(site: &Arc<Site>) -> Result<Reply, Problem> {
 
 /// Runs work that may wait for the disk, one at a time.
 async fn in_turn(site: &Arc<Site>, work: impl FnOnce(&Site) -> Reply + Send + 'static) -> Result<Reply, Problem> {
-    let (turn, site) = (Arc::clone(&site.scrapes).acquire_owned().await, Arc::clone(site));
+    let turn = Arc::clone(&site.scrapes).acquire_owned().await;
+    let site = Arc::clone(site);
     let reply = process::on_blocking_thread(move || {
         let _turn = turn;
         work(&site)

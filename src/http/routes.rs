@@ -14,7 +14,8 @@ pub(super) async fn respond(site: &Arc<Site>, purpose: Purpose, peer: Peer, requ
 }
 
 async fn route(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<Incoming>) -> Result<Reply, Problem> {
-    let (path, only_reads) = (request.uri().path(), only_reads(&request));
+    let path = request.uri().path();
+    let only_reads = only_reads(&request);
     if let Err(problem) = admit(site, peer, &request).await {
         return match (purpose, path) {
             (Purpose::Exporter { .. }, "/healthz") if only_reads => Ok(status_only(probes::liveness(site).await)),

@@ -115,7 +115,8 @@ mod tests {
 
     #[test]
     fn a_member_leaves_under_any_id_and_only_a_whole_group_vanishes() {
-        let (mut table, effects) = (group(), &mut Vec::new());
+        let mut table = group();
+        let effects = &mut Vec::new();
         table.unregister(ConnectionId(1), "a", 1, "x", effects);
         table.connection_closed(ConnectionId(2), effects);
         assert_eq!((members(&table).as_str(), table.unrouted.list().len()), ("3=z", 0));

@@ -258,7 +258,9 @@ impl RouteTable {
 
 /// The process at `address`, which claims the name and id of this registration and is not routed to.
 fn rival(new: &Registration<'_>, address: &str) -> UnroutedBroker {
-    let (address, broker_name, cluster) = (address.to_owned(), new.broker.to_owned(), new.cluster.to_owned());
+    let address = address.to_owned();
+    let broker_name = new.broker.to_owned();
+    let cluster = new.cluster.to_owned();
     UnroutedBroker { address, broker_id: new.broker_id, broker_name, cluster, lost: false }
 }
 
@@ -292,7 +294,8 @@ fn is_late(member: &Member, connection: ConnectionId, new: &Registration<'_>) ->
     if member.address != new.address || connection > member.connection {
         return false;
     }
-    let (old, version) = (&member.version, &new.version);
+    let old = &member.version;
+    let version = &new.version;
     let not_newer = version.state_version <= old.state_version
         && version.timestamp <= old.timestamp
         && version.counter <= old.counter;

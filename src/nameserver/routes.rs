@@ -36,8 +36,10 @@ const SAY_EVERY: Duration = Duration::from_secs(60);
 impl RouteTable {
     /// An empty table.
     pub fn new(settings: NameServerSettings) -> Self {
-        let (brokers, topics) = (BrokerTable::default(), TopicTable::default());
-        let (said, unrouted) = (LogLimit::new(SAY_EVERY), Unrouted::default());
+        let brokers = BrokerTable::default();
+        let topics = TopicTable::default();
+        let said = LogLimit::new(SAY_EVERY);
+        let unrouted = Unrouted::default();
         RouteTable { settings, brokers, topics, said, unrouted, canaries: Canaries::default() }
     }
 
@@ -157,7 +159,8 @@ impl RouteTable {
         let group = self.brokers.get(broker).filter(|group| group.epoch.is_none() || group.members.len() == 1);
         if let Some((group, member)) = group.and_then(|group| Some((group, group.members.get(&broker_id)?))) {
             let broker_id = if group.epoch.is_some() { MASTER_ID } else { broker_id };
-            let (address, cluster) = (member.address.clone(), member.cluster.clone());
+            let address = member.address.clone();
+            let cluster = member.cluster.clone();
             let lost = UnroutedBroker { address, broker_id, broker_name: broker.to_owned(), cluster, lost: true };
             self.unrouted.note(member.last_seen, lost);
         }

@@ -123,7 +123,8 @@ impl Shedding {
         let may_serve = |report: &&GroupReport| hears_nobody || report.living.values().any(|it| !it.misses_master);
         let misses_a_master = managed.clone().filter(may_serve).any(has_unheard_master);
         let unheard_ms = lasted(&mut self.master_unheard_since, misses_a_master);
-        let (groups, whole) = (managed.clone().count(), managed.filter(|report| is_whole(report)).count());
+        let groups = managed.clone().count();
+        let whole = managed.filter(|report| is_whole(report)).count();
         self.freshness = match (groups, whole) {
             _ if leaderless_ms < LEADERLESS_MS && unheard_ms < MASTER_UNHEARD_MS => Freshness::Fresh,
             (0, _) => Freshness::MayBeStale,

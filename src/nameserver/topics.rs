@@ -187,7 +187,8 @@ mod tests {
     #[test]
     fn topics_go_with_their_last_broker() {
         let mut table = TopicTable::default();
-        let (a, b): (Arc<str>, Arc<str>) = ("a".into(), "b".into());
+        let a: Arc<str> = "a".into();
+        let b: Arc<str> = "b".into();
         table.accept("T", &a, QUEUES, true);
         table.accept("T", &b, QUEUES, true);
         table.accept("U", &a, QUEUES, true);

@@ -59,7 +59,8 @@ pub struct Entrance {
 
 impl Entrance {
     pub(crate) fn new(env: &Env, mode: TlsMode, tls: ServerTls, proxies: Addresses) -> Arc<Entrance> {
-        let (handshakes, logged) = (Semaphore::new(HANDSHAKES_MAX), Mutex::new(LogLimit::new(LOG_EVERY)));
+        let handshakes = Semaphore::new(HANDSHAKES_MAX);
+        let logged = Mutex::new(LogLimit::new(LOG_EVERY));
         Arc::new(Entrance { env: env.clone(), mode, tls, proxies, handshakes, logged, refused: 0.into() })
     }
 
@@ -251,7 +252,8 @@ impl Undecided {
     /// Whether the first bytes are plain text that is let in.
     fn decide(&mut self, first: &[u8]) -> bool {
         let State::Unread(stream, entrance) = std::mem::replace(&mut self.state, State::Refused) else { return false };
-        let ((peer, _), port) = (self.addresses, self.port);
+        let (peer, _) = self.addresses;
+        let port = self.port;
         if first[0] == TLS_HANDSHAKE {
             let stream = Prefixed::new(stream, first.to_vec());
             self.state = State::Handshake(Box::pin(async move {

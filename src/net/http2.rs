@@ -71,7 +71,8 @@ impl AsyncRead for Http2Io {
         into.put_slice(&this.arrived[this.taken..][..len]);
         this.taken += len;
         if this.taken == this.arrived.len() {
-            (this.arrived, this.taken) = (Vec::new(), 0);
+            this.arrived = Vec::new();
+            this.taken = 0;
         }
         Poll::Ready(Ok(()))
     }

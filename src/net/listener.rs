@@ -259,7 +259,8 @@ impl<S: Service> State<S> {
             identity: None,
         };
         self.sessions.insert(id, Watched { handle, last_active });
-        let (myself, budget) = (myself.clone(), Arc::clone(&self.budget));
+        let myself = myself.clone();
+        let budget = Arc::clone(&self.budget);
         let threads = self.service.threads().filter(|threads| !threads.is_empty());
         let moves = threads.is_some();
         let serve = async move {

@@ -69,12 +69,15 @@ impl Remote {
 
     /// For requests that have to reach one and the same process. After a failure, call [`Remote::disconnect`].
     pub(crate) fn connection(&self) -> Attempt {
-        let (mut link, now) = (self.link(), self.env.clock.monotonic());
+        let mut link = self.link();
+        let now = self.env.clock.monotonic();
         if let Some(link) = link.as_mut().filter(|link| self.is_usable(link, now)) {
             link.unanswered_since.get_or_insert(now);
             return link.attempt.clone();
         }
-        let (env, address, limit) = (self.env.clone(), self.address.clone(), self.limits.connect);
+        let env = self.env.clone();
+        let address = self.address.clone();
+        let limit = self.limits.connect;
         let attempt = async move {
             let made = connect(&env, &address, Arc::new(NoRequests), limit).await;
             made.map(|made| Arc::new(OwnedConnection(made))).map_err(|error| error.to_string())
@@ -118,7 +121,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_silent_peer_is_dialed_again_as_the_limits_say() {
-        let (env, hour) = (real::env(), Duration::from_secs(3600));
+        let env = real::env();
+        let hour = Duration::from_secs(3600);
         let listener = env.net.listen("127.0.0.1:0".parse().unwrap()).await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         for (silence, is_replaced) in [(None, true), (Some(Duration::from_millis(20)), true), (Some(hour), false)] {

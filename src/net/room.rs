@@ -99,7 +99,8 @@ impl FrameRoom {
 
     /// The frame is complete. Its reservation does not cover the next one.
     pub fn next_frame(&mut self) {
-        (self.claim, self.short_since) = (Claim::None, None);
+        self.claim = Claim::None;
+        self.short_since = None;
     }
 
     /// The connection keeps `bytes` until its next turn.

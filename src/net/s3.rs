@@ -129,7 +129,8 @@ impl S3 {
     }
 
     fn take_idle(&self) -> Option<Link> {
-        let (mut idle, now) = (self.idle.lock().unwrap_or_else(PoisonError::into_inner), self.env.clock.monotonic_ms());
+        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = self.env.clock.monotonic_ms();
         idle.retain(|(_, since)| now.since(*since) < IDLE_MS_MAX);
         idle.pop().map(|(link, _)| link)
     }
@@ -273,8 +274,8 @@ pub(crate) fn parse_listing(bytes: &[u8], prefix: &str) -> Option<(Vec<Listed>, 
     let root = Some(document.root_element()).filter(|root| root.tag_name().name() == "ListBucketResult")?;
     let listed = |entry| {
         let modified = time::OffsetDateTime::parse(text_of(entry, "LastModified")?, &Rfc3339).ok()?;
-        let (name, len) =
-            (text_of(entry, "Key")?.strip_prefix(prefix)?.to_owned(), text_of(entry, "Size")?.parse().ok()?);
+        let name = text_of(entry, "Key")?.strip_prefix(prefix)?.to_owned();
+        let len = text_of(entry, "Size")?.parse().ok()?;
         Some(Listed { name, len, modified: Millis(modified.unix_timestamp() * 1_000) })
     };
     let all =

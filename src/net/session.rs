@@ -179,7 +179,8 @@ impl<S: Service> Running<S> {
 
     /// Charges the server's budget with what this session keeps until its next turn.
     fn hold(&mut self, cx: &mut Context<'_>) -> Result<(), Stalled> {
-        let (unwritten, budget) = (self.unwritten(), &mut self.session.budget);
+        let unwritten = self.unwritten();
+        let budget = &mut self.session.budget;
         if self.output.bytes.capacity() > 2 * unwritten && budget.is_short_of_output() {
             self.output.bytes = self.output.bytes[std::mem::take(&mut self.written)..].to_vec();
         }
@@ -430,7 +431,8 @@ impl<S: Service> Running<S> {
     fn frame<'a>(&mut self, head: &mut Head<'a>, frame: &RawFrame<'a>) -> Result<(), End> {
         head.read(frame.serialization, frame.header)
             .map_err(|error| malformed("a header that cannot be read", format!("header cannot be read: {error}")))?;
-        (self.serialization, self.large) = (frame.serialization, frame.len > LARGE_FRAME);
+        self.serialization = frame.serialization;
+        self.large = frame.len > LARGE_FRAME;
         self.has_framed = true;
         if !head.is_response() {
             if self.session.budget.is_full() && !self.session.service.has_short_response(head.code) {

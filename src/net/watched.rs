@@ -134,23 +134,27 @@ async fn reload<T: Send + Sync + 'static>(
     mut loaded: Stamps,
     load: Arc<Load<T>>,
 ) {
-    let (mut seen, mut failure) = (loaded.clone(), None);
+    let mut seen = loaded.clone();
+    let mut failure = None;
     while watched.strong_count() > 0 {
         env.clock.sleep(POLL_EVERY).await;
-        let (disk, paths) = (Arc::clone(&env.disk), seen.clone());
+        let disk = Arc::clone(&env.disk);
+        let paths = seen.clone();
         let stamp = move |(path, _): (PathBuf, _)| (path.clone(), disk.metadata(&path).ok());
         let now: Stamps = offload(&*env.disk, async move { paths.into_iter().map(stamp).collect() }).await;
         // A failure can end without a change of the stamps, as by `chmod`.
         if std::mem::replace(&mut seen, now) != seen || seen == loaded && failure.is_none() {
             continue;
         }
-        let (disk, load) = (Arc::clone(&env.disk), Arc::clone(&load));
+        let disk = Arc::clone(&env.disk);
+        let load = Arc::clone(&load);
         let (value, stamps) = offload(&*env.disk, async move {
             let mut files = Files::on(&*disk);
             (load(&mut files), files.stamps)
         })
         .await;
-        (loaded, seen) = (stamps.clone(), stamps);
+        loaded = stamps.clone();
+        seen = stamps;
         match (value, watched.upgrade()) {
             (Ok(value), Some(watched)) => {
                 watched.set(value);

@@ -29,7 +29,8 @@ pub(crate) async fn set_mode(
     }
     {
         // Held until the mode is set, so that it cannot outlive a deletion.
-        let (topics, groups) = (tables.topics(), tables.groups());
+        let topics = tables.topics();
+        let groups = tables.groups();
         if topics.get(topic).is_none() {
             return Err(BrokerError::ResetTopicNotExist { topic: topic.to_owned() });
         }
@@ -52,7 +53,8 @@ pub(crate) async fn assign(
 ) -> Result<Option<Vec<MessageQueueAssignment>>, BrokerError> {
     let QueryAssignmentRequestBody { client_id, consumer_group: group, message_model, strategy_name, topic } = asked;
     let Ok(route) = routes.of(node, topic).await else { return Ok(None) };
-    let (queues, extra) = (readable_queues(topic, &route), &node.settings().extra);
+    let queues = readable_queues(topic, &route);
+    let extra = &node.settings().extra;
     let broadcasts = *message_model == MessageModel::Broadcasting;
     let mode = match broadcasts || names::is_retry_topic(topic) {
         true => Mode::default(),

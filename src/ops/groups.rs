@@ -28,7 +28,9 @@ pub(crate) async fn heartbeat(
     let mut effects = Vec::new();
     let reply = {
         let settings = node.settings();
-        let (mut topics, mut groups, mut clients) = (tables.topics(), tables.groups(), tables.clients());
+        let mut topics = tables.topics();
+        let mut groups = tables.groups();
+        let mut clients = tables.clients();
         // The connection may have closed while this request waited its turn: then nobody would take it out again.
         if !peers.is_open(connection.id) {
             return Ok(None);

@@ -48,7 +48,8 @@ pub(crate) async fn record_at(
     missing: BrokerError,
 ) -> Result<Vec<u8>, BrokerError> {
     let Ok(at) = u64::try_from(offset).map(PhysicalOffset) else { return Err(missing) };
-    let (store, mut record) = (Arc::clone(&log.store), Vec::new());
+    let store = Arc::clone(&log.store);
+    let mut record = Vec::new();
     let read = match store.record_as(Wait::Never, at, &mut record) {
         Err(error) if error.is_cold() => {
             let read = move || store.record_at(at, &mut record).map(|()| record);

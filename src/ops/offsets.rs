@@ -104,7 +104,8 @@ pub(crate) fn incomplete_commit(tables: &Tables, group: &str, topic: &str) -> Br
 }
 
 fn check(tables: &Tables, group: &str, topic: &str, queue: (i32, Option<i64>), offset: i64) -> Result<(), BrokerError> {
-    let (view, group_known) = (tables.topic_directory.get(topic), tables.group_directory.get(group).is_some());
+    let view = tables.topic_directory.get(topic);
+    let group_known = tables.group_directory.get(group).is_some();
     check_commit((group, group_known), (topic, view.as_deref()), queue, offset)
 }
 

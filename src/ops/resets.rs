@@ -77,7 +77,8 @@ pub(crate) async fn member_targets(
     request: &Reset<'_>,
     force: bool,
 ) -> Result<QueueOffsets, BrokerError> {
-    let (topic, group) = (request.check(node, tables)?, request.group);
+    let topic = request.check(node, tables)?;
+    let group = request.group;
     let mut targets = QueueOffsets::new();
     for queue_id in request.queues(topic.write_queues()) {
         let committed = tables.offsets().committed_offset(group, request.topic, queue_id);
@@ -119,7 +120,8 @@ impl Reset<'_> {
                 ResetRequest::AtTime { found: found.0 as i64 }
             }
         };
-        let (min, max) = (offsets::min(log, self.topic, queue_id), offsets::max(log, self.topic, queue_id));
+        let min = offsets::min(log, self.topic, queue_id);
+        let max = offsets::max(log, self.topic, queue_id);
         reset_target(request, min.0 as i64, max.0 as i64)
     }
 }
@@ -146,7 +148,8 @@ pub(crate) async fn clone_group(
     only_on_master(node, "its offsets are")?;
     let mut effects = Vec::new();
     let queues = {
-        let (clients, mut offsets) = (tables.clients(), tables.offsets());
+        let clients = tables.clients();
+        let mut offsets = tables.offsets();
         let known = (&*tables.topic_directory, &*clients);
         clone_offsets(source, destination, (topic, offline), known, &mut offsets, &mut effects)
     };
@@ -175,7 +178,8 @@ fn reset_ledgers(
     targets: Vec<(QueueKey, i64)>,
 ) -> impl Future<Output = Result<(), BrokerError>> + use<> {
     let any = tables.ledgers.change(|book| {
-        let (group, mut any) = (Arc::from(group), false);
+        let group = Arc::from(group);
+        let mut any = false;
         for (queue, target) in targets {
             if book.get(&group, &queue).is_some() {
                 book.start(&group, &queue, target.max(0) as u64);

@@ -95,7 +95,9 @@ impl Routes {
     }
 
     fn keep(&self, topic: &str, route: TopicRouteData, asked: Millis) -> Arc<TopicRouteData> {
-        let (route, mut known, mut topics) = (Arc::new(route), lock(&self.known), lock(&self.topics));
+        let route = Arc::new(route);
+        let mut known = lock(&self.known);
+        let mut topics = lock(&self.topics);
         if known.len() >= ROUTES_MAX && !known.contains_key(topic) {
             // Half of them at a time, so that a full cache is not searched for each new topic.
             let mut times: Vec<Millis> = known.values().map(|known| known.asked).collect();

@@ -45,7 +45,8 @@ fn copy(
     effects: &mut Vec<Effect>,
 ) -> Result<Option<AppendBatch>, BrokerError> {
     let settings = node.settings();
-    let (rules, wall) = (&settings.send, node.wall());
+    let rules = &settings.send;
+    let wall = node.wall();
     // A slave refuses, and makes no group before.
     let group = if rules.role.is_slave() { None } else { tables.groups().find_or_create(request.group, wall, effects) };
     let checked = precheck(rules, request, group.as_deref())?;
@@ -82,7 +83,8 @@ fn copy(
     let mut batch = AppendBatch::default();
     encode_record(&mut batch.bytes, &copy).map_err(|_| rules.illegal())?;
     batch.push(0, queue, tags_code(plan.entry_code));
-    let (text, topic) = (record.properties(), record.topic());
+    let text = record.properties();
+    let topic = record.topic();
     let origin = properties::find(&text, properties::RETRY_TOPIC).unwrap_or(&topic);
     node.statistics.group(origin, request.group).send_backs.add(1);
     if names::is_dlq_topic(&plan.topic) {

@@ -29,7 +29,9 @@ pub(crate) async fn end(node: &Node, checker: &TransactionHandle, end: End) -> R
     let offset = u64::try_from(end.queue_offset).map_err(|_| BrokerError::HalfOffset)?;
     let position = u64::try_from(end.commit_log_offset).map_err(|_| BrokerError::NoHalfMessage)?;
     let half = Place { offset: QueueOffset(offset), position: PhysicalOffset(position) };
-    let (group, id, from_check) = (end.producer_group, end.id, end.from_check);
+    let group = end.producer_group;
+    let id = end.id;
+    let from_check = end.from_check;
     checker.request(TransactionRequest::End { half, group, id, decision, from_check }).await
 }
 

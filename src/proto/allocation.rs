@@ -32,7 +32,8 @@ impl Strategy {
     pub(crate) fn share<Q: Clone>(self, queues: &[Q], index: usize, members: usize) -> Vec<Q> {
         match self {
             Strategy::Average => {
-                let (each, more) = (queues.len() / members, queues.len() % members);
+                let each = queues.len() / members;
+                let more = queues.len() % members;
                 let start = index * each + index.min(more);
                 queues.iter().skip(start).take(each + usize::from(index < more)).cloned().collect()
             }
@@ -50,7 +51,8 @@ pub(crate) fn readable_queues(topic: &str, route: &TopicRouteData) -> Vec<Messag
 
 /// The first `count` queues of a topic on one broker.
 pub(crate) fn numbered(topic: &str, broker: &str, count: i32) -> impl Iterator<Item = MessageQueue> + use<> {
-    let (topic, broker) = (topic.to_owned(), broker.to_owned());
+    let topic = topic.to_owned();
+    let broker = broker.to_owned();
     (0..count.clamp(0, QUEUES_MAX)).map(move |queue_id| MessageQueue {
         topic: topic.clone(),
         broker_name: broker.clone(),

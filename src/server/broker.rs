@@ -61,7 +61,8 @@ impl BrokerHandle {
             settings.prepare_failover().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         }
         let (env, protection, authentication) = security::open(env, &settings).await?;
-        let (env, BrokerSettings { config, extra, .. }) = (&env, &mut settings);
+        let env = &env;
+        let BrokerSettings { config, extra, .. } = &mut settings;
         let address = extra.bind(address).map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         let hosts = OwnHosts::resolve(env, config).await?;
         if config.broker_name.is_empty() {
@@ -80,7 +81,8 @@ impl BrokerHandle {
             }
             (given, _) => given,
         };
-        let (mut advertised, failure) = (hosts.advertised(env, address), watch::Sender::default());
+        let mut advertised = hosts.advertised(env, address);
+        let failure = watch::Sender::default();
         if extra.advertised_port != 0 {
             advertised.set_port(extra.advertised_port);
         }
@@ -145,9 +147,12 @@ impl BrokerHandle {
     /// How it stands in its group; `None` without failover.
     #[doc(hidden)]
     pub fn failover_status(&self) -> Option<FailoverStatus> {
-        let (standing, run) = (self.runs.setup.failover.as_ref()?.standing(), self.runs.present());
-        let (ha, store) = (&run.replication.ha, &run.backend.log.store);
-        let (end, confirmed) = (store.end().0, store.confirmed().0);
+        let standing = self.runs.setup.failover.as_ref()?.standing();
+        let run = self.runs.present();
+        let ha = &run.replication.ha;
+        let store = &run.backend.log.store;
+        let end = store.end().0;
+        let confirmed = store.confirmed().0;
         Some(FailoverStatus { standing, counted: ha.quorum().counted(), epochs: ha.epochs(), end, confirmed })
     }
 
@@ -192,7 +197,8 @@ struct Facades(OnceLock<Box<(u64, Arc<Shared>, Facades)>>);
 
 impl Facades {
     fn of(&self, run: &Run) -> &Arc<Shared> {
-        let (mut list, wanted) = (self, run.backend.node.incarnation);
+        let mut list = self;
+        let wanted = run.backend.node.incarnation;
         loop {
             let new = || (wanted, Arc::new(Shared::over(&run.backend, &run.children.owner)), Facades::default());
             let (incarnation, facade, later) = &**list.0.get_or_init(|| Box::new(new()));

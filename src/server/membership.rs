@@ -43,7 +43,8 @@ pub(crate) async fn check_history(env: &Env, settings: &BrokerSettings) -> Resul
 
 /// Gives `settings` the role that the store opens in, and writes nothing. The stage is `None` without failover.
 pub(super) async fn settle(env: &Env, settings: &mut BrokerSettings) -> Result<(Option<MemberFile>, Option<Stage>)> {
-    let (config, has_flag) = (&settings.config, settings.extra.enable_failover);
+    let config = &settings.config;
+    let has_flag = settings.extra.enable_failover;
     let root = Path::new(&config.store_path_root_dir).to_owned();
     let file = MemberFile::read(env, &root)?;
     let opening = Opening { settings, record: file.as_ref().map(MemberFile::record) };
@@ -60,7 +61,8 @@ pub(super) async fn settle(env: &Env, settings: &mut BrokerSettings) -> Result<(
     let is_late = has_flag && stage == Stage::MovingIn && comes_late(env, settings, file.as_ref()).await?;
     let stage = if is_late { Stage::Member } else { stage };
     if let Some(id) = opening.slave_id(stage, PromotionRecord::of(env, config).read().is_some()) {
-        (settings.config.broker_role, settings.config.broker_id) = (BrokerRole::Slave, id);
+        settings.config.broker_role = BrokerRole::Slave;
+        settings.config.broker_id = id;
     }
     Ok((file, has_flag.then_some(stage)))
 }

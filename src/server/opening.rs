@@ -112,7 +112,8 @@ impl ConfigFiles {
         let root = Path::new(&config.store_path_root_dir);
         let topics = Saved::open_journaled::<TopicTable>(env, root)?;
         let groups = Saved::open_journaled::<GroupTable>(env, root)?;
-        let (offsets, delays) = (Saved::open(env, root)?, Saved::open(env, root)?);
+        let offsets = Saved::open(env, root)?;
+        let delays = Saved::open(env, root)?;
         let (locks_file, locks) = Saved::open(env, root)?;
         let is_new = groups.1.subscription_group_table.is_empty();
         let locks =
@@ -159,7 +160,8 @@ async fn park_surplus(
     opened: &mut Opened,
     start: Start,
 ) -> Result<bool> {
-    let (store, root) = (&opened.store, Path::new(&config.store_path_root_dir));
+    let store = &opened.store;
+    let root = Path::new(&config.store_path_root_dir);
     if store.end() == store.min() {
         return Ok(false);
     }

@@ -68,7 +68,8 @@ impl Backups {
     /// Lists the bucket that the settings name, and reads each backup.
     pub async fn find(env: &Env, settings: &BrokerSettings) -> Result<Backups> {
         let objects = open_objects(env, settings)?.context("the settings have no tieredStoreUrl")?;
-        let (mut all, mut unusable) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut unusable = Vec::new();
         for listed in objects.list("").await? {
             let Some((id, name)) = listed.name.split_once('/') else { continue };
             let (Ok(id), Some(name @ Name::Backup { .. })) = (u64::from_str_radix(id, 16), Name::parse(name)) else {
@@ -131,8 +132,10 @@ impl Backups {
         takes_over: bool,
         progress: &mut (dyn FnMut(u64) + Send),
     ) -> Result<()> {
-        let (env, objects) = (&self.env, self.objects.of(found.id));
-        let (backup, options) = (read(&objects, found.object).await?, store_options(&self.settings.config, env));
+        let env = &self.env;
+        let objects = self.objects.of(found.id);
+        let backup = read(&objects, found.object).await?;
+        let options = store_options(&self.settings.config, env);
         ensure!(
             backup.segment_size == options.segment_size,
             "the backup needs mappedFileSizeCommitLog={}, and the settings have {}",

@@ -69,9 +69,11 @@ impl Run {
         left_behind: Option<PhysicalOffset>,
     ) -> Result<(Run, Option<MemberFile>)> {
         let Setup { hosts, address, advertised, .. } = setup;
-        let (env, address, advertised) = (&setup.env.with_own_failures(), *address, *advertised);
-        let (modules, protection) =
-            (modules::load(&*env.disk, &settings.config.filter_modules_dir)?, setup.protection.clone());
+        let env = &setup.env.with_own_failures();
+        let address = *address;
+        let advertised = *advertised;
+        let modules = modules::load(&*env.disk, &settings.config.filter_modules_dir)?;
+        let protection = setup.protection.clone();
         opening::refuse_unfinished_restore(env, &settings.config)?;
         let objects = tier::open_objects(env, &settings)?;
         let (file, stage) = membership::settle(env, &mut settings).await?;
@@ -98,7 +100,8 @@ impl Run {
             // Empty members must not found the group meanwhile. Recovery would block the thread that sends the heartbeats.
             Some(failover) if membership::has_past(file.as_ref(), stage) => {
                 failover.announce_opening(advertised.to_string(), env.rng.next_u64() >> 11);
-                let (own, config) = (env.clone(), config.clone());
+                let own = env.clone();
+                let config = config.clone();
                 offload(&*env.disk, async move { opening::open(&own, &config, advertised, start).await }).await?
             }
             _ => opening::open(env, config, advertised, start).await?,
@@ -144,7 +147,8 @@ impl Run {
             anyhow::bail!("cannot listen on the port for slaves, {}; see haListenPort", ha_port(config, address));
         }
 
-        let (wall, mut effects) = (env.clock.now(), vec![Effect::PersistLocks]);
+        let wall = env.clock.now();
+        let mut effects = vec![Effect::PersistLocks];
         let mut loaded = LoadedTables {
             delays: delayed::restored(&store, config, files.delays.1, &mut effects),
             topics: TopicTable::new(topic_rules(config), &boot_options(config), files.topics.1, wall, &mut effects)
@@ -172,7 +176,8 @@ impl Run {
             protection,
             failover: setup.failover.clone(),
         });
-        let (log, tables) = (Log::new(&node, store, writer), Tables::new(&node, loaded));
+        let log = Log::new(&node, store, writer);
+        let tables = Tables::new(&node, loaded);
         if let Some(bucket) = bucket {
             log.tier.get_or_init(|| bucket);
         }
@@ -183,7 +188,10 @@ impl Run {
         backend.role.bind(root.clone());
 
         let children = Children::new(&backend, owner, root.get_cell());
-        let (topics, groups, offsets, locks) = (files.topics.0, files.groups.0, files.offsets.0, files.locks.0);
+        let topics = files.topics.0;
+        let groups = files.groups.0;
+        let offsets = files.offsets.0;
+        let locks = files.locks.0;
         children.start_metadata(TableFiles { topics, groups, offsets, locks, modes: files.modes.0 }).await?;
         // Clients are sent here once it listens, not before.
         effects.retain(|effect| *effect != Effect::Register);
@@ -206,7 +214,8 @@ impl Run {
 
     /// Tells NameServers and controllers of the broker, once it listens.
     pub(super) async fn announce(&self, file: Option<MemberFile>) -> Result<()> {
-        let (owner, Backend { node, log, tables, replication, role, .. }) = (&self.children.owner, &*self.backend);
+        let owner = &self.children.owner;
+        let Backend { node, log, tables, replication, role, .. } = &*self.backend;
         owner.registrar.register();
         let Some((failover, file)) = node.failover.clone().zip(file) else { return Ok(()) };
         let parts = Parts {

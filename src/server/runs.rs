@@ -55,7 +55,8 @@ impl Runs {
         let Settings { running: mut settings, stored, .. } = (*node.settings()).clone();
         if node.member().is_some() {
             // Unless its group was released, the next run is a member again and takes no role from here.
-            (settings.config.broker_role, settings.config.broker_id) = (BrokerRole::AsyncMaster, 0);
+            settings.config.broker_role = BrokerRole::AsyncMaster;
+            settings.config.broker_id = 0;
         }
         let (next, file) = Run::start(&self.setup, settings, run.replication.ha.left_behind()).await?;
         next.backend.node.set_stored_settings(stored);

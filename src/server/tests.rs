@@ -65,7 +65,8 @@ async fn send(backend: &Backend, body: &[u8]) -> (RequestNumber, Durability, Que
         default_topic_queue_nums: 0,
         unit_mode: false,
     };
-    let (mut sends, flow) = (Sends::default(), SessionFlow::new(1 << 20, backend.node.flow.clone()));
+    let mut sends = Sends::default();
+    let flow = SessionFlow::new(1 << 20, backend.node.flow.clone());
     let session = Session { topics: &mut Default::default(), queues: &mut Default::default(), flow: &flow };
     assert!(matches!(sends.take(&backend.writer(), session, &message, RequestNumber(7)), Ok(Taken::Batched)));
     assert_eq!(sends.submit(&backend.node, &backend.log), 1);
@@ -101,7 +102,10 @@ fn begin_pull(backend: &Backend) -> Pull {
         bytes_max: None,
         compares_tags: false,
     };
-    let (mut topics, mut groups, mut consumed, mut expressions) = Default::default();
+    let mut topics = Default::default();
+    let mut groups = Default::default();
+    let mut consumed = Default::default();
+    let mut expressions = Default::default();
     let lookups =
         Lookups { topics: &mut topics, groups: &mut groups, consumed: &mut consumed, expressions: &mut expressions };
     Pull::begin(backend.reader(), lookups, &wanted).unwrap()
@@ -109,7 +113,8 @@ fn begin_pull(backend: &Backend) -> Pull {
 
 #[tokio::test]
 async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket() {
-    let (data, mut settings) = (tempfile::tempdir().unwrap(), BrokerSettings::default());
+    let data = tempfile::tempdir().unwrap();
+    let mut settings = BrokerSettings::default();
     settings.config.store_path_root_dir = data.path().display().to_string();
     settings.apply(super::embedded::SMALL).unwrap();
     settings.set("diskSpaceEnoughBytes", "1").unwrap();
@@ -119,7 +124,8 @@ async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket()
     changes::update_topics(node, tables, vec![TopicConfig::new("Orders", 1, 6)]).await.unwrap();
 
     let lane = log.cold_reads.lane(None);
-    let (mut pull, mut records) = (begin_pull(backend), Vec::new());
+    let mut pull = begin_pull(backend);
+    let mut records = Vec::new();
     assert!(matches!(pull.read(backend.reader(), &mut records), Ok(Attempt::Wait)));
     let pulled = {
         let mut long_poll = pin!(pull.finish(Attempt::Wait, backend.reader(), &lane, &mut records));

@@ -66,8 +66,8 @@ fn server(
 ) -> Result<Arc<dyn Bucket>> {
     use crate::net::s3::{S3Options, S3};
 
-    let (extra, file) =
-        (&settings.extra, |path: &String| Some(path.trim()).filter(|it| !it.is_empty()).map(PathBuf::from));
+    let extra = &settings.extra;
+    let file = |path: &String| Some(path.trim()).filter(|it| !it.is_empty()).map(PathBuf::from);
     let bucket_len = match extra.tiered_store_path_style {
         true => {
             path.find('/')
@@ -100,7 +100,9 @@ pub(super) async fn open_catalog(
     writer: &mut LogWriter,
     is_master: bool,
 ) -> Result<Option<Follower>> {
-    let (store, url, mut follower) = (Arc::clone(writer.store()), url_of(settings)?, Follower::default());
+    let store = Arc::clone(writer.store());
+    let url = url_of(settings)?;
+    let mut follower = Follower::default();
     if url == BucketUrl::Off {
         follower.follow(&store, true)?;
         if !follower.is_empty() {
@@ -125,7 +127,8 @@ pub(super) async fn open_catalog(
         }
     }
     // A queue that is only in the bucket may have lost its length with `queueTable`.
-    let (deletions, mut lengths) = (store.deletions().await, ExpiredQueues::default());
+    let deletions = store.deletions().await;
+    let mut lengths = ExpiredQueues::default();
     store.tier.catalog(|catalog| {
         let deleted = deleted_queues(catalog, deletions.iter().map(|(topic, at)| (topic, at.0)));
         let is_missing = |(topic, id): &(Arc<str>, u32)| store.stored_end(topic, *id as i32) == 0;

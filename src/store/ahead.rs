@@ -66,7 +66,8 @@ impl<'a> Ahead<'a> {
 
     #[inline]
     fn copy_cached(&self, entry: &QueueEntry, out: &mut Vec<u8>) -> bool {
-        let (at, size) = (entry.physical.0, entry.size);
+        let at = entry.physical.0;
+        let size = entry.size;
         match &self.cached {
             Some((range, mapping, base)) if range.start <= at && at.saturating_add(size.into()) <= range.end => {
                 mapping.append_to((at - base) as usize, size as usize, out);
@@ -82,7 +83,9 @@ impl<'a> Ahead<'a> {
         behind: impl Iterator<Item = QueueEntry>,
         out: &mut Vec<u8>,
     ) -> io::Result<bool> {
-        let (log, at, size) = (&self.store.log, entry.physical.0, entry.size as usize);
+        let log = &self.store.log;
+        let at = entry.physical.0;
+        let size = entry.size as usize;
         let confirmed = log.confirmed();
         let Some(segment) = self.segments.holding(at, size, confirmed) else { return Ok(false) };
         let limit = segment.end().min(confirmed);
@@ -108,7 +111,8 @@ impl<'a> Ahead<'a> {
     }
 
     fn read_file(&mut self, segment: &Segment, entry: &QueueEntry, span: u64, out: &mut Vec<u8>) -> io::Result<()> {
-        let (at, size) = (entry.physical.0, entry.size as usize);
+        let at = entry.physical.0;
+        let size = entry.size as usize;
         if span > size as u64 {
             self.at = at;
             self.bytes.clear();
@@ -143,7 +147,8 @@ fn span(entry: &QueueEntry, behind: impl Iterator<Item = QueueEntry>, end: u64) 
     let start = entry.physical.0;
     let mut last = entry.end().0;
     for next in behind {
-        let (at, behind) = (next.physical.0, next.end().0);
+        let at = next.physical.0;
+        let behind = next.end().0;
         let is_near = !next.is_filler() && at >= last && at - last <= GAP_MAX;
         if !is_near || behind > end || behind - start > SPAN_MAX {
             break;

@@ -37,7 +37,8 @@ impl Store {
 
     /// Frees a piece of the ballast if `error` is for want of space. True if it did: what failed is worth another try.
     pub fn shed_ballast(&self, error: &io::Error) -> bool {
-        let (disk, path) = (&self.env.disk, paths::ballast(&self.options.root));
+        let disk = &self.env.disk;
+        let path = paths::ballast(&self.options.root);
         let left = || disk.metadata(&path).ok().map(|file| file.len).filter(|len| *len > 0);
         let Some(left) = is_out_of_space(error).then(left).flatten() else { return false };
         crate::sometimes!("a full disk took space from the ballast");

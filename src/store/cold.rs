@@ -65,7 +65,8 @@ impl Store {
         let segments = self.log.segments();
         for piece in merged(wanted.map(|entry| entry.physical.0..entry.end().0)) {
             for segment in [piece.start, piece.end - 1].into_iter().filter_map(|at| segments.find(at)) {
-                let (start, end) = (piece.start.max(segment.base()), piece.end.min(segment.end()));
+                let start = piece.start.max(segment.base());
+                let end = piece.end.min(segment.end());
                 if let Ok(file) = segment.file() {
                     file.prefetch(start - segment.base(), end - start);
                 }
@@ -79,7 +80,8 @@ impl Store {
 
 /// Joins ranges that lie close together, up to [`PREFETCHED_MAX`] bytes in all.
 fn merged(ranges: impl Iterator<Item = Range<u64>>) -> Vec<Range<u64>> {
-    let (mut pieces, mut bytes) = (Vec::<Range<u64>>::new(), 0);
+    let mut pieces = Vec::<Range<u64>>::new();
+    let mut bytes = 0;
     for range in ranges.filter(|range| !range.is_empty()) {
         let near = pieces.last_mut().filter(|last| (last.end..=last.end + GAP_MAX).contains(&range.start));
         bytes += range.end - near.as_ref().map_or(range.start, |last| last.end);

@@ -67,7 +67,8 @@ impl ConfigJournal {
         let mut journal = ConfigJournal { disk, path: path.into(), file: None, end: 0, follows: None };
         let bytes = journal.read(len_max)?;
         let Some(content) = content else { return Ok((journal, Vec::new())) };
-        let (mut changes, mut rest) = (Vec::new(), bytes.as_slice());
+        let mut changes = Vec::new();
+        let mut rest = bytes.as_slice();
         while let Some((block, len)) = first_block(rest).filter(|(block, _)| block.follows == content) {
             changes.extend(block.changes);
             rest = &rest[len..];
@@ -103,7 +104,9 @@ impl ConfigJournal {
 
     /// The changes are in the file itself now: they go. If they cannot, they count for nothing all the same.
     pub fn forget(&mut self) {
-        (self.file, self.end, self.follows) = (None, 0, None);
+        self.file = None;
+        self.end = 0;
+        self.follows = None;
         let _ = self.disk.remove_file(&self.path);
     }
 

@@ -130,7 +130,8 @@ impl Store {
     pub fn scrub(&self, from: PhysicalOffset, most: u64) -> Result<PhysicalOffset, StoreError> {
         let failed = StoreError::io("read the commit log");
         let segments = self.log.segments();
-        let (min, end) = (self.log.min(), self.log.flushed().min(self.log.confirmed()));
+        let min = self.log.min();
+        let end = self.log.flushed().min(self.log.confirmed());
         let mut at = if from.0 < min || from.0 >= end { min } else { from.0 };
         let stop = end.min(at.saturating_add(most));
         let mut scanner = Scanner::new(&segments).for_bytes(stop.saturating_sub(at));

@@ -70,7 +70,8 @@ impl Dispatcher {
         self.skip_expired();
         if self.behind() == 0 {
             // An idle store needs no buffer.
-            (self.buffer, self.fed) = (Vec::new(), Vec::new());
+            self.buffer = Vec::new();
+            self.fed = Vec::new();
             index.feed.rest();
             return Ok(Dispatched::CaughtUp);
         }
@@ -207,6 +208,7 @@ pub(crate) fn with_index_record<T>(
     at: PhysicalOffset,
     use_it: impl FnOnce(&IndexRecord<'_>) -> T,
 ) -> T {
-    let (topic, text) = (record.topic(), record.properties());
+    let topic = record.topic();
+    let text = record.properties();
     use_it(&IndexRecord { phy_offset: at, ..IndexRecord::of(record, &topic, &text) })
 }

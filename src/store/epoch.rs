@@ -256,12 +256,14 @@ impl Lineage {
 
     /// The epochs of both behind the last common one; `None` if it cannot be told where they part.
     fn branches<'a>(&'a self, other: &'a Lineage) -> Option<(&'a [Epoch], &'a [Epoch])> {
-        let (own, theirs) = (self.epochs.list(), other.epochs.list());
+        let own = self.epochs.list();
+        let theirs = other.epochs.list();
         let common = own.iter().enumerate().rev().find_map(|(index, epoch)| {
             let same = theirs.iter().position(|their| their == epoch)?;
             Some((&own[index + 1..], &theirs[same + 1..]))
         });
-        let (first, their_first) = (own.first()?, theirs.first()?);
+        let first = own.first()?;
+        let their_first = theirs.first()?;
         common.or((first.start.0 == 0 && their_first.start.0 == 0).then_some((own, theirs)))
     }
 }
@@ -419,7 +421,8 @@ mod tests {
     fn a_promotion_outranks_a_longer_log() {
         let log = |list: &[(i32, u64)], end| epochs(list).up_to(PhysicalOffset(end));
         let promoted = log(&[(1_000, 0), (2_001, 400)], 500);
-        let (behind, old) = (log(&[(1_000, 0)], 300), log(&[(1_000, 0)], 900));
+        let behind = log(&[(1_000, 0)], 300);
+        let old = log(&[(1_000, 0)], 900);
         let started_twice = log(&[(1_000, 0), (3_000, 900)], 950);
         for (older, newer) in [(&behind, &old), (&old, &started_twice), (&old, &promoted), (&started_twice, &promoted)]
         {

@@ -23,10 +23,11 @@ impl Store {
         }
         let segments = self.segment_facts()?;
         let (log, queues) = self.spaces();
-        let (local_hour, no_space) =
-            (local_hour(now, self.env.clock.local_offset_seconds()), self.no_space.swap(false, Ordering::AcqRel));
+        let local_hour = local_hour(now, self.env.clock.local_offset_seconds());
+        let no_space = self.no_space.swap(false, Ordering::AcqRel);
         let seen = Observation { now, local_hour, log, queues, no_space, segments: &segments };
-        let (mut effects, mut deleted) = (Vec::new(), Ok(()));
+        let mut effects = Vec::new();
+        let mut deleted = Ok(());
         self.note_delay_progress();
         guard.set_successor(self.successor());
         guard.on_pass(&seen, &mut effects);
@@ -81,7 +82,8 @@ impl Store {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Millis(0),
                 metadata => metadata?.modified,
             };
-            let (base, len) = (PhysicalOffset(segment.base()), segment.end() - segment.base());
+            let base = PhysicalOffset(segment.base());
+            let len = segment.end() - segment.base();
             Ok(Segment { base, len, modified })
         });
         facts.collect::<io::Result<_>>().map_err(StoreError::io("inspect the commit log's files"))
@@ -180,7 +182,8 @@ impl Store {
     fn correct_queues(&self) -> io::Result<()> {
         for queue in &self.queues.all() {
             if !queue.is_deleted() {
-                let (min, max) = (self.first_at_or_above(queue, self.log.min())?, queue.max().0);
+                let min = self.first_at_or_above(queue, self.log.min())?;
+                let max = queue.max().0;
                 let of_file = self.files.file_size() / CQ_UNIT_SIZE as u64;
                 let is_hasty = self.env.canary(Canary::QueueFileExpiresEarly);
                 queue.raise_min(if is_hasty { min.next_multiple_of(of_file).min(max) } else { min });

@@ -44,8 +44,10 @@ impl Fetched {
 
     /// Returns how many bytes the segment has taken.
     async fn write_within_segment(&self, at: u64, bytes: &[u8]) -> io::Result<usize> {
-        let (folder, within) = (self.folder(), at % self.segment_size);
-        let (path, len) = (folder.join(UNFINISHED), (self.segment_size - within).min(bytes.len() as u64));
+        let folder = self.folder();
+        let within = at % self.segment_size;
+        let path = folder.join(UNFINISHED);
+        let len = (self.segment_size - within).min(bytes.len() as u64);
         self.disk.create_dir_all(&folder)?;
         let file = self.disk.open(&path, if within == 0 { OpenMode::Truncate } else { OpenMode::Write })?;
         file.write_at(within, &bytes[..len as usize])?;

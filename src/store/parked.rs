@@ -47,7 +47,8 @@ pub fn read(disk: &dyn Disk, path: &Path) -> io::Result<Vec<u8>> {
 impl Store {
     /// Copies a range of the log that begins with a record. When this returns the copy survives a power cut.
     pub(super) async fn park(&self, range: Range<u64>) -> io::Result<()> {
-        let (disk, root) = (&*self.env.disk, &self.options.root);
+        let disk = &*self.env.disk;
+        let root = &self.options.root;
         let directory = directory(root);
         if files(disk, root)?.len() >= FILES_MAX {
             return Err(io::Error::other(format!(

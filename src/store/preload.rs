@@ -160,7 +160,8 @@ impl Store {
 
     /// Where a stretch is mapped, if all of it is written.
     fn mapping_of(&self, stretch: u64) -> Option<(Arc<dyn Mapping>, usize)> {
-        let (at, segments) = (stretch * STRETCH_BYTES, self.log.segments());
+        let at = stretch * STRETCH_BYTES;
+        let segments = self.log.segments();
         let segment = segments.find(at).filter(|segment| at + STRETCH_BYTES <= segment.end().min(self.log.end()))?;
         Some((Arc::clone(segment.mapping().ok()?), (at - segment.base()) as usize))
     }
@@ -190,7 +191,8 @@ mod tests {
 
     #[test]
     fn loading_rests_as_long_as_it_worked_but_only_while_the_log_grows() {
-        let (mut preload, ms) = (Preload::default(), Duration::from_millis);
+        let mut preload = Preload::default();
+        let ms = Duration::from_millis;
         let mut rest = |began, ended, end| {
             preload.on_loaded(ms(began)..ms(ended), end);
             preload.rests_until.saturating_sub(ms(ended)).as_millis()

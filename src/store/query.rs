@@ -51,7 +51,8 @@ impl Store {
     ) -> Result<QueryAnswer, StoreError> {
         let Some(index) = &self.index else { return Ok(QueryAnswer::default()) };
         let mut record = Vec::new();
-        let (mut failed, mut bytes) = (None, 0);
+        let mut failed = None;
+        let mut bytes = 0;
         let found = index.query(query, &mut |at| {
             if bytes > ANSWER_BYTES_MAX {
                 return false;

@@ -175,7 +175,8 @@ impl Store {
         filter: &mut dyn MessageFilter,
         out: &mut Vec<u8>,
     ) -> Result<(ReadOutcome, bool), StoreError> {
-        let (min, max) = (queue.min(), queue.max());
+        let min = queue.min();
+        let max = queue.max();
         let outcome = |status, next| (ReadOutcome { status, next, min, max, records: 0, cold: false }, false);
         if from > max {
             let stored = queue.stored_end();
@@ -200,7 +201,8 @@ impl Store {
         let mut scan = Scan::new(self, limits, Ahead::new(self, &segments, wait), out);
         let end = max.0.min(from.0.saturating_add(EXAMINED_MIN.max(u64::from(limits.records))));
         scan.run(wait, queue, from.0, end, filter)?;
-        let (records, cold) = (scan.records, scan.cold);
+        let records = scan.records;
+        let cold = scan.cold;
         let status = match scan {
             Scan { records: 1.., .. } => ReadStatus::Found,
             Scan { missing: true, .. } => ReadStatus::MessageWasRemoving,
@@ -337,7 +339,8 @@ impl<'a> Scan<'a> {
         filter: &mut dyn MessageFilter,
     ) -> Result<(), StoreError> {
         let mut block = EntryBlock::default();
-        (self.next, self.unbroken) = (from, from);
+        self.next = from;
+        self.unbroken = from;
         while self.next < end {
             let read = queue.entries_as(wait, &self.store.files, self.next, end, &mut block);
             if let Err(error) = read {
@@ -452,7 +455,8 @@ impl<'a> Scan<'a> {
         crate::sometimes!("a pull met a damaged record");
         let now = self.store.env.clock.monotonic_ms();
         if let Some(left_out) = self.store.damage_told.ask(now) {
-            let (topic, id) = (queue.topic(), queue.id());
+            let topic = queue.topic();
+            let id = queue.id();
             tracing::warn!(
                 topic = &**topic,
                 queue = id,

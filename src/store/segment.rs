@@ -94,7 +94,8 @@ impl Segment {
     /// Says of the part of a range of the log that lies here that it has been written through the mapping for good.
     pub(crate) async fn release(&self, written: &Range<u64>) {
         let Some(mapping) = self.mapping.get() else { return };
-        let (from, to) = (written.start.max(self.base), written.end.min(self.end()));
+        let from = written.start.max(self.base);
+        let to = written.end.min(self.end());
         if from < to {
             mapping.release((from - self.base) as usize, (to - from) as usize).await;
         }

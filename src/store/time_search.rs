@@ -25,7 +25,8 @@ impl Store {
         time: Millis,
         boundary: Boundary,
     ) -> Result<QueueOffset, StoreError> {
-        let (min, max) = (queue.min().0, queue.max().0);
+        let min = queue.min().0;
+        let max = queue.max().0;
         let overshoots = self.env.canary(Canary::SearchFindsLastOfEqual);
         let before = |stored: Millis| match boundary {
             Boundary::Lower if overshoots => stored <= time,

@@ -34,7 +34,8 @@ impl Store {
             Err(error) if error.is_cold() => {}
             read => return read,
         }
-        let (store, mut bytes) = (Arc::clone(self), Vec::new());
+        let store = Arc::clone(self);
+        let mut bytes = Vec::new();
         let read = async move { store.transfer(at, len, &mut bytes).map(|is_there| (is_there, bytes)) };
         let (is_there, bytes) = offload(&*self.env.disk, read).await?;
         out.extend_from_slice(&bytes);

@@ -33,7 +33,8 @@ pub(super) fn discard(
     let Some(renamed) = renamed.filter(|renamed| disk.rename(folder, renamed).is_ok()) else {
         return ready(disk.remove_dir_all(folder)).boxed();
     };
-    let (disk, removing) = (Arc::clone(disk), Arc::clone(disk));
+    let removing = Arc::clone(disk);
+    let disk = Arc::clone(disk);
     async move { offload(&*disk, async move { removing.remove_dir_all(&renamed) }).await }.boxed()
 }
 

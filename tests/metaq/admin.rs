@@ -183,7 +183,8 @@ async fn the_whole_brokers_groups() {
     let broker = broker().await;
     let all = broker.progress("g", Wanted::All);
     let stats = |ordered_only| {
-        let (store, statistics) = (&broker.running.store, &broker.statistics);
+        let store = &broker.running.store;
+        let statistics = &broker.statistics;
         text(progress::broker_consume_stats("broker-a", "a:1", store, statistics, &all, ordered_only))
     };
     let body: Value = serde_json::from_str(&stats(true)).unwrap();

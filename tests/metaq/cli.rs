@@ -90,7 +90,8 @@ async fn a_folder_in_use_is_refused() {
 
 #[test]
 fn a_port_that_is_taken_is_named() {
-    let (directory, taken) = (TempDir::new().unwrap(), TcpListener::bind(ANY).unwrap());
+    let directory = TempDir::new().unwrap();
+    let taken = TcpListener::bind(ANY).unwrap();
     let address = taken.local_addr().unwrap().to_string();
     let data = directory.path();
     for command in [

@@ -146,7 +146,8 @@ impl Listed {
 
 #[test]
 fn the_mini_stores_index_is_built_byte_for_byte() {
-    let (disk, listed) = (MemDisk::new(), mini_store());
+    let disk = MemDisk::new();
+    let listed = mini_store();
     let (index, _) = load(&disk, None);
     index.put_all(listed.iter().map(Listed::record), Millis(T0)).unwrap();
     write(&index);
@@ -156,7 +157,8 @@ fn the_mini_stores_index_is_built_byte_for_byte() {
 
 #[test]
 fn the_mini_stores_index_answers_and_is_extended() {
-    let (disk, listed) = (MemDisk::new(), mini_store());
+    let disk = MemDisk::new();
+    let listed = mini_store();
     disk.copy_in(&vectors().join("mini-store/index"), &directory());
     let (index, report) = load(&disk, None);
     assert_eq!(report, IndexLoadReport { kept: 1, ..IndexLoadReport::default() });
@@ -206,7 +208,8 @@ proptest! {
         let mut plain = vec![PlainIndex::new(geometry, None)];
         let mut model: Vec<(u32, u64)> = Vec::new();
         for (n, (key, writes)) in steps.iter().enumerate() {
-            let (at, time) = (n as u64 * 100, T0 + n as i64 * 700);
+            let at = n as u64 * 100;
+            let time = T0 + n as i64 * 700;
             put(&index, &key.to_string(), at, time);
             let hash = key_hash("T", &key.to_string());
             if !plain.last_mut().unwrap().put(hash, at, time) {

@@ -181,7 +181,8 @@ impl MemDisk {
     /// A copy on which everything so far has been synced.
     pub fn durable(&self) -> MemDisk {
         let state = self.lock_state();
-        let (names, inodes) = (state.names.clone(), state.inodes.clone());
+        let names = state.names.clone();
+        let inodes = state.inodes.clone();
         let copy = State { directories: state.directories.clone(), ..State::based_on((names, inodes)) };
         MemDisk { state: Arc::new(Mutex::new(copy)) }
     }

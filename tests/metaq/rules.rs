@@ -241,7 +241,8 @@ fn items_of_a_real_batch_keep_their_keys() {
     for item in batch::items(&command.body) {
         let item = item.expect("an item");
         let BatchItem { entry_code: code, edits, .. } = plan.item(&broker.send, item.properties, || "MADE");
-        let (before, after) = (sorted(item.properties), sorted(&edited(item.properties, &edits)));
+        let before = sorted(item.properties);
+        let after = sorted(&edited(item.properties, &edits));
         assert!(before.iter().all(|pair| after.contains(pair)), "{before:?} in {after:?}");
         assert_eq!(after.iter().filter(|pair| pair.starts_with("UNIQ_KEY=")).count(), 1);
         assert_ne!(code, EntryCode::Tag(0));
@@ -290,7 +291,8 @@ fn a_new_groups_first_questions_and_pulls() {
     let mut broker = Broker::new();
     let facts = QueueFacts { topic_exists: true, min: 0, max: 0, first_is_recent: false };
     assert_eq!(broker.offsets.query("cg_demo", ("TopicTest", 0), true, facts), Some(0));
-    let (topic, client) = ("TopicTest".into(), "c".into());
+    let topic = "TopicTest".into();
+    let client = "c".into();
     let by = Who::Member(&client);
     let step = PullStep { group: "cg_demo", topic: &topic, queue_id: 0, from: 0, commit: None, by, holder: None };
     assert_eq!(broker.offsets.pull(step, NOW, &mut Vec::new()), None);
@@ -311,15 +313,14 @@ fn view(bytes: &[u8]) -> RecordView<'_> {
 /// What our rules make of a record that was handed back, beside what Apache's made of it.
 #[test]
 fn handed_back_records_become_what_apache_stored() {
-    let (bytes, described) = (store("captured/records.bin"), store_json("captured/records.json"));
+    let bytes = store("captured/records.bin");
+    let described = store_json("captured/records.json");
     let place = |note: &str| {
         let found = described.as_array().into_iter().flatten().find(|record| record["note"] == note);
         found.and_then(|record| record["offset"].as_u64()).unwrap_or_else(|| panic!("no record `{note}`")) as usize
     };
-    let (waiting, dead) = (
-        view(&bytes[place("send-back waiting at level 1")..]),
-        view(&bytes[place("send-back with level -1: DLQ, DELAY=0")..]),
-    );
+    let waiting = view(&bytes[place("send-back waiting at level 1")..]);
+    let dead = view(&bytes[place("send-back with level -1: DLQ, DELAY=0")..]);
     let mut broker = Broker::new();
     let group = broker.groups.find_or_create("cg1", WALL, &mut Vec::new()).expect("made");
     let retry = broker.topics.ensure("%RETRY%cg1", 1, false, 0, WALL, &mut Vec::new()).expect("made");

@@ -53,7 +53,8 @@ impl User {
 
     /// The request is refused with code 16, for this reason.
     async fn refused(&self, command: Command, why: &str) {
-        let (code, answer) = (command.code, self.ask(command).await);
+        let code = command.code;
+        let answer = self.ask(command).await;
         assert_eq!(answer.code, response::NO_PERMISSION, "{code}: {:?}", answer.remark);
         assert!(answer.body.is_empty() && answer.remark.as_ref().unwrap().contains(why), "{code}: {:?}", answer.remark);
     }

@@ -65,7 +65,8 @@ impl Links {
     /// Takes connections that machine `from` makes to `at`, and carries them to machine `to`, which serves at `server`.
     pub async fn carry(&self, from: &str, to: &str, at: SocketAddr, server: SocketAddr) -> std::io::Result<()> {
         let listener = TcpListener::bind(at).await?;
-        let (there, back) = (self.watch(from, to), self.watch(to, from));
+        let there = self.watch(from, to);
+        let back = self.watch(to, from);
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
                 tokio::spawn(connection(client, server, there.clone(), back.clone()));
@@ -84,7 +85,8 @@ async fn connection(
 ) {
     let begun = there.borrow().resets;
     // A handshake needs both directions.
-    let (mut open_there, mut open_back) = (there.clone(), back.clone());
+    let mut open_there = there.clone();
+    let mut open_back = back.clone();
     let opened = open_there.wait_for(|way| way.holds == 0).await.is_ok();
     if !opened || open_back.wait_for(|way| way.holds == 0).await.is_err() {
         return;
@@ -93,7 +95,8 @@ async fn connection(
         return;
     };
     let _ = (client.set_nodelay(true), upstream.set_nodelay(true));
-    let ((from_client, to_client), (from_server, to_server)) = (client.into_split(), upstream.into_split());
+    let (from_client, to_client) = client.into_split();
+    let (from_server, to_server) = upstream.into_split();
     let both = futures::future::join(
         direction(from_client, to_server, there.clone()),
         direction(from_server, to_client, back),

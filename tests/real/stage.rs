@@ -102,7 +102,8 @@ impl Played {
 /// Plays a plan in an empty folder.
 pub async fn play(metaq: &Path, plan: &Plan, folder: &Path) -> Played {
     let stage = Arc::new(Stage::start(metaq, plan.nameservers, plan.brokers, &plan.settings, folder).await);
-    let (lasts, load) = (plan.lasts(), plan.load());
+    let lasts = plan.lasts();
+    let load = plan.load();
     let common = [
         ("--rate", load.rate.to_string()),
         ("--size", load.size.max(1).to_string()),
@@ -160,7 +161,8 @@ impl Stage {
         settings: &BTreeMap<String, String>,
         folder: &Path,
     ) -> Stage {
-        let (addresses, links) = (Addresses::fresh(), Links::default());
+        let addresses = Addresses::fresh();
+        let links = Links::default();
         let mut servers = BTreeMap::new();
         for index in 0..nameservers {
             let name = format!("ns-{index}");
@@ -193,9 +195,11 @@ impl Stage {
     async fn with_brokers(mut self, brokers: usize, settings: &BTreeMap<String, String>) -> Stage {
         for index in 0..brokers {
             let name = format!("broker-{index}");
-            let (listens, seen) = (self.addresses.broker(index), self.addresses.broker_seen(index));
+            let listens = self.addresses.broker(index);
+            let seen = self.addresses.broker_seen(index);
             self.links.carry(CLIENTS, &name, seen, listens).await.expect("the address is ours");
-            let (listens, data) = (listens.to_string(), self.folder.join(&name));
+            let listens = listens.to_string();
+            let data = self.folder.join(&name);
             let nameservers = self.nameservers_seen(Some(index));
             let mut arguments = vec!["broker", "--listen", &listens, "--data", text(&data), "-n", &nameservers];
             let mut sets = vec![format!("brokerName={name}"), format!("brokerIP1={}", seen.ip())];
@@ -242,7 +246,8 @@ impl Stage {
 
     /// A process of `metaq audit run`, not started.
     pub fn client(&self, name: &str, arguments: Vec<String>) -> Machine {
-        let (nameservers, histories) = (self.nameservers_seen(None), self.folder.join("histories"));
+        let nameservers = self.nameservers_seen(None);
+        let histories = self.folder.join("histories");
         let mut all = vec!["audit", "run", "-n", &nameservers, "--topic", TOPIC, "--history", text(&histories)];
         all.extend(arguments.iter().map(String::as_str));
         Machine::new(&self.metaq, &self.folder, name, all.into_iter().map(str::to_owned).collect())

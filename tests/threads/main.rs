@@ -76,7 +76,8 @@ fn a_long_poll_sees_the_message_or_is_woken_once() {
 fn a_long_poll_times_out_or_is_woken_never_both() {
     loom::model(|| {
         let queue = Arc::new(Queue::default());
-        let (id, writers) = (queue.park().unwrap(), Arc::clone(&queue));
+        let id = queue.park().unwrap();
+        let writers = Arc::clone(&queue);
         let writer = spawn(move || writers.publish(1));
         let timed_out = queue.waiters.remove(id).is_some();
         writer.join().unwrap();
@@ -133,7 +134,8 @@ fn a_reader_sees_the_bytes_below_each_position_and_none_above_the_end() {
 #[test]
 fn a_slave_s_session_is_woken_when_the_log_grows() {
     loom::model(|| {
-        let (log, signal) = (Log::new(), signal::LogSignal::default());
+        let log = Log::new();
+        let signal = signal::LogSignal::default();
         let writers = (Arc::clone(&log), signal.clone());
         let writer = spawn(move || {
             writers.0.append();
@@ -149,7 +151,8 @@ fn a_slave_s_session_is_woken_when_the_log_grows() {
 #[test]
 fn sessions_never_take_more_than_the_budget_and_give_all_back() {
     loom::model(|| {
-        let (budget, holders) = (budget::ByteBudget::new(100), Arc::new(AtomicU32::new(0)));
+        let budget = budget::ByteBudget::new(100);
+        let holders = Arc::new(AtomicU32::new(0));
         let sessions = [(); 2]
             .map(|()| (budget.clone(), Arc::clone(&holders)))
             .map(|(budget, holders)| spawn(move || holders.fetch_add(u32::from(budget.take(60)), Ordering::Relaxed)));

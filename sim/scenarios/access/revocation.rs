@@ -34,8 +34,10 @@ pub const REVOCATION: Scenario = Scenario {
         let security = *d.random("tls").pick(&[Security::Users, Security::Tls]);
         d.security(security).set("slaveReadEnable", true);
         d.fault(2..=5, "faults", |d| {
-            let (master, slave) = (d.roster.brokers[0].clone(), d.roster.slaves[0].clone());
-            let (machine, us) = (d.broker(), d.random.between(1_000, 3_500_000));
+            let master = d.roster.brokers[0].clone();
+            let slave = d.roster.slaves[0].clone();
+            let machine = d.broker();
+            let us = d.random.between(1_000, 3_500_000);
             match d.random.below(4) {
                 0 => Fault::Process(ProcessFault::Kill { machine, down_us: us }),
                 1 => Fault::Process(ProcessFault::PowerCut { machine, down_us: us }),
@@ -54,9 +56,11 @@ const PATIENCE: Duration = Duration::from_secs(90);
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::start(&world, &plan).await?;
-    let (master, slave) = (stage.members[0][0], stage.members[0][1]);
+    let master = stage.members[0][0];
+    let slave = stage.members[0][1];
     stranger::start(&stage);
-    let (machine, journal) = (world.add_node("user"), Arc::<Mutex<Journal>>::default());
+    let machine = world.add_node("user");
+    let journal = Arc::<Mutex<Journal>>::default();
     let mut admin =
         Administrator { node: stage.clients.admin, world: world.clone(), master, slave, journal: Arc::clone(&journal) };
     admin.ask(user::send("salaries", CONFIDENTIAL), |_| true).await?;
@@ -70,7 +74,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     }
 
     begin_faults(&world, &plan);
-    let (mut random, end) = (world.random("revocations"), world.now() + Duration::from_secs(FAULTS_END));
+    let mut random = world.random("revocations");
+    let end = world.now() + Duration::from_secs(FAULTS_END);
     while world.now() < end {
         admin.stay(random.between(200, 1_500)).await?;
         admin.change(false, vec![revocation(random.below(5))], false).await?;
@@ -138,7 +143,8 @@ impl Administrator {
     async fn ask(&self, command: Command, enough: impl Fn(&Command) -> bool) -> Result<Command, Violation> {
         let world = &self.world;
         let mut remote = Remote::new(world.env(self.node), format!("{}:{BROKER_PORT}", world.ip(self.master)));
-        let (end, mut last) = (world.now() + PATIENCE, None);
+        let end = world.now() + PATIENCE;
+        let mut last = None;
         while world.now() < end {
             if let Ok(answer) = remote.call(command.clone(), Duration::from_secs(5)).await {
                 let exists = answer.remark.as_ref().is_some_and(|remark| remark.ends_with("exists already"));

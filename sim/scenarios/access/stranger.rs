@@ -19,8 +19,9 @@ brokerId=2
 
 /// It has the cluster's certificate.
 pub(super) fn start(stage: &Stage) {
-    let (world, node, mut settings) =
-        (stage.world.clone(), stage.world.add_node("stranger"), stage.clients.settings_of(0));
+    let world = stage.world.clone();
+    let node = stage.world.add_node("stranger");
+    let mut settings = stage.clients.settings_of(0);
     security::apply(&world, node, &mut settings).expect("the disk is empty");
     let lines = format!("{SETTINGS}haMasterAddress={}:{HA_PORT}", world.ip(stage.present_master(0)));
     settings.apply(&lines).expect("these are good settings");

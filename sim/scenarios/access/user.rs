@@ -45,10 +45,12 @@ pub(super) async fn keep_trying(
                 (Command::request(request::VIEW_MESSAGE_BY_ID).with("offset", "0").with("topic", TOPIC), 700)
             }
         };
-        let (request, began) = (command.code, world.now());
+        let request = command.code;
+        let began = world.now();
         if let Ok(answer) = remote.call(command, Duration::from_secs(5)).await {
             offset = answer.ext("nextBeginOffset").and_then(|next| next.parse().ok()).unwrap_or(offset);
-            let (during, received) = (began..world.now(), bodies(&answer.body));
+            let during = began..world.now();
+            let received = bodies(&answer.body);
             journal.lock().unwrap().attempts.push(Attempt {
                 broker,
                 during,

@@ -45,7 +45,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let workload = stage.begin();
     for round in 0..3 {
         // In the last round no slave hears of the changes.
-        let (old, is_cut_off) = (caller.master(), round == 2);
+        let old = caller.master();
+        let is_cut_off = round == 2;
         for peer in caller.peers_of(old).into_iter().filter(|_| is_cut_off) {
             Fault::Net(NetFault::Clog { from: world.name(old), to: world.name(peer), for_us: 6_000_000 }).apply(&world);
         }
@@ -58,7 +59,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
             // A remark names the slaves that lack the change.
             let is_promised = answer.is_some_and(|answer| answer.code == response::SUCCESS && answer.remark.is_none());
             let is_there = String::from_utf8_lossy(&caller.insist(Command::request(*look)).await?.body).contains(shows);
-            let (old, new) = (world.name(old), world.name(caller.master()));
+            let old = world.name(old);
+            let new = world.name(caller.master());
             if is_promised && !is_there {
                 return Err(Violation::new(TABLES, format!("{old} acknowledged {shows}, and {new} lacks it")));
             }

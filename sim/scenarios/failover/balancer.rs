@@ -57,7 +57,8 @@ impl Balancer {
 
     async fn serve(self: Arc<Self>, mut client: Box<dyn Stream>) {
         let Some((member, mut server)) = self.connect().await else { return };
-        let (mut requests, mut responses) = (Vec::new(), Vec::new());
+        let mut requests = Vec::new();
+        let mut responses = Vec::new();
         let closed = poll_fn(|cx| match forward(cx, &mut *client, &mut *server, &mut requests) {
             Poll::Pending => forward(cx, &mut *server, &mut *client, &mut responses),
             ended => ended,

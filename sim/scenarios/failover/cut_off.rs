@@ -78,7 +78,8 @@ async fn cut_off(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut producers, mut sdks) = clients(&stage);
     all_are_served(&world, &mut producers, &mut sdks).await?;
 
-    let (master, slave) = (caller.master(), a_slave(&stage));
+    let master = caller.master();
+    let slave = a_slave(&stage);
     let (lonely, peers) = match world.random("cut").below(3) {
         0 => (master, caller.peers_of(master)),
         1 => (slave, caller.peers_of(slave)),
@@ -128,7 +129,8 @@ async fn only_controllers(world: World, plan: Arc<Plan>) -> Verdict {
     let (stage, _) = start(&world, &plan).await?;
     let workload = stage.begin();
     let (mut producers, mut sdks) = clients(&stage);
-    let (lost, until) = (&stage.controllers[1..], world.now() + HEADLESS_FOR);
+    let lost = &stage.controllers[1..];
+    let until = world.now() + HEADLESS_FOR;
     lost.iter().for_each(|node| world.kill(*node));
     while world.now() < until {
         producers[0] = Producer::new(&stage, 0);

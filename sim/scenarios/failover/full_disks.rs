@@ -65,7 +65,8 @@ fn draft(draft: &mut Draft) {
 }
 
 async fn full_master(world: World, plan: Arc<Plan>) -> Verdict {
-    let (stage, mut random) = (Stage::start(&world, &plan).await?, world.random("story"));
+    let stage = Stage::start(&world, &plan).await?;
+    let mut random = world.random("story");
     let leader = stage.holder(role::LEADER, 0).filter(|leader| stage.master(0) != Some(*leader));
     if let Some(leader) = leader.filter(|_| random.chance(700)) {
         stage.promote(leader, false).await;
@@ -73,7 +74,8 @@ async fn full_master(world: World, plan: Arc<Plan>) -> Verdict {
     }
     let workload = stage.begin();
     world.sleep(FILLS_AFTER).await;
-    let (master, percent) = (stage.cluster().brokers[0], *random.pick(&[87, 94, 100]));
+    let master = stage.cluster().brokers[0];
+    let percent = *random.pick(&[87, 94, 100]);
     if random.chance(500) {
         // Only the last member has room.
         let slave = stage.holder(role::SLAVE, 0).expect("a group has three members");
@@ -122,10 +124,12 @@ async fn all_full(world: World, plan: Arc<Plan>) -> Verdict {
 async fn all_refuse(world: World, plan: Arc<Plan>) -> Verdict {
     const TOPIC: &str = "reminders";
     let stage = Stage::start(&world, &plan).await?;
-    let (timed, due) = (SendMessage::new(TOPIC, 0), FILLS_AFTER + 4 * LASTS);
+    let timed = SendMessage::new(TOPIC, 0);
+    let due = FILLS_AFTER + 4 * LASTS;
     let timed = timed.with(TIMER_DELAY_MS, &due.as_millis().to_string());
     stage.insist(0, timed.command(body_of(world.next_message(), 8))).await?;
-    let (due, _workload) = (world.now() + due, stage.begin());
+    let due = world.now() + due;
+    let _workload = stage.begin();
     world.sleep(FILLS_AFTER).await;
     for node in &stage.members[0] {
         fill(&world, *node, 94).await;

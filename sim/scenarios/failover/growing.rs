@@ -67,7 +67,8 @@ fn slow_copies(draft: &mut Draft) {
 }
 
 async fn grow(world: World, plan: Arc<Plan>) -> Verdict {
-    let (stage, mut random) = (Stage::new(&world, &plan), world.random("story"));
+    let stage = Stage::new(&world, &plan);
+    let mut random = world.random("story");
     let workload = stage.begin();
     let (first, tables) = stage.run_single(BACKLOG).await?;
     world.boot(first);
@@ -103,7 +104,8 @@ async fn grow(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn wrong_order(world: World, plan: Arc<Plan>) -> Verdict {
-    let (stage, shelf) = (Stage::new(&world, &plan), world.add_node("shelf"));
+    let stage = Stage::new(&world, &plan);
+    let shelf = world.add_node("shelf");
     let workload = stage.begin();
     let (first, tables) = stage.run_single(5).await?;
     let old_epoch = last_epoch(&world, first);
@@ -120,7 +122,8 @@ async fn wrong_order(world: World, plan: Arc<Plan>) -> Verdict {
     stage.switch_off(first).await?;
     world.disk(first).swap_with(&world.disk(shelf));
     // A store that reaches no controller at its start is opened, and refused once it applies.
-    let (files, is_opened) = (files_of(&world, first), world.random("story").chance(300));
+    let files = files_of(&world, first);
+    let is_opened = world.random("story").chance(300);
     if is_opened {
         isolate(&world.name(first), 3_000).apply(&world);
     }
@@ -150,7 +153,8 @@ async fn wrong_order(world: World, plan: Arc<Plan>) -> Verdict {
 impl Stage {
     /// Runs the first member without failover, fills its store, and stops it. Its next start has the flags for failover.
     async fn run_single(&self, messages: u64) -> Result<(NodeId, Entries), Violation> {
-        let (world, first) = (&self.world, self.members[0][0]);
+        let world = &self.world;
+        let first = self.members[0][0];
         self.servers().into_iter().for_each(|node| world.disk(node).make_steady());
         self.machines().flagged.remove(&first);
         self.machines().peers.entry(first).and_modify(Vec::clear);
@@ -207,7 +211,9 @@ impl Stage {
     }
 
     async fn keep_sending(&self, is_done: &Cell<bool>) -> Verdict {
-        let (world, mut producer, mut acknowledged) = (&self.world, self.producer(), self.world.now());
+        let world = &self.world;
+        let mut producer = self.producer();
+        let mut acknowledged = self.world.now();
         while !is_done.get() {
             let is_acknowledged = self.send(&mut producer, 20).await;
             if world.now() - acknowledged > PAUSE_MAX {
@@ -239,7 +245,8 @@ fn last_epoch(world: &World, node: NodeId) -> i32 {
 }
 
 fn files_of(world: &World, node: NodeId) -> BTreeMap<PathBuf, Option<Vec<u8>>> {
-    let (paths, disk) = (world.disk(node).paths().into_iter(), disk_of(world, node));
+    let paths = world.disk(node).paths().into_iter();
+    let disk = disk_of(world, node);
     paths
         .filter(|path| path.starts_with(STORE))
         .map(|path| (path.clone(), disk.read_to_end(&path, 1 << 30).ok()))

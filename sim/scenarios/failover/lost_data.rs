@@ -22,7 +22,8 @@ pub const ALL_DOWN: Scenario = Scenario::new(
 fn all_down(draft: &mut Draft) {
     let mut random = load(cluster(draft), 3).random("story");
     draft.failover().apart = random.chance(600);
-    let (when, members) = (random.between(500, 2_000), draft.plan().members_of(0));
+    let when = random.between(500, 2_000);
+    let members = draft.plan().members_of(0);
     let never = random.chance(250).then(|| random.pick(&members).clone());
     for member in &members {
         // The last one returns when the faults end, and is then lost for good.
@@ -65,7 +66,8 @@ pub const DAMAGED: Scenario = Scenario::new(
 
 fn damaged(draft: &mut Draft) {
     let mut random = load(cluster(draft), 4).random("story");
-    let (down_us, master) = (random.between(10_000, 1_000_000), MASTER.to_owned());
+    let down_us = random.between(10_000, 1_000_000);
+    let master = MASTER.to_owned();
     match random.below(3) {
         0 => {
             // No checkpoint covers the record yet.

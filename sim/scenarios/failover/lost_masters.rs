@@ -65,7 +65,8 @@ pub const PAUSE: Scenario = Scenario::new("failover_pause", "a paused master wak
 
 fn paused(draft: &mut Draft) {
     let mut random = load(cluster(draft), 4).random("story");
-    let (when, lasts) = (random.between(200, 1_000), random.between(1_800, 6_000));
+    let when = random.between(200, 1_000);
+    let lasts = random.between(1_800, 6_000);
     after(draft, (when, 500), Moment::LogWrite, 1, random.below(300), pause(MASTER, lasts));
     if random.chance(400) {
         // It wakes, and hears nothing from the controllers.
@@ -82,7 +83,8 @@ fn split(draft: &mut Draft) {
     let mut random = load(cluster(draft), 4).random("story");
     let shapes = ["halves", "bridge", "majorities_ring", "one_way_uniform", "deaf", "mute", "flapping", "cut_one_way"];
     shorten(draft.faults(0..=2, &shapes), 6_000);
-    let (when, lasts) = (random.between(200, 2_000), random.between(2_500, 6_000));
+    let when = random.between(200, 2_000);
+    let lasts = random.between(2_500, 6_000);
     let mut part = vec![MASTER.to_owned(), "producer-0".to_owned()];
     part.extend([SLAVE, LEADER, "consumer-billing"].into_iter().filter(|_| random.chance(400)).map(str::to_owned));
     at(draft, when, Fault::Net(NetFault::Partition { part, for_us: lasts * 1_000 }));
@@ -104,7 +106,8 @@ const REPLACED_WITHIN: Duration = Duration::from_secs(15);
 fn stuck(draft: &mut Draft) {
     let mut random = load(cluster(draft), 7).random("story");
     draft.failover().apart = true;
-    let (when, lasts) = (random.between(200, 1_000), random.between(17_000, 19_000));
+    let when = random.between(200, 1_000);
+    let lasts = random.between(17_000, 19_000);
     match random.below(3) {
         0 => [SLAVE, LAST_SLAVE].into_iter().for_each(|slave| at(draft, when, cut(MASTER, slave, lasts))),
         1 => {
@@ -124,7 +127,8 @@ fn stuck(draft: &mut Draft) {
 async fn outlast(world: World, plan: Arc<Plan>) -> Verdict {
     const PACE: Duration = Duration::from_millis(500);
     let stage = Stage::start(&world, &plan).await?;
-    let (first, workload) = (stage.master(0), stage.begin());
+    let first = stage.master(0);
+    let workload = stage.begin();
     if let Some(timed) = plan.faults.iter().max_by_key(|timed| timed.fault.lasts()) {
         let from = Duration::from_micros(timed.at_us);
         let until = world.began() + from + timed.fault.lasts();

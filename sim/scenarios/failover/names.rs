@@ -49,7 +49,8 @@ async fn slow(world: World, plan: Arc<Plan>) -> Verdict {
     let delay = *world.random("names").pick(&[1_200, 2_000, 5_000]);
     world.network().slow_names(Duration::from_millis(delay));
     let stage = Stage::start(&world, &plan).await?;
-    let (workload, master) = (stage.begin(), stage.cluster().brokers[0]);
+    let workload = stage.begin();
+    let master = stage.cluster().brokers[0];
     world.kill(master);
     stage.become_whole().await?;
     world.boot(master);
@@ -61,7 +62,8 @@ async fn slow(world: World, plan: Arc<Plan>) -> Verdict {
 
 async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::start(&world, &plan).await?;
-    let (nodes, elections) = (&stage.controllers, stage.elections());
+    let nodes = &stage.controllers;
+    let elections = stage.elections();
     stage.servers().into_iter().for_each(|node| world.disk(node).make_steady());
     become_meshed(&stage).await?;
     // All three rotate, or two or all lead to the last node.
@@ -95,7 +97,8 @@ async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn become_meshed(stage: &Stage) -> Verdict {
-    let (world, deadline) = (&stage.world, stage.world.now() + MESHED_WITHIN);
+    let world = &stage.world;
+    let deadline = stage.world.now() + MESHED_WITHIN;
     while let Err(finding) = meshed(stage).await {
         if world.now() > deadline {
             return Err(Violation::new(MESHED, format!("after {} s, {finding}", MESHED_WITHIN.as_secs())));
@@ -108,7 +111,8 @@ async fn become_meshed(stage: &Stage) -> Verdict {
 async fn meshed(stage: &Stage) -> Result<(), String> {
     let members: BTreeSet<String> = stage.members[0].iter().map(|node| stage.address(*node)).collect();
     for &node in &stage.controllers {
-        let (name, Overview { leader, groups, trouble, .. }) = (stage.world.name(node), overview(stage, node).await);
+        let name = stage.world.name(node);
+        let Overview { leader, groups, trouble, .. } = overview(stage, node).await;
         if leader.is_none() {
             return Err(format!("{name} has no leader: {trouble:?}"));
         }

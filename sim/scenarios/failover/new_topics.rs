@@ -42,7 +42,8 @@ fn draft(draft: &mut Draft) {
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::start(&world, &plan).await?;
     let workload = stage.begin();
-    let (master, mut acknowledged) = (stage.cluster().brokers[0], Vec::new());
+    let master = stage.cluster().brokers[0];
+    let mut acknowledged = Vec::new();
     for topic in (0..TOPICS).map(|index| format!("new-{index}")) {
         // Each has a connection of its own, so that none waits for the first one's response.
         let sends = (0..SENDERS).map(|_| send(&stage, stage.address(master), &topic));

@@ -31,7 +31,8 @@ fn adopt(draft: &mut Draft) {
     let mut random =
         cluster(draft).producers(2..=2, 60..=60, &[800]).consumer(crate::cluster::GROUP, 0).random("story");
     let layout = draft.set("inSyncReplicas", 2).failover();
-    (layout.apart, layout.by_hand) = (true, true);
+    layout.apart = true;
+    layout.by_hand = true;
     let mut down_us = || random.between(1_000, 500_000);
     // Each waits for the one before.
     at(draft, 500, Fault::Group(GroupFault::MoveIn { down_us: down_us() }));

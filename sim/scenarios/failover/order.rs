@@ -42,7 +42,8 @@ const DRIFT_PPM_MAX: u64 = 5_000;
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::start(&world, &plan).await?;
-    let (caller, mut random) = (Caller::start(&stage).await?, world.random("clocks"));
+    let caller = Caller::start(&stage).await?;
+    let mut random = world.random("clocks");
     for node in &stage.members[0] {
         world.oscillator(*node).drift(random.below(2 * DRIFT_PPM_MAX) as i64 - DRIFT_PPM_MAX as i64);
     }
@@ -51,7 +52,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     caller.insist(reset(1)).await?;
     caller.insist_until(lock("moves", 1), is_granted).await?;
     caller.insist_until(lock("stays", 2), is_granted).await?;
-    let (workload, old) = (stage.begin(), caller.master());
+    let workload = stage.begin();
+    let old = caller.master();
     // The next renewal needs a probe, and the slaves have no offsets to fetch before they confirm it.
     world.sleep(Duration::from_millis(7_000 + random.below(2_000))).await;
 
@@ -85,7 +87,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// The probe gets out, its confirmation takes 600 ms, and nothing else passes between the master and the other servers.
 async fn cut_off_behind_a_probe(caller: &Caller, master: NodeId) {
-    let (world, peers) = (&caller.stage.world, caller.peers_of(master));
+    let world = &caller.stage.world;
+    let peers = caller.peers_of(master);
     let clog = |from, to| Fault::Net(NetFault::Clog { from: world.name(from), to: world.name(to), for_us: 8_000_000 });
     let latency = Duration::from_millis(600);
     let slow = LinkSettings { latency_min: latency, latency_max: latency, ..LinkSettings::LAN };
@@ -101,8 +104,10 @@ async fn cut_off_behind_a_probe(caller: &Caller, master: NodeId) {
 
 /// Renews a lock at the old master for longer than its lease. Returns until when the client trusts the lock.
 async fn renew_at(caller: &Caller, old: NodeId) -> Result<Duration, Violation> {
-    let (world, mut remote) = (&caller.stage.world, caller.connect(old));
-    let (begun, mut trusted_until) = (world.now(), world.now());
+    let world = &caller.stage.world;
+    let mut remote = caller.connect(old);
+    let begun = world.now();
+    let mut trusted_until = world.now();
     while world.now() < begun + LEASE + Duration::from_secs(1) {
         let asked = world.now();
         if remote.call(lock("stays", 2), Duration::from_secs(1)).await.is_ok_and(|answer| is_granted(&answer)) {

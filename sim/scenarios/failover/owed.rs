@@ -87,7 +87,9 @@ async fn replace(caller: &Caller, member: NodeId) -> Verdict {
 async fn leases(world: World, plan: Arc<Plan>) -> Verdict {
     let (stage, caller) = start(&world, &plan).await?;
     let workload = stage.begin();
-    let (worker, rival, forwarder) = (Proxied::new(&stage, "worker"), Proxied::new(&stage, "rival"), a_slave(&stage));
+    let worker = Proxied::new(&stage, "worker");
+    let rival = Proxied::new(&stage, "rival");
+    let forwarder = a_slave(&stage);
     let heartbeat = HeartbeatRequest { group: Resource::named(GROUP), client_type: PUSH_CONSUMER };
     // The rival has to get `due` at `until`, and nothing before.
     let watch = async |until: Duration, due: Option<&Message>| {
@@ -115,7 +117,8 @@ async fn leases(world: World, plan: Arc<Plan>) -> Verdict {
             .pop()
             .ok_or_else(|| Violation::new(RENEWED, "a receive brought no message"))
     };
-    let (slow, failed) = (&hold().await?, &hold().await?);
+    let slow = &hold().await?;
+    let failed = &hold().await?;
     watch(world.now() + 4 * SECOND, None).await?;
     replace(&caller, if world.random("victim").below(3) == 0 { forwarder } else { caller.master() }).await?;
     let work_ends = world.now() + WORK;
@@ -164,7 +167,9 @@ async fn owed(world: World, plan: Arc<Plan>) -> Verdict {
     let before = lag(&caller).await?;
     ensure(before >= 4, ARRIVES, format!("4 messages are owed, and the lag is {before}"))?;
 
-    let (consumer, mut attempt_id, mut consumed) = (Proxied::new(&stage, "consumer"), 0, Vec::new());
+    let consumer = Proxied::new(&stage, "consumer");
+    let mut attempt_id = 0;
+    let mut consumed = Vec::new();
     let consume = async {
         while lag(&caller).await? != 0 {
             let batch = consumer.receive(consumer.next(), Some(attempt_id)).await;
@@ -194,7 +199,8 @@ async fn owed(world: World, plan: Arc<Plan>) -> Verdict {
 async fn silent_group(world: World, plan: Arc<Plan>) -> Verdict {
     let (stage, caller) = start(&world, &plan).await?;
     let workload = stage.begin();
-    let (silent, port) = (caller.master(), stage.cluster().brokers[1]);
+    let silent = caller.master();
+    let port = stage.cluster().brokers[1];
     caller.call(port, make_topic(TOPIC)).await;
     world.sleep(SECOND).await;
     let mut sdk = Sdk::new(&stage, "producer", &[port]);

@@ -55,7 +55,8 @@ fn silent(draft: &mut Draft) {
 }
 
 async fn play(world: World, plan: Arc<Plan>, follows_master: bool) -> Verdict {
-    let (node, mut plan) = (world.add_node("balancer"), (*plan).clone());
+    let node = world.add_node("balancer");
+    let mut plan = (*plan).clone();
     let address = format!("{}:{BROKER_PORT}", world.ip(node));
     plan.failover.get_or_insert_default().members.insert("serviceAddress".to_owned(), address.clone());
     let stage = Stage::start(&world, &Arc::new(plan)).await?;
@@ -91,7 +92,8 @@ async fn goes_on(stage: &Stage) -> Verdict {
 
 /// The balancer's health check of one member.
 async fn probe(stage: Stage, balancer: Arc<Balancer>, member: NodeId) {
-    let (world, mut failures) = (&stage.world, 0);
+    let world = &stage.world;
+    let mut failures = 0;
     loop {
         let elected = stage.watch().last_election;
         let is_replaced = stage.master(0) != Some(member) && world.now() > elected + PROBE_LIMIT;

@@ -21,7 +21,8 @@ fn slaves(draft: &mut Draft) {
     let mut random = load(cluster(draft), 4).expect(Expect::NoElection).random("story");
     // With a controller it could lose the leader too, and the set would stand still for long enough to warrant an election.
     draft.failover().apart = true;
-    let (slave, lasts) = (*random.pick(&[SLAVE, LAST_SLAVE]), random.between(1_500, 4_000));
+    let slave = *random.pick(&[SLAVE, LAST_SLAVE]);
+    let lasts = random.between(1_500, 4_000);
     let fault = match random.below(6) {
         0 => kill(slave, lasts),
         1 => power_cut(slave, lasts),
@@ -42,7 +43,8 @@ pub const EXPAND: Scenario = Scenario::new(
 
 fn expand(draft: &mut Draft) {
     let mut random = load(cluster(draft), 4).random("story");
-    let (when, down) = (random.between(200, 800), random.between(100, 1_000));
+    let when = random.between(200, 800);
+    let down = random.between(100, 1_000);
     at(draft, when, kill(LAST_SLAVE, down));
     for _ in 0..random.between(1, 3) {
         let code =
@@ -91,7 +93,8 @@ pub const HEADLESS: Scenario =
 fn headless(draft: &mut Draft) {
     let mut random = load(cluster(draft), 5).random("story");
     draft.failover().apart = true;
-    let (when, lasts) = (random.between(200, 800), random.between(4_000, 6_000));
+    let when = random.between(200, 800);
+    let lasts = random.between(4_000, 6_000);
     at(draft, when, kill(FOLLOWER, lasts));
     at(draft, when, if random.chance(500) { kill(LEADER, lasts + random.below(500)) } else { isolate(LEADER, lasts) });
     let member = *random.pick(&[SLAVE, SLAVE, MASTER]);

@@ -102,12 +102,14 @@ async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
 
 async fn standby(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = start(&world, &plan).await?;
-    let (workload, env) = (stage.begin(), world.env(stage.clients.admin));
+    let workload = stage.begin();
+    let env = world.env(stage.clients.admin);
     let route = Routes::new(env.clone(), &stage.nameservers()).route(TOPIC).await.unwrap_or_default();
     let standby = route.broker_datas.iter().find(|data| data.broker_name == broker_name(0) + "@standby");
     let address = standby.and_then(|data| data.broker_addrs.get(&0));
     let address = address.ok_or_else(|| Violation::new(RELAYS, format!("no standby in {route:?}")))?;
-    let (mut client, (master, _)) = (Remote::new(env, address), roles(&stage));
+    let mut client = Remote::new(env, address);
+    let (master, _) = roles(&stage);
     resumes(&stage, &mut client).await?;
     world.power_cut(master);
     resumes(&stage, &mut client).await?;
@@ -136,7 +138,8 @@ async fn library(world: World, plan: Arc<Plan>) -> Verdict {
     during(&world, roll, async || send(&world, &stage, &producer).await.map(drop)).await?;
     receives(&world, &mut consumer, send(&world, &stage, &producer).await?).await?;
 
-    let (silent, lost) = (roles(&stage).0, world.now());
+    let silent = roles(&stage).0;
+    let lost = world.now();
     world.pause(silent);
     let message = loop {
         match send(&world, &stage, &producer).await {
@@ -204,7 +207,8 @@ async fn during(
 
 /// Sends to the first queue in one write. Each send gives its offset, or what went wrong.
 async fn burst(stage: &Stage, client: &mut Remote) -> Vec<Result<u64, String>> {
-    let (world, node) = (&stage.world, stage.clients.admin);
+    let world = &stage.world;
+    let node = stage.clients.admin;
     let send = SendMessage { template: "", template_queues: 0, ..SendMessage::new(TOPIC, 0) };
     let messages = [(); 3].map(|()| world.next_message());
     let mut requests = messages.map(|message| {
@@ -258,7 +262,8 @@ async fn is_known_once(stage: &Stage) -> Verdict {
 
 /// To a given queue, so a send whose outcome is in doubt is not repeated.
 async fn send(world: &World, stage: &Stage, producer: &Producer) -> Result<u64, Violation> {
-    let (node, message) = (stage.clients.admin, world.next_message());
+    let node = stage.clients.admin;
+    let message = world.next_message();
     let queue = MessageQueue { topic: TOPIC.to_owned(), broker_name: broker_name(0), queue_id: 0 };
     world.history().add(node, Event::Sending(message));
     let sent = producer.send_to(Message::new(TOPIC, body_of(message, 20)), &queue).await;
@@ -269,7 +274,8 @@ async fn send(world: &World, stage: &Stage, producer: &Producer) -> Result<u64, 
 }
 
 async fn receives(world: &World, consumer: &mut PullConsumer, message: u64) -> Verdict {
-    let (deadline, body) = (world.now() + SEND_LIMIT, body_of(message, 20));
+    let deadline = world.now() + SEND_LIMIT;
+    let body = body_of(message, 20);
     while world.now() < deadline {
         let polled = consumer.poll(Duration::from_millis(100)).await.unwrap_or_default();
         if polled.iter().any(|received| received.body == body) {

@@ -31,7 +31,8 @@ pub struct Producer {
 impl Producer {
     /// It begins with the NameServer of this index.
     pub fn new(stage: &Stage, first: usize) -> Producer {
-        let (world, mut nameservers) = (stage.world.clone(), stage.nameservers());
+        let world = stage.world.clone();
+        let mut nameservers = stage.nameservers();
         nameservers.rotate_left(first);
         Producer { routes: Routes::new(world.env(stage.clients.admin), &nameservers), world, known: None }
     }

@@ -52,7 +52,8 @@ const POPPERS: &str = "poppers";
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::start(&world, &plan).await?;
-    let (caller, mut random) = (Caller::start(&stage).await?, world.random("changes"));
+    let caller = Caller::start(&stage).await?;
+    let mut random = world.random("changes");
     caller.fill(3).await?;
     for command in
         [make_topic(OLD), send(OLD, world.next_message(), &[]), make_group(OLD), make_group(POPPERS), commit(3)]
@@ -62,7 +63,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let workload = stage.begin();
     let first = random.below(ALL.len() as u64) as usize;
     for round in 0..3 {
-        let (change, old) = (ALL[(first + 3 * round) % ALL.len()], caller.master());
+        let change = ALL[(first + 3 * round) % ALL.len()];
+        let old = caller.master();
         // In the second round no slave hears of the change.
         for peer in caller.peers_of(old).into_iter().filter(|_| round == 1) {
             Fault::Net(NetFault::Clog { from: world.name(old), to: world.name(peer), for_us: 6_000_000 }).apply(&world);
@@ -76,7 +78,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         kill(&world.name(old), 5_000).apply(&world);
         caller.await_successor(old).await?;
         if is_acknowledged && !change.is_there(&caller).await? {
-            let (old, new) = (world.name(old), world.name(caller.master()));
+            let old = world.name(old);
+            let new = world.name(caller.master());
             return Err(Violation::new(TABLES, format!("{old} acknowledged {change:?}, and {new} lacks it")));
         }
         if !is_acknowledged && round != 1 {

@@ -43,7 +43,8 @@ fn draft(draft: &mut Draft) {
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::start(&world, &plan).await?;
     let workload = stage.begin();
-    let (mut random, mut controllers) = (world.random("controllers"), stage.controllers.clone());
+    let mut random = world.random("controllers");
+    let mut controllers = stage.controllers.clone();
     let (leader, before) = settled(&stage, &controllers).await?;
     if random.chance(500) {
         // The rules refuse it only when its entry is applied.
@@ -53,7 +54,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         }
     }
 
-    let (lost, folder) = (*random.pick(&controllers), Path::new(NAMESERVER_DATA).join("controller"));
+    let lost = *random.pick(&controllers);
+    let folder = Path::new(NAMESERVER_DATA).join("controller");
     world.kill(lost);
     if random.chance(500) {
         disk_of(&world, lost).remove_dir_all(&folder).expect("a voter has this folder");
@@ -102,7 +104,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     if settled(&stage, &controllers).await?.1 != before {
         return Err(Violation::new(VOTERS, "a restart has changed the voters"));
     }
-    let (master, elections) = (stage.cluster().brokers[0], stage.elections());
+    let master = stage.cluster().brokers[0];
+    let elections = stage.elections();
     world.kill(master);
     let is_replaced = || (stage.elections() > elections).then_some(()).ok_or("nobody is elected".to_owned());
     stage.wait(WHOLE_WITHIN, LIVELY, is_replaced).await?;
@@ -125,8 +128,10 @@ async fn call(stage: &Stage, node: NodeId, code: i32, body: Vec<u8>) -> Option<C
 
 /// Asks one controller after the other until one has made the change.
 async fn change(stage: &Stage, controllers: &[NodeId], change: ControllerChange) -> Verdict {
-    let (world, deadline) = (&stage.world, stage.world.now() + WHOLE_WITHIN);
-    let (body, mut remarks) = (to_vec(&change).expect("it is JSON"), BTreeMap::new());
+    let world = &stage.world;
+    let deadline = stage.world.now() + WHOLE_WITHIN;
+    let body = to_vec(&change).expect("it is JSON");
+    let mut remarks = BTreeMap::new();
     while world.now() < deadline {
         for node in controllers.iter().filter(|node| world.is_alive(**node)) {
             match call(stage, *node, own_request::CHANGE_CONTROLLERS, body.clone()).await {
@@ -141,7 +146,8 @@ async fn change(stage: &Stage, controllers: &[NodeId], change: ControllerChange)
 
 /// Waits until exactly these machines are the voters, and agree. Returns the leader and their ids.
 async fn settled(stage: &Stage, controllers: &[NodeId]) -> Result<(NodeId, BTreeMap<NodeId, u64>), Violation> {
-    let (world, deadline) = (&stage.world, stage.world.now() + WHOLE_WITHIN);
+    let world = &stage.world;
+    let deadline = stage.world.now() + WHOLE_WITHIN;
     loop {
         let mut all = Vec::new();
         for node in controllers {

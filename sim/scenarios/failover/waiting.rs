@@ -49,12 +49,17 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let clocks: Vec<_> = stage.members[0].iter().map(|node| world.oscillator(*node)).collect();
     let latest = clocks.iter().map(|clock| clock.now().0).max().unwrap_or_default();
     clocks.iter().for_each(|clock| clock.shift(latest - clock.now().0));
-    let (caller, mut random) = (Caller::start(&stage).await?, world.random("kinds"));
-    let (workload, begun) = (stage.begin(), world.now());
-    let (mut expected, mut open, mut last_send) = (BTreeMap::<u64, u32>::new(), Vec::<Prepared>::new(), None);
+    let caller = Caller::start(&stage).await?;
+    let mut random = world.random("kinds");
+    let workload = stage.begin();
+    let begun = world.now();
+    let mut expected = BTreeMap::<u64, u32>::new();
+    let mut open = Vec::<Prepared>::new();
+    let mut last_send = None;
     while world.now() < begun + BUSY_FOR || !open.is_empty() {
         let message = world.next_message();
-        let (key, seconds) = (format!("K{message:08}"), TIMER_SEC.to_string());
+        let key = format!("K{message:08}");
+        let seconds = TIMER_SEC.to_string();
         let keyed =
             |more: &[(&str, &str)]| send(TOPIC, message, &[&[(properties::UNIQ_KEY, &*key)][..], more].concat());
         match if world.now() < begun + BUSY_FOR { random.below(4) } else { 3 } {
@@ -73,7 +78,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
             }
             _ if open.is_empty() => {}
             _ => {
-                let (half, commits) = (open.remove(0), random.chance(700));
+                let half = open.remove(0);
+                let commits = random.chance(700);
                 let decision = if commits { sys_flag::TRANSACTION_COMMIT } else { sys_flag::TRANSACTION_ROLLBACK };
                 caller.insist_until(half.end(decision), has_ended).await?;
                 expected.extend(commits.then_some((half.message, 1)));
@@ -85,7 +91,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     world.sleep(Duration::from_secs(TIMER_SEC + 2)).await;
     let found = copies(&caller).await?;
     if let Some(message) = expected.keys().chain(found.keys()).find(|it| expected.get(*it) != found.get(*it)) {
-        let (found, expected) = (found.get(message).unwrap_or(&0), expected.get(message).unwrap_or(&0));
+        let found = found.get(message).unwrap_or(&0);
+        let expected = expected.get(message).unwrap_or(&0);
         return Err(Violation::new(ONCE, format!("message {message} is there {found} times, not {expected}")));
     }
     stage.judge(&workload).await
@@ -98,7 +105,8 @@ fn has_ended(answer: &Command) -> bool {
 
 /// How often each message is in queue 0.
 async fn copies(caller: &Caller) -> Result<BTreeMap<u64, u32>, Violation> {
-    let (mut found, mut next) = (BTreeMap::<u64, u32>::new(), 0_u64);
+    let mut found = BTreeMap::<u64, u32>::new();
+    let mut next = 0_u64;
     loop {
         let is_served = |answer: &Command| [response::SUCCESS, response::PULL_NOT_FOUND].contains(&answer.code);
         let answer = caller.insist_until(Pull::new(GROUP, TOPIC, 0, next).command(), is_served).await?;

@@ -55,7 +55,9 @@ struct Story {
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::without_workload(&world, &plan).await;
-    let (tool, topics, groups) = (stage.peer("tool"), TOPICS.to_vec(), GROUPS.to_vec());
+    let tool = stage.peer("tool");
+    let topics = TOPICS.to_vec();
+    let groups = GROUPS.to_vec();
     let mut story = Story { stage, random: choices(&world), tool, topics, groups, offsets: Table::new() };
     story.fill().await?;
     let first = story.random.below(4);
@@ -95,7 +97,8 @@ impl Story {
     /// Applies a change to the expected offsets, and returns the request for it.
     fn change(&mut self, kind: u64) -> Command {
         let random = &mut self.random;
-        let (topic, group) = (*random.pick(&self.topics), *random.pick(&self.groups));
+        let topic = *random.pick(&self.topics);
+        let group = *random.pick(&self.groups);
         let key = |group: &str, queue| (topic.to_owned(), group.to_owned(), queue);
         match kind {
             0 => {
@@ -119,7 +122,9 @@ impl Story {
                 for queue in QUEUES {
                     self.offsets.insert(key(group, queue), self.offsets[&key(source, queue)]);
                 }
-                let (src_group, dest_group, topic) = (source.into(), group.into(), Some(topic.into()));
+                let src_group = source.into();
+                let dest_group = group.into();
+                let topic = Some(topic.into());
                 let header = CloneGroupOffset { src_group, dest_group, topic, offline: true };
                 Command::request(request::CLONE_GROUP_OFFSET).with_ext(&header)
             }
@@ -141,9 +146,11 @@ impl Story {
             return Err(broken(format!("{key:?} is at {:?}, not {:?}", found.get(key), self.offsets.get(key))));
         }
         for (topic, queue) in self.topics.iter().flat_map(|topic| QUEUES.map(|queue| (topic, queue))) {
-            let (min, max) = (requests::min_offset(topic, queue as u32), requests::max_offset(topic, queue as u32));
+            let min = requests::min_offset(topic, queue as u32);
+            let max = requests::max_offset(topic, queue as u32);
             for (ask, expected) in [(min, 0), (max, END)] {
-                let (code, response) = (ask.code, self.tool.ask(ask).await?);
+                let code = ask.code;
+                let response = self.tool.ask(ask).await?;
                 if response.ext("offset") != Some(&expected.to_string()) {
                     let said = response.ext("offset");
                     return Err(broken(format!("{topic}/{queue} holds 0 to {END}, and request {code} gets {said:?}")));

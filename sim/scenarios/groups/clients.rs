@@ -127,7 +127,9 @@ fn machine(
     clients: usize,
 ) -> NodeId {
     let node = cluster.world.add_node(name);
-    let (address, broker, name) = (address(cluster), cluster.broker_name(0), name.to_owned());
+    let address = address(cluster);
+    let broker = cluster.broker_name(0);
+    let name = name.to_owned();
     cluster.world.set_program(node, move |world| {
         let client = |index: usize| format!("{index}.{}@{name}", world.incarnation(node));
         let member = |index| Member::new(world, node, (&broker, &address), group, &client(index));
@@ -185,7 +187,8 @@ async fn locks(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// An orderly consumer: it locks all it can get, renews, and now and then gives up in one way or another.
 async fn lock(world: World, node: NodeId, mut members: Vec<Member>) {
-    let (mut random, mut member) = (random_of(&world, node, "locker"), members.remove(0));
+    let mut random = random_of(&world, node, "locker");
+    let mut member = members.remove(0);
     let queues: Vec<Queue> = (0..2).map(|id| member.queue(id)).collect();
     loop {
         member.beat().await;
@@ -224,7 +227,8 @@ async fn members(world: World, plan: Arc<Plan>) -> Verdict {
     world.later(Duration::from_secs(30), move |world| {
         let node = world.add_node("latecomer");
         for queue in latecomers.queues() {
-            let (nameservers, world) = (latecomers.nameserver_addresses(), world.clone());
+            let nameservers = latecomers.nameserver_addresses();
+            let world = world.clone();
             world.spawn(node, Consumer::new(world.clone(), node, &nameservers, queue, "latecomers").run());
         }
     });
@@ -246,7 +250,8 @@ async fn members(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// Comes and goes, and looks who else is there.
 async fn join(world: World, node: NodeId, mut members: Vec<Member>) {
-    let (mut random, mut member) = (random_of(&world, node, "joiner"), members.remove(0));
+    let mut random = random_of(&world, node, "joiner");
+    let mut member = members.remove(0);
     loop {
         for _ in 0..random.between(1, 10) {
             member.beat().await;
@@ -293,7 +298,8 @@ async fn commit(world: World, node: NodeId, mut members: Vec<Member>) {
 
 /// Makes topics, looks whether those made are there, and has files cleaned.
 async fn operate(world: World, node: NodeId, mut members: Vec<Member>) {
-    let (mut random, mut member) = (random_of(&world, node, "operator"), members.remove(0));
+    let mut random = random_of(&world, node, "operator");
+    let mut member = members.remove(0);
     let mut made: Vec<String> = Vec::new();
     loop {
         seconds(&world, 5, &mut random).await;

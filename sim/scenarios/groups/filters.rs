@@ -121,7 +121,8 @@ fn message(number: u64, bytes: usize) -> Message {
 
 fn send_backlog(world: &World, cluster: &Cluster) -> madsim::task::JoinHandle<()> {
     let node = world.add_node("backlog");
-    let (world, nameservers) = (world.clone(), cluster.nameserver_addresses().join(";"));
+    let world = world.clone();
+    let nameservers = cluster.nameserver_addresses().join(";");
     world.clone().spawn(node, async move {
         let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
         let producer = client.producer("backlog").start().expect("the only one");
@@ -138,7 +139,8 @@ fn send_backlog(world: &World, cluster: &Cluster) -> madsim::task::JoinHandle<()
 
 fn produce(world: &World, cluster: &Cluster, index: u64, pace_ms: u64) -> madsim::task::JoinHandle<u64> {
     let node = world.add_node(&format!("producer-{index}"));
-    let (world, nameservers) = (world.clone(), cluster.nameserver_addresses().join(";"));
+    let world = world.clone();
+    let nameservers = cluster.nameserver_addresses().join(";");
     let mut random = world.random(&format!("producer {index}"));
     world.clone().spawn(node, async move {
         let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
@@ -160,7 +162,8 @@ fn produce(world: &World, cluster: &Cluster, index: u64, pace_ms: u64) -> madsim
 /// Runs a member of a group on its machine.
 fn consume(world: &World, nameservers: &str, node: NodeId, group: usize) {
     let Filtered { wants: (name, _), subscribe } = GROUPS[group];
-    let (world, nameservers) = (world.clone(), nameservers.to_owned());
+    let world = world.clone();
+    let nameservers = nameservers.to_owned();
     sometimes!(world.incarnation(node) > 1, "a member with a filter came back after a kill");
     world.clone().spawn(node, async move {
         let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");

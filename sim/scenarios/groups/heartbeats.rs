@@ -113,7 +113,8 @@ struct Group {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let (stage, mut random) = (Stage::without_workload(&world, &plan).await, choices(&world));
+    let stage = Stage::without_workload(&world, &plan).await;
+    let mut random = choices(&world);
     let seat = |index| Seat {
         peer: stage.peer(&format!("member-{index}")),
         heartbeat: None,
@@ -151,7 +152,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 impl Group {
     /// Sends a heartbeat; `changes` says that it brings a new member or a new topic.
     async fn beat(&mut self, index: usize, changes: bool) -> Verdict {
-        let (seat, world) = (&mut self.seats[index], &self.stage.world);
+        let seat = &mut self.seats[index];
+        let world = &self.stage.world;
         let without_sub = seat.is_brief && !changes;
         let topics: Vec<&str> = seat.topics.iter().filter(|_| !without_sub).map(String::as_str).collect();
         let data = HeartbeatData {
@@ -179,7 +181,8 @@ impl Group {
         let index = self.random.between(2, MEMBERS as u64 - 1) as usize;
         let seat = &mut self.seats[index];
         if seat.heartbeat.is_none() {
-            (seat.peer, seat.notices) = (self.stage.peer(&seat.peer.name), Notices::default());
+            seat.peer = self.stage.peer(&seat.peer.name);
+            seat.notices = Notices::default();
             return self.beat(index, true).await;
         }
         match self.random.below(4) {
@@ -226,7 +229,8 @@ impl Group {
 
     /// Requests the group's consumers or producers, and checks the list.
     async fn list(&mut self, code: i32) -> Result<BTreeSet<String>, Violation> {
-        let (world, of_consumers) = (&self.stage.world, code == request::GET_CONSUMER_LIST_BY_GROUP);
+        let world = &self.stage.world;
+        let of_consumers = code == request::GET_CONSUMER_LIST_BY_GROUP;
         let role = if of_consumers { "consumerGroup" } else { "producerGroup" };
         let asked = world.now();
         let body = self.observer.call(Command::request(code).with(role, GROUP)).await?.body;

@@ -104,7 +104,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
             locks.act().await?;
         }
         if let Some(restart) = locks.stage.crash_point().await? {
-            let (saved_within, leases) = (locks.stage.saved_within(), std::mem::take(&mut locks.leases));
+            let saved_within = locks.stage.saved_within();
+            let leases = std::mem::take(&mut locks.leases);
             let restored = |(key, lease): (_, Lease)| Some((key, lease.after(restart, saved_within)?));
             locks.leases = leases.into_iter().filter_map(restored).collect();
             locks.clients = CLIENTS.map(|name| locks.stage.peer(name));
@@ -127,9 +128,11 @@ impl Locks {
 
     async fn act(&mut self) -> Verdict {
         let random = &mut self.random;
-        let (client, group) = (random.below(3) as usize, *random.pick(&GROUPS));
+        let client = random.below(3) as usize;
+        let group = *random.pick(&GROUPS);
         let queues = *random.pick(&[&QUEUES[..], &QUEUES[..1], &QUEUES[1..]]);
-        let (kind, rival) = (random.below(10), (client + 1) % CLIENTS.len());
+        let kind = random.below(10);
+        let rival = (client + 1) % CLIENTS.len();
         match kind {
             0 => {
                 self.clients[client].unlock(group, queues).await?;
@@ -175,7 +178,8 @@ impl Locks {
         let granted = self.clients[client].lock(group, queues).await?;
         let answered = self.stage.world.now();
         for queue in queues {
-            let (lease, is_granted) = (self.leases.get(&(group, *queue)), granted.contains(queue));
+            let lease = self.leases.get(&(group, *queue));
+            let is_granted = granted.contains(queue);
             if !lease.map_or(is_granted, |lease| lease.allows(client, (sent, answered), is_granted)) {
                 let outcome = if is_granted { "granted" } else { "refused" };
                 let finding =
@@ -211,7 +215,8 @@ impl Locks {
 
     /// Another client asks for a lock just before its lease ends, and just after.
     async fn wait_out(&mut self) -> Verdict {
-        let (world, margin) = (self.stage.world.clone(), Duration::from_millis(200));
+        let world = self.stage.world.clone();
+        let margin = Duration::from_millis(200);
         let held: Vec<_> = self.leases.iter().filter(|(_, lease)| lease.is_surely_held(world.now() + margin)).collect();
         if held.is_empty() {
             return Ok(());

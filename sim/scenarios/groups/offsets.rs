@@ -166,7 +166,9 @@ impl Offsets {
 
     async fn act(&mut self) -> Verdict {
         let random = &mut self.random;
-        let (client, group, queue) = (random.below(3) as usize, *random.pick(&GROUPS), *random.pick(&QUEUES));
+        let client = random.below(3) as usize;
+        let group = *random.pick(&GROUPS);
+        let queue = *random.pick(&QUEUES);
         let offset = if random.chance(300) { *random.pick(&[0, END, END + 1]) } else { random.below(END) };
         match random.below(5) {
             0 => self.pull(client, group, queue, None).await,
@@ -205,7 +207,8 @@ impl Offsets {
     }
 
     async fn check(&mut self, group: &'static str, queue: u32, after: &str) -> Verdict {
-        let (found, expected) = (self.clients[TOOL].offset(group, queue).await?, self.position(group, queue).offset);
+        let found = self.clients[TOOL].offset(group, queue).await?;
+        let expected = self.position(group, queue).offset;
         if found != expected {
             let finding = format!("queue {queue} of {group} is at {found:?}, not {expected:?}, after {after}");
             return Err(Violation::new(EXACT, finding));
@@ -224,7 +227,8 @@ impl Offsets {
                 self.check(group, queue, "requests about other queues").await?;
                 continue;
             };
-            let (found, saved_within) = (self.clients[TOOL].offset(group, queue).await?, self.stage.saved_within());
+            let found = self.clients[TOOL].offset(group, queue).await?;
+            let saved_within = self.stage.saved_within();
             let position = self.position(group, queue);
             let allowed = position.after(restart, saved_within);
             sometimes!(
@@ -306,7 +310,8 @@ impl Offsets {
 
     /// Member 0 waits at the end of queue 0 when the tool's request comes, and has to be sent to `target` at once.
     async fn ask_during_pull(&mut self, command: Command, target: Option<u64>) -> Verdict {
-        let (world, [member, _, tool]) = (&self.stage.world, &mut self.clients);
+        let world = &self.stage.world;
+        let [member, _, tool] = &mut self.clients;
         let Some(target) = target.filter(|target| *target < END) else { return tool.ask(command).await.map(drop) };
         let began = world.now();
         let pull = Pull { hold: Some(Duration::from_secs(15)), ..pull_one(GROUPS[0], 0, END) };
@@ -325,7 +330,8 @@ impl Offsets {
 
     /// Member 0 is still at an old offset, and member 1 begins at the target.
     async fn take_up(&mut self, queue: u32, target: u64) -> Verdict {
-        let (group, old) = (GROUPS[0], if target < END { END } else { 0 });
+        let group = GROUPS[0];
+        let old = if target < END { END } else { 0 };
         self.commit_late(queue, old, "before its next pull").await?;
         self.is_moved(queue, old, target).await?;
         self.commit_late(queue, old, "after it was told of the reset").await?;

@@ -113,7 +113,8 @@ async fn fenced(world: World, plan: Arc<Plan>) -> Verdict {
 impl Relay {
     /// `owner` gets the queue and goes on in it.
     async fn own(&mut self, owner: &mut Member) -> Verdict {
-        let (queue, deadline) = (self.queue.clone(), self.world.now() + LOCK_LIMIT);
+        let queue = self.queue.clone();
+        let deadline = self.world.now() + LOCK_LIMIT;
         while !owner.holds(&queue) {
             if self.world.now() > deadline {
                 let finding = format!("nobody could lock {queue} for {} s", LOCK_LIMIT.as_secs());
@@ -178,7 +179,8 @@ impl Relay {
 
 async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
     let mut cluster = Cluster::start(&world, &plan).await;
-    let (owners, mut random) = (Owners::default(), world.random("promoted"));
+    let owners = Owners::default();
+    let mut random = world.random("promoted");
     let listening = Listening::Orderly(owners.clone());
     let join = |cluster: &Cluster, name: &str| Participant::start(&world, cluster, name, &listening);
     let mut members = vec![join(&cluster, "member-1"), join(&cluster, "member-2")];
@@ -186,7 +188,8 @@ async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
     let sending: Vec<_> =
         (0..2).map(|index| produce_in_order(&world, &cluster, &format!("producer-{index}"), COUNT, pace)).collect();
     world.sleep(Duration::from_secs(20)).await;
-    let (mut script, master) = (Script::begin(&world, &plan), cluster.brokers[0]);
+    let mut script = Script::begin(&world, &plan);
+    let master = cluster.brokers[0];
     lock_for_ever(&cluster, "keeps-to-the-old", master);
     // Clients still reach one that its group and the NameServers do not.
     script.step(WORKING, &[(MASTER, master)]).await;
@@ -220,7 +223,8 @@ async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// A client that knows one broker and wants a queue's lock there, or holds it.
 fn lock_for_ever(cluster: &Cluster, name: &str, broker: NodeId) {
-    let (world, node) = (cluster.world.clone(), cluster.world.add_node(name));
+    let world = cluster.world.clone();
+    let node = cluster.world.add_node(name);
     let address = format!("{}:10911", world.ip(broker));
     let mut member = Member::new(&world, node, (&cluster.broker_name(0), &address), "ledger", name);
     world.clone().spawn(node, async move {

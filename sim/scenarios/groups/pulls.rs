@@ -61,7 +61,8 @@ struct Pulls {
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::without_workload(&world, &plan).await;
-    let (members, producer) = (["member-0", "member-1"].map(|name| stage.peer(name)), stage.peer("producer"));
+    let members = ["member-0", "member-1"].map(|name| stage.peer(name));
+    let producer = stage.peer("producer");
     let mut pulls = Pulls { stage, random: choices(&world), members, producer, stored: Vec::new(), version: 0 };
     pulls.put_group(true).await?;
     // The first pulls wait at a queue that does not exist yet.
@@ -115,14 +116,16 @@ impl Pulls {
 
     /// A pull at the end of the queue by the member's own subscription, and how long the broker may hold it.
     fn held(&mut self) -> (Pull<'static>, Duration) {
-        let (asked, config) = (Duration::from_millis(self.random.between(8_000, 15_000)), &self.stage.clients.config);
+        let asked = Duration::from_millis(self.random.between(8_000, 15_000));
+        let config = &self.stage.clients.config;
         let pull = pull_one(GROUP, 0, self.stored.len() as u64);
         let hold = if config.long_polling_enable { asked } else { Duration::from_millis(config.short_polling_time_ms) };
         (Pull { tags: None, sub_version: self.version, hold: Some(asked), ..pull }, hold)
     }
 
     async fn time_out(&mut self) -> Verdict {
-        let ((pull, hold), began) = (self.held(), self.stage.world.now());
+        let (pull, hold) = self.held();
+        let began = self.stage.world.now();
         let pulled = self.members[0].pull(pull).await?;
         let took = self.stage.world.now() - began;
         if pulled != Pulled::empty(response::PULL_NOT_FOUND, pull.from) || took.abs_diff(hold) > ROUND_TRIP {
@@ -134,8 +137,10 @@ impl Pulls {
 
     /// Both members wait. A message for each comes, and each member gets its own at once.
     async fn wake(&mut self) -> Verdict {
-        let ((pull, _), world) = (self.held(), self.stage.world.clone());
-        let ([first, second], producer) = (&mut self.members, &mut self.producer);
+        let (pull, _) = self.held();
+        let world = self.stage.world.clone();
+        let [first, second] = &mut self.members;
+        let producer = &mut self.producer;
         let sending = async {
             let mut sent = Vec::new();
             for tag in TAGS {
@@ -164,15 +169,18 @@ impl Pulls {
 
     /// Member 0 subscribes to another tag while its pull is held, which must not pass over that tag's next message.
     async fn resubscribe(&mut self) -> Verdict {
-        let ((pull, _), world) = (self.held(), self.stage.world.clone());
-        let (member, message) = (&mut self.members[0], world.next_message());
+        let (pull, _) = self.held();
+        let world = self.stage.world.clone();
+        let member = &mut self.members[0];
+        let message = world.next_message();
         let mut requests = [pull.command(), heartbeat(member, subscriber(GROUP, &[TOPIC], "a || c", self.version + 1))];
         let mut answers = [None, None];
         let waiting = member.remote.call_all(&mut requests, &mut answers, Duration::from_secs(30));
         let sending = world.sleep(Duration::from_secs(1)).then(|()| self.producer.send(0, message, "c"));
         let (_, offset) = futures::future::join(waiting, sending).await;
         self.stored.push((message, "c"));
-        let (pulled, offset) = (answers[0].as_ref().map(Pulled::of).transpose()?, offset?);
+        let pulled = answers[0].as_ref().map(Pulled::of).transpose()?;
+        let offset = offset?;
         if pulled.as_ref().is_none_or(|pulled| pulled.messages != [(offset, message)]) {
             let finding =
                 format!("member-0 subscribed to the tag of {message} at offset {offset}; its pull got {pulled:?}");
@@ -184,7 +192,8 @@ impl Pulls {
     /// A pull that may not wait, anywhere in the queue or beyond its end.
     async fn read(&mut self) -> Verdict {
         let random = &mut self.random;
-        let (member, most) = (random.below(2) as usize, *random.pick(&[1, 2, 32]));
+        let member = random.below(2) as usize;
+        let most = *random.pick(&[1, 2, 32]);
         let pull =
             Pull { most, sub_version: self.version, ..pull_one(GROUP, 0, random.below(self.stored.len() as u64 + 2)) };
         let (pull, tag) = match random.below(4) {

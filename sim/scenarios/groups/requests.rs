@@ -54,7 +54,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     let asked: Arc<Mutex<Asked>> = Arc::default();
     let replier = world.add_node("replier");
-    let (nameservers, known) = (cluster.nameserver_addresses().join(";"), Arc::clone(&asked));
+    let nameservers = cluster.nameserver_addresses().join(";");
+    let known = Arc::clone(&asked);
     world.set_program(replier, move |world| reply(world, &nameservers, replier, &known));
     world.run_program(replier);
     let askers: Vec<_> = (0..ASKERS).map(|index| ask(&world, &cluster, index, &asked)).collect();
@@ -82,7 +83,9 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 /// an error.
 fn ask(world: &World, cluster: &Cluster, index: usize, asked: &Arc<Mutex<Asked>>) -> madsim::task::JoinHandle<()> {
     let node = world.add_node(&format!("asker-{index}"));
-    let (world, nameservers, asked) = (world.clone(), cluster.nameserver_addresses().join(";"), Arc::clone(asked));
+    let world = world.clone();
+    let nameservers = cluster.nameserver_addresses().join(";");
+    let asked = Arc::clone(asked);
     let mut random = world.random(&format!("asker {index}"));
     world.clone().spawn(node, async move {
         let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
@@ -111,15 +114,20 @@ fn ask(world: &World, cluster: &Cluster, index: usize, asked: &Arc<Mutex<Asked>>
 
 /// A member that replies to each request with what it says.
 fn reply(world: &World, nameservers: &str, node: NodeId, asked: &Arc<Mutex<Asked>>) {
-    let (world, nameservers, asked) = (world.clone(), nameservers.to_owned(), Arc::clone(asked));
+    let world = world.clone();
+    let nameservers = nameservers.to_owned();
+    let asked = Arc::clone(asked);
     sometimes!(world.incarnation(node) > 1, "a replier came back after a kill");
     world.clone().spawn(node, async move {
         let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
         let producer = client.producer("repliers").start().expect("the only one");
-        let (listener, replier) = (world.clone(), producer.clone());
+        let listener = world.clone();
+        let replier = producer.clone();
         let builder = client.push_consumer("repliers").subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
         let consumer = builder.concurrently(move |request| {
-            let (world, replier, asked) = (listener.clone(), replier.clone(), Arc::clone(&asked));
+            let world = listener.clone();
+            let replier = replier.clone();
+            let asked = Arc::clone(&asked);
             async move {
                 let number = request.body.first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
                 if !asked.lock().expect("no holder panics").sent.contains(&number) {

@@ -41,7 +41,8 @@ pub const AHEAD: Scenario = Scenario {
     story: "ASYNC_FLUSH: a crash takes messages that a group has committed; its offset falls to the queue's end and stays there",
     draft: |d| {
         d.lan().flush(&[AsyncFlush]).set("flushIntervalCommitLog", 2_000).set("flushConsumerOffsetInterval", 100);
-        let (machine, down_us) = (|| "broker-0".to_owned(), 20_000);
+        let machine = || "broker-0".to_owned();
+        let down_us = 20_000;
         for round in 0..ROUNDS {
             let crash = match round % 2 {
                 0 => ProcessFault::OsCrash { machine: machine(), down_us },
@@ -79,7 +80,8 @@ async fn fail_saves(stage: &Stage) -> Peer {
 
 async fn failing(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = steady(&world, &plan).await;
-    let (mut member, quiet) = (stage.peer("member"), Duration::from_secs(12));
+    let mut member = stage.peer("member");
+    let quiet = Duration::from_secs(12);
     for _ in 0..2 {
         member.send(0, world.next_message(), "a").await?;
     }
@@ -105,7 +107,8 @@ async fn failing(world: World, plan: Arc<Plan>) -> Verdict {
     }
 
     // The second request finds the lock in the table, where it is still unsaved.
-    let (mut member, mut is_locked) = (fail_saves(&stage).await, false);
+    let mut member = fail_saves(&stage).await;
+    let mut is_locked = false;
     for _ in 0..2 {
         is_locked |= member.lock(GROUP, &[0]).await.is_ok_and(|granted| !granted.is_empty());
     }
@@ -121,9 +124,11 @@ async fn failing(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn ahead(world: World, plan: Arc<Plan>) -> Verdict {
-    let (stage, mut random) = (steady(&world, &plan).await, choices(&world));
+    let stage = steady(&world, &plan).await;
+    let mut random = choices(&world);
     for _ in 0..ROUNDS {
-        let (mut member, mut committed) = (stage.peer("member"), 0);
+        let mut member = stage.peer("member");
+        let mut committed = 0;
         member.join(&[GROUP]).await?;
         for _ in 0..random.between(1, 6) {
             committed = member.send(0, world.next_message(), "a").await? + 1;

@@ -48,12 +48,16 @@ pub const STALE_ROUTES: Scenario = Scenario {
 async fn lock_lost(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     let mut plan = world.random("plan");
-    let (node, thief) = (world.add_node("member"), world.add_node("thief"));
+    let node = world.add_node("member");
+    let thief = world.add_node("thief");
     let addresses = cluster.nameserver_addresses().join(";");
     let calls: Arc<Mutex<Vec<(i64, i32)>>> = Arc::default();
     let finished = Arc::new(AtomicUsize::new(0));
     let ids = {
-        let (env, calls, finished, world) = (world.env(node), Arc::clone(&calls), Arc::clone(&finished), world.clone());
+        let env = world.env(node);
+        let calls = Arc::clone(&calls);
+        let finished = Arc::clone(&finished);
+        let world = world.clone();
         world.clone().spawn(node, async move {
             let client = Client::new(&env, &addresses).expect("the addresses are fine");
             let producer = client.producer("producers").start().expect("the only one");
@@ -63,7 +67,8 @@ async fn lock_lost(world: World, plan: Arc<Plan>) -> Verdict {
             let listen = move |message: Arc<metaq::client::Received>| {
                 let first = calls.lock().expect("no holder panics").is_empty();
                 calls.lock().expect("no holder panics").push((message.offset, message.reconsume_times));
-                let (finished, world) = (Arc::clone(&finished), world.clone());
+                let finished = Arc::clone(&finished);
+                let world = world.clone();
                 async move {
                     if first {
                         // Longer than the lock is held by its thief, had it not been dropped.
@@ -116,13 +121,15 @@ async fn lock_lost(world: World, plan: Arc<Plan>) -> Verdict {
 /// One NameServer hears no broker any more, and forgets them all after two minutes; clients still reach it.
 fn deaf_nameserver(d: &mut Draft) {
     let mut random = d.random("deaf");
-    let (deaf, for_us) = (random.below(2), random.between(170, 200) * 1_000_000);
+    let deaf = random.below(2);
+    let for_us = random.between(170, 200) * 1_000_000;
     for broker in ["broker-0", "broker-1"] {
         d.push(5_000_000, None, Fault::Net(NetFault::Cut { a: format!("ns-{deaf}"), b: broker.to_owned(), for_us }));
     }
     if random.chance(500) {
         // The other one goes too, for a while: what clients know already has to do.
-        let (machine, down_us) = (format!("ns-{}", 1 - deaf), random.between(1, 20) * 1_000_000);
+        let machine = format!("ns-{}", 1 - deaf);
+        let down_us = random.between(1, 20) * 1_000_000;
         d.push(random.between(130, 170) * 1_000_000, None, Fault::Process(ProcessFault::Kill { machine, down_us }));
     }
 }

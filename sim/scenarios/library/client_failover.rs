@@ -27,7 +27,8 @@ pub const FAILOVER: Scenario = Scenario {
     story:
         "one of two brokers dies, hangs or is cut off; no send fails, the broker is avoided, and it is used again later",
     draft: |d| {
-        let (machine, us) = ("broker-0".to_owned(), AWAY.as_micros() as u64);
+        let machine = "broker-0".to_owned();
+        let us = AWAY.as_micros() as u64;
         let fault = match d.plan().seed % 4 {
             0 => Fault::Process(ProcessFault::Pause { machine, for_us: us }),
             1 => Fault::Process(ProcessFault::Kill { machine, down_us: us }),

@@ -96,7 +96,8 @@ pub const LATE_ANSWERS: Scenario = Scenario {
     story: "pulls, commits and locks are held up for seconds and minutes on their way, and then all come at once",
     draft: |d| {
         d.brokers(2..=2).own_clients(&MEMBERS, SECONDS).fault(4..=8, "clogs", |d| {
-            let (member, broker) = (d.random.pick(&MEMBERS).to_string(), d.broker());
+            let member = d.random.pick(&MEMBERS).to_string();
+            let broker = d.broker();
             let (from, to) = if d.random.chance(500) { (member, broker) } else { (broker, member) };
             Fault::Net(NetFault::Clog { from, to, for_us: d.random.pick(&[1, 4, 14, 35, 70]) * 1_000_000 })
         });
@@ -135,7 +136,8 @@ fn troubles(d: &mut Draft) {
 
 /// For less or more than its locks last (REB-2, REB-5).
 fn member_away(d: &mut Draw<'_>) -> Fault {
-    let (machine, for_us) = (d.random.pick(&MEMBERS[..2]).to_string(), d.random.pick(&[2, 25, 40, 70]) * 1_000_000);
+    let machine = d.random.pick(&MEMBERS[..2]).to_string();
+    let for_us = d.random.pick(&[2, 25, 40, 70]) * 1_000_000;
     match d.random.below(4) {
         0 => Fault::Net(NetFault::Isolate { machine, for_us }),
         1 => Fault::Net(NetFault::Cut { a: machine, b: d.broker(), for_us }),
@@ -156,7 +158,8 @@ fn member_dies(d: &mut Draw<'_>) -> Fault {
 }
 
 fn broker_dies(d: &mut Draw<'_>) -> Fault {
-    let (machine, down_us) = (d.broker(), d.random.below(4_000_000));
+    let machine = d.broker();
+    let down_us = d.random.below(4_000_000);
     match d.random.chance(400) {
         true => Fault::Process(ProcessFault::PowerCut { machine, down_us }),
         false => Fault::Process(ProcessFault::Kill { machine, down_us }),
@@ -201,7 +204,8 @@ async fn storm(world: World, plan: Arc<Plan>, listening: Listening) -> Verdict {
         return Err(Violation::new("producers go on", format!("only {stored} of {COUNT} were stored")));
     }
     let queues_of = |member: &Member| world.noted(member.node, |it| (it.what == "consumed").then(|| it.words.clone()));
-    let (first, others) = (queues_of(&members[0]), members[1..].iter().flat_map(queues_of).collect::<Vec<_>>());
+    let first = queues_of(&members[0]);
+    let others = members[1..].iter().flat_map(queues_of).collect::<Vec<_>>();
     sometimes!(
         first.iter().chain(&others).any(|queue| queue.contains("%RETRY%")),
         "a member consumed a message from the retry topic"

@@ -36,7 +36,8 @@ pub const HANDOVER: Scenario = Scenario {
         d.draw("realTimeNotifyConsumerChange", &[true, true, true, false])
             .draw("useServerSideResetOffset", &[true, false]);
         d.push(0, at_step(MEMBER_STEP, 1), Fault::lost_for_good("member-0".to_owned()));
-        let (machine, down_us) = ("broker-0".to_owned(), d.random("down").between(100_000, 2_000_000));
+        let machine = "broker-0".to_owned();
+        let down_us = d.random("down").between(100_000, 2_000_000);
         let crash = match d.random("crash").chance(500) {
             true => ProcessFault::Kill { machine, down_us },
             false => ProcessFault::PowerCut { machine, down_us },
@@ -144,11 +145,13 @@ impl Group {
     }
 
     async fn under_load(&mut self, change: Change) -> Verdict {
-        let (cluster, world) = (self.cluster.clone(), self.cluster.world.clone());
+        let cluster = self.cluster.clone();
+        let world = self.cluster.world.clone();
         if change == Change::BrokerCrashes {
             world.sleep(Duration::from_millis(cluster.config.flush_consumer_offset_interval) + DISK_SLACK).await;
         }
-        let (since, first) = (self.calls().len(), world.next_message());
+        let since = self.calls().len();
+        let first = world.next_message();
         let load = async {
             for (broker, queue) in queues(&cluster).collect::<Vec<_>>().into_iter().cycle().take(16) {
                 let sent = send(&cluster, broker, queue).await;
@@ -183,7 +186,8 @@ impl Group {
         let world = self.cluster.world.clone();
         world.sleep(Duration::from_millis(self.random.between(700, 1_400))).await;
         let is_batched = !self.cluster.config.real_time_notify_consumer_change;
-        let (mut limit, mut repeats) = (if is_batched { BATCHED + PROMPTLY } else { PROMPTLY }, Repeats::Any);
+        let mut limit = if is_batched { BATCHED + PROMPTLY } else { PROMPTLY };
+        let mut repeats = Repeats::Any;
         match change {
             Change::Join => self.join(),
             Change::Leave => {
@@ -204,7 +208,8 @@ impl Group {
             }
         }
         world.sleep(Duration::from_millis(100)).await;
-        let (members, evenly) = (self.running().len(), !matches!(self.allocation, Allocation::ConsistentHash));
+        let members = self.running().len();
+        let evenly = !matches!(self.allocation, Allocation::ConsistentHash);
         until(&world, limit, async || are_shared(&self.cluster, members, evenly).await).await?;
         Ok(repeats)
     }
@@ -221,12 +226,14 @@ impl Group {
     }
 
     fn join(&mut self) {
-        let (world, nameservers) = (self.cluster.world.clone(), self.cluster.nameserver_addresses().join(";"));
+        let world = self.cluster.world.clone();
+        let nameservers = self.cluster.nameserver_addresses().join(";");
         let node = world.add_node(&format!("member-{}", self.members.len()));
         let (stop, asked_to_stop) = oneshot::channel();
         world.can_be_stopped(node, stop);
         self.members.push(node);
-        let (mode, allocation) = (self.mode, self.allocation.clone());
+        let mode = self.mode;
+        let allocation = self.allocation.clone();
         world.clone().spawn(node, async move {
             let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
             // The client stays open afterwards, so the consumer itself has to leave the group.
@@ -239,9 +246,11 @@ impl Group {
 
     /// A tool moves the group back in one queue.
     async fn reset(&mut self) -> Verdict {
-        let (cluster, world) = (&self.cluster, &self.cluster.world);
+        let cluster = &self.cluster;
+        let world = &self.cluster.world;
         let end = admin_at(cluster, 0).max_offset(0).await?;
-        let (target, since) = (end - self.random.between(1, 6), world.history().events().len());
+        let target = end - self.random.between(1, 6);
+        let since = world.history().events().len();
         let queue = MessageQueue { topic: TOPIC.to_owned(), broker_name: cluster.broker_name(0), queue_id: 0 };
         let tool =
             Client::new(&world.env(cluster.admin), &cluster.nameserver_addresses().join(";")).expect("addresses");
@@ -275,7 +284,8 @@ async fn consume(
 ) -> Result<(), Error> {
     let push = client.push_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
     let pull = client.pull_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
-    let (push, pull) = (push.allocation(allocation.clone()), pull.allocation(allocation));
+    let push = push.allocation(allocation.clone());
+    let pull = pull.allocation(allocation);
     let listener = world.clone();
     // The history has a message when its call begins, so a call that a graceful stop drops shows as a repeat.
     let work = move |messages: &[Arc<Received>]| {
@@ -320,7 +330,8 @@ mod tests {
 
     #[test]
     fn a_repeat_needs_an_excuse_of_the_change_that_its_message_was_sent_in() {
-        let (a, b) = (NodeId(1), NodeId(2));
+        let a = NodeId(1);
+        let b = NodeId(2);
         let judge = |calls: &[(NodeId, Message)], repeats| judge_repeats(calls, 2, 10, repeats);
         assert_eq!(judge(&[(a, 1), (b, 1), (a, 10)], Repeats::None), Ok(()), "judged with an earlier change");
         assert_eq!(judge(&[(a, 1), (a, 10), (b, 10)], Repeats::Any), Ok(()));

@@ -30,7 +30,8 @@ pub const OPTIONS: Scenario = Scenario {
     story: "groups begin at the first, the last or a timed message, broadcast, resubscribe and hold back, through a kill and a \
             graceful stop; each gets exactly its messages",
     draft: |d| {
-        let (machine, down_us) = (MACHINES[0].to_owned(), DOWN.as_micros() as u64);
+        let machine = MACHINES[0].to_owned();
+        let down_us = DOWN.as_micros() as u64;
         // With 0 no queue counts as young, and a group that begins at the end gets no old message.
         let ratio = d.plan().seed % 2 * 40;
         d.lan().set("accessMessageInMemoryMaxRatio", ratio);
@@ -52,7 +53,8 @@ const SOON: Duration = Duration::from_secs(3);
 
 /// Sends one message with this tag to each queue.
 async fn send(cluster: &Cluster, tag: &str) -> Result<Vec<Message>, Violation> {
-    let (mut admin, mut sent) = (admin_at(cluster, 0), Vec::new());
+    let mut admin = admin_at(cluster, 0);
+    let mut sent = Vec::new();
     for queue in 0..QUEUES {
         sent.push(cluster.world.next_message());
         admin.send(queue, sent[queue as usize], tag).await?;
@@ -80,7 +82,8 @@ fn expect(consumer: &str, got: &[Message], expected: &[Message], when: &str) -> 
 
 /// Starts a consumer that the history knows as `name`, and whose calls take so long.
 async fn listen(world: &World, node: NodeId, name: &str, builder: PushConsumerBuilder, call: Duration) -> PushConsumer {
-    let (world, name): (_, Arc<str>) = (world.clone(), name.into());
+    let world = world.clone();
+    let name: Arc<str> = name.into();
     let started = builder.concurrently(move |message| {
         let number = number_of(&message).unwrap_or_default();
         world.history().add(node, Event::Consumed(Arc::clone(&name), number, place_of(&message)));
@@ -116,7 +119,8 @@ async fn beginnings(cluster: &Cluster) -> Verdict {
     let missed = send(cluster, "a").await?;
     sometimes!(!world.is_alive(nodes[0]), "a new group was killed before its first periodic commit");
     world.sleep(DOWN + SOON).await;
-    let (all, from_time) = ([&old[..], &recent, &missed].concat(), [&recent[..], &missed].concat());
+    let all = [&old[..], &recent, &missed].concat();
+    let from_time = [&recent[..], &missed].concat();
     // Of a queue whose first message is still in memory, a group that begins at the end gets everything.
     let last = if cluster.config.access_message_in_memory_max_ratio > 0 { &all } else { &missed };
     let expected = [("first", &all), ("last", last), ("timed", &from_time), (MACHINES[0], &all), (MACHINES[1], &all)];
@@ -139,7 +143,8 @@ async fn beginnings(cluster: &Cluster) -> Verdict {
 
 /// The program of a machine. Broadcasting members are known by their machines' names.
 fn run(world: &World, node: NodeId, nameservers: String, time: Millis) {
-    let (world, (stop, asked_to_stop)) = (world.clone(), oneshot::channel());
+    let world = world.clone();
+    let (stop, asked_to_stop) = oneshot::channel();
     world.can_be_stopped(node, stop);
     world.clone().spawn(node, async move {
         let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
@@ -164,7 +169,8 @@ fn run(world: &World, node: NodeId, nameservers: String, time: Millis) {
 }
 
 async fn subscriptions(cluster: &Cluster) -> Verdict {
-    let (world, node) = (&cluster.world, cluster.admin);
+    let world = &cluster.world;
+    let node = cluster.admin;
     let client = Client::new(&world.env(node), &cluster.nameserver_addresses().join(";")).expect("addresses");
     let builder = |group, tags| client.push_consumer(group).subscribe(TOPIC, tags).consume_from(ConsumeFrom::First);
     let check = async |name, expected: &[Message], when| {

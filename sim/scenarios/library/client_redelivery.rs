@@ -93,7 +93,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     // Consecutive seeds cover all limits.
     let retries = [4, 0, 1][(plan.seed % 3) as usize];
-    let (node, calls) = (world.add_node("member"), Calls::default());
+    let node = world.add_node("member");
+    let calls = Calls::default();
     let member = consume(world.clone(), node, cluster.nameserver_addresses().join(";"), retries, Arc::clone(&calls));
     let started = world.clone();
     world.spawn(
@@ -102,7 +103,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     );
     // By then the member has the route of its retry topic.
     world.sleep(DISK_SLACK * 3).await;
-    let (mut admin, mut messages) = (admin_at(&cluster, 0), Vec::new());
+    let mut admin = admin_at(&cluster, 0);
+    let mut messages = Vec::new();
     for queue in (0..QUEUES).cycle().take(10) {
         messages.push(world.next_message());
         admin.send(queue, messages[messages.len() - 1], "a").await?;
@@ -112,8 +114,10 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     for group in [CONCURRENT, ORDERLY] {
         let mut hopeless = Vec::new();
         for message in &messages {
-            let (fate, seen) = (fate_of(*message), calls.lock().expect("no holder panics").remove(&(group, *message)));
-            let (seen, (pauses, is_dead)) = (seen.unwrap_or_default(), schedule(fate, group, retries));
+            let fate = fate_of(*message);
+            let seen = calls.lock().expect("no holder panics").remove(&(group, *message));
+            let seen = seen.unwrap_or_default();
+            let (pauses, is_dead) = schedule(fate, group, retries);
             if !is_on_schedule(&seen, &pauses) {
                 let finding = format!(
                     "{message} ({fate:?}) of {group} came at {seen:.3?} (time, reconsume times); the pauses should be {pauses:?}"
@@ -128,7 +132,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         }
         let mut admin = admin_at(&cluster, 0);
         for queue in 0..QUEUES {
-            let (end, offset) = (admin.max_offset(queue).await?, admin.offset(group, queue).await?);
+            let end = admin.max_offset(queue).await?;
+            let offset = admin.offset(group, queue).await?;
             if offset != Some(end) {
                 let finding = format!("queue {queue} ends at {end}, and {group} is at {offset:?}");
                 return Err(Violation::new("what is consumed is committed", finding));
@@ -141,14 +146,16 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// In ascending order.
 async fn dead_letters(cluster: &Cluster, group: &str) -> Result<Vec<u64>, Violation> {
-    let (world, topic) = (&cluster.world, format!("%DLQ%{group}"));
+    let world = &cluster.world;
+    let topic = format!("%DLQ%{group}");
     let address = format!("{}:{BROKER_PORT}", world.ip(cluster.brokers[0]));
     // Nobody may read dead letters until an operator allows it.
     let mut operator = Member::new(world, cluster.admin, (&cluster.broker_name(0), &address), "tools", "operator");
     while !operator.make_topic(&topic).await {
         world.sleep(Duration::from_secs(1)).await;
     }
-    let (mut admin, mut letters) = (admin_at(cluster, 0), Vec::new());
+    let mut admin = admin_at(cluster, 0);
+    let mut letters = Vec::new();
     loop {
         let pulled = admin.pull(Pull { topic: &topic, most: 32, ..pull_one("tools", 0, letters.len() as u64) }).await?;
         if pulled.messages.is_empty() {

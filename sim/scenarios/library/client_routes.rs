@@ -65,7 +65,8 @@ fn failed(error: impl ToString) -> Violation {
 }
 
 async fn grows(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("growth"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("growth");
     begin_faults(&world, &plan);
     let mut member = Member::start(&world, &cluster, "member", &Listening::Concurrently(0));
     let sending = produce(&world, &cluster, "producer", 90, Duration::from_secs(2));
@@ -96,7 +97,8 @@ async fn grows(world: World, plan: Arc<Plan>) -> Verdict {
 async fn nsr_6_a_silent_broker_leaves_all_routes_in_time(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     routes_are_true(&cluster, Bounds::of(&plan).registered).await?;
-    let (client, topics) = (client(&cluster), (0..20).map(|number| format!("topic-{number}")));
+    let client = client(&cluster);
+    let topics = (0..20).map(|number| format!("topic-{number}"));
     let producer = client.producer("producers").start().expect("the only one");
     for topic in topics.clone() {
         client.admin().create_topic(&topic, 1).await.map_err(failed)?;

@@ -115,8 +115,16 @@ async fn seek(world: World, plan: Arc<Plan>) -> Verdict {
     let mut plan = world.random("plan");
     let in_order = plan.chance(400);
     let sending = produce(&world, &cluster, "producer", COUNT, Duration::from_millis(600));
-    let (calls, members, told) = Default::default();
-    let mut seeking = Seeking { world, cluster, plan, in_order, calls, members, joined: 0, told };
+    let mut seeking = Seeking {
+        world,
+        cluster,
+        plan,
+        in_order,
+        calls: Default::default(),
+        members: Default::default(),
+        joined: 0,
+        told: Default::default(),
+    };
     seeking.join().await?;
     for _ in 0..seeking.plan.between(6, 10) {
         let pause = seeking.plan.below(5_000);
@@ -144,8 +152,10 @@ impl Seeking {
         let world = self.world.clone();
         let node = world.add_node(&format!("member-{}", self.joined));
         let random = Arc::new(Mutex::new(world.random(&format!("listener-{}", self.joined))));
-        let (env, addresses) = (world.env(node), self.cluster.nameserver_addresses().join(";"));
-        let (calls, in_order) = (self.calls.clone(), self.in_order);
+        let env = world.env(node);
+        let addresses = self.cluster.nameserver_addresses().join(";");
+        let calls = self.calls.clone();
+        let in_order = self.in_order;
         let started = world.clone().spawn(node, async move {
             let client = Client::new(&env, &addresses)?;
             let builder = client.push_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);

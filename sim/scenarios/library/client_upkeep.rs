@@ -73,7 +73,8 @@ impl Drop for Running {
 
 /// Runs an orderly member whose calls never end.
 fn hang(cluster: &Cluster, node: NodeId, calls: &Calls) {
-    let (listener, seen) = (cluster.world.clone(), Arc::clone(calls));
+    let listener = cluster.world.clone();
+    let seen = Arc::clone(calls);
     let nameservers = cluster.nameserver_addresses().join(";");
     cluster.world.spawn(node, async move {
         let client = Client::new(&listener.env(node), &nameservers).expect("the addresses are fine");
@@ -98,7 +99,8 @@ async fn lease(world: World, plan: Arc<Plan>) -> Verdict {
     world.disk(cluster.brokers[0]).make_steady();
     begin_faults(&world, &plan);
     send(&cluster, 0, QUEUES - 1).await?;
-    let (node, calls) = (world.add_node("member"), Calls::default());
+    let node = world.add_node("member");
+    let calls = Calls::default();
     hang(&cluster, node, &calls);
     world.sleep(QUIET / 2).await;
     if plan.seed.is_multiple_of(2) {

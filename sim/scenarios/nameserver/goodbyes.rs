@@ -38,7 +38,8 @@ const IDLE: Duration = Duration::from_secs(160);
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
-    let (bounds, mut random) = (Bounds::of(&plan), world.random("goodbyes"));
+    let bounds = Bounds::of(&plan);
+    let mut random = world.random("goodbyes");
     routes_are_true(&cluster, bounds.registered).await?;
     let unheard = random.below(3);
     for round in 0..3 {
@@ -64,7 +65,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 /// The broker is asked to stop while nothing it says arrives, ends like any process, and is started again at once over a
 /// link that is whole again. Its last words, which its kernel says again and again, come after its first new ones.
 async fn restart_behind_a_cut(cluster: &Cluster) -> Result<(), Violation> {
-    let (world, broker) = (&cluster.world, cluster.brokers[0]);
+    let world = &cluster.world;
+    let broker = cluster.brokers[0];
     for nameserver in &cluster.nameservers {
         world.shut_link(broker, *nameserver, LinkState::Cut, "goodbye");
     }

@@ -83,7 +83,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     world.kill(cluster.brokers[0]);
     world.disk(cluster.nameservers[0]).make_steady();
     world.sleep(MARGIN).await;
-    let (model, mut random) = (RouteModel::new(plan.nameserver_config().unwrap_or_default()), world.random("lockstep"));
+    let model = RouteModel::new(plan.nameserver_config().unwrap_or_default());
+    let mut random = world.random("lockstep");
     let processes = PROCESSES.iter().map(|process| Pretender::new(*process, &mut random)).collect();
     let connections = BTreeMap::new();
     let mut run = Lockstep { world: world.clone(), cluster, model, random, connections, accepted: 0, processes };
@@ -146,15 +147,19 @@ impl Lockstep {
     }
 
     async fn broker_acts(&mut self) -> Verdict {
-        let (index, action) = (self.random.below(PROCESSES.len() as u64) as usize, self.random.below(20));
+        let index = self.random.below(PROCESSES.len() as u64) as usize;
+        let action = self.random.below(20);
         let open = self.processes[index].connections.len();
         if open == 0 || open == 1 && self.random.chance(200) {
             let new = self.connect().await?;
             self.processes[index].connections.push(new);
         }
-        let (process, now) = (&mut self.processes[index], self.world.now());
+        let process = &mut self.processes[index];
+        let now = self.world.now();
         let connection = *self.random.pick(&process.connections);
-        let (broker, address, version) = (process.now.broker, process.now.address, process.now.version);
+        let broker = process.now.broker;
+        let address = process.now.address;
+        let version = process.now.version;
         match action {
             0 => {
                 process.connections.retain(|open| *open != connection);
@@ -192,12 +197,14 @@ impl Lockstep {
         if self.random.chance(500) {
             self.processes[index].change(&mut self.random);
         }
-        let (told, is_intact) = (self.processes[index].registration(&mut self.random), self.random.chance(970));
+        let told = self.processes[index].registration(&mut self.random);
+        let is_intact = self.random.chance(970);
         self.world.note(NodeId::WORLD, "asked", &[connection], &format!("{told:?}"));
         let expected = is_intact.then(|| self.model.register(self.world.now(), connection, &told)).flatten();
         let command = register(&told, self.random.chance(500), is_intact);
         let answer = self.call(connection, command).await?;
-        let (master, displaced) = (answer.ext("masterAddr"), answer.ext(DISPLACED_ADDRESS));
+        let master = answer.ext("masterAddr");
+        let displaced = answer.ext(DISPLACED_ADDRESS);
         let got = Registered { master, displaced, outranked_by: answer.ext(OUTRANKED_BY) };
         let is_taken = expected.is_some();
         same(&format!("the response to {told:?}"), (answer.code == SUCCESS).then_some(got), expected)?;
@@ -208,7 +215,8 @@ impl Lockstep {
     }
 
     async fn operator_acts(&mut self) -> Verdict {
-        let ((cluster, broker, ..), topic) = (*self.random.pick(&PROCESSES), *self.random.pick(&TOPICS));
+        let (cluster, broker, ..) = *self.random.pick(&PROCESSES);
+        let topic = *self.random.pick(&TOPICS);
         let order = |code| Command::request(code).with("namespace", ORDER_TOPIC_CONFIG).with("key", topic);
         let (command, is_done) = match self.random.below(9) {
             action @ 0..=2 => {
@@ -251,8 +259,10 @@ impl Lockstep {
             let answer = self.call(0, zone.map_or_else(|| route_of(topic), near)).await?;
             same(&format!("the route of {topic} for zone {zone:?}"), body(&answer), self.model.route(topic, zone))?;
         }
-        let ((cluster, broker, ..), mut info) = (*self.random.pick(&PROCESSES), self.model.cluster_info());
-        let (all, others) = (self.model.settings.enable_all_topic_list, self.model.settings.enable_topic_list);
+        let (cluster, broker, ..) = *self.random.pick(&PROCESSES);
+        let mut info = self.model.cluster_info();
+        let all = self.model.settings.enable_all_topic_list;
+        let others = self.model.settings.enable_topic_list;
         let (code, topics) = match self.random.below(8) {
             0 => (request::GET_ALL_TOPIC_LIST_FROM_NAMESERVER, all.then(|| self.model.topics(None, 0))),
             1 => (request::GET_TOPICS_BY_CLUSTER, others.then(|| self.model.topics(Some(cluster), 0))),
@@ -284,15 +294,16 @@ impl Lockstep {
 
     /// Opens a connection and returns its number.
     async fn connect(&mut self) -> Result<u64, Violation> {
-        let (number, env) = (self.accepted, self.world.env(self.cluster.admin));
+        let number = self.accepted;
+        let env = self.world.env(self.cluster.admin);
         self.accepted += 1;
         self.connections.insert(number, Remote::new(env, &self.cluster.nameserver_addresses()[0]));
         self.call(number, Command::request(request::GET_BROKER_CLUSTER_INFO)).await.map(|_| number)
     }
 
     async fn call(&mut self, connection: u64, command: Command) -> Result<Command, Violation> {
-        let (remote, code) =
-            (self.connections.get_mut(&connection).expect("only open connections are used"), command.code);
+        let remote = self.connections.get_mut(&connection).expect("only open connections are used");
+        let code = command.code;
         let answer = remote.call(command, Duration::from_secs(1)).await;
         answer.map_err(|error| Violation::new(NAME, format!("request {code} on connection {connection}: {error}")))
     }

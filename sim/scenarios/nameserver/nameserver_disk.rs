@@ -47,7 +47,8 @@ const KV_FILES: [&str; 2] = ["/data/nameserver/namesrv/kvConfig.json", "/data/na
 const LIMIT: Duration = Duration::from_secs(1);
 
 fn trouble(d: &mut Draw<'_>) -> Fault {
-    let (machine, for_us) = (d.roster.nameservers[0].clone(), d.us_up_to(3_000));
+    let machine = d.roster.nameservers[0].clone();
+    let for_us = d.us_up_to(3_000);
     let calls = Calls { machine: machine.clone(), count: d.random.between(1, 6) as u32, for_us };
     match d.random.below(8) {
         0 | 1 => Fault::Process(ProcessFault::Kill { machine, down_us: for_us / 10 }),
@@ -85,7 +86,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// A process that has answered once answers every request for a route at once, for as long as it lives.
 async fn watch_routes(cluster: &Cluster) {
-    let (world, node) = (&cluster.world, cluster.nameservers[0]);
+    let world = &cluster.world;
+    let node = cluster.nameservers[0];
     let mut remote = Remote::new(world.env(cluster.admin), &cluster.nameserver_addresses()[0]);
     let mut has_answered = None;
     loop {

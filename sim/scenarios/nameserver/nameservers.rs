@@ -14,7 +14,8 @@ pub const DISAGREEMENT: Scenario = Scenario::new(
     |d| {
         d.nameservers(2..=2).brokers(2..=2).consumer(GROUP, 0).producers(1..=2, 100..=100, &[4_000]);
         d.fault(1..=2, "silence", silence).fault(1..=2, "restart", |d| {
-            let (machine, down_us) = (d.random.pick(&d.roster.nameservers).clone(), d.us_up_to(60_000));
+            let machine = d.random.pick(&d.roster.nameservers).clone();
+            let down_us = d.us_up_to(60_000);
             let kill = d.random.below(2) == 0;
             Fault::Process(match kill {
                 true => ProcessFault::Kill { machine, down_us },
@@ -46,7 +47,8 @@ pub const MINORITY_LOST: Scenario = Scenario::new(
 
 /// Cuts one direction or both, or stops the broker's process, for a time around a NameServer's patience.
 pub(crate) fn silence(d: &mut Draw<'_>) -> Fault {
-    let (broker, nameserver) = (d.broker(), d.random.pick(&d.roster.nameservers).clone());
+    let broker = d.broker();
+    let nameserver = d.random.pick(&d.roster.nameservers).clone();
     let for_us = *d.random.pick(&[20, 118, 126, 135, 135, 150, 150, 190]) * 1_000_000;
     match d.random.below(4) {
         0 => Fault::Net(NetFault::CutOneWay { from: broker, to: nameserver, for_us }),

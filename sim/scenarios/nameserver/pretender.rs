@@ -40,7 +40,8 @@ impl Pretender {
     /// Changes one topic, or now and then its broker id.
     pub fn change(&mut self, random: &mut Stream) {
         self.before = self.now.clone();
-        let (now, topic) = (&mut self.now, *random.pick(&TOPICS));
+        let now = &mut self.now;
+        let topic = *random.pick(&TOPICS);
         now.version.counter += 1;
         now.version.timestamp += random.below(2) as i64;
         let new = queues(now.broker, random);

@@ -42,7 +42,8 @@ pub const CHANGES: Scenario = Scenario {
         d.each_fault(|timed| {
             timed.at_us = 0;
             let Some(trigger) = &mut timed.after else { return };
-            (trigger.nth, trigger.delay_us) = (random.between(1, STEPS) as u32, trigger.delay_us % 3_000);
+            trigger.nth = random.between(1, STEPS) as u32;
+            trigger.delay_us %= 3_000;
         });
     },
     play: |world, plan| play(world, plan).boxed_local(),
@@ -62,7 +63,8 @@ const RETRY: Duration = Duration::from_secs(9);
 
 /// Only `ns-0` is cut off: brokers leave `ns-1`, and a goodbye that is lost would keep them there until they expire.
 fn trouble(d: &mut Draw<'_>) -> Fault {
-    let (machine, down_us) = (d.server(), d.us_up_to(2_000));
+    let machine = d.server();
+    let down_us = d.us_up_to(2_000);
     match d.random.below(5) {
         0 => Fault::Net(NetFault::Cut { a: d.broker(), b: "ns-0".to_owned(), for_us: d.us_up_to(30_000) }),
         1 | 2 => Fault::Process(ProcessFault::Kill { machine, down_us }),
@@ -87,7 +89,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     // The cluster's own topic never changes. Its route shows that a broker is registered.
     let topics = [(TOPIC.to_owned(), TopicConfig::new(TOPIC, QUEUES as i32, 6))].into();
     let told = Told { topics, config: cluster.config.clone(), nameservers: plan.nameservers };
-    let (told, tables) = (vec![told; plan.brokers], vec![Default::default(); plan.brokers]);
+    let told = vec![told; plan.brokers];
+    let tables = vec![Default::default(); plan.brokers];
     let mut operator = Operator { cluster, random: world.random("operator"), told, tables, faults_seen: 0 };
     begin_faults(&world, &plan);
     for _ in 0..STEPS {
@@ -116,7 +119,8 @@ fn update_all(topic_config_list: Vec<TopicConfig>) -> Command {
 
 impl Operator {
     async fn act(&mut self, broker: usize) -> Verdict {
-        let (topic, action) = (*self.random.pick(&TOPICS), self.random.below(16));
+        let topic = *self.random.pick(&TOPICS);
+        let action = self.random.below(16);
         if action == 0 && self.cluster.slaves.is_empty() {
             return self.change_nameservers(broker).await;
         }
@@ -157,7 +161,8 @@ impl Operator {
 
     /// Draws a new value for one field of a topic, and notes it as told.
     fn changed(&mut self, broker: usize, topic: &str) -> TopicConfig {
-        let (told, random) = (&mut self.told[broker], &mut self.random);
+        let told = &mut self.told[broker];
+        let random = &mut self.random;
         let before = told.topics.get(topic).cloned();
         let config = told.topics.entry(topic.to_owned()).or_insert_with(|| TopicConfig::new(topic, 4, 6));
         match random.below(4) {
@@ -175,7 +180,8 @@ impl Operator {
     }
 
     async fn first_send(&mut self, broker: usize, topic: &str) -> Verdict {
-        let (told, asked) = (&mut self.told[broker], self.random.between(1, 10) as i32);
+        let told = &mut self.told[broker];
+        let asked = self.random.between(1, 10) as i32;
         let send = SendMessage { template_queues: asked, ..SendMessage::new(topic, 0) };
         let creates = told.config.auto_create_topic_enable;
         if creates {
@@ -276,9 +282,11 @@ impl Operator {
 
     /// The broker has what it acknowledged, and a changed table has a higher data version.
     async fn compare_table(&mut self, broker: usize) -> Verdict {
-        let (table, name) = (self.table(broker).await?, self.cluster.broker_name(broker));
+        let table = self.table(broker).await?;
+        let name = self.cluster.broker_name(broker);
         for topic in TOPICS {
-            let (found, told) = (table.topic_config_table.get(topic), self.told[broker].topics.get(topic));
+            let found = table.topic_config_table.get(topic);
+            let told = self.told[broker].topics.get(topic);
             if found != told {
                 return Err(Violation::new(
                     KEPT,
@@ -287,7 +295,8 @@ impl Operator {
             }
         }
         let before = std::mem::replace(&mut self.tables[broker], table);
-        let (table, DataVersion { counter, .. }) = (&self.tables[broker], before.data_version);
+        let table = &self.tables[broker];
+        let DataVersion { counter, .. } = before.data_version;
         if table.data_version.counter < counter + i64::from(table.topic_config_table != before.topic_config_table) {
             let finding = format!("{name} went from version {counter} to {}", table.data_version.counter);
             return Err(Violation::new("a changed topic table has a new version", finding));
@@ -315,7 +324,8 @@ impl Operator {
     async fn call(&self, broker: usize, command: Command) -> Result<Command, Violation> {
         let world = &self.cluster.world;
         let address = format!("{}:{BROKER_PORT}", world.ip(self.cluster.brokers[broker]));
-        let (mut remote, deadline) = (Remote::new(world.env(self.cluster.admin), address), world.now() + START_LIMIT);
+        let mut remote = Remote::new(world.env(self.cluster.admin), address);
+        let deadline = world.now() + START_LIMIT;
         while world.now() < deadline {
             match remote.call(command.clone(), REGISTERED).await {
                 Ok(answer) => return Ok(answer),

@@ -89,7 +89,8 @@ impl RouteModel {
             return Some(Registered { outranked_by: Some(rival.address), ..Registered::default() });
         }
         let displaced = rival.map(|rival| rival.address);
-        (group.zone, group.acting_master) = (new.zone, new.acting_master == Some(true));
+        group.zone = new.zone;
+        group.acting_master = new.acting_master == Some(true);
         let timeout = Duration::from_millis(new.timeout_ms.filter(|ms| *ms > 0).unwrap_or(120_000) as u64);
         let Registration { address, cluster, version, .. } = *new;
         let member = Member { address, cluster, connection: newest, heard_at: now, timeout, version };
@@ -121,7 +122,8 @@ impl RouteModel {
     /// A heartbeat. Returns the version that the process registered last, if it is known.
     pub fn hear(&mut self, now: Duration, connection: u64, broker: Name, address: Name) -> Option<DataVersion> {
         let member = self.groups.get_mut(broker)?.members.values_mut().find(|member| member.address == address)?;
-        (member.heard_at, member.connection) = (now, member.connection.max(connection));
+        member.heard_at = now;
+        member.connection = member.connection.max(connection);
         Some(member.version)
     }
 
@@ -167,7 +169,8 @@ impl RouteModel {
         let mut route: Option<TopicRouteData> = None;
         for (name, group) in &self.groups {
             let Some((queues, perm)) = group.topics.get(topic) else { continue };
-            let (route, has_master) = (route.get_or_insert_default(), group.members.contains_key(&0));
+            let route = route.get_or_insert_default();
+            let has_master = group.members.contains_key(&0);
             let order = self.orders.as_ref().and_then(|orders| orders.get(topic));
             route.order_topic_conf = order.filter(|_| self.settings.order_message_enable).cloned();
             if zone.is_some() && zone != group.zone && has_master {

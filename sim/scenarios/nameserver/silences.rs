@@ -65,7 +65,8 @@ impl Silence {
 /// Plays a plan with one broker, one NameServer and one silence, and looks at the route every second.
 pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
-    let (workload, bounds) = (Workload::start(&cluster, &plan), Bounds::of(&plan));
+    let workload = Workload::start(&cluster, &plan);
+    let bounds = Bounds::of(&plan);
     world.spawn_here(watch_routes(cluster.clone(), bounds));
     begin_faults(&world, &plan);
     let began = world.now();

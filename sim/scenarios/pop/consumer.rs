@@ -103,25 +103,32 @@ impl Consumer {
             ..Pop::new(GROUP, TOPIC, ask.invisible_ms)
         };
         let (call, answer) = self.call(pop.command(), ask.wait_ms, response::POLLING_TIMEOUT).await;
-        let (world, mut seen) = (&self.shared.world, self.shared.seen());
+        let world = &self.shared.world;
+        let mut seen = self.shared.seen();
         let receive = seen.receives.len();
         seen.receives.push(call);
-        let (answer, mut handles) = (answer?, Vec::new());
+        let answer = answer?;
+        let mut handles = Vec::new();
         let number = |name| answer.ext(name).and_then(|value| value.parse().ok()).unwrap_or_default();
-        let (pop_time, revive_queue, invisible_ms) = (number("popTime"), number("reviveQid"), number("invisibleTime"));
+        let pop_time = number("popTime");
+        let revive_queue = number("reviveQid");
+        let invisible_ms = number("invisibleTime");
         for view in record::iterate(&answer.body, BodyCrc::Verify) {
             let whole = view.ok().and_then(|view| Some((message_of(&view).ok()?, view)));
             let Some((message, view)) = whole else {
                 world.violated(Violation::new("consumers get whole messages", "a receive returned a damaged record"));
                 break;
             };
-            let (queue, offset) = (view.queue_id() as u32, view.queue_offset().0);
-            let (attempts, delivery) = (view.reconsume_times() as u32 + 1, Some(seen.deliveries.len()));
+            let queue = view.queue_id() as u32;
+            let offset = view.queue_offset().0;
+            let attempts = view.reconsume_times() as u32 + 1;
+            let delivery = Some(seen.deliveries.len());
             sometimes!(attempts > 1, "a POP message came again");
             let place = (Queue::new(&broker_name(0), TOPIC, queue), offset);
             world.history().add(self.node, Event::Consumed(GROUP.into(), message, place));
             let token = (seen.replaced.is_some_and(|old| old != call.broker), revive_queue, pop_time);
-            let (invisible, uses) = (Duration::from_millis(ask.invisible_ms), Vec::new());
+            let invisible = Duration::from_millis(ask.invisible_ms);
+            let uses = Vec::new();
             seen.deliveries.push(Delivery { call, receive, message, queue, offset, attempts, token, invisible, uses });
             handles.push(Handle { message, queue, offset, attempts, pop_time, revive_queue, invisible_ms, delivery });
         }
@@ -168,7 +175,8 @@ impl Consumer {
 
     async fn use_handles(&mut self, command: Command, handles: &[Handle], hide: Option<Duration>) -> Option<bool> {
         let (call, answer) = self.call(command, 0, response::NO_MESSAGE).await;
-        let (is_accepted, mut seen) = (answer.map(|answer| answer.code == response::SUCCESS), self.shared.seen());
+        let is_accepted = answer.map(|answer| answer.code == response::SUCCESS);
+        let mut seen = self.shared.seen();
         for index in handles.iter().filter_map(|handle| handle.delivery) {
             let delivery = &mut seen.deliveries[index];
             let is_across = hide.is_none() && is_accepted.is_some() && delivery.call.broker != call.broker;
@@ -180,15 +188,18 @@ impl Consumer {
 
     /// SUCCESS and `negative` are the clear responses.
     async fn call(&mut self, command: Command, wait_ms: u64, negative: i32) -> (Call, Option<Command>) {
-        let (world, master) = (&self.shared.world, *self.shared.master.lock().expect("no holder panics"));
+        let world = &self.shared.world;
+        let master = *self.shared.master.lock().expect("no holder panics");
         let connect = || (master, Remote::new(world.env(self.node), format!("{}:{BROKER_PORT}", world.ip(master))));
         let (broker, remote) = self.remote.get_or_insert_with(connect);
-        let (broker, asked) = (*broker, world.now());
+        let broker = *broker;
+        let asked = world.now();
         let process = || (world.incarnation(broker), world.pop_probe(broker).and_then(|probe| probe.unreplicated()));
         let before = process();
         let answer = remote.call(command, self.patience + Duration::from_millis(wait_ms)).await;
         let answer = answer.ok().filter(|answer| [response::SUCCESS, negative].contains(&answer.code));
-        let (after, is_clear) = (process(), answer.is_some());
+        let after = process();
+        let is_clear = answer.is_some();
         let is_replicated = is_clear && self.shared.seen().terms.is_sync_master && before == after && after.1.is_some();
         let life = (is_clear && before.0 == after.0).then_some(after.0);
         let call = Call { broker, asked, answered: is_clear.then(|| world.now()), life, is_replicated };

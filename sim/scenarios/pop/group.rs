@@ -75,7 +75,9 @@ impl PopGroup {
 
     /// Creates the group and starts the plan's faults. The plan decides what `terms` promise.
     pub async fn on(stage: &Stage, terms: Terms) -> Result<(PopGroup, Script), Violation> {
-        let (world, plan, cluster) = (&stage.world, &*stage.plan, stage.cluster());
+        let world = &stage.world;
+        let plan = &*stage.plan;
+        let cluster = stage.cluster();
         routes_are_true(&cluster, Bounds::of(plan).registered).await?;
         let mut config = SubscriptionGroupConfig::new(GROUP);
         config.retry_max_times = terms.attempts_max as i32 - 1;
@@ -88,7 +90,8 @@ impl PopGroup {
         slaves_follow(&cluster).await?;
         let is_sync_master = cluster.config.broker_role == BrokerRole::SyncMaster;
         let terms = Terms { keeps_journal: terms.keeps_journal && !plan.may_lose(), is_sync_master, ..terms };
-        let (master, seen) = (Mutex::new(cluster.brokers[0]), Mutex::new(Seen { terms, ..Seen::default() }));
+        let master = Mutex::new(cluster.brokers[0]);
+        let seen = Mutex::new(Seen { terms, ..Seen::default() });
         let shared = Arc::new(Shared { world: world.clone(), master, seen, is_stopping: false.into() });
         let machines = CONSUMERS.map(|name| world.add_node(name));
         Ok((PopGroup { cluster, shared, machines, workers: Vec::new(), poison: NO_POISON }, Script::begin(world, plan)))
@@ -109,7 +112,8 @@ impl PopGroup {
         let start = |(consumer, node): (Consumer, NodeId)| {
             world.spawn(node, habits::work(consumer, poison, world.random(&world.name(node))))
         };
-        (self.workers, self.poison) = (self.consumers().into_iter().zip(self.machines).map(start).collect(), poison);
+        self.workers = self.consumers().into_iter().zip(self.machines).map(start).collect();
+        self.poison = poison;
     }
 
     /// Sends so many messages of this size to a queue.
@@ -162,7 +166,8 @@ impl PopGroup {
 
     /// Ends the faults, compares a replay with memory, consumes what is left, and runs all checkers.
     pub async fn end(mut self) -> Verdict {
-        let (cluster, terms) = (&self.cluster, self.shared.seen().terms);
+        let cluster = &self.cluster;
+        let terms = self.shared.seen().terms;
         let world = &cluster.world;
         self.shared.is_stopping.store(true, Ordering::Relaxed);
         for worker in std::mem::take(&mut self.workers) {
@@ -176,7 +181,8 @@ impl PopGroup {
         inside::replay_equals_memory(cluster, &snapshot).await?;
 
         let ends = self.drain().await?;
-        let (mut stored, mut expired_below) = (BTreeMap::new(), BTreeMap::new());
+        let mut stored = BTreeMap::new();
+        let mut expired_below = BTreeMap::new();
         for (queue, end) in (0..).zip(ends) {
             let (min, messages) = self.read(TOPIC, queue).await?;
             expired_below.insert(queue, min);
@@ -198,7 +204,8 @@ impl PopGroup {
 
     /// Consumes until nothing is open and the group's offsets are the queues' ends (ACK-2, ACK-4), which it returns.
     async fn drain(&self) -> Result<Vec<u64>, Violation> {
-        let (cluster, [mut consumer, ..]) = (&self.cluster, self.consumers());
+        let cluster = &self.cluster;
+        let [mut consumer, ..] = self.consumers();
         let deadline = cluster.world.now() + DRAINED_WITHIN;
         let mut left = String::new();
         while cluster.world.now() < deadline {
@@ -215,7 +222,8 @@ impl PopGroup {
             let open = inside::look(cluster).map(|snapshot| snapshot.open);
             left = format!("{open:?} messages are open");
             if is_idle && open == Some(0) {
-                let (published, mut ends) = (offsets(cluster, self.master()).await.unwrap_or_default(), Vec::new());
+                let published = offsets(cluster, self.master()).await.unwrap_or_default();
+                let mut ends = Vec::new();
                 for queue in 0..QUEUES {
                     ends.push(self.offset(requests::max_offset(TOPIC, queue)).await?);
                 }
@@ -234,7 +242,8 @@ impl PopGroup {
 
     /// A queue's first offset, and its messages.
     async fn read(&self, topic: &str, queue: u32) -> Result<(u64, BTreeMap<u64, Message>), Violation> {
-        let (min, mut messages) = (self.offset(requests::min_offset(topic, queue)).await?, BTreeMap::new());
+        let min = self.offset(requests::min_offset(topic, queue)).await?;
+        let mut messages = BTreeMap::new();
         loop {
             let from = messages.last_key_value().map_or(min, |(last, _)| last + 1);
             let pull = Pull::new(AUDITORS, topic, queue, from).command();
@@ -249,7 +258,8 @@ impl PopGroup {
 
 /// Waits until the slave, if there is one, has the master's log. One that asks for a restart gets it.
 pub(super) async fn slaves_follow(cluster: &Cluster) -> Verdict {
-    let (deadline, step) = (cluster.world.now() + COPIED, Duration::from_secs(2));
+    let deadline = cluster.world.now() + COPIED;
+    let step = Duration::from_secs(2);
     loop {
         let verdict = if cluster.slaves.is_empty() { Ok(()) } else { all_caught_up(cluster, step).await };
         if verdict.is_ok() || cluster.world.now() > deadline {

@@ -31,7 +31,8 @@ impl Agenda {
 
     /// Draws the fate of each message of a batch that came at `now`.
     fn plan(&mut self, batch: Vec<Handle>, (now, invisible_ms): (Duration, u64), poison: u64, random: &mut Stream) {
-        let (after, mut at_once) = (|millis| now + Duration::from_millis(millis), Vec::new());
+        let after = |millis| now + Duration::from_millis(millis);
+        let mut at_once = Vec::new();
         for handle in batch {
             let ack = || Deed::Ack(vec![handle.clone()], 2);
             let change = |hide_ms| Deed::Change(handle.clone(), hide_ms);
@@ -65,9 +66,12 @@ impl Agenda {
 
 /// Works until the group stops, and leaves open what it holds then. It never acknowledges a multiple of `poison`.
 pub(super) async fn work(mut consumer: Consumer, poison: u64, mut random: Stream) {
-    let (world, is_ordered) = (consumer.shared.world.clone(), consumer.shared.seen().terms.is_ordered);
-    let (messages_max, invisible_ms) = (*random.pick(&[1, 4, 32]), *random.pick(&[1_500, 2_000, 3_000]));
-    let (mut agenda, mut attempt_id) = (Agenda::default(), random.draw());
+    let world = consumer.shared.world.clone();
+    let is_ordered = consumer.shared.seen().terms.is_ordered;
+    let messages_max = *random.pick(&[1, 4, 32]);
+    let invisible_ms = *random.pick(&[1_500, 2_000, 3_000]);
+    let mut agenda = Agenda::default();
+    let mut attempt_id = random.draw();
     while !consumer.shared.is_stopping.load(Ordering::Relaxed) {
         if random.chance(50) {
             consumer.follow_routes();

@@ -31,7 +31,8 @@ pub const POWER_CUT: Scenario = Scenario {
     draft: |d| {
         let mut random = d.lan().usual().random("cuts");
         for nth in 1..=CUTS {
-            let (machine, down_us) = (broker_name(0), random.below(200_000));
+            let machine = broker_name(0);
+            let down_us = random.below(200_000);
             let cuts = [power_cut(&machine, down_us), Fault::Process(ProcessFault::OsCrash { machine, down_us })];
             at_step(d, NEXT_SYNC, nth, 0, stall(700_000));
             at_step(d, NEXT_SYNC, nth, random.between(350_000, 690_000), random.pick(&cuts).clone());
@@ -73,7 +74,8 @@ pub const RETENTION: Scenario = Scenario {
     draft: |d| {
         d.lan().usual().slaves(0..=1).set("mappedFileSizeCommitLog", 16 << 10);
         d.set("cleanResourceInterval", 1_000).set("fileReservedTime", 1);
-        let (mut random, machine) = (d.random("faults"), broker_name(0));
+        let mut random = d.random("faults");
+        let machine = broker_name(0);
         // After the change of `deleteWhen`, whose save removes a file too.
         let armed_us = QUEUES_SYNCED.as_micros() as u64 + 50_000;
         let after = |event, delay_us| Some(Trigger { event, on: Some(broker_name(0)), nth: 1, delay_us, within_us: 0 });
@@ -112,7 +114,8 @@ async fn unsynced(world: World, plan: Arc<Plan>) -> Verdict {
         let [mut holder, mut other, mut next] = group.consumers();
         group.send(0, 2, 8).await?;
         let batch = holder.receive(one).await.unwrap_or_default();
-        (holder.patience, other.patience) = (IMPATIENT / 2, IMPATIENT);
+        holder.patience = IMPATIENT / 2;
+        other.patience = IMPATIENT;
         let acks = async { holder.ack(&batch).await || holder.ack(&batch).await };
         let (_, is_answered, _) = join3(script.step(NEXT_SYNC, &[]), acks, other.receive(one)).await;
         sometimes!(!is_answered, "an ack and its repetition waited for a power cut");
@@ -127,7 +130,9 @@ async fn lost_record(world: World, plan: Arc<Plan>) -> Verdict {
     /// Where the body of a record with IPv4 hosts begins.
     const BODY_AT: u64 = 88;
     let (group, _script) = PopGroup::begin(&world, &plan, Terms { keeps_journal: false, ..Terms::default() }).await?;
-    let (master, mut random, [mut consumer, ..]) = (group.master(), world.random("rot"), group.consumers());
+    let master = group.master();
+    let mut random = world.random("rot");
+    let [mut consumer, ..] = group.consumers();
     group.send(0, 12, 8).await?;
     for _ in 0..3 {
         let batch = consumer.receive(Ask { messages_max: 4, ..Ask::of(0, 2_000) }).await.unwrap_or_default();
@@ -166,7 +171,8 @@ async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
     /// More than the first record of a State can list.
     const OPEN: u64 = 288;
     let (mut group, mut script) = PopGroup::begin(&world, &plan, Terms::default()).await?;
-    let (master, [mut holder, mut rival, _]) = (group.master(), group.consumers());
+    let master = group.master();
+    let [mut holder, mut rival, _] = group.consumers();
     // These stay open, and expire with the States.
     group.send(1, 2, 8).await?;
     gets(&mut holder, Ask::of(-1, 1_000), "a first receive", &[0, 1]).await?;

@@ -63,7 +63,8 @@ pub const DEAD_LETTERS: Scenario = Scenario {
         for nth in [1, 3, 5] {
             let event = Moment::Mark("a dead letter of a POP message is written".to_owned());
             let trigger = Trigger { event, on: None, nth, delay_us: random.between(10, 19), within_us: 0 };
-            let (machine, down_us) = ("broker-0".to_owned(), random.below(300_000));
+            let machine = "broker-0".to_owned();
+            let down_us = random.below(300_000);
             let fault = match nth == 1 || random.chance(500) {
                 true => ProcessFault::TornLog { machine, down_us },
                 false => ProcessFault::PowerCut { machine, down_us },
@@ -98,14 +99,17 @@ const POISON: u64 = 13;
 
 fn any_terms(world: &World) -> Terms {
     let mut random = world.random("terms");
-    let (is_ordered, is_filtered, attempts_max) = (random.chance(300), random.chance(150), *random.pick(&[3, 4, 6]));
+    let is_ordered = random.chance(300);
+    let is_filtered = random.chance(150);
+    let attempts_max = *random.pick(&[3, 4, 6]);
     Terms { is_ordered, is_filtered, attempts_max, ..Terms::default() }
 }
 
 /// Requests of POP consumers, or their responses, are lost or late.
 fn frames(d: &mut Draw<'_>) -> Fault {
     let codes = [request::POP_MESSAGE, request::ACK_MESSAGE, request::CHANGE_MESSAGE_INVISIBLETIME];
-    let (codes, count) = (vec![*d.random.pick(&codes)], d.random.between(1, 3) as u32);
+    let codes = vec![*d.random.pick(&codes)];
+    let count = d.random.between(1, 3) as u32;
     let frames = FramesOf { codes, per_mille: 500, count, later_us: d.random.below(2_500_000), for_us: 2_000_000 };
     let kinds =
         [WireFault::DropRequests, WireFault::DropResponses, WireFault::DelayRequests, WireFault::DelayResponses];
@@ -173,7 +177,8 @@ async fn under_load(mut group: PopGroup, plan: &Plan, poison: u64) -> Verdict {
 
 async fn swarm(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut group, mut script) = PopGroup::begin(&world, &plan, any_terms(&world)).await?;
-    let (workload, mut random) = (Workload::start(&group.cluster, &plan), world.random("promotion"));
+    let workload = Workload::start(&group.cluster, &plan);
+    let mut random = world.random("promotion");
     group.work(if random.chance(700) { POISON } else { NO_POISON });
     faults_end(&world, &plan).await;
     crate::faults::heal(&world);

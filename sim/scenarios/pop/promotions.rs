@@ -45,7 +45,8 @@ pub const RESET: Scenario = Scenario {
     draft: |d| {
         let mut random = d.lan().usual().slaves(1..=1).set("brokerRole", "SYNC_MASTER").random("crash");
         if random.chance(700) {
-            let (from, to) = (d.plan().roster().slaves.remove(0), MASTER.to_owned());
+            let from = d.plan().roster().slaves.remove(0);
+            let to = MASTER.to_owned();
             at_step(d, COPIED, 1, 0, Fault::Net(NetFault::Clog { from, to, for_us: 200_000 }));
         }
         at_step(d, ANEW, 1, random.below(3_000), crash(MASTER, &mut random));
@@ -75,7 +76,8 @@ const ANEW: &str = "the group has begun anew";
 
 async fn old_handle(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut group, mut script) = PopGroup::begin(&world, &plan, Terms::default()).await?;
-    let (master, [mut early, mut late, mut holder]) = (group.master(), group.consumers());
+    let master = group.master();
+    let [mut early, mut late, mut holder] = group.consumers();
     gets(&mut early, Ask::of(0, 1_000), "a receive from an empty queue", &[]).await?;
     slaves_follow(&group.cluster).await?;
     if !script.step(COPIED, &[(MASTER, master)]).await {
@@ -103,8 +105,9 @@ async fn old_handle(world: World, plan: Arc<Plan>) -> Verdict {
 
 async fn reset(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut group, mut script) = PopGroup::begin(&world, &plan, Terms::default()).await?;
-    let (master, mut random, [mut early, mut late, mut holder]) =
-        (group.master(), world.random("reset"), group.consumers());
+    let master = group.master();
+    let mut random = world.random("reset");
+    let [mut early, mut late, mut holder] = group.consumers();
     group.send(0, 8, 8).await?;
     let mut old = gets(&mut early, Ask::of(0, 60_000), "a first receive", &[0, 1, 2, 3, 4, 5, 6, 7]).await?;
     early.ack(&old[..4]).await;
@@ -151,7 +154,8 @@ async fn one_holder(world: World, plan: Arc<Plan>) -> Verdict {
     const LONG_MS: u64 = 50_000;
     let (mut group, mut script) =
         PopGroup::begin(&world, &plan, Terms { is_ordered: true, ..Terms::default() }).await?;
-    let (master, [mut slow, mut at_old, at_new]) = (group.master(), group.consumers());
+    let master = group.master();
+    let [mut slow, mut at_old, at_new] = group.consumers();
     group.send(0, 2, 8).await?;
     group.send(1, 12, 8).await?;
     gets(&mut at_old, Ask::of(2, 1_000), "a receive from an empty queue", &[]).await?;
@@ -171,7 +175,8 @@ async fn one_holder(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// Takes one message at a time, and works long on it. Returns how many it got.
 async fn hold_in_turn(mut consumer: Consumer, until: Duration) -> usize {
-    let (world, mut count) = (consumer.shared.world.clone(), 0);
+    let world = consumer.shared.world.clone();
+    let mut count = 0;
     // A failure would send it to the other master.
     consumer.patience *= 3;
     while world.now() < until {

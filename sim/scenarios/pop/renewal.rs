@@ -70,7 +70,8 @@ async fn heartbeat(channel: &Channel) -> Verdict {
 /// The handle of the one visible message; `None` if no response came in time.
 async fn receive(group: &PopGroup, channel: &Channel) -> Option<String> {
     // The checkers count its lease among those that nobody saw.
-    let (broker, asked) = (group.master(), group.cluster.world.now());
+    let broker = group.master();
+    let asked = group.cluster.world.now();
     group.shared.seen().receives.push(Call { broker, asked, answered: None, life: None, is_replicated: false });
     let request = ReceiveMessageRequest {
         group: Resource::named(GROUP),
@@ -114,7 +115,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     script.over().await;
 
     let stays = connect("stays").await?;
-    let (first_handle, work_ends) = (hold(&stays, 1).await?, world.now() + WORK);
+    let first_handle = hold(&stays, 1).await?;
+    let work_ends = world.now() + WORK;
     let disconnects = connect("disconnects").await?;
     hold(&disconnects, 2).await?;
     drop(disconnects);
@@ -129,7 +131,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         while world.now() < until {
             let batch = rival.receive(Ask { wait_ms: 5_000, ..Ask::of(-1, 30_000) }).await.unwrap_or_default();
             for handle in &batch {
-                let (now, expected) = (world.now(), due.remove(&handle.queue));
+                let now = world.now();
+                let expected = due.remove(&handle.queue);
                 if !expected.as_ref().is_some_and(|expected| expected.contains(&now)) {
                     let finding = format!("{} came at {now:.3?}, and was due in {expected:.3?}", handle.message);
                     return Err(Violation::new(RENEWED, finding));

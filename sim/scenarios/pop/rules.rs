@@ -25,7 +25,8 @@ pub const RULES: Scenario = Scenario {
         "an ack meets its deadline, a change loses its response, a receive is cancelled during its fsync, a batch is \
             acknowledged in part before a restart, and popOpenMax is reached",
     draft: |d| {
-        let (mut random, machine) = (d.lan().usual().random("restart"), broker_name(0));
+        let mut random = d.lan().usual().random("restart");
+        let machine = broker_name(0);
         let down_us = random.below(1_000_000);
         let restarts = [
             Fault::Process(ProcessFault::Kill { machine: machine.clone(), down_us }),
@@ -45,7 +46,8 @@ pub const FIFO: Scenario = Scenario {
     story: "FIFO: a receive loses its response, is overtaken by its repetition, or meets a read error, and a batch is \
             acknowledged out of order; the queue has one holder and is never blocked in vain",
     draft: |d| {
-        let (machine, for_us) = (broker_name(0), 500_000);
+        let machine = broker_name(0);
+        let for_us = 500_000;
         d.lan().usual();
         at_step(d, NEXT_RESPONSE, 1, 0, lose_response(request::POP_MESSAGE));
         at_step(d, NEXT_SYNC, 1, 0, stall(1_000_000));
@@ -89,7 +91,8 @@ async fn rules(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn ack_3_exactly_the_others_return(group: &PopGroup, script: &mut Script) -> Verdict {
-    let (world, [mut first, mut second, _]) = (&group.cluster.world, group.consumers());
+    let world = &group.cluster.world;
+    let [mut first, mut second, _] = group.consumers();
     group.send(0, 8, 8).await?;
     let mut batch = gets(&mut first, Ask::of(0, 3_000), "a first receive", &[0, 1, 2, 3, 4, 5, 6, 7]).await?;
     let mut random = world.random("acks");
@@ -123,7 +126,8 @@ async fn a_change_can_be_repeated(group: &PopGroup, script: &mut Script) -> Verd
 /// If the receive wins, the late ack must not end its lease. If the ack wins, the message never comes again.
 async fn ack_or_receive_wins(group: &PopGroup) -> Verdict {
     const INVISIBLE_MS: u64 = 100;
-    let (world, [mut holder, mut rival, _]) = (&group.cluster.world, group.consumers());
+    let world = &group.cluster.world;
+    let [mut holder, mut rival, _] = group.consumers();
     let mut random = world.random("deadlines");
     for offset in 0..6 {
         group.send(2, 1, 8).await?;

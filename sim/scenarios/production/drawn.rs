@@ -111,8 +111,10 @@ fn faults(d: &mut Draft, random: &mut Stream) {
 
 /// A fault that leaves a healthy majority, if the layout has a machine to spare.
 fn survivable(d: &Draft, random: &mut Stream) -> Option<Fault> {
-    let (plan, broker) = (d.plan(), random.below(d.plan().brokers as u64) as usize);
-    let (master, slave) = (role::of(MASTER, broker), role::of(LAST_SLAVE, broker));
+    let plan = d.plan();
+    let broker = random.below(d.plan().brokers as u64) as usize;
+    let master = role::of(MASTER, broker);
+    let slave = role::of(LAST_SLAVE, broker);
     let (machine, kinds) = match plan.failover {
         Some(_) if random.chance(100) => (LEADER.to_owned(), 4),
         Some(_) => (if random.chance(750) { master } else { slave }, 7),

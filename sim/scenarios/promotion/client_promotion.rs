@@ -38,7 +38,8 @@ const PACE: Duration = Duration::from_millis(400);
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let mut cluster = Cluster::start(&world, &plan).await;
-    let (bounds, mut random) = (Bounds::of(&plan), world.random("promotion"));
+    let bounds = Bounds::of(&plan);
+    let mut random = world.random("promotion");
     routes_are_true(&cluster, bounds.registered).await?;
     let senders = [0, 1].map(|index| produce(&world, &cluster, &format!("producer-{index}"), MESSAGES, PACE));
     // It dies in its process: the NameServers see the connection end, and name a broker without a master.

@@ -34,7 +34,8 @@ const COPIED: &str = "the slave has the tables";
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let mut cluster = calm::begin(&world, &plan).await?;
-    let (mut script, old) = (Script::begin(&world, &plan), cluster.brokers[0]);
+    let mut script = Script::begin(&world, &plan);
+    let old = cluster.brokers[0];
     send_some(&cluster, 4).await?;
     cluster.ask(0, commit(GROUP, 1)).await?;
     in_sync(&cluster).await?;

@@ -40,7 +40,8 @@ pub const WAITING: Scenario = Scenario {
         d.consumer(GROUP, 0).producers(1..=2, 60..=100, &[200]).delayed(200).timed(600, 500..=40_000).recalled(100);
         d.set("transactionCheckInterval", INTERVAL_MS).set("transactionTimeOut", TIMEOUT_MS);
         d.set("transactionCheckMax", CHECKS_MAX);
-        let (mut random, within_us) = (d.random("log"), d.plan().workload_us());
+        let mut random = d.random("log");
+        let within_us = d.plan().workload_us();
         match random.chance(500) {
             true => {
                 at_step(d, WORKING, 1, random.below(within_us.max(1)), hold_log());
@@ -87,7 +88,8 @@ fn members(d: &mut Draft) {
 }
 
 async fn waiting(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bounds, mut random) = (Bounds::of(&plan), world.random("promotion"));
+    let bounds = Bounds::of(&plan);
+    let mut random = world.random("promotion");
     let mut cluster = begin_in_sync(&world, &plan).await?;
     let habits = Habits {
         count: 25,
@@ -103,7 +105,8 @@ async fn waiting(world: World, plan: Arc<Plan>) -> Verdict {
         (0..2).map(|index| Seller::new(&cluster, &format!("seller-{index}"), &database, habits)).collect();
     sellers.iter().for_each(|seller| seller.run(habits.count));
     let workload = Workload::start(&cluster, &plan);
-    let (mut script, master) = (Script::begin(&world, &plan), cluster.brokers[0]);
+    let mut script = Script::begin(&world, &plan);
+    let master = cluster.brokers[0];
     let held = script.step(WORKING, &[(MASTER, master)]).await.then(|| world.now());
     script.step(HELD, &[(MASTER, master)]).await;
     if let Some(held) = held {
@@ -159,7 +162,8 @@ fn judge_timed(history: &[Timed]) -> Verdict {
 }
 
 async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bounds, mut random) = (Bounds::of(&plan), world.random("retention"));
+    let bounds = Bounds::of(&plan);
+    let mut random = world.random("retention");
     let mut cluster = begin_in_sync(&world, &plan).await?;
     let workload = Workload::start(&cluster, &plan);
     workload.finished().await;

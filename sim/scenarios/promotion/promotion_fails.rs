@@ -39,8 +39,10 @@ pub const PROMOTION_FAILS: Scenario = Scenario {
         let mut random = d.random("faults");
         at_step(d, WORKING, 1, random.below(d.plan().workload_us() / 2 + 1), kill(MASTER));
         // The disk of the chosen slave fails from a step on that saves files; such failures leave the store usable.
-        let (nth, most_us) = (*random.pick(&[4, 5, 5, 5, 7]), *random.pick(&[1, 1_000, 5_000]));
-        let (delay_us, fail) = (random.below(most_us), *random.pick(&[DiskFault::RenameErrors, DiskFault::DirSyncErrors]));
+        let nth = *random.pick(&[4, 5, 5, 5, 7]);
+        let most_us = *random.pick(&[1, 1_000, 5_000]);
+        let delay_us = random.below(most_us);
+        let fail = *random.pick(&[DiskFault::RenameErrors, DiskFault::DirSyncErrors]);
         for machine in d.plan().roster().slaves {
             let trigger = Trigger { event: Moment::RoleChange, on: Some(machine.clone()), nth, delay_us, within_us: 0 };
             d.push(0, Some(trigger), Fault::Disk(fail(Calls { machine, count: 2, for_us: HELD_US })));
@@ -56,10 +58,13 @@ const TRIED: &str = "a promotion was tried";
 const CANDIDATE: &str = "candidate";
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("promotion"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("promotion");
     ask(&cluster, cluster.brokers[0], make_topic(1)).await;
     let workload = Workload::start(&cluster, &plan);
-    let (master, slave, watch) = (cluster.brokers[0], *random.pick(&cluster.slaves), OneMaster::watch(&cluster));
+    let master = cluster.brokers[0];
+    let slave = *random.pick(&cluster.slaves);
+    let watch = OneMaster::watch(&cluster);
     let mut script = Script::begin(&world, &plan);
     script.step(WORKING, &[(MASTER, master)]).await;
     world.sleep(Duration::from_millis(random.below(3_000))).await;
@@ -78,7 +83,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     world.take_excuse(slave.node);
     sometimes!(promoted.is_err(), "a promotion failed");
     // Either file makes a master of it at its next start: the promotion's record has to, and the settings may.
-    let (files, config) = (world.env(slave.node).disk, Path::new(STORE).join("config"));
+    let files = world.env(slave.node).disk;
+    let config = Path::new(STORE).join("config");
     let settings = SettingsFile::read_if_there(&*files, &config.join("broker.properties"));
     let says_master = settings.is_ok_and(|text| text.contains("brokerId=0"));
     if files.exists(&config.join("promotion.json")) != promoted.is_ok() || (says_master && promoted.is_err()) {

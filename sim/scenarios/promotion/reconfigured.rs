@@ -96,9 +96,12 @@ fn master_crashes(d: &mut Draft, times: u32) {
 }
 
 async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("reconfigured"));
-    let (workload, watch) = (Workload::start(&cluster, &plan), OneMaster::watch(&cluster));
-    let (first, slaves) = (cluster.brokers[0], cluster.slaves.clone());
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("reconfigured");
+    let workload = Workload::start(&cluster, &plan);
+    let watch = OneMaster::watch(&cluster);
+    let first = cluster.brokers[0];
+    let slaves = cluster.slaves.clone();
     let mut script = Script::begin(&world, &plan);
     end_master(&cluster, &mut script).await;
     promote_newest(&mut cluster).await?;
@@ -123,8 +126,10 @@ async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// Slaves get 20 s to follow the newer master.
 async fn same_address(world: World, plan: Arc<Plan>) -> Verdict {
-    let (cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("reconfigured"));
-    let (workload, watch) = (Workload::start(&cluster, &plan), OneMaster::watch(&cluster));
+    let cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("reconfigured");
+    let workload = Workload::start(&cluster, &plan);
+    let watch = OneMaster::watch(&cluster);
     let node = cluster.brokers[0];
     let mut script = Script::begin(&world, &plan);
     for id in 7..=random.between(7, 8) {
@@ -150,9 +155,11 @@ async fn same_address(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn quorum(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("reconfigured"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("reconfigured");
     let workload = Workload::start(&cluster, &plan);
-    let (mut script, master) = (Script::begin(&world, &plan), cluster.brokers[0]);
+    let mut script = Script::begin(&world, &plan);
+    let master = cluster.brokers[0];
     script.step(WORKING, &[]).await;
     cluster.quorum().set_needed(1);
     let changes = [
@@ -187,7 +194,8 @@ async fn quorum(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn nameservers(world: World, plan: Arc<Plan>) -> Verdict {
-    let (cluster, mut random) = (Cluster::start(&world, &plan).await, world.random("reconfigured"));
+    let cluster = Cluster::start(&world, &plan).await;
+    let mut random = world.random("reconfigured");
     routes_are_true(&cluster, START_LIMIT).await?;
     let addresses = cluster.nameserver_addresses();
     let mut script = Script::begin(&world, &plan);
@@ -226,7 +234,8 @@ async fn end_master(cluster: &Cluster, script: &mut Script) {
 
 /// The master answers a send with SEND_OK within [`RECOVERED`].
 async fn acknowledges(cluster: &Cluster, promise: &'static str) -> Verdict {
-    let (world, master) = (&cluster.world, cluster.brokers[0]);
+    let world = &cluster.world;
+    let master = cluster.brokers[0];
     let deadline = world.now() + RECOVERED;
     loop {
         match send_to(cluster, master, &cluster.broker_name(0)).await {

@@ -55,7 +55,8 @@ pub const PROMOTED: Scenario = Scenario {
         window(d);
         d.slaves(1..=2).set("brokerRole", "SYNC_MASTER").set("inSyncReplicas", 2);
         let mut random = d.random("master");
-        let (delay_us, fault) = (random.between(500_000, 6_000_000), crash(MASTER, &mut random));
+        let delay_us = random.between(500_000, 6_000_000);
+        let fault = crash(MASTER, &mut random);
         // The slaves' reports are held back, so they have messages that the master has not acknowledged.
         for from in d.plan().roster().slaves {
             let clog = NetFault::Clog { from, to: MASTER.to_owned(), for_us: 1_000_000 };
@@ -85,7 +86,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     routes_are_true(&cluster, Bounds::of(&plan).registered).await?;
     let sending: Vec<_> = (0..PRODUCERS).map(|index| send_until_acknowledged(&cluster, index)).collect();
     let repeating = repeat_waiting(&cluster);
-    let (mut script, master) = (Script::begin(&world, &plan), cluster.brokers[0]);
+    let mut script = Script::begin(&world, &plan);
+    let master = cluster.brokers[0];
     if plan.slaves > 0 {
         script.step(WORKING, &[(MASTER, master)]).await;
         promote_newest(&mut cluster).await?;
@@ -116,7 +118,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 fn send_until_acknowledged(cluster: &Cluster, index: u64) -> madsim::task::JoinHandle<()> {
-    let (world, nameservers) = (cluster.world.clone(), cluster.nameserver_addresses());
+    let world = cluster.world.clone();
+    let nameservers = cluster.nameserver_addresses();
     let node = world.add_node(&format!("producer-{index}"));
     let mut random = world.random(&format!("producer-{index}"));
     world.clone().spawn(node, async move {
@@ -140,13 +143,16 @@ fn send_until_acknowledged(cluster: &Cluster, index: u64) -> madsim::task::JoinH
 
 /// Half messages and messages with a time of their own, sent again and again: each answer is the first one.
 fn repeat_waiting(cluster: &Cluster) -> madsim::task::JoinHandle<()> {
-    let (world, nameservers, broker) = (cluster.world.clone(), cluster.nameserver_addresses(), cluster.broker_name(0));
+    let world = cluster.world.clone();
+    let nameservers = cluster.nameserver_addresses();
+    let broker = cluster.broker_name(0);
     let node = world.add_node("repeats");
     let mut random = world.random("repeats");
     world.clone().spawn(node, async move {
         let mut routes = Routes::new(world.env(node), &nameservers);
         for number in 0..WAITING {
-            let (is_half, mut first) = (number % 2 == 0, None);
+            let is_half = number % 2 == 0;
+            let mut first = None;
             let mut left = random.between(2, 4);
             while left > 0 {
                 world.sleep(Duration::from_millis(random.below(2_000))).await;

@@ -51,9 +51,13 @@ const SENT: &str = "messages were sent";
 
 /// A slave whose promotion was refused gets 4 s to follow again.
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (calm::begin(&world, &plan).await?, world.random("rules"));
-    let (mut script, first) = (Script::begin(&world, &plan), random.below(2) as usize);
-    let (master, behind, ahead) = (cluster.brokers[0], cluster.slaves[first], cluster.slaves[1 - first]);
+    let mut cluster = calm::begin(&world, &plan).await?;
+    let mut random = world.random("rules");
+    let mut script = Script::begin(&world, &plan);
+    let first = random.below(2) as usize;
+    let master = cluster.brokers[0];
+    let behind = cluster.slaves[first];
+    let ahead = cluster.slaves[1 - first];
     let roles = [(MASTER, master), (BEHIND, behind.node), (AHEAD, ahead.node)];
     is_refused(&cluster, behind, false, "its master is registered").await?;
     send_some(&cluster, 2).await?;
@@ -115,7 +119,8 @@ async fn is_refused(cluster: &Cluster, slave: Slave, despite_master: bool, why: 
 
 /// Promotes a slave at which the group's offset is beyond the queue's end. Returns that end, and the epoch of the promotion.
 async fn takes_over(cluster: &mut Cluster, slave: Slave, is_forced: bool) -> Result<(u64, i32), Violation> {
-    let (world, name) = (cluster.world.clone(), cluster.world.name(slave.node));
+    let world = cluster.world.clone();
+    let name = cluster.world.name(slave.node);
     let before = last_epoch(cluster, slave.node).await;
     ask(cluster, slave.node, commit(GROUP, 100)).await;
     promote_despite(cluster, slave, is_forced).await.map_err(|why| Violation::new("a slave can be promoted", why))?;

@@ -135,13 +135,16 @@ fn power_cuts_at_return(d: &mut Draft, returns: u32) {
 }
 
 async fn repeated(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("succession"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("succession");
     let workload = Workload::start(&cluster, &plan);
     let mut script = Script::begin(&world, &plan);
     for _ in 0..PROMOTIONS {
         all_follow(&cluster).await?;
         let first = random.below(2) as usize;
-        let (master, stale, fresh) = (cluster.brokers[0], cluster.slaves[first].node, cluster.slaves[1 - first].node);
+        let master = cluster.brokers[0];
+        let stale = cluster.slaves[first].node;
+        let fresh = cluster.slaves[1 - first].node;
         script.step(FOLLOW, &[(STALE, stale), (FRESH, fresh), (MASTER, master)]).await;
         world.boot(stale);
         world.later(Duration::from_millis(random.between(500, 4_000)), move |world| world.boot(fresh));
@@ -153,13 +156,15 @@ async fn repeated(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn surplus(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("succession"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("succession");
     let workload = Workload::start(&cluster, &plan);
     let mut script = Script::begin(&world, &plan);
     for _ in 0..PROMOTIONS {
         all_follow(&cluster).await?;
         let master = cluster.brokers[0];
-        let (first, last) = (cluster.slaves[0].node, cluster.slaves[plan.slaves - 1].node);
+        let first = cluster.slaves[0].node;
+        let last = cluster.slaves[plan.slaves - 1].node;
         script.step(FOLLOW, &[(STALE, first), (FRESH, last), (MASTER, master)]).await;
         cluster.slaves.iter().for_each(|slave| world.boot(slave.node));
         promote_newest(&mut cluster).await?;
@@ -176,7 +181,9 @@ async fn surplus(world: World, plan: Arc<Plan>) -> Verdict {
 
 async fn rolled_back(world: World, plan: Arc<Plan>) -> Verdict {
     let mut cluster = begin_in_sync(&world, &plan).await?;
-    let (master, old, whole) = (cluster.brokers[0], cluster.slaves[0].node, cluster.slaves[1].node);
+    let master = cluster.brokers[0];
+    let old = cluster.slaves[0].node;
+    let whole = cluster.slaves[1].node;
     all_take_messages(&cluster, &[0], COPIED, "a broker takes messages").await?;
     all_follow(&cluster).await?;
     Script::begin(&world, &plan).step(FOLLOW, &[(STALE, old)]).await;
@@ -198,7 +205,8 @@ async fn rolled_back(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn rolling(world: World, plan: Arc<Plan>) -> Verdict {
-    let (cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("succession"));
+    let cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("succession");
     let workload = Workload::start(&cluster, &plan);
     let mut members = cluster.members();
     members.rotate_left(random.below(3) as usize);
@@ -222,8 +230,10 @@ async fn rolling(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn dly_4_new_masters_repeat_nothing_that_is_done(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("succession"));
-    let (workload, mut changes) = (Workload::start(&cluster, &plan), Vec::new());
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("succession");
+    let workload = Workload::start(&cluster, &plan);
+    let mut changes = Vec::new();
     let mut script = Script::begin(&world, &plan);
     for _ in 0..4 {
         all_follow(&cluster).await?;
@@ -238,7 +248,8 @@ async fn dly_4_new_masters_repeat_nothing_that_is_done(world: World, plan: Arc<P
     sometimes!("four masters delivered delayed messages in turn");
     let history = world.history().timed();
     timed_kept(&history, Duration::ZERO)?;
-    let (mut came, mut found) = (BTreeMap::new(), BTreeSet::new());
+    let mut came = BTreeMap::new();
+    let mut found = BTreeSet::new();
     for (at, event) in &history {
         match event {
             Event::Consumed(_, message, _) => drop(came.entry(*message).or_insert(*at)),

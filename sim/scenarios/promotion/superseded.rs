@@ -73,7 +73,8 @@ pub const CONSUMED: Scenario = Scenario {
             gets everything that is sent from then on",
     draft: |d| {
         d.slaves(1..=1).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=1, 100..=130, &[500]);
-        let (mut random, consumer) = (d.random("faults"), d.plan().clients[0].name().to_owned());
+        let mut random = d.random("faults");
+        let consumer = d.plan().clients[0].name().to_owned();
         let held_us = random.below(3_000_000);
         let lost_us = held_us + random.between(8_000_000, 14_000_000);
         at_step(d, WORKING, 1, held_us, hold_log());
@@ -86,9 +87,11 @@ pub const CONSUMED: Scenario = Scenario {
 };
 
 async fn returns(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("superseded"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("superseded");
     let workload = Workload::start(&cluster, &plan);
-    let (mut script, master) = (Script::begin(&world, &plan), cluster.brokers[0]);
+    let mut script = Script::begin(&world, &plan);
+    let master = cluster.brokers[0];
     script.step(WORKING, &[(MASTER, master)]).await;
     let watch = OneMaster::watch(&cluster);
     promote_newest(&mut cluster).await?;
@@ -122,7 +125,8 @@ async fn consumed(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("superseded"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("superseded");
     let workload = Workload::start(&cluster, &plan);
     let master = cluster.brokers[0];
     Script::begin(&world, &plan).step(WORKING, &[(MASTER, master)]).await;

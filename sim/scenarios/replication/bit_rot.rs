@@ -52,7 +52,8 @@ pub const LAST: Scenario = Scenario {
 const CHECKPOINTED: Duration = Duration::from_secs(3);
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("rot"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("rot");
     let workload = Workload::start(&cluster, &plan);
     world.sleep(Duration::from_micros(random.below(plan.workload_us().max(1)))).await;
     let members = cluster.members();
@@ -106,7 +107,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn last(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("rot"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("rot");
     let bounds = Bounds::of(&plan);
     let slaves: Vec<NodeId> = cluster.slaves.iter().map(|slave| slave.node).collect();
     slaves.iter().for_each(|slave| world.kill(*slave));

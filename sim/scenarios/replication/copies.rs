@@ -55,7 +55,8 @@ pub const TAIL_LOST: Scenario = Scenario {
         d.slaves(1..=1).flush(&[AsyncFlush]).set("flushIntervalCommitLog", 2_000);
         d.consumer(GROUP, 0).producers(1..=1, 100..=140, &[200]);
         let away = |d: &mut Draw<'_>| {
-            let (machine, for_us) = (d.roster.slaves[0].clone(), d.random.between(3_000_000, 6_000_000));
+            let machine = d.roster.slaves[0].clone();
+            let for_us = d.random.between(3_000_000, 6_000_000);
             Fault::Process(ProcessFault::Pause { machine, for_us })
         };
         let cut = |d: &mut Draw<'_>| power_cut(&d.roster.brokers[0], 1_000);
@@ -81,7 +82,8 @@ pub const LAGGING: Scenario = Scenario {
             settings::any_quorum(d);
         }
         d.fault(1..=2, "link", |d| {
-            let (master, slave) = (d.roster.brokers[0].clone(), d.roster.slaves[0].clone());
+            let master = d.roster.brokers[0].clone();
+            let slave = d.roster.slaves[0].clone();
             let for_us = d.random.between(1_500_000, 25_000_000);
             Fault::Net(match d.random.below(3) {
                 0 => NetFault::Cut { a: master, b: slave, for_us },
@@ -164,13 +166,14 @@ pub const EXPIRED: Scenario = Scenario {
             Fault::Process(ProcessFault::Kill { machine, down_us: d.random.between(500_000, 20_000_000) })
         });
         d.faults(0..=2, &["cut", "kill"]);
-        let (at_us, machine) = (d.plan().workload_us() / 4, d.plan().roster().slaves.remove(0));
+        let at_us = d.plan().workload_us() / 4;
+        let machine = d.plan().roster().slaves.remove(0);
         // The first slave has a part of the log when it goes, and the other faults come later.
         d.each_fault(|timed| timed.at_us += 3 * at_us);
         d.push(at_us, None, Fault::Process(ProcessFault::Kill { machine, down_us: 3 * at_us + 12_000_000 }));
         if d.random("anew").chance(500) {
-            let (event, slave) =
-                (Moment::Mark("a slave's log began anew".to_owned()), d.plan().roster().slaves.remove(0));
+            let event = Moment::Mark("a slave's log began anew".to_owned());
+            let slave = d.plan().roster().slaves.remove(0);
             let delay_us = d.random("delay").below(10_000);
             let trigger = Trigger { event, on: Some(slave.clone()), nth: 1, delay_us, within_us: 0 };
             // The rest keeps the trigger armed until the slave is back.

@@ -35,25 +35,30 @@ const COPIED: &str = "both slaves have the log";
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = calm::begin(&world, &plan).await?;
-    let (master, old, whole) = (cluster.brokers[0], cluster.slaves[0].node, cluster.slaves[plan.slaves - 1].node);
+    let master = cluster.brokers[0];
+    let old = cluster.slaves[0].node;
+    let whole = cluster.slaves[plan.slaves - 1].node;
     send_some(&cluster, 2).await?;
     world.sleep(AT_ONCE).await;
     Script::begin(&world, &plan).step(COPIED, &[]).await;
     send_some(&cluster, 1).await?;
     // An ASYNC_MASTER confirms it after its next fsync.
     world.sleep(REJOINED).await;
-    let (had, own_tables) = (log_length(&world, whole), tables(&cluster, whole).await.unwrap_or_default());
+    let had = log_length(&world, whole);
+    let own_tables = tables(&cluster, whole).await.unwrap_or_default();
     [old, master].into_iter().for_each(|node| stop(&world, node));
     let has_lost = log_length(&world, old) < had;
     sometimes!(has_lost, "a master came back with less than a slave has");
     world.disk(master).swap_with(&world.disk(old));
     started(&cluster, master).await;
     world.sleep(REJOINED).await;
-    let (code, length) = (send_to(&cluster, master, TOPIC).await, log_length(&world, master));
+    let code = send_to(&cluster, master, TOPIC).await;
+    let length = log_length(&world, master);
     if !has_lost {
         return Ok(());
     }
-    let (name, has) = (world.name(whole), log_length(&world, whole));
+    let name = world.name(whole);
+    let has = log_length(&world, whole);
     if code == Some(response::SUCCESS) || length >= had || has != had {
         let finding = format!(
             "the master responds to a send with {code:?}, and its log ends at {length}; that of {name} ended at {had}, and \

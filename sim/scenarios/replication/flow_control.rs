@@ -37,7 +37,8 @@ const BURST: &str = "a burst begins";
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = calm::begin(&world, &plan).await?;
-    let (master, slave) = (cluster.brokers[0], cluster.slaves[0].node);
+    let master = cluster.brokers[0];
+    let slave = cluster.slaves[0].node;
     if !cluster.config.ha_flow_control_enable {
         // It also applies to a slave that is connected already.
         configure(&cluster, master, "haFlowControlEnable=true".to_owned()).await?;
@@ -46,12 +47,15 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let began = world.now();
     Workload::start(&cluster, &plan).finished().await;
     world.boot(slave);
-    let (rate, sent) = (cluster.config.max_ha_transfer_byte_in_second, world.now());
-    let (total, mut log) = (LogIndex::default().update(&world.disk(master)).end(), LogIndex::default());
+    let rate = cluster.config.max_ha_transfer_byte_in_second;
+    let sent = world.now();
+    let total = LogIndex::default().update(&world.disk(master)).end();
+    let mut log = LogIndex::default();
     // Half a second is for the slave's start.
     let deadline = sent + Duration::from_millis(total * 1_000 / rate + 500);
     loop {
-        let (copied, took) = (log.update(&world.disk(slave)).end(), world.now() - began);
+        let copied = log.update(&world.disk(slave)).end();
+        let took = world.now() - began;
         // A link that was idle may send one second's bytes at once.
         let allowed = rate * (took.as_millis() as u64 + 1_000) / 1_000;
         if copied > allowed || copied < total && world.now() > deadline {

@@ -50,7 +50,8 @@ pub const FIRST_RECORD: Scenario = Scenario {
 
 async fn foreign(world: World, plan: Arc<Plan>) -> Verdict {
     let mut cluster = calm::begin(&world, &plan).await?;
-    let (master, slave) = (cluster.brokers[0], cluster.slaves[0].node);
+    let master = cluster.brokers[0];
+    let slave = cluster.slaves[0].node;
     send_some(&cluster, MESSAGES).await?;
     cluster.ask(0, make_topic(1)).await?;
     cluster.ask(0, commit(GROUP, 3)).await?;
@@ -89,8 +90,10 @@ async fn foreign(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn first_record(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (calm::begin(&world, &plan).await?, world.random("story"));
-    let (master, slave) = (cluster.brokers[0], cluster.slaves[0].node);
+    let mut cluster = calm::begin(&world, &plan).await?;
+    let mut random = world.random("story");
+    let master = cluster.brokers[0];
+    let slave = cluster.slaves[0].node;
     let slave_gets_it = random.chance(600);
     if slave_gets_it {
         send_some(&cluster, 1).await?;

@@ -63,9 +63,11 @@ pub const CUT: Scenario = Scenario {
 const CUTS: u32 = 4;
 
 async fn cut(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("cut"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("cut");
     let workload = Workload::start(&cluster, &plan);
-    let (members, master) = (cluster.members(), cluster.brokers[0]);
+    let members = cluster.members();
+    let master = cluster.brokers[0];
     let mut script = Script::begin(&world, &plan);
     for _ in 0..CUTS {
         script.step(WORKING, &[(MASTER, master)]).await;
@@ -106,18 +108,21 @@ async fn cut(world: World, plan: Arc<Plan>) -> Verdict {
 /// Waits until the restarted machine has again what its power cut took.
 async fn slaves_catch_up(cluster: &Cluster) {
     let world = &cluster.world;
-    let (had, deadline) = (log_length(world, cluster.brokers[0]), world.now() + COPIED);
+    let had = log_length(world, cluster.brokers[0]);
+    let deadline = world.now() + COPIED;
     while cluster.slaves.iter().any(|slave| log_length(world, slave.node) < had) && world.now() < deadline {
         world.sleep(Duration::from_millis(500)).await;
     }
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("disks"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("disks");
     let workload = Workload::start(&cluster, &plan);
     let moment = |random: &mut Stream| Duration::from_micros(random.below(plan.workload_us() / 2 + 1));
     world.sleep(moment(&mut random)).await;
-    let (master, old) = (cluster.brokers[0], cluster.slaves[random.below(2) as usize]);
+    let master = cluster.brokers[0];
+    let old = cluster.slaves[random.below(2) as usize];
     let rest = cluster.slaves.iter().copied().find(|slave| slave.node != old.node).expect("there are two");
     world.kill(old.node);
     world.sleep(moment(&mut random)).await;

@@ -33,7 +33,8 @@ pub const RULES: Scenario = Scenario {
         d.lan().slaves(2..=3).flush(&[SyncFlush, AsyncFlush]).set("mappedFileSizeCommitLog", 65_536);
         d.set("brokerRole", "SYNC_MASTER").draw("inSyncReplicas", &[0, 2, 3, 3]).draw("minInSyncReplicas", &[1, 2]);
         d.draw("slaveTimeout", &TIMEOUTS_MS).draw("haMaxGapNotInSync", &[300, 256 << 20]);
-        let (mut random, slaves) = (d.random("rounds"), d.plan().roster().slaves);
+        let mut random = d.random("rounds");
+        let slaves = d.plan().roster().slaves;
         for round in 1..=ROUNDS {
             for slave in &slaves {
                 match random.below(8) {
@@ -91,7 +92,8 @@ impl Model {
         let running = self.slaves.values_mut().filter(|(_, runs)| *runs);
         let mut holders = 1;
         for (reported, _) in running {
-            (*reported, holders) = (self.end, holders + 1);
+            *reported = self.end;
+            holders += 1;
         }
         if holders >= self.needed {
             self.confirmed = self.end;
@@ -105,8 +107,11 @@ impl Model {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let (cluster, mut random) = (calm::begin(&world, &plan).await?, world.random("quorum"));
-    let (mut script, master, config) = (Script::begin(&world, &plan), cluster.brokers[0], &cluster.config);
+    let cluster = calm::begin(&world, &plan).await?;
+    let mut random = world.random("quorum");
+    let mut script = Script::begin(&world, &plan);
+    let master = cluster.brokers[0];
+    let config = &cluster.config;
     calm::send_some(&cluster, 1).await?;
     let size = replication_at(&cluster, master).await.unwrap_or_default().master_commit_log_max_offset as u64;
     let mut model = Model {
@@ -164,11 +169,13 @@ async fn change_settings(cluster: &Cluster, model: &mut Model, random: &mut Stre
 }
 
 async fn send(cluster: &Cluster, model: &mut Model) -> Result<i32, Violation> {
-    let (world, before) = (&cluster.world, model.clone());
-    let (expected, sent) = (model.send(), world.now());
+    let world = &cluster.world;
+    let before = model.clone();
+    let expected = model.send();
+    let sent = world.now();
     let code = send_to(cluster, cluster.brokers[0], TOPIC).await;
-    let (took, due) =
-        (world.now() - sent, if expected == FLUSH_SLAVE_TIMEOUT { model.timeout } else { Duration::ZERO });
+    let took = world.now() - sent;
+    let due = if expected == FLUSH_SLAVE_TIMEOUT { model.timeout } else { Duration::ZERO };
     if code == Some(expected) && (due..due + AT_ONCE).contains(&took) {
         return Ok(expected);
     }
@@ -180,7 +187,8 @@ async fn send(cluster: &Cluster, model: &mut Model) -> Result<i32, Violation> {
 
 /// The master's HA status is the model's, and it and its running slaves show the confirmed messages and no others.
 async fn shows_the_model(cluster: &Cluster, model: &Model) -> Verdict {
-    let (world, master) = (&cluster.world, cluster.brokers[0]);
+    let world = &cluster.world;
+    let master = cluster.brokers[0];
     // Something that must not become visible gets the time to do so.
     world.sleep(AT_ONCE / 4).await;
     let status = || async {
@@ -203,7 +211,8 @@ async fn shows_the_model(cluster: &Cluster, model: &Model) -> Verdict {
 
 /// Heartbeats keep the connections between running brokers open. The peer of one that hangs gives its connection up.
 async fn idle(cluster: &Cluster, script: &mut Script) -> Verdict {
-    let (world, master) = (&cluster.world, cluster.brokers[0]);
+    let world = &cluster.world;
+    let master = cluster.brokers[0];
     let before = connections(cluster).await;
     script.step(IDLE, &[(MASTER, master)]).await;
     let ends = world.now() + Duration::from_millis(SILENCE_MS) + AT_ONCE;

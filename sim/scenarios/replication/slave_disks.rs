@@ -38,12 +38,15 @@ pub const COUNTED: Scenario = Scenario {
 
 async fn counted(world: World, plan: Arc<Plan>) -> Verdict {
     let mut cluster = Cluster::start(&world, &plan).await;
-    let (workload, bounds, mut random) = (Workload::start(&cluster, &plan), Bounds::of(&plan), world.random("disks"));
+    let workload = Workload::start(&cluster, &plan);
+    let bounds = Bounds::of(&plan);
+    let mut random = world.random("disks");
     begin_faults(&world, &plan);
     let half = plan.workload_us() / 2 + 1;
     world.sleep(Duration::from_micros(random.below(half))).await;
     let slave = *random.pick(&cluster.slaves);
-    let (had, lost_at) = (log_length(&world, cluster.brokers[0]), world.now());
+    let had = log_length(&world, cluster.brokers[0]);
+    let lost_at = world.now();
     sometimes!(had > 0, "a slave lost its disk while its master waited for it");
     world.kill(slave.node);
     world.disk(slave.node).wipe();

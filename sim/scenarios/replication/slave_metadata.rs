@@ -70,7 +70,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// Messages for the group to consume: it cannot commit beyond them at the master.
 async fn send_messages(cluster: &Cluster) {
-    let (world, broker) = (&cluster.world, cluster.broker_name(0));
+    let world = &cluster.world;
+    let broker = cluster.broker_name(0);
     let nameservers = cluster.nameserver_addresses();
     let mut producer = Producer::new(world.clone(), cluster.admin, &nameservers, TOPIC).only_to(&broker);
     let mut sent = 0;

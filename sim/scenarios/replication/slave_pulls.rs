@@ -77,12 +77,14 @@ impl Rules {
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = calm::begin(&world, &plan).await?;
-    let (mut script, master, slave) = (Script::begin(&world, &plan), cluster.brokers[0], cluster.slaves[0].node);
+    let mut script = Script::begin(&world, &plan);
+    let master = cluster.brokers[0];
+    let slave = cluster.slaves[0].node;
     script.step(SENDS, &[(MASTER, master)]).await;
     send_some(&cluster, MESSAGES as u64).await?;
     shows_what_is_synced(&cluster).await?;
-    let (slave_read_enable, offset_check_in_slave) =
-        (cluster.config.slave_read_enable, cluster.config.offset_check_in_slave);
+    let slave_read_enable = cluster.config.slave_read_enable;
+    let offset_check_in_slave = cluster.config.offset_check_in_slave;
     let mut rules = Rules { slave_read_enable, offset_check_in_slave, has_master: true };
     under_all_settings(&cluster, &mut rules).await?;
     script.step(PULLED, &[(MASTER, master)]).await;
@@ -103,8 +105,10 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// The slave shows each message when the master has synced it: not earlier, and not only with the next heartbeat.
 async fn shows_what_is_synced(cluster: &Cluster) -> Verdict {
-    let (world, slave) = (&cluster.world, cluster.slaves[0].node);
-    let (disk, mut log) = (world.disk(cluster.brokers[0]), LogIndex::default());
+    let world = &cluster.world;
+    let slave = cluster.slaves[0].node;
+    let disk = world.disk(cluster.brokers[0]);
+    let mut log = LogIndex::default();
     let interval = Duration::from_millis(cluster.config.flush_interval_commit_log);
     let deadline = world.now() + Duration::from_micros(STALL_US) + interval + AT_ONCE;
     while world.now() < deadline {
@@ -125,10 +129,12 @@ async fn shows_what_is_synced(cluster: &Cluster) -> Verdict {
 
 /// Pulls within the queue, at its end and beyond it, under each combination of the two settings, the present one first.
 async fn under_all_settings(cluster: &Cluster, rules: &mut Rules) -> Verdict {
-    let (world, slave) = (&cluster.world, cluster.slaves[0].node);
+    let world = &cluster.world;
+    let slave = cluster.slaves[0].node;
     for turn in 0..4 {
         for from in [MESSAGES - 1, MESSAGES, MESSAGES + 3] {
-            let (asked, (code, next, due)) = (world.now(), rules.response(from));
+            let asked = world.now();
+            let (code, next, due) = rules.response(from);
             let response = pull(cluster, slave, from).await;
             let seen = response.map(|response| (response.code, number(&response, "nextBeginOffset")));
             let took = world.now() - asked;
@@ -155,7 +161,8 @@ async fn under_all_settings(cluster: &Cluster, rules: &mut Rules) -> Verdict {
 
 /// A group is sent to the slave only if it is far behind and slaves serve pulls.
 async fn far_behind(cluster: &Cluster) -> Verdict {
-    let (master, slave) = (cluster.brokers[0], cluster.slaves[0].node);
+    let master = cluster.brokers[0];
+    let slave = cluster.slaves[0].node;
     for (node, reads, ratio, expected) in
         [(master, true, 40, 0), (master, false, 0, 0), (master, true, 0, 1), (slave, true, 40, 0), (slave, true, 0, 1)]
     {

@@ -47,7 +47,8 @@ const SERVES_WITHIN: Duration = Duration::from_secs(30);
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
-    let (bounds, mut random) = (Bounds::of(&plan), world.random("reads"));
+    let bounds = Bounds::of(&plan);
+    let mut random = world.random("reads");
     routes_are_true(&cluster, bounds.registered).await?;
     make_group(&cluster).await?;
     in_sync(&cluster).await?;
@@ -82,7 +83,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// The master is away for a while, and comes back.
 async fn away(cluster: &Cluster, random: &mut Stream, members: &mut [Member], listening: &Listening) -> Verdict {
-    let (world, master) = (&cluster.world, cluster.brokers[0]);
+    let world = &cluster.world;
+    let master = cluster.brokers[0];
     let consumed = consumed(world);
     let ended = *random.pick(&[0, 0, 1, 1, 2, 3]);
     match ended {
@@ -149,7 +151,8 @@ fn consumed(world: &World) -> usize {
 }
 
 fn set_links(cluster: &Cluster, state: LinkState) {
-    let (world, master) = (&cluster.world, cluster.brokers[0]);
+    let world = &cluster.world;
+    let master = cluster.brokers[0];
     if state == LinkState::Open {
         return world.open_all_links();
     }

@@ -60,7 +60,9 @@ const PROGRESS_WITHIN: Duration = Duration::from_millis(PROGRESS_EVERY_MS as u64
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = calm::begin(&world, &plan).await?;
-    let (mut script, master, slave) = (Script::begin(&world, &plan), cluster.brokers[0], cluster.slaves[0].node);
+    let mut script = Script::begin(&world, &plan);
+    let master = cluster.brokers[0];
+    let slave = cluster.slaves[0].node;
     let mut admin = Admin { cluster: &cluster, random: world.random("tables"), groups: BTreeMap::new(), made: 0 };
     send_some(&cluster, MESSAGES as u64).await?;
     for changes in CHANGES {
@@ -131,7 +133,8 @@ impl Admin<'_> {
 
     /// Sends a message with the first delay level, and waits until it is due.
     async fn delay(&self) {
-        let (world, nameservers) = (&self.cluster.world, self.cluster.nameserver_addresses());
+        let world = &self.cluster.world;
+        let nameservers = self.cluster.nameserver_addresses();
         let send = Send { message: world.next_message(), bytes: 20, delay_level: 1, ..Send::default() };
         Producer::new(world.clone(), self.cluster.admin, &nameservers, TOPIC).send(&send).await;
         world.sleep(Duration::from_secs(1) + AT_ONCE).await;

@@ -65,7 +65,8 @@ const LIMIT: Duration = Duration::from_secs(2);
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
-    let (bounds, mut random) = (Bounds::of(&plan), world.random("topics"));
+    let bounds = Bounds::of(&plan);
+    let mut random = world.random("topics");
     routes_are_true(&cluster, bounds.registered).await?;
     begin_faults(&world, &plan);
     let end = world.now() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));
@@ -94,7 +95,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("topics"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("topics");
     let master = cluster.brokers[0];
     let mut script = Script::begin(&world, &plan);
     script.step("slaves follow", &[(MASTER, master)]).await;
@@ -106,7 +108,9 @@ async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
     stop(&world, master);
     let lacks = log_length(&world, cluster.brokers[0]) < log_length(&world, master);
     sometimes!(lacks, "a slave was promoted that lacked the log of a deleted topic");
-    let (since, registered, slave) = (world.now(), Bounds::of(&plan).registered, cluster.brokers[0]);
+    let since = world.now();
+    let registered = Bounds::of(&plan).registered;
+    let slave = cluster.brokers[0];
     cluster.slaves.retain(|other| other.node != master);
     make(&cluster).await?;
     send_some(&cluster, &mut random).await;
@@ -151,11 +155,13 @@ async fn insist(cluster: &Cluster, command: Command) -> Verdict {
 /// A few messages, to some of the queues.
 async fn send_some(cluster: &Cluster, random: &mut Stream) {
     let world = &cluster.world;
-    let (nameservers, broker) = (cluster.nameserver_addresses(), cluster.broker_name(0));
+    let nameservers = cluster.nameserver_addresses();
+    let broker = cluster.broker_name(0);
     let mut producer = Producer::new(world.clone(), cluster.admin, &nameservers, TOPIC).only_to(&broker);
     let queues = random.between(1, u64::from(QUEUES));
     for _ in 0..random.below(12) {
-        let (message, queue) = (world.next_message(), random.below(queues) as u32);
+        let message = world.next_message();
+        let queue = random.below(queues) as u32;
         producer.send(&Send { message, bytes: 20, queue, ..Send::default() }).await;
     }
 }
@@ -166,10 +172,8 @@ async fn shows_the_same(cluster: &Cluster) -> Verdict {
     for slave in &cluster.slaves {
         for id in 0..QUEUES {
             loop {
-                let (master, copy) = (
-                    shown(cluster, cluster.brokers[slave.broker], TOPIC, id).await,
-                    shown(cluster, slave.node, TOPIC, id).await,
-                );
+                let master = shown(cluster, cluster.brokers[slave.broker], TOPIC, id).await;
+                let copy = shown(cluster, slave.node, TOPIC, id).await;
                 if master.is_some() && master == copy {
                     break;
                 }
@@ -189,7 +193,8 @@ async fn shows_the_same(cluster: &Cluster) -> Verdict {
 pub(crate) async fn shown(cluster: &Cluster, node: NodeId, topic: &str, id: u32) -> Option<Vec<(u64, u64)>> {
     let address = format!("{}:{BROKER_PORT}", cluster.world.ip(node));
     let mut remote = Remote::new(cluster.world.env(cluster.admin), address);
-    let (mut found, mut next) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut next = 0;
     loop {
         let pull = Pull::new("auditors", topic, id, next).command();
         let answer = remote.call(pull, LIMIT).await.ok()?;

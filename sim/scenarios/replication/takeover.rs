@@ -36,7 +36,8 @@ pub const PROMOTION: Scenario = Scenario {
         match random.below(3) {
             // Whichever slave is chosen loses its power in one of the steps of its promotion.
             0 => {
-                let (nth, delay_us) = (random.between(3, 10) as u32, random.below(3_000));
+                let nth = random.between(3, 10) as u32;
+                let delay_us = random.below(3_000);
                 for slave in d.plan().roster().slaves {
                     let on = Some(slave.clone());
                     let trigger = Trigger { event: Moment::RoleChange, on, nth, delay_us, within_us: 0 };
@@ -51,12 +52,15 @@ pub const PROMOTION: Scenario = Scenario {
 };
 
 async fn promotion(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("promotion"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
+    let mut random = world.random("promotion");
     let workload = Workload::start(&cluster, &plan);
     for slave in &cluster.slaves {
         world.spawn_here(watch_offsets(cluster.clone(), slave.node));
     }
-    let (mut script, master, watch) = (Script::begin(&world, &plan), cluster.brokers[0], OneMaster::watch(&cluster));
+    let mut script = Script::begin(&world, &plan);
+    let master = cluster.brokers[0];
+    let watch = OneMaster::watch(&cluster);
     script.step(WORKING, &[(MASTER, master)]).await;
     let trouble = Lost::of(&world, master);
     world.sleep(Duration::from_millis(random.below(3_000))).await;

@@ -52,7 +52,8 @@ pub const NEIGHBOURS: Scenario = Scenario {
     draft: |d| {
         d.usual().lan().slaves(1..=1).flush(&[AsyncFlush]).set("mappedFileSizeCommitLog", 256 << 10);
         d.draw("accessMessageInMemoryMaxRatio", &[40, 0]).draw("mappedFileSizeConsumeQueue", &[1_280, 10_240]);
-        let (machine, for_us) = (d.plan().roster().slaves[0].clone(), (SETTLED + READ).as_micros() as u64);
+        let machine = d.plan().roster().slaves[0].clone();
+        let for_us = (SETTLED + READ).as_micros() as u64;
         d.push(0, at_step(FILL, 1), Fault::Process(ProcessFault::Pause { machine, for_us }));
         for nth in 1..=EVICTIONS {
             let cold = Limit { machine: "broker-0".to_owned(), amount: READ.as_micros() as u64, for_us: 30_000_000 };
@@ -92,15 +93,18 @@ fn never_blocked(world: &World) -> Verdict {
 }
 
 async fn neighbours(world: World, plan: Arc<Plan>) -> Verdict {
-    let (stage, mut random) = (Stage::without_workload(&world, &plan).await, choices(&world));
-    let (broker, frozen) = (stage.clients.brokers[0], world.clone());
+    let stage = Stage::without_workload(&world, &plan).await;
+    let mut random = choices(&world);
+    let broker = stage.clients.brokers[0];
+    let frozen = world.clone();
     // The machine's one thread stands still for as long as it waits.
     world.disk(broker).on_blocked(move |time| {
         frozen.later(Duration::ZERO, move |world| world.pause(broker));
         frozen.later(time, move |world| world.resume(broker));
     });
     world.step(FILL);
-    let (mut peer, mut positions) = (stage.peer("cold"), Vec::new());
+    let mut peer = stage.peer("cold");
+    let mut positions = Vec::new();
     let half = peer.ask(half(BACKLOG, 3, None, &mut random)).await?;
     peer.ask(send("Gone", 0, 0)).await?;
     for message in 0..BACKLOG {
@@ -172,7 +176,8 @@ async fn beside_a_greedy_one(world: &World, peer: &mut Peer, mut greedy: Peer, p
         Ok::<_, Violation>(world.now() - began)
     };
     let (all, took) = join(greedy.remote.call_all(&mut pulls, &mut answers, READ * 100), modest).await;
-    let (found, took) = (answers.iter().flatten().filter(|answer| answer.code == response::SUCCESS).count(), took?);
+    let found = answers.iter().flatten().filter(|answer| answer.code == response::SUCCESS).count();
+    let took = took?;
     if all.is_err() || found < answers.len() {
         return Err(Violation::new(SERVED, format!("{found} of {} pulls found their message", answers.len())));
     }
@@ -185,7 +190,9 @@ async fn beside_a_greedy_one(world: &World, peer: &mut Peer, mut greedy: Peer, p
 
 /// Every other kind of request that needs the device.
 async fn other_readers(world: &World, peer: &mut Peer, position: u64, commit: Command) -> Verdict {
-    let (topic, queue, never) = (("topic", TOPIC), ("queueId", "0"), i64::MAX.to_string());
+    let topic = ("topic", TOPIC);
+    let queue = ("queueId", "0");
+    let never = i64::MAX.to_string();
     let key = [topic, ("key", "key-50"), ("maxNum", "8"), ("beginTimestamp", "0"), ("endTimestamp", &never)];
     let requests = [
         Pull { most: 32, tags: Some("tag-50"), ..pull_one(GROUP, 1, 0) }.command(),

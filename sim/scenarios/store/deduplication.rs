@@ -41,9 +41,11 @@ struct Stored {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut operator, mut random) = (Operator::start(&world, &plan).await, world.random("keys"));
+    let mut operator = Operator::start(&world, &plan).await;
+    let mut random = world.random("keys");
     let config = operator.cluster.config.clone();
-    let (window_ms, mut stored) = (config.deduplication_window_ms as i64, Vec::<Stored>::new());
+    let window_ms = config.deduplication_window_ms as i64;
+    let mut stored = Vec::<Stored>::new();
     for _ in 0..160 {
         // In some stretches the window ends first, in others the table is full first.
         world.sleep(Duration::from_millis(if random.chance(100) { random.below(window_ms as u64) } else { 5 })).await;
@@ -58,7 +60,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
             1 => request = request.with("TIMER_DELAY_SEC", 3_000),
             _ => {}
         }
-        let (wall, life) = (operator.wall(), world.incarnation(operator.broker));
+        let wall = operator.wall();
+        let life = world.incarnation(operator.broker);
         let response = operator.call(request.command()).await?;
         let result = ["msgId", "queueId", "queueOffset"].map(|name| response.ext(name).map(str::to_owned));
         let is_repetition = stored.iter().any(|earlier| earlier.result[0] == result[0]);
@@ -70,7 +73,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
             None => !is_repetition,
         };
         if response.code != response::SUCCESS || !is_right {
-            let (code, first) = (response.code, first.map(|first| &first.result));
+            let code = response.code;
+            let first = first.map(|first| &first.result);
             let finding =
                 format!("{key:?} got code {code} and {result:?}; the table should have {first:?}, {age_ms:?} ms old");
             return Err(Violation::new(EXACT, finding));

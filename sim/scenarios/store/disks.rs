@@ -46,7 +46,8 @@ pub const FULL: Scenario = Scenario::new(
     |d| {
         d.flush(&[SyncFlush, AsyncFlush]).consumer(GROUP, 0).producers(1..=1, 200..=200, &[300]);
         d.fault(1..=1, "full", |d| {
-            let (machine, free_kib) = (d.broker(), d.random.below(24));
+            let machine = d.broker();
+            let free_kib = d.random.below(24);
             Fault::Disk(DiskFault::DiskFull { machine, free_kib, for_us: d.random.between(11_000_000, 60_000_000) })
         });
     },

@@ -51,7 +51,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     settings.extra.unwritten_bytes_per_broker = *random.pick(&[16 << 10, 256 << 10]);
     settings.extra.stalled_connection_millis = STALL_PERIOD.as_millis() as u64;
     let [server, client, peers] = ["server", "client", "hoarders"].map(|name| world.add_node(name));
-    let (env, address) = (world.env(server), SocketAddr::new(world.ip(server).into(), BROKER_PORT));
+    let env = world.env(server);
+    let address = SocketAddr::new(world.ip(server).into(), BROKER_PORT);
     let started = world.spawn(server, async move { BrokerHandle::start_with(&env, settings, address).await });
     let _broker =
         started.await.expect("nobody kills it").map_err(|error| Violation::new(SERVED, format!("{error:#}")))?;
@@ -63,7 +64,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     send_and_pull(&mut remote, 0, 16 << 10, limit).await?;
     for _ in 0..hoarders {
         let bytes = if random.chance(500) { pulls(40) } else { begun_frame(random.between(100, 90_000) as usize) };
-        let (after, trickles) = (Duration::from_millis(random.below(5_000)), random.chance(300));
+        let after = Duration::from_millis(random.below(5_000));
+        let trickles = random.chance(300);
         world.spawn(peers, hoard(world.env(peers), after, bytes, trickles));
     }
     for offset in 1..ROUNDS {

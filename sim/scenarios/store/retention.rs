@@ -83,7 +83,8 @@ struct Story {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let (operator, mut random) = (Operator::start(&world, &plan).await, world.random("retention"));
+    let operator = Operator::start(&world, &plan).await;
+    let mut random = world.random("retention");
     let config = operator.cluster.config.clone();
     let mut story = Story { operator, world, config, settled: 0, is_refusing: Some(false), overdue: None };
     story.make_reserved_topic().await?;
@@ -141,17 +142,20 @@ impl Story {
             Some(true) => *random.pick(&[JustBelowForcibly, JustAboveForcibly]),
             _ => *random.pick(&usages),
         };
-        let (hours, is_hour, is_asked) =
-            (random.below(3) as i64, random.chance(200), usage == Low && random.chance(200));
+        let hours = random.below(3) as i64;
+        let is_hour = random.chance(200);
+        let is_asked = usage == Low && random.chance(200);
         self.set_clock(random, hours, is_hour);
         self.set_usage(usage);
-        let (segments, began) = (self.segments(), self.operator.wall());
+        let segments = self.segments();
+        let began = self.operator.wall();
         if is_asked {
             self.operator.cluster.ask(0, Command::request(request::DELETE_EXPIRED_COMMITLOG)).await?;
         }
         self.world.sleep(if is_asked { PASSES + REQUEST_HOLDS } else { PASSES }).await;
 
-        let (first, active) = (*segments.keys().next().expect("the log has a segment"), self.active());
+        let first = *segments.keys().next().expect("the log has a segment");
+        let active = self.active();
         // Forced cleaning may take the reserved message that kept expired segments behind it.
         let expired_until = |from, now| match is_hour || is_asked || usage >= AboveMaxUsed {
             true => self.first_to_keep(&segments.clone().split_off(&from), now),
@@ -192,8 +196,8 @@ impl Story {
 
     /// The first segment that has not expired at `now`, or holds a reserved message.
     fn first_to_keep(&self, segments: &BTreeMap<u64, i64>, now: i64) -> u64 {
-        let (reserved_ms, drive) =
-            (self.config.file_reserved_time as i64 * HOUR_MS, self.world.disk(self.operator.broker));
+        let reserved_ms = self.config.file_reserved_time as i64 * HOUR_MS;
+        let drive = self.world.disk(self.operator.broker);
         let young = segments.iter().find(|(_, modified)| **modified + reserved_ms > now).map(|(base, _)| *base);
         let ledger = drive.ledger();
         let mut reserved = ledger.records.iter().filter(|record| record.topic == RESERVED);
@@ -248,7 +252,8 @@ impl Story {
 
     /// The index files before the newest two end at or above `log_min`, and the oldest begins with the log or before.
     fn index_follows(&self, log_min: u64) -> Verdict {
-        let (drive, directory) = (self.world.disk(self.operator.broker), Path::new(STORE).join("index"));
+        let drive = self.world.disk(self.operator.broker);
+        let directory = Path::new(STORE).join("index");
         let names = drive.peek_names(&directory);
         let Some(oldest) = names.first().filter(|_| names.len() > 2) else { return Ok(()) };
         let header = drive.peek_cached(&directory.join(oldest), 16, 16).expect("it is listed");
@@ -264,7 +269,8 @@ impl Story {
 
     /// The first position and the time of the last write of each segment.
     fn segments(&self) -> BTreeMap<u64, i64> {
-        let (disk, directory) = (disk_of(&self.world, self.operator.broker), Path::new(STORE).join("commitlog"));
+        let disk = disk_of(&self.world, self.operator.broker);
+        let directory = Path::new(STORE).join("commitlog");
         let facts = |name: String| Some((name.parse().ok()?, disk.metadata(&directory.join(name)).ok()?.modified.0));
         self.world.disk(self.operator.broker).peek_names(&directory).into_iter().filter_map(facts).collect()
     }
@@ -288,7 +294,8 @@ impl Story {
 
     fn set_usage(&self, usage: Usage) {
         let space = disk_of(&self.world, self.operator.broker).space(Path::new(STORE)).expect("no fault");
-        let (used, config) = (space.total - space.available, &self.config);
+        let used = space.total - space.available;
+        let config = &self.config;
         let capacity = |used: u64, percent: u32| used * 100 / u64::from(percent);
         self.world.disk(self.operator.broker).set_capacity(match usage {
             Usage::Low => DriveSettings::SSD.capacity,

@@ -93,7 +93,8 @@ const GOES_ON: &str = "a broker makes room for itself";
 const ROOM_WITHIN: Duration = Duration::from_secs(90);
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let (cluster, mut random) = (Cluster::start(&world, &plan).await, world.random("small disk"));
+    let cluster = Cluster::start(&world, &plan).await;
+    let mut random = world.random("small disk");
     let capacity = random.between(500, 700) << 10;
     world.disk(cluster.brokers[0]).set_capacity(capacity);
     // A slave keeps what its master keeps, and has to stay below the limits with that.
@@ -213,7 +214,8 @@ async fn send_timed(cluster: &Cluster, wait: Duration) -> Verdict {
 
 /// Ends the cleaning, and moves the broker's clock by what is `left` of the messages' wait.
 async fn timed_come(cluster: &Cluster, plan: &Plan, left: Duration) -> Verdict {
-    let (world, broker) = (&cluster.world, cluster.brokers[0]);
+    let world = &cluster.world;
+    let broker = cluster.brokers[0];
     world.disk(broker).set_capacity(DriveSettings::SSD.capacity);
     world.shift_clock(broker, left.as_millis() as i64);
     world.sleep(Bounds::of(plan).delivered).await;

@@ -35,7 +35,8 @@ pub const HANDED_BACK_FAILING: Scenario = Scenario::new(
     |d| {
         d.consumer(GROUP, 300).producers(2..=4, 300..=600, &[20]).set("flushConsumerOffsetInterval", 1_000);
         d.fault(1..=2, "failures", |d| {
-            let (machine, count) = (d.broker(), d.random.between(1, 3) as u32);
+            let machine = d.broker();
+            let count = d.random.between(1, 3) as u32;
             Fault::Disk(DiskFault::FailSyncs { machine, count, for_us: d.random.between(4_000_000, 12_000_000) })
         });
     },
@@ -84,7 +85,8 @@ fn stall(d: &mut Draw<'_>) -> Fault {
 }
 
 fn fail(d: &mut Draw<'_>) -> Fault {
-    let (machine, count) = (d.broker(), d.random.between(1, 3) as u32);
+    let machine = d.broker();
+    let count = d.random.between(1, 3) as u32;
     Fault::Disk(DiskFault::FailSyncs { machine, count, for_us: 3_000_000 })
 }
 
@@ -95,7 +97,8 @@ fn cut(d: &mut Draw<'_>) -> Fault {
 async fn freed(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     let workload = Workload::start(&cluster, &plan);
-    let (disk, mut random) = (world.disk(cluster.brokers[0]), world.random("freed"));
+    let disk = world.disk(cluster.brokers[0]);
+    let mut random = world.random("freed");
     begin_faults(&world, &plan);
     world.sleep(Duration::from_millis(random.below(5_000))).await;
     disk.leave_free(random.below(16) << 10);

@@ -135,7 +135,8 @@ fn options(plan: &Plan) -> StoreOptions {
     let mut options = StoreOptions::new("/data/store");
     options.segment_size = config.mapped_file_size_commit_log;
     options.queue_file_size = config.mapped_file_size_consume_queue;
-    (options.index_slots, options.index_entries) = (config.max_hash_slot_num, config.max_index_num);
+    options.index_slots = config.max_hash_slot_num;
+    options.index_entries = config.max_index_num;
     options.max_message_size = config.max_message_size;
     options.flush = if plan.is_sync_flush() { FlushMode::Sync } else { FlushMode::Async };
     options
@@ -147,7 +148,9 @@ async fn run(world: World, plan: Arc<Plan>) -> Verdict {
     world.disk(node).settle();
     let options = options(&plan);
     let work = StoreWork::new(plan.clients.iter().flat_map(|client| client.sends().to_vec()));
-    let (again, lives, config) = (options.clone(), work.clone(), plan.config().unwrap_or_default());
+    let again = options.clone();
+    let lives = work.clone();
+    let config = plan.config().unwrap_or_default();
     world.set_program(node, move |world| {
         let process = StoreProcess::new(world.clone(), node, again.clone(), lives.clone());
         world.spawn(node, process.watched(config.clone()).run());

@@ -30,7 +30,8 @@ pub const DAMAGED: Scenario = Scenario {
 const MESSAGES: u64 = 40;
 
 async fn play(world: World) -> Verdict {
-    let (node, mut random) = (world.add_node("broker"), world.random("damage"));
+    let node = world.add_node("broker");
+    let mut random = world.random("damage");
     fill(&world, node, &mut random).await.map_err(|error| Violation::new("the store opens", error.to_string()))?;
     let log = contents(&world, node, is_log);
     world.power_cut(node);
@@ -62,7 +63,9 @@ async fn play(world: World) -> Verdict {
 
 /// Stores the messages and closes the store. In every other run some writes go astray meanwhile.
 async fn fill(world: &World, node: NodeId, random: &mut Stream) -> anyhow::Result<()> {
-    let (env, disk, astray) = (world.env(node), world.disk(node), random.chance(150));
+    let env = world.env(node);
+    let disk = world.disk(node);
+    let astray = random.chance(150);
     let Opened { mut writer, mut dispatcher, .. } = open(&env, options()).await?;
     let mut tempt = || match random.below(if astray { 60 } else { 1 }) {
         1 => disk.misdirect_writes(1),
@@ -85,7 +88,8 @@ async fn fill(world: &World, node: NodeId, random: &mut Stream) -> anyhow::Resul
 
 /// Flips bits and spoils sectors.
 fn spoil(world: &World, node: NodeId, random: &mut Stream) {
-    let (files, disk) = (contents(world, node, |_| true), world.disk(node));
+    let files = contents(world, node, |_| true);
+    let disk = world.disk(node);
     // In most runs the log is spared, so that all messages have to come back.
     let spares_log = random.chance(900);
     let files: Vec<_> = files.into_iter().filter(|(path, _)| !(spares_log && is_log(path))).collect();

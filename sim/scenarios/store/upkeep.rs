@@ -86,7 +86,8 @@ async fn begin(world: &World, plan: &Plan) -> Result<Cluster, Violation> {
 
 async fn long_stall(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = begin(&world, &plan).await?;
-    let (broker, stall) = (cluster.brokers[0], Duration::from_secs(world.random("stall").between(30, 300)));
+    let broker = cluster.brokers[0];
+    let stall = Duration::from_secs(world.random("stall").between(30, 300));
     world.disk(broker).stall(stall);
     Workload::start(&cluster, &plan);
     world.sleep(stall + SOON).await;
@@ -130,8 +131,10 @@ async fn nameserver_out(world: World, plan: Arc<Plan>) -> Verdict {
     world.restart(node);
     let address = SocketAddr::new(world.ip(node).into(), NAMESERVER_PORT);
     let mut listener = world.env(node).net.listen(address).await.expect("nothing runs there");
-    let (hangs_up, end) = (world.random("outage").chance(500), world.now() + Duration::from_secs(300));
-    let (mut tries, open) = (0, Arc::new(()));
+    let hangs_up = world.random("outage").chance(500);
+    let end = world.now() + Duration::from_secs(300);
+    let mut tries = 0;
+    let open = Arc::new(());
     while world.now() < end {
         let (mut stream, _) = listener.accept().await.expect("no fault");
         tries += 1;
@@ -158,11 +161,13 @@ fn nothing_piles_up(hangs_up: bool, tries: usize, open: usize) -> Verdict {
 
 async fn inherited(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
-    let (broker, directory) = (cluster.brokers[0], Path::new("/data/store/commitlog"));
+    let broker = cluster.brokers[0];
+    let directory = Path::new("/data/store/commitlog");
     world.sleep(SOON).await;
     world.kill(broker);
     world.restart(broker);
-    let (disk, segment) = (world.env(broker).disk, directory.join("0".repeat(20)));
+    let disk = world.env(broker).disk;
+    let segment = directory.join("0".repeat(20));
     let len = disk.metadata(&segment).expect("it is made at the start").len;
     disk.remove_file(&segment).expect("no fault");
     disk.sync_dir(directory).await.expect("no fault");

@@ -24,7 +24,8 @@ pub const SCENARIO: Scenario = Scenario {
     story: "two actors exchange numbers while one of them is killed, cut off and restarted",
     draft: |d| {
         d.fault(3..=3, "faults", |d| {
-            let (machine, us) = ("server".to_owned(), d.random.between(1_000, 3_000_000));
+            let machine = "server".to_owned();
+            let us = d.random.between(1_000, 3_000_000);
             match d.random.below(3) {
                 0 => Fault::Process(ProcessFault::Kill { machine, down_us: us }),
                 1 => Fault::Process(ProcessFault::PowerCut { machine, down_us: us }),
@@ -134,7 +135,8 @@ async fn ask(env: Env, world: World, node: NodeId) -> Result<u64, Violation> {
 }
 
 async fn run(world: World, plan: Arc<Plan>) -> Verdict {
-    let (client, server) = (world.add_node("client"), world.add_node("server"));
+    let client = world.add_node("client");
+    let server = world.add_node("server");
     world.set_program(server, move |world| drop(world.spawn(server, serve(world.env(server)))));
     world.run_program(server);
     begin_faults(&world, &plan);

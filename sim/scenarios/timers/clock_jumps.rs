@@ -44,7 +44,8 @@ const PRECISION_MS: i64 = 1;
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
-    let (bounds, mut random) = (Bounds::of(&plan), world.random("jumps"));
+    let bounds = Bounds::of(&plan);
+    let mut random = world.random("jumps");
     let habits =
         Habits { count: 30, pace_ms: 400, never: 50, silent: 300, twice: 100, contradict: 100, library: false };
     let database = Database::default();
@@ -76,7 +77,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     world.sleep(bounds.delivered + Duration::from_millis(INTERVAL_MS * (CHECKS_MAX + 6))).await;
     cluster.find_all().await;
     find_given_up(&cluster).await?;
-    let (events, timed) = (world.history().events(), world.history().timed());
+    let events = world.history().events();
+    let timed = world.history().timed();
     messages_intact(&events)?;
     acknowledged_kept(&events)?;
     timed_kept(&timed, Duration::ZERO)?;
@@ -117,10 +119,13 @@ impl Jumps {
     fn shown(&self, from: Duration, to: Duration) -> (i64, i64) {
         let at = |moment: Duration, shift: i64| moment.as_millis() as i64 + shift;
         let begins = self.shifts.range(..=from).next_back().map_or(0, |(_, shift)| *shift);
-        let (mut shift, mut least, mut most) = (begins, at(from, begins), at(from, begins));
+        let mut shift = begins;
+        let mut least = at(from, begins);
+        let mut most = at(from, begins);
         for (moment, next) in self.shifts.range(from..=to) {
             for shown in [at(*moment, shift), at(*moment, *next)] {
-                (least, most) = (least.min(shown), most.max(shown));
+                least = least.min(shown);
+                most = most.max(shown);
             }
             shift = *next;
         }

@@ -33,8 +33,10 @@ const MINUTE_MS: i64 = 60_000;
 const IN_ORDER: &str = "due messages keep their order";
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut operator, mut random) = (Operator::start(&world, &plan).await, world.random("partly moved"));
-    let (broker, began) = (operator.broker, operator.wall());
+    let mut operator = Operator::start(&world, &plan).await;
+    let mut random = world.random("partly moved");
+    let broker = operator.broker;
+    let began = operator.wall();
     let segments = || world.disk(broker).peek_names(&Path::new(STORE).join("commitlog"));
     let set_clock = |operator: &Operator, after_ms: i64| world.shift_clock(broker, began + after_ms - operator.wall());
 

@@ -66,7 +66,8 @@ struct Story {
 }
 
 async fn sends(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut story, mut random) = (Story::start(&world, &plan).await, world.random("sends"));
+    let mut story = Story::start(&world, &plan).await;
+    let mut random = world.random("sends");
     story.set("recallMessageEnable=true").await?;
     for _ in 0..3 {
         story.limits().await?;
@@ -83,13 +84,15 @@ async fn sends(world: World, plan: Arc<Plan>) -> Verdict {
 
 async fn far(world: World, plan: Arc<Plan>) -> Verdict {
     const STEP_MS: i64 = DAY_MS / 4;
-    let (mut story, mut random) = (Story::start(&world, &plan).await, world.random("far"));
+    let mut story = Story::start(&world, &plan).await;
+    let mut random = world.random("far");
     let mut handles = Vec::new();
     for step in 0..36 {
         for _ in 0..if step < 6 { 6 } else { 0 } {
             let wait_ms = random.between(DAY_MS as u64, 7 * DAY_MS as u64) as i64;
             let request = story.request().with("TIMER_DELAY_MS", wait_ms);
-            let (message, due) = (request.message, story.operator.wall() + wait_ms);
+            let message = request.message;
+            let due = story.operator.wall() + wait_ms;
             let response = story.accepted(request, wait_ms..=wait_ms + STEP_MS + 10_000).await?;
             handles.push((message, due, response.ext("recallHandle").unwrap_or_default().to_owned()));
         }
@@ -216,9 +219,11 @@ impl Story {
 
     /// Of three messages for one second, the first is recalled in time and the second too late.
     async fn recalls(&mut self, random: &mut Stream) -> Verdict {
-        let (due, mut handles) = (self.operator.wall() / 1_000 * 1_000 + 3_000, Vec::new());
+        let due = self.operator.wall() / 1_000 * 1_000 + 3_000;
+        let mut handles = Vec::new();
         for _ in 0..3 {
-            let (request, wait_ms) = (self.request().with("TIMER_DELIVER_MS", due), due - self.operator.wall());
+            let request = self.request().with("TIMER_DELIVER_MS", due);
+            let wait_ms = due - self.operator.wall();
             let message = request.message;
             let response = self.accepted(request, wait_ms..=wait_ms).await?;
             handles.push((message, response.ext("recallHandle").unwrap_or_default().to_owned()));
@@ -269,7 +274,8 @@ impl Story {
 }
 
 fn compare(record: &RecordView<'_>, request: &Request, times: &RangeInclusive<i64>) -> Result<(), String> {
-    let (text, fields) = (record.properties(), (record.flag(), record.born_timestamp().0, record.reconsume_times()));
+    let text = record.properties();
+    let fields = (record.flag(), record.born_timestamp().0, record.reconsume_times());
     let mut own = request.properties.iter().filter(|(name, _)| *name != "DELAY" && !name.starts_with("TIMER_"));
     if record.queue_id() != request.queue || fields != request.fields() {
         return Err(format!("queue {}; flag, born time and reconsume times {fields:?}", record.queue_id()));

@@ -67,7 +67,8 @@ pub const FULL: Scenario = Scenario::new(
         d.flush(&[SyncFlush, AsyncFlush]).set("recallMessageEnable", true);
         d.consumer(GROUP, 0).producers(1..=2, 80..=120, &[200]).delayed(300).timed(600, 500..=20_000).recalled(100);
         d.faults(0..=1, &["disk_full"]).aimed_fault(1..=1, "full", &[Moment::Delivery], |d| {
-            let (machine, for_us) = (d.broker(), d.random.between(11_000_000, 30_000_000));
+            let machine = d.broker();
+            let for_us = d.random.between(11_000_000, 30_000_000);
             Fault::Disk(DiskFault::DiskFull { machine, free_kib: d.random.below(8), for_us })
         });
     },
@@ -85,7 +86,8 @@ pub const UNREADABLE: Scenario = Scenario::new(
             let count = d.random.between(2, 30) as u32;
             Fault::Disk(DiskFault::ReadErrors(Calls { machine: d.broker(), count, for_us: 1_500_000 }))
         });
-        let (mut random, sending_us) = (d.random("while messages are due"), d.plan().workload_us());
+        let mut random = d.random("while messages are due");
+        let sending_us = d.plan().workload_us();
         d.each_fault(|fault| fault.at_us = random.between(1_000_000, sending_us + 5_000_000));
     },
 )

@@ -50,7 +50,9 @@ struct Story {
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
-    let (asker, random, deletions) = (asker_of(&cluster), world.random("lives"), world.random("deletions"));
+    let asker = asker_of(&cluster);
+    let random = world.random("lives");
+    let deletions = world.random("deletions");
     let mut story = Story { world, cluster, asker, random, deletions, lives: Lives::default() };
     for _ in 0..LIVES {
         story.until_done(Request::MakeTopic(TOPIC.to_owned())).await?;
@@ -87,7 +89,8 @@ impl Story {
 
     /// Deletes the topic: in peace, or while messages come and the broker dies in the middle of it.
     async fn delete(&mut self) -> Verdict {
-        let (world, broker) = (self.world.clone(), self.cluster.brokers[0]);
+        let world = self.world.clone();
+        let broker = self.cluster.brokers[0];
         let mut random = Stream::new(self.deletions.draw(), "deletion");
         let is_deleted = Arc::new(AtomicBool::new(false));
         let senders: Vec<_> = (0..random.below(4)).map(|index| self.send_until(index as u32, &is_deleted)).collect();
@@ -117,7 +120,9 @@ impl Story {
 
     /// Sends over a connection of its own, which makes no topic, and ends with what was acknowledged.
     fn send_until(&self, index: u32, is_deleted: &Arc<AtomicBool>) -> JoinHandle<Vec<Message>> {
-        let (world, is_deleted, mut asker) = (self.world.clone(), Arc::clone(is_deleted), asker_of(&self.cluster));
+        let world = self.world.clone();
+        let is_deleted = Arc::clone(is_deleted);
+        let mut asker = asker_of(&self.cluster);
         self.world.spawn(self.cluster.admin, async move {
             let mut stored = Vec::new();
             for sent in (0..).take_while(|_| !is_deleted.load(Ordering::Relaxed)) {
@@ -152,7 +157,8 @@ impl Story {
 
     async fn send(&mut self) {
         for _ in 0..self.random.below(20) {
-            let (message, queue) = (self.world.next_message(), self.random.below(u64::from(QUEUES)) as u32);
+            let message = self.world.next_message();
+            let queue = self.random.below(u64::from(QUEUES)) as u32;
             let request = Request::Send((TOPIC.to_owned(), queue), message, None);
             if let Some(Answer::Stored(_)) = self.asker.ask(&request, "producer").await {
                 self.lives.stored(message);
@@ -175,7 +181,8 @@ impl Story {
     async fn read(&mut self) -> Verdict {
         let mut found = BTreeSet::new();
         for queue in 0..QUEUES {
-            let (deadline, mut from) = (self.world.now() + WITHIN, 0);
+            let deadline = self.world.now() + WITHIN;
+            let mut from = 0;
             loop {
                 let request = Request::Pull((TOPIC.to_owned(), queue), from, BTreeSet::new());
                 match self.asker.ask(&request, "consumer").await {

@@ -27,7 +27,8 @@ pub(super) fn has_restarted(cluster: &Cluster, life: &mut u64) -> bool {
 
 /// Reaches the mark if the broker restarted between the creation of the journal of `file` and its removal.
 pub(super) fn reach_mark(cluster: &Cluster, file: &str) {
-    let (journal, mut exists) = (format!("{file}.changes"), false);
+    let journal = format!("{file}.changes");
+    let mut exists = false;
     let restarts = cluster.world.noted(cluster.brokers[0], |noted| {
         if matches!(noted.what, "disk create" | "disk remove") && noted.words.ends_with(&journal) {
             exists = noted.what == "disk create";

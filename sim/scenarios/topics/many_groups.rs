@@ -117,7 +117,8 @@ impl Operator<'_> {
 
     /// A deleted group keeps its offsets unless the request says otherwise.
     async fn delete_with_offsets(&self) -> Verdict {
-        let (cluster, queue) = (self.cluster, (TOPIC.to_owned(), 0));
+        let cluster = self.cluster;
+        let queue = (TOPIC.to_owned(), 0);
         let address = format!("{}:{BROKER_PORT}", cluster.world.ip(cluster.brokers[0]));
         let mut asker = Asker::new(&cluster.world, cluster.admin, &address, &cluster.broker_name(0));
         for (group, clean_offset) in [(name(0), false), (name(1), true)] {
@@ -134,7 +135,8 @@ impl Operator<'_> {
 
     /// A group that is asked for is created only if the settings allow it, and never above `groupsMax`.
     async fn limits(&mut self) -> Verdict {
-        let (world, creates) = (&self.cluster.world, self.cluster.config.auto_create_subscription_group);
+        let world = &self.cluster.world;
+        let creates = self.cluster.config.auto_create_subscription_group;
         let room = self.cluster.config.groups_max - self.table().await?.subscription_group_table.len();
         self.update((1..room).map(|number| format!("filler-{number}")).collect(), 16).await?;
         let address = format!("{}:{BROKER_PORT}", world.ip(self.cluster.brokers[0]));

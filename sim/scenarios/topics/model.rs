@@ -183,7 +183,8 @@ impl Lockstep {
 
     /// The broker stops as it is asked to, or is killed, and comes back.
     async fn restart(&mut self, cleanly: bool) -> Verdict {
-        let (world, broker) = (self.world.clone(), self.cluster.brokers[0]);
+        let world = self.world.clone();
+        let broker = self.cluster.brokers[0];
         let died = world.now();
         if cleanly {
             world.ask_to_stop(broker);

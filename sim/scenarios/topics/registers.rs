@@ -110,7 +110,8 @@ impl Client {
         let mut random = self.world.random(&format!("client {}", self.node.0));
         for _ in 0..OPERATIONS {
             self.world.sleep(Duration::from_micros(random.below(100_000))).await;
-            let (topic, group) = (*random.pick(&TOPICS), *random.pick(&GROUPS));
+            let topic = *random.pick(&TOPICS);
+            let group = *random.pick(&GROUPS);
             match random.below(if self.mortal { 4 } else { 8 }) {
                 0 => self.write(topic, Some(1), Request::MakeTopic(topic.to_owned())).await,
                 1 => self.write(topic, None, Request::DeleteTopic(topic.to_owned())).await,

@@ -71,14 +71,17 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::start(&world, &plan).await?;
     make(&stage, PLAIN).await?;
     make(&stage, FIFO).await?;
-    let (app, operator, mut random) =
-        (App::start(&stage), Arc::new(Mutex::new(Operator::default())), world.random("operator"));
+    let app = App::start(&stage);
+    let operator = Arc::new(Mutex::new(Operator::default()));
+    let mut random = world.random("operator");
     world.sleep(Duration::from_secs(5)).await;
     begin_faults(&world, &plan);
     let undo_at = random.chance(250).then(|| world.now() + Duration::from_millis(random.between(1_000, 110_000)));
-    let (late_at, deadline) = (world.now() + Duration::from_millis(random.below(80_000)), world.now() + LIMIT);
+    let late_at = world.now() + Duration::from_millis(random.below(80_000));
+    let deadline = world.now() + LIMIT;
     launch(&stage, &operator);
-    let (mut has_late, mut unseeded_since) = (false, None);
+    let mut has_late = false;
+    let mut unseeded_since = None;
     while operator.lock().unwrap().outcome.is_none() && world.now() < deadline {
         world.sleep(Duration::from_secs(1)).await;
         if world.now() > late_at
@@ -144,23 +147,31 @@ fn kill(world: &World) {
 
 /// Runs the command, and again after each kill or failure. It is killed shortly after some of its lines.
 fn launch(stage: &Stage, operator: &Arc<Mutex<Operator>>) {
-    let (node, operator, connection) =
-        (stage.world.add_node("operator"), Arc::clone(operator), application::connection(stage));
+    let node = stage.world.add_node("operator");
+    let operator = Arc::clone(operator);
+    let connection = application::connection(stage);
     stage.world.set_program(node, move |world| {
-        let (world, operator, connection) = (world.clone(), Arc::clone(&operator), connection.clone());
+        let world = world.clone();
+        let operator = Arc::clone(&operator);
+        let connection = connection.clone();
         world.clone().spawn_local(node, move || async move {
             let random = Arc::new(Mutex::new(world.random(&format!("kills {}", world.incarnation(node)))));
             for _ in 0..5 {
-                let (teller, told, random) = (world.clone(), Arc::clone(&operator), Arc::clone(&random));
+                let teller = world.clone();
+                let told = Arc::clone(&operator);
+                let random = Arc::clone(&random);
                 let note = move |line: &str| {
                     teller.note(node, "history", &[], line);
-                    let (mut told, mut random) = (told.lock().unwrap(), random.lock().unwrap());
+                    let mut told = told.lock().unwrap();
+                    let mut random = random.lock().unwrap();
                     if told.kills < KILLS_MAX && !line.starts_with(' ') && random.chance(400) {
                         told.kills += 1;
                         teller.later(Duration::from_micros(random.below(30_000)), kill);
                     }
                 };
-                let (old, new, undoes) = (broker_name(OLD), broker_name(NEW), operator.lock().unwrap().undoes);
+                let old = broker_name(OLD);
+                let new = broker_name(NEW);
+                let undoes = operator.lock().unwrap().undoes;
                 let words = [
                     &old,
                     "--with",
@@ -204,7 +215,8 @@ async fn watch(stage: &Stage, app: &App, unseeded_since: &mut Option<Duration>) 
     if seen == [Some(false); 3] {
         return Err(Violation::new(WRITABLE, format!("no broker takes sends for {PLAIN}")));
     }
-    let (now, is_paused) = (stage.world.now(), writable(stage, OLD, FIFO).await == Some(false));
+    let now = stage.world.now();
+    let is_paused = writable(stage, OLD, FIFO).await == Some(false);
     let offset = stage.call_master(NEW, requests::query_offset(AWAY, PLAIN, 0, false)).await;
     let is_unseeded = seen[1] == Some(true) && offset.is_some_and(|answer| answer.code == response::QUERY_NOT_FOUND);
     *unseeded_since = is_unseeded.then(|| unseeded_since.unwrap_or(now));

@@ -55,7 +55,8 @@ struct Told {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let (cluster, mut random) = (Cluster::start(&world, &plan).await, world.random("tool"));
+    let cluster = Cluster::start(&world, &plan).await;
+    let mut random = world.random("tool");
     let broker = cluster.brokers[0];
     let tables = tables(&cluster, broker).await.ok_or_else(silent)?;
     let mut told = Told { tables, messages: BTreeMap::new(), forbidden: BTreeSet::new(), setting: None };
@@ -84,9 +85,12 @@ fn silent() -> Violation {
 
 /// Asks until the answer is that it is done. The first time goes wrong, as far as that can be arranged.
 async fn insist(cluster: &Cluster, broker: NodeId, change: &Command, random: &mut Stream) -> Verdict {
-    let (world, disk) = (&cluster.world, cluster.world.disk(broker));
+    let world = &cluster.world;
+    let disk = cluster.world.disk(broker);
     let fail = *random.pick(&[Drive::fail_writes, Drive::fail_renames, Drive::fail_dir_syncs, Drive::fail_syncs]);
-    let (delay, count, dies) = (random.below(3) * random.below(8_000), random.between(1, 3) as u32, random.chance(400));
+    let delay = random.below(3) * random.below(8_000);
+    let count = random.between(1, 3) as u32;
+    let dies = random.chance(400);
     let trouble = async {
         world.sleep(Duration::from_micros(delay)).await;
         match dies {
@@ -122,7 +126,8 @@ fn forbidden(group: &str) -> Command {
 impl Told {
     /// Draws a change, and notes it as done.
     fn change(&mut self, random: &mut Stream) -> Command {
-        let (name, number) = (*random.pick(&NAMES), random.between(1, 4) as i32);
+        let name = *random.pick(&NAMES);
+        let number = random.between(1, 4) as i32;
         match random.below(10) {
             0 | 1 => {
                 self.tables.topics.insert(name.to_owned(), number);

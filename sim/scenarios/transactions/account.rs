@@ -172,7 +172,8 @@ mod tests {
 
     /// Records of one message: `h` half, a digit a back-check, `c` commit, `q` commit to another queue, `g` given up, `o` op.
     fn account(records: &str) -> Result<Account, Violation> {
-        let (mut account, message) = (Account::new(2), 7);
+        let mut account = Account::new(2);
+        let message = 7;
         for letter in records.chars() {
             let offset = account.ends().0;
             let record = match letter {

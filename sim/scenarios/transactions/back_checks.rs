@@ -37,7 +37,8 @@ impl Schedule {
     /// Holds under every fault but those of clocks.
     pub fn is_not_early(&self, transaction: &Transaction) -> Verdict {
         let Some((first, _)) = transaction.checks.first() else { return Ok(()) };
-        let (age, wait) = (first - transaction.prepared_at, self.wait_ms(transaction));
+        let age = first - transaction.prepared_at;
+        let wait = self.wait_ms(transaction);
         // The wall clock and the monotonic clock are rounded separately.
         if age + 2 >= wait {
             return Ok(());
@@ -47,7 +48,8 @@ impl Schedule {
 
     /// Each back-check, and giving up, comes in the first round in which it may. A fault postpones that.
     pub fn is_not_late(&self, transaction: &Transaction) -> Verdict {
-        let (wait, round) = (self.wait_ms(transaction), self.interval_ms + SLACK_MS);
+        let wait = self.wait_ms(transaction);
+        let round = self.interval_ms + SLACK_MS;
         let mut deadline = transaction.prepared_at + wait + round;
         for at in transaction.checks.iter().map(|(at, _)| *at).chain(transaction.ended_at) {
             for fault in &self.faults {
@@ -57,7 +59,8 @@ impl Schedule {
                 }
             }
             if at > deadline {
-                let (message, late) = (transaction.message, at - deadline);
+                let message = transaction.message;
+                let late = at - deadline;
                 return Err(Violation::new(IN_TIME, format!("{message} stayed unchecked for {late} ms too long")));
             }
             deadline = at + round;
@@ -82,7 +85,8 @@ impl Schedule {
         }
         let counted = checks.last().map_or(0, |(_, count)| *count as usize);
         if (checks.len(), talk.asked) != (counted, counted) {
-            let (stored, asked) = (checks.len(), talk.asked);
+            let stored = checks.len();
+            let asked = talk.asked;
             let finding = format!("{message} has {stored} back-checks stored, {counted} counted and {asked} received");
             return Err(Violation::new(HEARD, finding));
         }

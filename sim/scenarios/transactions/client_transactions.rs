@@ -29,8 +29,10 @@ impl Seller {
     }
 
     async fn transact(self, producer: TransactionProducer, mut random: Stream) {
-        let (message, history) = (self.begin(), self.world.history());
-        let (commit, silent) = (random.chance(700), random.chance(self.habits.silent));
+        let message = self.begin();
+        let history = self.world.history();
+        let commit = random.chance(700);
+        let silent = random.chance(self.habits.silent);
         let long = *random.pick(&[1, 50, 2_000, 15_000]);
         let mut ran = false;
         let local = async {

@@ -60,11 +60,13 @@ pub const CUT: Scenario = Scenario {
     story: "SYNC_FLUSH: power cuts keep a committed message and take its op; the commit stands and is not repeated",
     draft: |d| {
         settings(d, SyncFlush).brokers(1..=1);
-        let (machine, mut random) = ("broker-0".to_owned(), d.random("cuts"));
+        let machine = "broker-0".to_owned();
+        let mut random = d.random("cuts");
         for round in 0..4 {
             let event = Moment::Mark("a commit is about to be appended".to_owned());
             let after = |delay_us| Some(Trigger { event: event.clone(), on: None, nth: 1, delay_us, within_us: 0 });
-            let (at_us, down_us) = (round * 3_000_000 + random.below(1_000_000), random.below(300_000));
+            let at_us = round * 3_000_000 + random.below(1_000_000);
+            let down_us = random.below(300_000);
             // The stall keeps the commit unsynced until the power goes.
             d.push(at_us, after(0), Fault::Disk(DiskFault::Stall { machine: machine.clone(), for_us: 100_000 }));
             d.push(at_us, after(20_000), Fault::Process(ProcessFault::TornLog { machine: machine.clone(), down_us }));
@@ -123,7 +125,8 @@ fn settings(d: &mut Draft, flush: FlushDiskType) -> &mut Draft {
 
 fn unruly(world: &World) -> Habits {
     let mut random = world.random("plan");
-    let (count, silent) = (*random.pick(&[30, 50]), *random.pick(&[100, 400]));
+    let count = *random.pick(&[30, 50]);
+    let silent = *random.pick(&[100, 400]);
     Habits { count, pace_ms: 2_000 * SECONDS / count, never: 50, silent, twice: 200, contradict: 200, library: false }
 }
 
@@ -136,7 +139,9 @@ fn failures(d: &mut Draft) {
     });
     d.aimed(0..=1, &["client_dies"], &[Moment::Prepared, Moment::Check]);
     d.aimed_fault(0..=2, "link", &[Moment::Prepared, Moment::Check], |d| {
-        let (seller, broker, for_us) = (d.random.pick(&SELLERS).to_string(), d.broker(), d.us_up_to(8_000));
+        let seller = d.random.pick(&SELLERS).to_string();
+        let broker = d.broker();
+        let for_us = d.us_up_to(8_000);
         Fault::Net(match d.random.below(3) {
             0 => NetFault::Cut { a: seller, b: broker, for_us },
             1 => NetFault::Clog { from: seller, to: broker, for_us },

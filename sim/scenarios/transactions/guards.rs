@@ -44,7 +44,8 @@ pub const GUARDS: Scenario = Scenario {
         });
         if d.random("unsaved").chance(600) {
             // TRANS_CHECK_MAX_TIME_TOPIC cannot be saved when it is first needed, and then the broker dies.
-            let (machine, event) = ("broker-0".to_owned(), Moment::Step(ABANDONED.to_owned()));
+            let machine = "broker-0".to_owned();
+            let event = Moment::Step(ABANDONED.to_owned());
             let after = |delay_us| Some(Trigger { event: event.clone(), on: None, nth: 1, delay_us, within_us: 0 });
             let calls = Calls { machine: machine.clone(), count: 1_000, for_us: 4_500_000 };
             d.push(0, after(0), Fault::Disk(DiskFault::RenameErrors(calls)));
@@ -82,7 +83,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 impl Script {
     async fn first_decision_stands(&mut self) -> Verdict {
         for (first, other) in [(COMMIT, ROLLBACK), (ROLLBACK, COMMIT)] {
-            let (half, neighbour) = (self.prepare(None).await?, self.prepare(None).await?);
+            let half = self.prepare(None).await?;
+            let neighbour = self.prepare(None).await?;
             let misnamed = [
                 ("another offset", Prepared { offset: neighbour.offset, ..half }.end(other)),
                 ("another id", Prepared { message: neighbour.message, ..half }.end(other)),
@@ -122,7 +124,8 @@ impl Script {
     }
 
     async fn immunity_ends(&mut self) -> Verdict {
-        let (early, late) = (self.prepare(Some(2)).await?, self.prepare(Some(2)).await?);
+        let early = self.prepare(Some(2)).await?;
+        let late = self.prepare(Some(2)).await?;
         self.cluster.world.sleep(Duration::from_millis(1_700)).await;
         self.expect("a commit within the immunity time", early.end(COMMIT), SUCCESS).await?;
         self.cluster.world.sleep(Duration::from_millis(400)).await;
@@ -159,7 +162,8 @@ impl Script {
     }
 
     async fn resume(&mut self) -> Verdict {
-        let (world, database) = (self.cluster.world.clone(), Database::default());
+        let world = self.cluster.world.clone();
+        let database = Database::default();
         let seller = Seller::new(&self.cluster, "seller", &database, Habits::default());
         seller.run(0);
         // The seller's local transaction runs, so it has no answer to back-checks.

@@ -38,7 +38,8 @@ pub(super) struct LogReader {
 impl LogReader {
     /// Reads what a process sees.
     pub fn cached(config: &BrokerConfig) -> LogReader {
-        let (account, segment_bytes) = (Account::new(config.transaction_check_max), config.mapped_file_size_commit_log);
+        let account = Account::new(config.transaction_check_max);
+        let segment_bytes = config.mapped_file_size_commit_log;
         LogReader { account, peek: Drive::peek_cached, segment_bytes, position: 0 }
     }
 
@@ -70,7 +71,9 @@ fn record_of(view: &RecordView<'_>) -> Option<Record> {
     if topic == TRANS_OP_HALF_TOPIC {
         return Some(Record::Op { named: named_by_op(view.body()).into_iter().map(|half| half.0).collect() });
     }
-    let (message, offset, text) = (message_of(view).ok()?, view.queue_offset().0, view.properties());
+    let message = message_of(view).ok()?;
+    let offset = view.queue_offset().0;
+    let text = view.properties();
     let number = |name| properties::find(&text, name).and_then(|value| value.parse::<i64>().ok());
     match &*topic {
         TRANS_HALF_TOPIC if number(properties::TRANSACTION_PREPARED_QUEUE_OFFSET).is_some() => {
@@ -108,7 +111,8 @@ pub(super) fn saved_progress(disk: &Drive) -> (u64, u64) {
 
 /// Under SYNC_FLUSH a half message or a decision is synced before a client hears of it.
 pub(super) fn watch_acknowledgements(cluster: &Cluster) {
-    let (world, config) = (cluster.world.clone(), cluster.config.clone());
+    let world = cluster.world.clone();
+    let config = cluster.config.clone();
     let mut logs: Vec<_> =
         cluster.brokers.iter().map(|node| (world.disk(*node), LogReader::durable(&config))).collect();
     cluster.world.history().watch(move |event| {
@@ -137,8 +141,11 @@ pub(super) fn watch_acknowledgements(cluster: &Cluster) {
 
 /// Whenever a broker saves the progress of transactions, everything that it counts on is synced already.
 pub(super) async fn watch_progress(world: World, broker: NodeId, config: BrokerConfig) {
-    let (disk, mut log) = (world.disk(broker), LogReader::durable(&config));
-    let (mut file, mut progress, mut life) = (Vec::new(), (0, 0), world.incarnation(broker));
+    let disk = world.disk(broker);
+    let mut log = LogReader::durable(&config);
+    let mut file = Vec::new();
+    let mut progress = (0, 0);
+    let mut life = world.incarnation(broker);
     loop {
         world.sleep(WATCH_EVERY).await;
         let now = offsets_file(&disk);
@@ -161,7 +168,8 @@ pub(super) async fn watch_progress(world: World, broker: NodeId, config: BrokerC
             continue;
         }
         if let Err(why) = log.account.bears_out(progress) {
-            let (name, (half, op)) = (world.name(broker), progress);
+            let name = world.name(broker);
+            let (half, op) = progress;
             let finding = format!("{name} saved progress at half {half} and op {op}, but {why}");
             return world.violated(Violation::new(PROGRESS, finding));
         }

@@ -88,7 +88,8 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
     cluster.find_all().await;
     find_given_up(&cluster).await?;
     member.stop(&world).await;
-    let (history, all_heard) = (world.history().timed(), strictness == Strictness::AllHeard);
+    let history = world.history().timed();
+    let all_heard = strictness == Strictness::AllHeard;
     let losses = if plan.is_sync_flush() { Vec::new() } else { losses(&cluster) };
     let at_risk = Duration::from_millis(cluster.config.flush_interval_commit_log) + FLUSH_LIMIT + plan.syncs_held_up();
     let is_lost = |(_, event): &Timed| matches!(event, Event::Prepared(message) if !stored.contains(message));
@@ -99,23 +100,31 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
 
 /// Waits until the log has an op for every half message, and the saved progress has passed them all.
 async fn settled(cluster: &Cluster, index: usize) -> Result<Account, Violation> {
-    let (world, config, broker) = (&cluster.world, &cluster.config, cluster.brokers[index]);
-    let (disk, name, mut log) = (world.disk(broker), world.name(broker), LogReader::cached(config));
+    let world = &cluster.world;
+    let config = &cluster.config;
+    let broker = cluster.brokers[index];
+    let disk = world.disk(broker);
+    let name = world.name(broker);
+    let mut log = LogReader::cached(config);
     let rounds = config.transaction_check_interval * (u64::from(config.transaction_check_max) + 2);
     let limit = RECONNECTED + Duration::from_millis(config.transaction_time_out + rounds);
     // Progress waits for a round, for the log's fsync, and then for the next save of the offsets.
     let saves = 4 * config.flush_consumer_offset_interval + config.flush_interval_commit_log;
     let save_limit = Duration::from_millis(2 * config.transaction_check_interval + saves) + 4 * FLUSH_LIMIT;
-    let (began, mut open_at, mut life) = (world.now(), world.now(), 0);
+    let began = world.now();
+    let mut open_at = world.now();
+    let mut life = 0;
     loop {
         world.sleep(LOOK_EVERY).await;
         if std::mem::replace(&mut life, world.incarnation(broker)) != life {
             // Recovery may still truncate the log until the broker responds.
             cluster.ask(index, Command::request(request::GET_BROKER_RUNTIME_INFO)).await?;
-            (log, open_at) = (LogReader::cached(config), world.now());
+            log = LogReader::cached(config);
+            open_at = world.now();
         }
         log.read_on(&disk).map_err(|broken| Violation::new(broken.checker, format!("{name}: {}", broken.finding)))?;
-        let (saved, ends) = (saved_progress(&disk), log.account.ends());
+        let saved = saved_progress(&disk);
+        let ends = log.account.ends();
         let open = log.account.open().next().map(|open| open.message);
         match open {
             Some(message) if world.now() > began + limit => {
@@ -160,7 +169,8 @@ fn judge_checks(cluster: &Cluster, broker: NodeId, account: &Account, database: 
         let fault: Fault = serde_json::from_str(if noted.what == "fault" { &noted.words } else { return None }).ok()?;
         Some(wall(noted.at) - unsynced_ms..wall(noted.at + fault.lasts()))
     });
-    let (timeout_ms, interval_ms) = (cluster.config.transaction_time_out, cluster.config.transaction_check_interval);
+    let timeout_ms = cluster.config.transaction_time_out;
+    let interval_ms = cluster.config.transaction_check_interval;
     let schedule = Schedule { timeout_ms: timeout_ms as i64, interval_ms: interval_ms as i64, faults };
     for transaction in &account.transactions {
         schedule.is_not_early(transaction)?;

@@ -17,9 +17,10 @@ const LINES_MAX: usize = 20;
 
 /// What a plan holds, in few words.
 fn size(plan: &Plan) -> String {
-    let (faults, machines) =
-        (plan.faults.len() + plan.lasting.len(), plan.nameservers + plan.brokers * (1 + plan.slaves));
-    let (sends, clients) = (plan.operations(), plan.clients.len());
+    let faults = plan.faults.len() + plan.lasting.len();
+    let machines = plan.nameservers + plan.brokers * (1 + plan.slaves);
+    let sends = plan.operations();
+    let clients = plan.clients.len();
     let settings = plan.settings.len() + plan.nameserver_settings.len();
     format!("{faults} faults, {sends} sends, {clients} clients, {machines} servers, {settings} settings")
 }
@@ -75,7 +76,8 @@ fn page_of_passing(plan: &Plan, path: &Path) -> anyhow::Result<String> {
     });
     let sibling = siblings.find(|sibling| child_of_plan(&binary, sibling, None).passed);
     let sibling = sibling.with_context(|| format!("in {SIBLINGS} orders of tasks this plan never passes"))?;
-    let (plan_file, page_file) = (path.with_extension("passes.json"), path.with_extension("passes.html"));
+    let plan_file = path.with_extension("passes.json");
+    let page_file = path.with_extension("passes.html");
     files::write(&plan_file, &sibling.text())?;
     let made = Command::new(binary).arg("show").arg(&plan_file).arg("--out").arg(&page_file).output()?;
     let page = files::read(&page_file).map(|page| page.replace(&plan_file.display().to_string(), "PLAN"));

@@ -87,7 +87,8 @@ impl Sweep {
         canaries: BTreeSet<Canary>,
     ) -> anyhow::Result<bool> {
         let binary = std::env::current_exe()?;
-        let (first_seed, lasts) = (seed_of(&commit()), Duration::try_from_secs_f64(minutes * 60.0)?);
+        let first_seed = seed_of(&commit());
+        let lasts = Duration::try_from_secs_f64(minutes * 60.0)?;
         let campaign = Campaign { binary, scenarios, first_seed, lasts, jobs: self.jobs, canaries };
         let known = Mutex::new(BTreeSet::new());
         let summary = campaign.run(&|run| self.report(run, &known), &progress);

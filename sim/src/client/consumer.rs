@@ -83,7 +83,8 @@ impl Consumer {
                 Ok(()) => {}
                 Err(_) => {
                     // As after a rebalance: what is known about the broker is forgotten.
-                    (self.route, self.next) = (None, None);
+                    self.route = None;
+                    self.next = None;
                     self.routes.env().clock.sleep(PAUSE).await;
                 }
             }
@@ -167,7 +168,8 @@ impl Consumer {
     async fn hand_back(&mut self, route: &TopicRouteData, pulled: &Pulled) -> Result<(), ClientError> {
         let level = 1 + (pulled.message % 2) as i32;
         let request = requests::send_back(&self.group, &self.queue.topic, pulled.position, level, Some(self.tries_max));
-        let (group, history): (Arc<str>, _) = (self.group.as_str().into(), self.world.history());
+        let group: Arc<str> = self.group.as_str().into();
+        let history = self.world.history();
         history.add(self.node, Event::HandingBack(group.clone(), pulled.message));
         let answer = self.routes.ask(route, &self.queue.broker, request, CALL_LIMIT).await?;
         if answer.code == response::SUCCESS {
@@ -201,7 +203,8 @@ impl Consumer {
         let mut records = Vec::new();
         for record in iterate(body, BodyCrc::Verify) {
             let message = record.map_err(|error| error.to_string()).and_then(|record| {
-                let (offset, position) = (record.queue_offset().0, record.physical_offset().0);
+                let offset = record.queue_offset().0;
+                let position = record.physical_offset().0;
                 let tried = record.reconsume_times().max(0) as u32;
                 Ok(Pulled { message: message_of(&record)?, offset, position, tried })
             });

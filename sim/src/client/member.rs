@@ -165,7 +165,8 @@ impl Member {
         let asked = self.world.now();
         let min = self.ask(requests::min_offset(&queue.topic, queue.id)).await?;
         let max = self.ask(requests::max_offset(&queue.topic, queue.id)).await?;
-        let (min, max) = (number(&min, "offset")?, number(&max, "offset")?);
+        let min = number(&min, "offset")?;
+        let max = number(&max, "offset")?;
         self.note(Event::Range(queue.clone(), min, max, asked));
         Some((min, max))
     }

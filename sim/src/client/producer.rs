@@ -41,7 +41,8 @@ impl Producer {
     /// A producer of `topic`, which exists or is made by the first send.
     pub fn new(world: World, node: NodeId, nameservers: &[String], topic: &str) -> Producer {
         let env = world.env(node);
-        let (routes, topic) = (Routes::new(env, nameservers), topic.to_owned());
+        let routes = Routes::new(env, nameservers);
+        let topic = topic.to_owned();
         Producer {
             world,
             node,
@@ -120,9 +121,13 @@ impl Producer {
 
     /// Takes a message back when its time has nearly come, or sooner.
     fn recall_later(&self, send: &Send, route: Arc<TopicRouteData>, broker: String, handle: String) {
-        let (world, node, message) = (self.world.clone(), self.node, send.message);
-        let (topic, env) = (self.topic.clone(), self.world.env(self.node));
-        let (wait, nameservers) = (Duration::from_millis(u64::from(send.recall_ms)), self.nameservers.clone());
+        let world = self.world.clone();
+        let node = self.node;
+        let message = send.message;
+        let topic = self.topic.clone();
+        let env = self.world.env(self.node);
+        let wait = Duration::from_millis(u64::from(send.recall_ms));
+        let nameservers = self.nameservers.clone();
         world.clone().spawn(node, async move {
             env.clock.sleep(wait).await;
             let request = requests::recall(&topic, &handle);
@@ -174,7 +179,8 @@ impl Producer {
                 (String::new(), items)
             }
         };
-        let (born_ms, is_batch) = (self.routes.env().clock.now().0, sends.len() > 1);
+        let born_ms = self.routes.env().clock.now().0;
+        let is_batch = sends.len() > 1;
         let request = SendMessage { properties, born_ms, is_batch, ..SendMessage::new(&self.topic, id) }.command(body);
         match sends[0].manner {
             Manner::Oneway => request.oneway(),
@@ -207,7 +213,8 @@ fn queues_used(data: &QueueData) -> i32 {
 /// What an answer says about a message, which lies at the `place` of the queue and offset that it names. Only codes that are
 /// given before anything is stored prove that it is not.
 fn outcome(send: &Send, answer: &Command, place: impl Fn(u32, u64) -> Place) -> Event {
-    let (message, number) = (send.message, |name: &str| answer.ext(name).and_then(|value| value.parse::<u64>().ok()));
+    let message = send.message;
+    let number = |name: &str| answer.ext(name).and_then(|value| value.parse::<u64>().ok());
     match (answer.code, number("queueId").zip(number("queueOffset"))) {
         (response::SUCCESS, Some(_)) if send.timer_ms > 0 && answer.ext("recallHandle").is_some() => {
             Event::TimedFor(message, Duration::from_millis(u64::from(send.timer_ms)))

@@ -30,7 +30,8 @@ pub struct Remote {
 impl Remote {
     /// The server at `address`, not connected yet.
     pub fn new(env: Env, address: impl Into<String>) -> Remote {
-        let (received, chunk) = (Vec::new(), Box::new([0; 8192]));
+        let received = Vec::new();
+        let chunk = Box::new([0; 8192]);
         Remote {
             env,
             address: address.into(),

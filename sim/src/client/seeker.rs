@@ -160,7 +160,8 @@ impl Seeker {
     }
 
     async fn by_time(&mut self, queue: &Queue, timestamp: i64, boundary_type: BoundaryType) -> Option<u64> {
-        let (topic, queue_id) = ((*queue.topic).into(), queue.id as i32);
+        let topic = (*queue.topic).into();
+        let queue_id = queue.id as i32;
         let search = SearchOffsetByTimestamp { topic, queue_id, timestamp, boundary_type };
         self.offset(Command::request(request::SEARCH_OFFSET_BY_TIMESTAMP).with_ext(&search)).await
     }

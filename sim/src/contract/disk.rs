@@ -204,7 +204,8 @@ async fn allocation(place: Place) {
 }
 
 async fn handles_agree(place: Place) {
-    let (first, second) = (open(&place, "a", OpenMode::CreateNew), open(&place, "a", OpenMode::Write));
+    let first = open(&place, "a", OpenMode::CreateNew);
+    let second = open(&place, "a", OpenMode::Write);
     first.write_at(0, b"1-").unwrap();
     second.write_at(1, b"2").unwrap();
     assert_eq!(content(&*first), b"12");
@@ -212,7 +213,8 @@ async fn handles_agree(place: Place) {
 }
 
 async fn len_of_handles(place: Place) {
-    let (first, second) = (open(&place, "a", OpenMode::CreateNew), open(&place, "a", OpenMode::Read));
+    let first = open(&place, "a", OpenMode::CreateNew);
+    let second = open(&place, "a", OpenMode::Read);
     first.write_at(0, b"123").unwrap();
     assert_eq!((first.len().unwrap(), second.len().unwrap()), (3, 3));
 }
@@ -256,7 +258,8 @@ async fn rename_replaces(place: Place) {
 async fn old_handles_stay(place: Place) {
     write(&place, "a", b"new");
     write(&place, "b", b"old");
-    let (old, moved) = (open(&place, "b", OpenMode::Read), open(&place, "a", OpenMode::Write));
+    let old = open(&place, "b", OpenMode::Read);
+    let moved = open(&place, "a", OpenMode::Write);
     place.server.disk.rename(&place.path("a"), &place.path("b")).unwrap();
     moved.write_at(3, b"er").unwrap();
     assert_eq!(content(&*old), b"old");

@@ -142,7 +142,8 @@ async fn nonsense(place: Place) {
 }
 
 async fn free_ports(place: Place) {
-    let ((first, a), (second, b)) = (listen(&place.server).await, listen(&place.server).await);
+    let (first, a) = listen(&place.server).await;
+    let (second, b) = listen(&place.server).await;
     assert!(a != 0 && b != 0 && a != b);
     assert_eq!(first.local_addr().unwrap().port(), a);
     assert_eq!(second.local_addr().unwrap().port(), b);

@@ -18,8 +18,10 @@ fn the_simulated_world_keeps_every_contract() {
     let check = |contract: &'static Contract| {
         (0..5).all(|seed| {
             simulate(seed, |world| async move {
-                let (client, server) = (world.add_node("client"), world.add_node("server"));
-                let (client, server) = (world.env(client), world.env(server));
+                let client = world.add_node("client");
+                let server = world.add_node("server");
+                let client = world.env(client);
+                let server = world.env(server);
                 let directory = PathBuf::from("/contract");
                 server.disk.create_dir_all(&directory).unwrap();
                 let place = Place { server, client, host: "server".to_owned(), directory };

@@ -117,7 +117,8 @@ mod tests {
         for path in ["consumequeue/orders/0/00000000000000000000", "index/20260101000000000", "checkpoint"] {
             assert!(atlas.may_destroy(node, &Path::new("/data/store").join(path)), "{path}");
         }
-        let (main, backup) = ("/data/store/config/topics.json", "/data/store/config/topics.json.bak");
+        let main = "/data/store/config/topics.json";
+        let backup = "/data/store/config/topics.json.bak";
         assert!(atlas.may_destroy(node, Path::new(main)));
         assert!(!atlas.may_destroy(node, Path::new(backup)));
         assert!(atlas.may_destroy(node, Path::new(main)), "again the same one");

@@ -130,7 +130,8 @@ impl Drive {
 
     /// Each step of `work` takes effect at once, and the next one waits for the device.
     pub(super) fn offload(self: Arc<Self>, mut work: BoxFuture<'static, ()>) -> impl Future<Output = ()> {
-        let (mut waiting, mut is_done) = (None::<Sleep>, false);
+        let mut waiting = None::<Sleep>;
+        let mut is_done = false;
         poll_fn(move |cx| loop {
             if let Some(sleep) = &mut waiting {
                 ready!(Pin::new(sleep).poll(cx));

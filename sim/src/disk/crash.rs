@@ -133,7 +133,9 @@ impl Drive {
         for (before, path) in before {
             let ranges = before.zip(content(&path)).map(|(before, after)| before.differences(&after));
             if ranges.as_ref().is_none_or(|ranges| !ranges.is_empty()) {
-                let (at, path, ranges) = (self.trace.now(), path.display().to_string(), ranges.unwrap_or_default());
+                let at = self.trace.now();
+                let path = path.display().to_string();
+                let ranges = ranges.unwrap_or_default();
                 tap::send(|| Observed::Lost { at, node: self.node, path, ranges });
             }
         }

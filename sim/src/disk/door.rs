@@ -64,7 +64,8 @@ impl Disk for SimDisk {
             OpenMode::CreateNew | OpenMode::CreateOrOpen => found?,
         };
         drop(state);
-        let (drive, life) = (self.drive.clone(), self.life.clone());
+        let drive = self.drive.clone();
+        let life = self.life.clone();
         let (id, told) = {
             let inode = lock(&inode);
             // Whoever opens a file hears of a failure that nobody was told of.
@@ -136,7 +137,9 @@ impl Disk for SimDisk {
 
     fn sync_dir(&self, path: &Path) -> BoxFuture<'static, io::Result<()>> {
         let mark = self.life.check().and_then(|()| self.drive.lock().tree.mark(path));
-        let (drive, life, time) = (self.drive.clone(), self.life.clone(), self.drive.sync_time(0));
+        let drive = self.drive.clone();
+        let life = self.life.clone();
+        let time = self.drive.sync_time(0);
         let path = path.to_owned();
         Box::pin(async move {
             let mark = mark?;
@@ -275,7 +278,9 @@ impl File for SimFile {
     }
 
     fn allocate(&self, len: u64) -> BoxFuture<'static, io::Result<()>> {
-        let (drive, life, inode) = (self.drive.clone(), self.life.clone(), self.inode.clone());
+        let drive = self.drive.clone();
+        let life = self.life.clone();
+        let inode = self.inode.clone();
         let allowed = self.check_write();
         let time = self.drive.sync_time(0);
         Box::pin(async move {
@@ -297,8 +302,11 @@ impl File for SimFile {
             let inode = lock(&self.inode);
             (inode.mark(), inode.dirty_bytes())
         };
-        let (drive, life, inode) = (self.drive.clone(), self.life.clone(), self.inode.clone());
-        let (time, told) = (self.drive.sync_time(dirty), self.told.clone());
+        let drive = self.drive.clone();
+        let life = self.life.clone();
+        let inode = self.inode.clone();
+        let time = self.drive.sync_time(dirty);
+        let told = self.told.clone();
         Box::pin(async move {
             life.check()?;
             drive.agenda.sleep(time).await;
@@ -313,7 +321,9 @@ impl File for SimFile {
         if len > lock(&self.inode).cache.len() {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "a mapping beyond the end of the file"));
         }
-        let (drive, life, inode) = (self.drive.clone(), self.life.clone(), self.inode.clone());
+        let drive = self.drive.clone();
+        let life = self.life.clone();
+        let inode = self.inode.clone();
         Ok(Arc::new(SimMapping { drive, life, inode, len: len as usize }))
     }
 }
@@ -381,7 +391,9 @@ impl Mapping for SimMapping {
 
     fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {
         self.check(at, len);
-        let (drive, inode, id) = (self.drive.clone(), self.inode.clone(), lock(&self.inode).id);
+        let drive = self.drive.clone();
+        let inode = self.inode.clone();
+        let id = lock(&self.inode).id;
         let readable = drive.check_sectors(id, at as u64, len);
         let loading = self.drive.clone().offload(Box::pin(async move { drive.read(&inode, at as u64, len) }));
         Box::pin(loading.map(|()| readable))

@@ -123,7 +123,8 @@ fn lost_and_misdirected_writes_show_after_a_reboot() {
 fn calls_fail_as_often_as_they_are_told_to() {
     simulate(1, |world| async move {
         let (node, env) = machine(&world);
-        let (disk, drive) = (env.disk.clone(), world.disk(node));
+        let disk = env.disk.clone();
+        let drive = world.disk(node);
         write(&*disk, "/a", b"0123456789");
         drive.fail_reads(1);
         assert!(read(&*disk, "/a").is_err());
@@ -144,7 +145,8 @@ fn calls_fail_as_often_as_they_are_told_to() {
 fn files_names_and_handles_run_out() {
     simulate(1, |world| async move {
         let (node, env) = machine(&world);
-        let (disk, drive) = (env.disk.clone(), world.disk(node));
+        let disk = env.disk.clone();
+        let drive = world.disk(node);
         write(&*disk, "/a", b"a");
         drive.limit_files(Some(1));
         let first = disk.open(path("/a"), OpenMode::Read).unwrap();

@@ -69,7 +69,8 @@ impl DiskFaults {
         let mut time = time;
         if self.slowness > 1 && now < self.slow_until {
             marks::mattered("slow_disk");
-            let (slowed, left) = (time * self.slowness, self.slow_until - now);
+            let slowed = time * self.slowness;
+            let left = self.slow_until - now;
             time = slowed.min(left) + slowed.saturating_sub(left) / self.slowness;
         }
         if self.burst > 0 && now < self.throttled_until {
@@ -123,7 +124,8 @@ impl Drive {
     pub fn fail_syncs_with(&self, count: u32, pages: FailedPages) {
         self.trace.note(self.node, "disk will fail", &[u64::from(count)], &format!("{pages:?}"));
         let mut state = self.lock();
-        (state.faults.syncs, state.faults.failed_pages) = (count, pages);
+        state.faults.syncs = count;
+        state.faults.failed_pages = pages;
     }
 
     /// The kernel fails to write back what is unsynced, while nobody syncs: the pages are clean and the device has a
@@ -189,21 +191,25 @@ impl Drive {
     pub fn slow_down(&self, times: u32, duration: Duration) {
         self.note_fault("slowness", times);
         let faults = &mut self.lock().faults;
-        (faults.slowness, faults.slow_until) = (times, self.agenda.now() + duration);
+        faults.slowness = times;
+        faults.slow_until = self.agenda.now() + duration;
     }
 
     /// After every `burst` bytes synced the device pauses for a second, as a volume that is out of credits, for `duration`.
     pub fn throttle(&self, burst: u64, duration: Duration) {
         self.note_fault("burst", burst as u32);
         let faults = &mut self.lock().faults;
-        (faults.burst, faults.burst_left, faults.throttled_until) = (burst, burst, self.agenda.now() + duration);
+        faults.burst = burst;
+        faults.burst_left = burst;
+        faults.throttled_until = self.agenda.now() + duration;
     }
 
     /// Syncs say that all is well and do nothing, until this is called with `false`.
     pub fn lie(&self, lying: bool) {
         self.note_fault("lies", u32::from(lying));
         let mut state = self.lock();
-        (state.faults.lies, state.tree.has_lied) = (lying, true);
+        state.faults.lies = lying;
+        state.tree.has_lied = true;
     }
 
     /// Whether it has ever lied, in whichever machine.
@@ -230,14 +236,16 @@ impl Drive {
     pub fn misdirect_writes(&self, count: u32) {
         self.note_fault("misdirected", count);
         let mut state = self.lock();
-        (state.faults.misdirected, state.tree.is_spoiled) = (count, true);
+        state.faults.misdirected = count;
+        state.tree.is_spoiled = true;
     }
 
     /// The next `count` writes that are to reach the device do not. The page cache is right.
     pub fn lose_writes(&self, count: u32) {
         self.note_fault("lost writes", count);
         let mut state = self.lock();
-        (state.faults.lost, state.tree.is_spoiled) = (count, true);
+        state.faults.lost = count;
+        state.tree.is_spoiled = true;
     }
 
     /// One sector of a file cannot be read any more, until it is written again.

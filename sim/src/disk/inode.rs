@@ -247,7 +247,9 @@ impl Inode {
         let versions = self.choose_versions(changes, style, choose);
         let mut image = self.durable.clone();
         let mut seen: BTreeMap<u64, u64> = BTreeMap::new();
-        let (mut lengths_seen, mut length, mut limit) = (0, image.len(), u64::MAX);
+        let mut lengths_seen = 0;
+        let mut length = image.len();
+        let mut limit = u64::MAX;
         for change in changes {
             match *change {
                 Change::SetLen(len) => {
@@ -296,6 +298,7 @@ impl Inode {
 
 /// The sectors of a range, each with the part of the range in it.
 fn sectors(at: u64, len: usize) -> impl Iterator<Item = (u64, u64, u64)> {
-    let (unit, end) = (SECTOR as u64, at + len as u64);
+    let unit = SECTOR as u64;
+    let end = at + len as u64;
     (at / unit..end.div_ceil(unit)).map(move |sector| (sector, at.max(sector * unit), end.min((sector + 1) * unit)))
 }

@@ -40,7 +40,8 @@ impl Pages {
     pub(super) fn write(&mut self, mut at: u64, mut bytes: &[u8]) {
         assert!(at + bytes.len() as u64 <= self.len, "a write beyond the end of the pages");
         while !bytes.is_empty() {
-            let (index, start) = ((at / PAGE as u64) as usize, (at % PAGE as u64) as usize);
+            let index = (at / PAGE as u64) as usize;
+            let start = (at % PAGE as u64) as usize;
             let (now, rest) = bytes.split_at(bytes.len().min(PAGE - start));
             let page = self.pages[index].get_or_insert_with(|| Box::new([0; PAGE]));
             page[start..start + now.len()].copy_from_slice(now);
@@ -55,7 +56,8 @@ impl Pages {
         let mut done = 0;
         while done < len {
             let position = at + done as u64;
-            let (index, start) = ((position / PAGE as u64) as usize, (position % PAGE as u64) as usize);
+            let index = (position / PAGE as u64) as usize;
+            let start = (position % PAGE as u64) as usize;
             let count = (len - done).min(PAGE - start);
             let target = &mut into[done..done + count];
             match &self.pages[index] {
@@ -79,7 +81,8 @@ impl Pages {
         const HOLE: &[u8; PAGE] = &[0; PAGE];
         let mut ranges = Vec::new();
         for (index, (mine, theirs)) in self.pages.iter().zip(&other.pages).enumerate().filter(|(_, (a, b))| a != b) {
-            let (mine, theirs) = (mine.as_deref().unwrap_or(HOLE), theirs.as_deref().unwrap_or(HOLE));
+            let mine = mine.as_deref().unwrap_or(HOLE);
+            let theirs = theirs.as_deref().unwrap_or(HOLE);
             for start in (0..PAGE).step_by(SECTOR) {
                 let differing = || {
                     (start..start + SECTOR).filter(|at| mine[*at] != theirs[*at]).map(|at| (index * PAGE + at) as u64)

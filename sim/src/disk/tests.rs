@@ -49,7 +49,8 @@ fn after_power_cuts<F: std::future::Future<Output = ()>, T: Ord>(
     before: impl Fn(World, NodeId, Env) -> F,
     observe: impl Fn(&dyn Disk) -> T,
 ) -> BTreeSet<T> {
-    let (before, observe) = (&before, &observe);
+    let before = &before;
+    let observe = &observe;
     let seen = |seed| {
         simulate(seed, |world| async move {
             let (node, env) = machine(&world);

@@ -238,7 +238,8 @@ impl Tree {
 
     /// Paths of all files, in order.
     pub(super) fn paths(&self) -> Vec<PathBuf> {
-        let (mut paths, mut open) = (Vec::new(), vec![(0, PathBuf::from("/"))]);
+        let mut paths = Vec::new();
+        let mut open = vec![(0, PathBuf::from("/"))];
         while let Some((id, path)) = open.pop() {
             for (name, entry) in &self.directories[&id].names {
                 match entry {
@@ -279,7 +280,8 @@ impl Tree {
     }
 
     fn forget_unreachable(&mut self) {
-        let (mut directories, mut files) = (BTreeSet::new(), BTreeSet::new());
+        let mut directories = BTreeSet::new();
+        let mut files = BTreeSet::new();
         let mut open = vec![0];
         while let Some(id) = open.pop() {
             if !directories.insert(id) {

@@ -55,7 +55,8 @@ impl Draft {
                 .set("fileReservedTime", 1)
                 .set("deleteWhen", every_hour.join(";"));
         }
-        let (has_failover, is_sync_flush) = (self.plan.failover.is_some(), self.plan.is_sync_flush());
+        let has_failover = self.plan.failover.is_some();
+        let is_sync_flush = self.plan.is_sync_flush();
         if has_failover {
             self.lan();
         }

@@ -61,19 +61,22 @@ pub(super) const KINDS: &[Kind] = &[
 ];
 
 fn clock_drift(d: &mut Draw<'_>) -> Fault {
-    let (machine, most) = (d.machine(), *d.random.pick(&[200, 10_000]));
+    let machine = d.machine();
+    let most = *d.random.pick(&[200, 10_000]);
     let ppm = d.random.between(0, 2 * most) as i64 - most as i64;
     Fault::Clock(ClockFault::ClockDrift { machine, ppm, for_us: d.us_up_to(600_000) })
 }
 
 fn clock_swing(d: &mut Draw<'_>) -> Fault {
-    let (machine, most_ms) = (d.machine(), *d.random.pick(&[20, 1_000, 60_000]));
+    let machine = d.machine();
+    let most_ms = *d.random.pick(&[20, 1_000, 60_000]);
     let period_ms = *d.random.pick(&[1_000, 20_000, 120_000]);
     Fault::Clock(ClockFault::ClockSwing { machine, most_ms, period_ms, for_us: d.us_up_to(120_000) })
 }
 
 fn clock_jump(d: &mut Draw<'_>) -> Fault {
-    let (machine, longest) = (d.machine(), *d.random.pick(&[10, 1_000, 60_000, 3_600_000]));
+    let machine = d.machine();
+    let longest = *d.random.pick(&[10, 1_000, 60_000, 3_600_000]);
     let by_ms = d.random.between(0, 2 * longest) as i64 - longest as i64;
     Fault::Clock(ClockFault::ClockJump { machine, by_ms })
 }

@@ -83,7 +83,8 @@ pub(super) const KINDS: &[Kind] = &[
         name: "lying_disk",
         harm: Harm::Data,
         draw: |d| {
-            let (machine, for_us) = (slave(d), d.us_up_to(10_000));
+            let machine = slave(d);
+            let for_us = d.us_up_to(10_000);
             Fault::Data(DataFault::LyingDisk { machine, for_us, down_us: d.us_up_to(5_000) })
         },
     },
@@ -91,7 +92,8 @@ pub(super) const KINDS: &[Kind] = &[
         name: "disks_swapped",
         harm: Harm::Data,
         draw: |d| {
-            let (machine, other) = (slave(d), slave(d));
+            let machine = slave(d);
+            let other = slave(d);
             Fault::Data(DataFault::DisksSwapped { machine, other, down_us: d.us_up_to(5_000) })
         },
     },
@@ -117,7 +119,9 @@ fn slave(d: &mut Draw<'_>) -> String {
 }
 
 fn derived(d: &mut Draw<'_>, cut: bool) -> Fault {
-    let (machine, number, down_us) = (d.broker(), d.random.below(1_000), d.us_up_to(5_000));
+    let machine = d.broker();
+    let number = d.random.below(1_000);
+    let down_us = d.us_up_to(5_000);
     Fault::Data(match cut {
         true => DataFault::DerivedCut { machine, number, down_us },
         false => DataFault::DerivedLost { machine, number, down_us },

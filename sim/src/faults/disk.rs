@@ -166,7 +166,9 @@ pub(super) const KINDS: &[Kind] = &[
 ];
 
 fn fail_syncs(d: &mut Draw<'_>) -> Fault {
-    let (machine, count, for_us) = (d.broker(), d.random.between(1, 3) as u32, d.us_up_to(3_000));
+    let machine = d.broker();
+    let count = d.random.between(1, 3) as u32;
+    let for_us = d.us_up_to(3_000);
     Fault::Disk(DiskFault::FailSyncs { machine, count, for_us })
 }
 
@@ -179,7 +181,9 @@ fn limit(d: &mut Draw<'_>, amounts: &[u64]) -> Limit {
 }
 
 fn disk_full(d: &mut Draw<'_>) -> Fault {
-    let (machine, free_kib, for_us) = (d.broker(), d.random.below(128), d.us_up_to(60_000));
+    let machine = d.broker();
+    let free_kib = d.random.below(128);
+    let for_us = d.us_up_to(60_000);
     Fault::Disk(DiskFault::DiskFull { machine, free_kib, for_us })
 }
 
@@ -221,7 +225,8 @@ impl DiskFault {
         | DiskFault::NoInodes(Limit { machine, .. })
         | DiskFault::DiskFull { machine, .. }) = self;
         let Some(node) = world.find(machine) else { return false };
-        let (disk, lasts) = (world.disk(node), Duration::from_micros(self.lasts_us()));
+        let disk = world.disk(node);
+        let lasts = Duration::from_micros(self.lasts_us());
         match self {
             DiskFault::Stall { .. } => disk.stall(lasts),
             DiskFault::SlowDisk(limit) => disk.slow_down(limit.amount as u32, lasts),

@@ -69,17 +69,20 @@ pub(super) const KINDS: &[Kind] = &[
 ];
 
 fn cut(d: &mut Draw<'_>) -> Fault {
-    let ((a, b), for_us) = (d.pair(), d.us_up_to(60_000));
+    let (a, b) = d.pair();
+    let for_us = d.us_up_to(60_000);
     Fault::Net(NetFault::Cut { a, b, for_us })
 }
 
 fn cut_one_way(d: &mut Draw<'_>) -> Fault {
-    let ((from, to), for_us) = (d.pair(), d.us_up_to(60_000));
+    let (from, to) = d.pair();
+    let for_us = d.us_up_to(60_000);
     Fault::Net(NetFault::CutOneWay { from, to, for_us })
 }
 
 fn clog(d: &mut Draw<'_>) -> Fault {
-    let ((from, to), for_us) = (d.pair(), d.us_up_to(10_000));
+    let (from, to) = d.pair();
+    let for_us = d.us_up_to(10_000);
     Fault::Net(NetFault::Clog { from, to, for_us })
 }
 

@@ -110,7 +110,8 @@ pub(super) const KINDS: &[Kind] = &[
         name: "stutter",
         harm: Harm::Delay,
         draw: |d| {
-            let (machine, step_us) = (d.server(), d.us_up_to(1_000));
+            let machine = d.server();
+            let step_us = d.us_up_to(1_000);
             Fault::Process(ProcessFault::Stutter { machine, step_us, times: d.random.between(2, 20) as u32 })
         },
     },
@@ -128,7 +129,9 @@ pub(super) const KINDS: &[Kind] = &[
 ];
 
 fn crash_loop(d: &mut Draw<'_>) -> Fault {
-    let (machine, times, life_us) = (d.server(), d.random.between(2, 4) as u32, d.us_up_to(1_000));
+    let machine = d.server();
+    let times = d.random.between(2, 4) as u32;
+    let life_us = d.us_up_to(1_000);
     Fault::Process(ProcessFault::CrashLoop { machine, times, life_us })
 }
 
@@ -203,7 +206,8 @@ impl ProcessFault {
                 !brokers.is_empty()
             }
             ProcessFault::Stutter { machine, step_us, times } => node(machine).is_some_and(|node| {
-                let (step, incarnation) = (Duration::from_micros(*step_us), world.incarnation(node));
+                let step = Duration::from_micros(*step_us);
+                let incarnation = world.incarnation(node);
                 for time in 0..*times {
                     world.later(step * 2 * time, move |world| {
                         if world.is_alive(node) && world.incarnation(node) == incarnation {
@@ -219,7 +223,8 @@ impl ProcessFault {
                 let asked = world.is_alive(node) && world.ask_to_stop(node);
                 if asked {
                     marks::mattered("clean_stop");
-                    let (world, down_us) = (world.clone(), *down_us);
+                    let world = world.clone();
+                    let down_us = *down_us;
                     madsim::task::spawn(stop_and_cut(world, node, down_us));
                 }
                 asked
@@ -257,7 +262,8 @@ fn boot_later(world: &World, node: crate::world::NodeId, us: u64) {
 
 /// Waits until the process that was asked to stop has done so, or for too long, and cuts the power.
 async fn stop_and_cut(world: World, node: crate::world::NodeId, down_us: u64) {
-    let (deadline, incarnation) = (world.now() + STOP_LIMIT, world.incarnation(node));
+    let deadline = world.now() + STOP_LIMIT;
+    let incarnation = world.incarnation(node);
     while !world.has_stopped(node) && world.incarnation(node) == incarnation {
         if world.now() > deadline {
             return world.violated(crate::checkers::Violation::new("a broker stops cleanly", "it does not end"));

@@ -42,7 +42,8 @@ pub(super) const KINDS: &[Kind] = &[
     kind("stale_names", |d| Fault::Site(SiteFault::StaleNames { restart: d.random.chance(600), for_us: seconds(d) })),
     kind("cut_from_servers", |d| Fault::Site(SiteFault::CutFromServers { machine: d.broker(), for_us: seconds(d) })),
     kind("disk_fills", |d| {
-        let (machine, percent) = (d.broker(), *d.random.pick(&[87, 94, 100]));
+        let machine = d.broker();
+        let percent = *d.random.pick(&[87, 94, 100]);
         Fault::Site(SiteFault::DiskFills { machine, percent, for_us: seconds(d) })
     }),
 ];
@@ -89,7 +90,9 @@ impl SiteFault {
             }
             SiteFault::DiskFills { machine, percent, .. } => {
                 let Some(node) = world.find(machine) else { return false };
-                let (there, percent, ends) = (world.clone(), *percent, world.now() + lasts);
+                let there = world.clone();
+                let percent = *percent;
+                let ends = world.now() + lasts;
                 world.excuse(node);
                 world.spawn_here(async move {
                     fill(&there, node, percent).await;
@@ -109,7 +112,8 @@ fn named(world: &World, prefix: &str) -> Vec<NodeId> {
 
 /// Leaves a machine's disk so full, until the world is healed. Another fault of that disk can prevent it.
 pub(crate) async fn fill(world: &World, node: NodeId, percent: u64) {
-    let (disk, path) = (disk_of(world, node), Path::new("/foreign"));
+    let disk = disk_of(world, node);
+    let path = Path::new("/foreign");
     let Ok(file) = disk.open(path, OpenMode::CreateOrOpen) else { return };
     let Ok(space) = file.allocate(FOREIGN_BYTES).await.and_then(|()| disk.space(path)) else { return };
     world.disk(node).set_capacity((space.total - space.available) * 100 / percent.max(1));

@@ -35,7 +35,8 @@ fn unsynced_last_record(drive: &Drive) -> Option<(PathBuf, u64, Vec<u8>)> {
     let log = Path::new(STORE).join("commitlog");
     let (path, at, record) = drive.peek_names(&log).into_iter().rev().find_map(|name| {
         let path = log.join(name);
-        let (bytes, mut last) = (drive.peek_cached(&path, 0, usize::MAX)?, 0..0);
+        let bytes = drive.peek_cached(&path, 0, usize::MAX)?;
+        let mut last = 0..0;
         while let Ok(Parsed::Record(view)) = parse(&bytes[last.end..], BodyCrc::Verify) {
             last = last.end..last.end + view.bytes().len();
         }

@@ -403,7 +403,8 @@ impl Way {
 
 impl Pair {
     fn nodes(&self, world: &World) -> Option<(NodeId, NodeId)> {
-        let (a, b) = (world.find(&self.a)?, world.find(&self.b)?);
+        let a = world.find(&self.a)?;
+        let b = world.find(&self.b)?;
         (a != b).then_some((a, b))
     }
 }
@@ -463,8 +464,10 @@ impl Shaped {
         let chosen: Vec<NodeId> = nodes.iter().filter(|_| random.below(2) == 0).copied().collect();
         let half = self.for_us / 2;
         for node in &chosen {
-            let (node, nodes) = (*node, nodes.clone());
-            let (begin, end) = (random.below(half + 1), half + random.below(half + 1));
+            let node = *node;
+            let nodes = nodes.clone();
+            let begin = random.below(half + 1);
+            let end = half + random.below(half + 1);
             let links = move || {
                 let others = nodes.clone().into_iter().filter(move |other| *other != node);
                 others.flat_map(move |other| [(node, other), (other, node)])
@@ -487,7 +490,9 @@ impl FramesOf {
     }
 
     fn hit(&self, world: &World, frames: Frames, fault: FrameFault, kind: &'static str) -> bool {
-        let (codes, per_mille, left) = (self.codes.clone(), self.per_mille, self.count);
+        let codes = self.codes.clone();
+        let per_mille = self.per_mille;
+        let left = self.count;
         let rule = FrameRule { from: None, to: None, frames, codes, fault, per_mille, left, kind };
         world.network().add_frame_rule(rule.clone());
         world.later(Duration::from_micros(self.for_us), move |world| world.network().remove_frame_rule(&rule));

@@ -81,7 +81,8 @@ impl Machine<'_> {
     fn check(&self, hindered: Hindered<'_>) -> Verdict {
         // What retention moves to the timer holds up the deliveries behind it.
         let has_moves = self.records.iter().any(|record| record.origin.is_some() && record.topic == TIMER_TOPIC);
-        let (mut last_copies, mut last_of_series) = (BTreeMap::new(), BTreeMap::new());
+        let mut last_copies = BTreeMap::new();
+        let mut last_of_series = BTreeMap::new();
         for copy in self.records.iter().filter(|record| record.topic != TIMER_TOPIC) {
             let (Some(index), process) = (copy.origin, &self.processes[copy.process]) else { continue };
             let (origin, Some(config)) = (&self.records[index], &process.config) else { continue };
@@ -164,7 +165,8 @@ impl Machine<'_> {
         if !(had_time || stopped_at.is_some()) || hindered(process, first.written_at, stopped_at.unwrap_or(until)) {
             return Ok(());
         }
-        let (first_at, second_at) = (first.written_at, second.written_at);
+        let first_at = first.written_at;
+        let second_at = second.written_at;
         let finding = format!(
             "{first} was written at {first_at:.3?} and again at {second_at:.3?}; progress is saved within {limit:?}"
         );
@@ -194,11 +196,16 @@ mod tests {
         let ms = Duration::from_millis;
         let mut records = vec![Record::default(); 2 + copies.len()];
         for (offset, origin) in records[..2].iter_mut().enumerate() {
-            (origin.topic, origin.offset) = (SCHEDULE_TOPIC.to_owned(), offset as u64);
+            origin.topic = SCHEDULE_TOPIC.to_owned();
+            origin.offset = offset as u64;
         }
         for (copy, (origin, at_ms, process)) in records[2..].iter_mut().zip(*copies) {
-            (copy.topic, copy.origin, copy.process) = ("orders".to_owned(), Some(*origin), *process);
-            (copy.written_at, copy.wall, copy.durable_at) = (ms(*at_ms), Millis(*at_ms as i64), Some(ms(*at_ms)));
+            copy.topic = "orders".to_owned();
+            copy.origin = Some(*origin);
+            copy.process = *process;
+            copy.written_at = ms(*at_ms);
+            copy.wall = Millis(*at_ms as i64);
+            copy.durable_at = Some(ms(*at_ms));
         }
         let config = Some(Arc::new(BrokerConfig::default()));
         let starts = vec![ms(0), ms(end_ms + 1)];

@@ -19,7 +19,8 @@ pub(crate) struct Records<'a>(BTreeMap<Message, Vec<&'a Record>>);
 
 impl<'a> Records<'a> {
     pub fn new(all: impl Iterator<Item = &'a Record>) -> Records<'a> {
-        let (mut records, mut timed) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
+        let mut records = BTreeMap::<_, Vec<_>>::new();
+        let mut timed = BTreeMap::new();
         for record in all {
             let mut message = record.message;
             if let Some(key) = (record.topic == TIMER_TOPIC).then(|| record.property(UNIQ_KEY)).flatten() {
@@ -113,8 +114,11 @@ mod tests {
 
     fn record(topic: &str, message: Message, properties: &str, durable_ms: Option<u64>) -> Record {
         let mut record = Record::default();
-        (record.topic, record.message, record.properties) = (topic.to_owned(), message, properties.to_owned());
-        (record.written_at, record.durable_at) = (ms(5), durable_ms.map(ms));
+        record.topic = topic.to_owned();
+        record.message = message;
+        record.properties = properties.to_owned();
+        record.written_at = ms(5);
+        record.durable_at = durable_ms.map(ms);
         record
     }
 
@@ -157,7 +161,8 @@ mod tests {
 
     #[test]
     fn only_what_was_unsynced_at_a_crash_is_excused() {
-        let (log, history) = (log(), [(ms(6), acknowledged(1)), (ms(6), acknowledged(4))]);
+        let log = log();
+        let history = [(ms(6), acknowledged(1)), (ms(6), acknowledged(4))];
         let amended = |crash_ms| {
             let crashes = [ms(crash_ms)];
             without_lost(&history, &Records::new(log.iter()), &at_risk(&log, &crashes).collect::<Vec<_>>())

@@ -15,7 +15,8 @@ pub fn only_oldest_expire(history: &[Event]) -> Verdict {
     let found = history.iter().filter(|event| matches!(event, Event::Found(..)));
     let found: BTreeSet<_> = found.map(|event| (event.message(), event.place())).collect();
     let mut began: BTreeMap<Message, Option<Message>> = BTreeMap::new();
-    let (mut first_kept, mut last_gone) = (None, None);
+    let mut first_kept = None;
+    let mut last_gone = None;
     for event in history {
         match event {
             Event::Sending(message) => drop(began.insert(*message, first_kept)),

@@ -91,7 +91,8 @@ mod tests {
     fn sight(offset: u64, change: fn(&mut Sight)) -> Sight {
         let keys = vec![format!("unique-{offset}"), "shared".to_owned()];
         let record = Record { offset, position: offset * 100, stored: offset as i64 * 10, keys };
-        let (by_keys, by_id) = (vec![vec![record.clone()]; 2], Some(record.clone()));
+        let by_keys = vec![vec![record.clone()]; 2];
+        let by_id = Some(record.clone());
         let stored_before = Some(record.stored - 10);
         let mut sight = Sight { record, stored_before, by_keys, by_id, first_since: offset, last_before: offset - 1 };
         change(&mut sight);

@@ -46,7 +46,8 @@ pub(crate) const LAST_STOP: &str = "the run ends";
 pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
     let roster = plan.roster();
     let nodes = |names: &[String]| names.iter().filter_map(|name| world.find(name)).collect::<Vec<_>>();
-    let (brokers, nameservers) = (nodes(&[roster.brokers, roster.slaves].concat()), nodes(&roster.nameservers));
+    let brokers = nodes(&[roster.brokers, roster.slaves].concat());
+    let nameservers = nodes(&roster.nameservers);
     let spoiled = world.has_spoiled_data();
     follow(&as_promised(world, plan, &brokers, spoiled))?;
     world.lesser_violation().map_or(Ok(()), Err)?;

@@ -63,7 +63,8 @@ mod tests {
 
     /// `begin MEMBER QUEUE OFFSET`, `done CALL`, `fail CALL`; calls count from 1, and member 9 is away.
     fn check(story: &&str) -> Result<(), Violation> {
-        let (mut ownership, mut places) = (Ownership::default(), Vec::new());
+        let mut ownership = Ownership::default();
+        let mut places = Vec::new();
         for (word, numbers) in story.split(", ").filter_map(|step| step.split_once(' ')) {
             let numbers: Vec<u32> = numbers.split(' ').map(|number| number.parse().unwrap()).collect();
             if let [member, queue, offset] = numbers[..] {

@@ -33,7 +33,8 @@ fn are_bounded(machine: &str, attempts: &[(Duration, u64)], clients: usize) -> V
     attempts.iter().for_each(|(at, port)| by_port.entry(*port).or_default().push(*at));
     for (port, times) in by_port {
         if let Some(burst) = times.windows(most + 1).find(|burst| burst[most] - burst[0] < WINDOW) {
-            let (from, to) = (burst[0].as_secs_f64(), burst[most].as_secs_f64());
+            let from = burst[0].as_secs_f64();
+            let to = burst[most].as_secs_f64();
             let finding =
                 format!("{machine} connects to port {port} {} times from {from:.3} to {to:.3} s", burst.len());
             return Err(Violation::new("nobody connects without a pause", finding));

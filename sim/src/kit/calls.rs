@@ -28,7 +28,8 @@ pub fn handle_of(message: &Message) -> &str {
 pub fn message(topic: &str, number: u64, change: impl FnOnce(&mut SystemProperties)) -> Message {
     let mut system = SystemProperties { message_id: id_of(number), ..Default::default() };
     change(&mut system);
-    let (topic, body) = (Resource::named(topic), body_of(number, 20).into());
+    let topic = Resource::named(topic);
+    let body = body_of(number, 20).into();
     Message { topic, system_properties: Some(system), body, ..Message::default() }
 }
 
@@ -75,7 +76,8 @@ pub fn change(group: &str, topic: &str, handle: &str, for_ms: u64) -> ChangeInvi
 
 /// Makes a message a dead letter.
 pub fn give_up(group: &str, topic: &str, handle: &str) -> ForwardToDeadLetterQueueRequest {
-    let (group, topic) = (Resource::named(group), Resource::named(topic));
+    let group = Resource::named(group);
+    let topic = Resource::named(topic);
     ForwardToDeadLetterQueueRequest { group, topic, receipt_handle: handle.to_owned(), ..Default::default() }
 }
 

@@ -23,13 +23,15 @@ pub(crate) fn crash(d: &mut Draw<'_>) -> Fault {
 
 /// One of the members dies, or master and slave do not hear each other.
 pub(crate) fn trouble(d: &mut Draw<'_>) -> Fault {
-    let (machine, for_us) = (d.member(), d.us_up_to(40_000));
+    let machine = d.member();
+    let for_us = d.us_up_to(40_000);
     match d.random.below(4) {
         0 => Fault::Process(ProcessFault::Kill { machine, down_us: for_us }),
         1 => Fault::Process(ProcessFault::PowerCut { machine, down_us: for_us }),
         2 => Fault::Process(ProcessFault::Pause { machine, for_us }),
         _ => {
-            let (a, b) = (d.broker(), d.random.pick(&d.roster.slaves).clone());
+            let a = d.broker();
+            let b = d.random.pick(&d.roster.slaves).clone();
             Fault::Net(NetFault::Cut { a, b, for_us })
         }
     }

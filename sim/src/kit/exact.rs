@@ -29,7 +29,8 @@ pub(crate) fn at_step(step: &str, nth: u32) -> Option<Trigger> {
 pub(crate) fn crashes(draft: &mut Draft, points: u32, per_mille: u64) {
     let mut random = draft.random("crashes");
     for nth in 1..=points {
-        let (machine, down_us) = ("broker-0".to_owned(), random.between(20_000, 500_000));
+        let machine = "broker-0".to_owned();
+        let down_us = random.between(20_000, 500_000);
         let fault = match random.below(4) {
             0 => ProcessFault::Kill { machine, down_us },
             1 => ProcessFault::CleanStop { machine, down_us },
@@ -81,8 +82,10 @@ impl Stage {
 
     /// Lets the plan take the broker down, and waits until it is back. All connections are dead after a restart.
     pub async fn crash_point(&self) -> Result<Option<Restart>, Violation> {
-        let (world, broker) = (&self.world, self.clients.brokers[0]);
-        let (down_at, life) = (world.now(), world.incarnation(broker));
+        let world = &self.world;
+        let broker = self.clients.brokers[0];
+        let down_at = world.now();
+        let life = world.incarnation(broker);
         world.step(CRASH_POINT);
         world.sleep(Duration::from_millis(2)).await;
         if world.is_serving(broker) && world.incarnation(broker) == life {

@@ -89,7 +89,9 @@ impl Operator {
     /// Kills the broker, stops it, or cuts its power if that takes nothing; then waits until it serves again.
     pub async fn restart(&mut self, plan: &Plan, random: &mut Stream) -> Verdict {
         let world = &self.cluster.world;
-        let (machine, down_us, life) = (world.name(self.broker), 1_000, world.incarnation(self.broker));
+        let machine = world.name(self.broker);
+        let down_us = 1_000;
+        let life = world.incarnation(self.broker);
         let fault = match random.below(3) {
             0 => ProcessFault::CleanStop { machine, down_us },
             1 if plan.is_sync_flush() => ProcessFault::PowerCut { machine, down_us },

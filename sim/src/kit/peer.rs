@@ -98,7 +98,8 @@ impl Peer {
 
     /// A client that asks `locate` for the broker's address now and before each retry.
     pub fn following(world: &World, node: NodeId, locate: impl Fn() -> String + Send + Sync + 'static) -> Peer {
-        let (name, remote) = (world.name(node), Remote::new(world.env(node), locate()));
+        let name = world.name(node);
+        let remote = Remote::new(world.env(node), locate());
         Peer { name, remote, world: world.clone(), node, locate: Box::new(locate), retry: Retry::never(CALL_LIMIT) }
     }
 

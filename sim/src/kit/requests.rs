@@ -116,7 +116,8 @@ pub struct Pull<'a> {
 impl<'a> Pull<'a> {
     /// For up to 32 messages of any tag, without waiting or committing.
     pub fn new(group: &'a str, topic: &'a str, queue: u32, from: u64) -> Self {
-        let (tags, expression_type) = (Some("*"), None);
+        let tags = Some("*");
+        let expression_type = None;
         Pull { group, topic, queue, from, most: 32, tags, expression_type, sub_version: 0, commit: None, hold: None }
     }
 
@@ -175,7 +176,8 @@ pub fn make_topic(topic: &str, queues: u32) -> Command {
 
 /// [`make_topic`] with the optional fields that mqadmin fills in.
 pub fn make_topic_as_mqadmin(topic: &str, queues: u32) -> Command {
-    let (default_topic, topic_filter_type) = (Some("TBW102".into()), Some("SINGLE_TAG".into()));
+    let default_topic = Some("TBW102".into());
+    let topic_filter_type = Some("SINGLE_TAG".into());
     put_topic(&UpdateAndCreateTopic { default_topic, topic_filter_type, ..topic_header(topic, queues) })
 }
 
@@ -233,7 +235,9 @@ pub fn max_offset(topic: &str, queue: u32) -> Command {
 
 /// Resets a group to `offset`, or else to `timestamp`. Queue -1 means all queues.
 pub fn reset(group: &str, topic: &str, queue: i32, offset: Option<u64>, timestamp: i64) -> Command {
-    let (group, topic, offset) = (group.into(), topic.into(), offset.map(|offset| offset as i64));
+    let group = group.into();
+    let topic = topic.into();
+    let offset = offset.map(|offset| offset as i64);
     let header = ResetOffset { topic, group, timestamp, is_force: true, queue_id: queue, offset };
     Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&header)
 }

@@ -42,10 +42,12 @@ impl Script {
 
     /// The story has reached a step. Returns when the last of its faults has struck, and says whether there was one.
     pub(crate) async fn step(&mut self, name: &'static str, roles: &[(&str, NodeId)]) -> bool {
-        let (world, reached) = (&self.world, self.world.now());
+        let world = &self.world;
+        let reached = self.world.now();
         world.step(name);
         self.steps.push(name);
-        let (event, nth) = (Moment::Step(name.to_owned()), self.steps.iter().filter(|step| **step == name).count());
+        let event = Moment::Step(name.to_owned());
+        let nth = self.steps.iter().filter(|step| **step == name).count();
         let mut has_struck = false;
         for (trigger, fault) in self.faults.iter().filter(|(it, _)| it.event == event && it.nth as usize == nth) {
             world.sleep((reached + Duration::from_micros(trigger.delay_us)).saturating_sub(world.now())).await;
@@ -118,7 +120,8 @@ pub(crate) fn hold_log() -> Fault {
 
 /// The first master dies, hangs, or is cut off from all other servers.
 pub(crate) fn master_is_lost(d: &mut Draft, step: &str, within_us: u64) {
-    let (mut random, roster) = (d.random("master is lost"), d.plan().roster());
+    let mut random = d.random("master is lost");
+    let roster = d.plan().roster();
     let delay_us = random.below(within_us.max(1));
     let faults = match random.below(5) {
         0 | 1 => vec![crash(MASTER, &mut random)],

@@ -64,7 +64,8 @@ mod tests {
 
     #[test]
     fn overlapping_calls_are_one_busy_period() {
-        let (mut activity, ms) = (Activity::default(), Duration::from_millis);
+        let mut activity = Activity::default();
+        let ms = Duration::from_millis;
         activity.begin(ms(10));
         activity.begin(ms(15));
         activity.end(ms(20));

@@ -185,14 +185,17 @@ impl Ledger {
             if !self.present.contains_key(&position) {
                 self.enter(Record { position, bytes: own.to_vec(), ..template.clone() }, view);
             }
-            (position, bytes) = (position + own.len() as u64, if is_filler { &[] } else { rest });
+            position += own.len() as u64;
+            bytes = if is_filler { &[] } else { rest };
         }
     }
 
     fn enter(&mut self, mut record: Record, view: Option<RecordView<'_>>) {
         if let Some(view) = view {
-            (record.topic, record.properties) = (view.topic().into_owned(), view.properties().into_owned());
-            (record.queue_id, record.offset) = (view.queue_id() as u32, view.queue_offset().0);
+            record.topic = view.topic().into_owned();
+            record.properties = view.properties().into_owned();
+            record.queue_id = view.queue_id() as u32;
+            record.offset = view.queue_offset().0;
             record.message = view.body().first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
             record.store_time = view.store_timestamp();
             if record.property(properties::REAL_TOPIC).is_some() {

@@ -30,11 +30,12 @@ pub(super) struct Tap {
 
 /// `disk` with a tap, for a process that starts now.
 pub(super) fn on(disk: Arc<dyn Disk>, world: &World, node: NodeId, config: &BrokerConfig) -> Arc<dyn Disk> {
-    let (drive, config) = (world.disk(node), Arc::new(config.clone()));
+    let drive = world.disk(node);
+    let config = Arc::new(config.clone());
     let process = {
         let mut ledger = drive.ledger();
-        let (unsynced, has) =
-            (ledger.unsynced.len(), |name| disk.exists(&Path::new(&config.store_path_root_dir).join(name)));
+        let unsynced = ledger.unsynced.len();
+        let has = |name| disk.exists(&Path::new(&config.store_path_root_dir).join(name));
         ledger.forget_lost(&drive);
         sometimes!(unsynced > 0, "a process died with records that were not synced");
         sometimes!(ledger.unsynced.len() < unsynced, "a crash took records that were not synced");
@@ -45,7 +46,8 @@ pub(super) fn on(disk: Arc<dyn Disk>, world: &World, node: NodeId, config: &Brok
         ledger.processes.push(Process { started_at: world.now(), config: unchanged, ..Process::default() });
         ledger.processes.len() - 1
     };
-    let (root, clock) = (PathBuf::from(&config.store_path_root_dir), world.oscillator(node));
+    let root = PathBuf::from(&config.store_path_root_dir);
+    let clock = world.oscillator(node);
     Arc::new(TappedDisk(Arc::new(Tap { world: world.clone(), node, drive, clock, config, root, process, disk })))
 }
 
@@ -67,7 +69,8 @@ impl Tap {
 
     fn role(&self, path: &Path) -> Role {
         let mut names = path.iter().rev().map(|name| name.to_str().unwrap_or_default());
-        let (name, directory) = (names.next().unwrap_or_default(), names.next());
+        let name = names.next().unwrap_or_default();
+        let directory = names.next();
         match (directory, name.parse()) {
             (Some("commitlog"), Ok(base)) => Role::Segment(base),
             (Some("timer"), Ok(base)) => Role::TimerLog(base),
@@ -88,7 +91,9 @@ impl Tap {
     fn written(&self, path: &Arc<Path>, role: Role, at: u64, bytes: &[u8]) {
         match role {
             Role::Segment(base) => {
-                let (written_at, wall, segment) = (self.world.now(), self.clock.now(), Some((path.clone(), base)));
+                let written_at = self.world.now();
+                let wall = self.clock.now();
+                let segment = Some((path.clone(), base));
                 let template = Record { process: self.process, written_at, wall, segment, ..Record::default() };
                 self.check(|ledger| {
                     let before = ledger.records.len();
@@ -165,7 +170,8 @@ impl Disk for TappedDisk {
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
-        let (tap, before) = (&self.0, self.0.disk.metadata(path));
+        let tap = &self.0;
+        let before = self.0.disk.metadata(path);
         tap.disk.remove_file(path)?;
         match (tap.role(path), before) {
             (Role::Segment(base), Ok(segment)) => {
@@ -254,7 +260,9 @@ impl File for TappedFile {
     }
 
     fn map(&self, len: u64) -> io::Result<Arc<dyn Mapping>> {
-        let (mapping, tap, path) = (self.file.map(len)?, self.tap.clone(), self.path.clone());
+        let mapping = self.file.map(len)?;
+        let tap = self.tap.clone();
+        let path = self.path.clone();
         Ok(Arc::new(TappedMapping { tap, mapping, path, role: self.role }))
     }
 }

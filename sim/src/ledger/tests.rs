@@ -9,8 +9,10 @@ const SEGMENT: &str = "/segment";
 
 /// A machine that wrote the records `a`, `b` and `c`, and whose device holds `content`.
 async fn machine(world: &World, name: &str, content: &[u8]) -> NodeId {
-    let (node, path) = (world.add_node(name), Path::new(SEGMENT));
-    let (disk, drive) = (world.env(node).disk, world.disk(node));
+    let node = world.add_node(name);
+    let path = Path::new(SEGMENT);
+    let disk = world.env(node).disk;
+    let drive = world.disk(node);
     let file = disk.open(path, OpenMode::CreateOrOpen).unwrap();
     file.write_at(0, content).unwrap();
     file.sync().await.unwrap();

@@ -60,7 +60,8 @@ fn not_durable(claim: impl std::fmt::Display, record: Option<&Record>) -> Verdic
 impl Ledger {
     /// Before each disk call that waits: the oldest unsynced record has not been left alone for too long.
     pub(super) fn is_synced_in_time(&self, tap: &Tap) -> Verdict {
-        let (process, now) = (&self.processes[tap.process], tap.world.now());
+        let process = &self.processes[tap.process];
+        let now = tap.world.now();
         let oldest = self.unsynced().next().filter(|record| record.process == tap.process);
         let Some((record, config)) = oldest.zip(process.config.as_ref()) else { return Ok(()) };
         let interval = match config.flush_disk_type {
@@ -68,7 +69,8 @@ impl Ledger {
             FlushDiskType::AsyncFlush => Duration::from_millis(config.flush_interval_commit_log.clamp(10, 10_000)),
         };
         // A drifting clock is wrong by 1 % at most.
-        let (idle, limit) = (process.activity.idle(record.written_at, now), interval + interval / 50 + SYNC_SLACK);
+        let idle = process.activity.idle(record.written_at, now);
+        let limit = interval + interval / 50 + SYNC_SLACK;
         if idle <= limit || process.was_hindered(&tap.world, tap.node, record.written_at..=now) {
             return Ok(());
         }
@@ -161,7 +163,8 @@ impl Ledger {
         let saved = Checkpoint::decode(bytes);
         let before = std::mem::replace(&mut self.claims.checkpoint, saved);
         let oldest = self.unsynced().find(|record| !record.topic.is_empty());
-        let (confirmed, time) = (saved.confirmed().0, saved.physic_msg_timestamp);
+        let confirmed = saved.confirmed().0;
+        let time = saved.physic_msg_timestamp;
         if confirmed > before.confirmed().0 {
             let covered = oldest.filter(|record| record.end() <= confirmed);
             not_durable(format_args!("the checkpoint confirms the log up to {confirmed}"), covered)?;
@@ -212,12 +215,14 @@ impl Ledger {
         if !self.processes[tap.process].activity.is_busy() {
             (claims.excess, claims.looked_at) = Default::default();
         }
-        (claims.excess, claims.looked_at) = (claims.excess.max(excess), claims.looked_at.max(tap.clock.now()));
+        claims.excess = claims.excess.max(excess);
+        claims.looked_at = claims.looked_at.max(tap.clock.now());
     }
 
     /// Slaves also remove segments when they truncate their log or start over, so only masters are judged.
     pub(super) fn on_segment_removed(&mut self, tap: &Tap, path: &Path, base: u64, segment: Metadata) -> Verdict {
-        let (positions, excess) = (base..base + segment.len, self.claims.excess);
+        let positions = base..base + segment.len;
+        let excess = self.claims.excess;
         self.claims.excess = excess.saturating_sub(segment.len);
         let oldest = self.present.values().next().map(|index| &self.records[*index]);
         let is_oldest =
@@ -228,7 +233,8 @@ impl Ledger {
         sometimes!("a master deleted its oldest segment");
         let claim = format!("segment {base} is deleted");
         let before = self.claims.deleted.replace((tap.process, path.to_owned()));
-        let (process, now) = (&self.processes[tap.process], tap.world.now());
+        let process = &self.processes[tap.process];
+        let now = tap.world.now();
         if before.is_some_and(|(by, path)| by == tap.process && tap.drive.holds(&path, 0, &[]))
             && !process.was_hindered(&tap.world, tap.node, now..=now)
         {
@@ -249,7 +255,8 @@ impl Ledger {
         if age_ms >= config.file_reserved_time * 3_600_000 || config.clean_file_forcibly_enable && excess > 0 {
             return Ok(());
         }
-        let (hours, forcibly) = (config.file_reserved_time, config.clean_file_forcibly_enable);
+        let hours = config.file_reserved_time;
+        let forcibly = config.clean_file_forcibly_enable;
         let finding = format!(
             "{claim} at the age of {age_ms} ms; fileReservedTime is {hours} h, cleanFileForciblyEnable is {forcibly}, and the \
              disk is {excess} bytes above its limit"
@@ -264,7 +271,8 @@ fn queue_directory(tap: &Tap, record: &Record) -> PathBuf {
 
 /// The device has the record's consume queue entry if the file has it, and in any case if it `must_exist`.
 fn entry_is_durable(tap: &Tap, record: &Record, must_exist: bool, claim: &str) -> Verdict {
-    let (at, size) = (record.offset * CQ_UNIT_SIZE as u64, tap.config.mapped_file_size_consume_queue);
+    let at = record.offset * CQ_UNIT_SIZE as u64;
+    let size = tap.config.mapped_file_size_consume_queue;
     let path = queue_directory(tap, record).join(format!("{:020}", at - at % size));
     let entry = tap.drive.peek_cached(&path, at % size, CQ_UNIT_SIZE);
     let names_record = |entry: &Vec<u8>| {

@@ -48,7 +48,8 @@ impl Network {
     fn arrive(&self, inner: &mut Inner, id: WayId) {
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
         connection.ways[id.1].scheduled = false;
-        let (from, to) = (connection.ends[id.1].node, connection.ends[1 - id.1].node);
+        let from = connection.ends[id.1].node;
+        let to = connection.ends[1 - id.1].node;
         let gone = connection.ends[id.1].socket == Socket::Vanished;
         let forgotten = connection.forgotten;
         let state = self.link(inner, from, to).state;
@@ -130,7 +131,8 @@ impl Network {
             return;
         }
         connection.ways[id.1].acknowledging = Some(haste);
-        let (sender, receiver) = (connection.ends[id.1].node, connection.ends[1 - id.1].node);
+        let sender = connection.ends[id.1].node;
+        let receiver = connection.ends[1 - id.1].node;
         let wait = if haste == Haste::Later { ACKNOWLEDGE_AFTER } else { Duration::ZERO };
         let at = self.agenda.now() + wait + self.link(inner, receiver, sender).latency();
         self.later(at, move |network, inner| network.acknowledged(inner, id));
@@ -138,7 +140,8 @@ impl Network {
 
     fn acknowledged(&self, inner: &mut Inner, id: WayId) {
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
-        let (sender, receiver) = (connection.ends[id.1].node, connection.ends[1 - id.1].node);
+        let sender = connection.ends[id.1].node;
+        let receiver = connection.ends[1 - id.1].node;
         // Who lost its power acknowledges nothing any more.
         if connection.ends[1 - id.1].socket == Socket::Vanished || connection.forgotten {
             return;
@@ -175,7 +178,8 @@ impl Network {
         if connection.forgotten {
             return;
         }
-        let (from, to) = (connection.ends[end].node, connection.ends[1 - end].node);
+        let from = connection.ends[end].node;
+        let to = connection.ends[1 - end].node;
         let at = self.agenda.now() + self.link(inner, from, to).latency();
         self.later(at, move |network, inner| {
             if network.link(inner, from, to).state != LinkState::Open || !inner.is_powered(to) {

@@ -25,7 +25,8 @@ fn rule(frames: Frames, codes: &[i32], fault: FrameFault) -> FrameRule {
 
 /// The numbers of the frames that arrive.
 async fn arrivals(stream: &mut Box<dyn Stream>, world: &crate::world::World) -> Vec<i32> {
-    let (mut bytes, mut numbers) = (Vec::new(), Vec::new());
+    let mut bytes = Vec::new();
+    let mut numbers = Vec::new();
     while let Some(Ok(some)) = within(world, Duration::from_secs(5), read(stream)).await {
         bytes.extend(some);
         while let Ok(Some(frame)) = frame::next(&bytes) {

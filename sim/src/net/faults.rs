@@ -80,7 +80,8 @@ impl Network {
             }
             let inside = |(from, to): &(NodeId, NodeId)| core.contains(from) && core.contains(to);
             for (_, link) in inner.links.iter_mut().filter(|(pair, _)| inside(pair)) {
-                (link.settings, link.degraded) = (link.healthy, None);
+                link.settings = link.healthy;
+                link.degraded = None;
             }
             inner.links.iter().filter(|(pair, link)| inside(pair) && !link.is_open()).map(|(pair, _)| *pair).collect()
         };
@@ -271,8 +272,10 @@ impl Network {
         if connection.ways[id.1].shut || connection.ends[id.1].socket != Socket::Open {
             return;
         }
-        let (from, to) = (connection.ends[id.1].node, connection.ends[1 - id.1].node);
-        let (now, mut rest) = (self.agenda.now(), bytes);
+        let from = connection.ends[id.1].node;
+        let to = connection.ends[1 - id.1].node;
+        let now = self.agenda.now();
+        let mut rest = bytes;
         while !rest.is_empty() {
             let link = self.link(inner, from, to);
             let (segment, after) = rest.split_at(link.segment(rest.len()));

@@ -77,7 +77,8 @@ mod tests {
     fn as_2_a_slow_look_up_serves_later_attempts_and_errors_name_their_step() {
         simulate(1, |world| async move {
             let (client, server, _listener) = nodes(&world).await;
-            let (env, network) = (world.env(client), world.network());
+            let env = world.env(client);
+            let network = world.network();
             network.fail_names(client, true);
             assert!(attempt(&env).await.unwrap_err().starts_with("the look-up of the name failed"));
             network.heal();

@@ -196,7 +196,8 @@ impl Network {
         if connection.ways[end].shut {
             return;
         }
-        let (from, to) = (connection.ends[end].node, connection.ends[1 - end].node);
+        let from = connection.ends[end].node;
+        let to = connection.ends[1 - end].node;
         let held = connection_rest(inner, id, end);
         if !held.is_empty() {
             self.send(inner, (id, end), &held);

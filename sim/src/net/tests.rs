@@ -30,7 +30,8 @@ impl Pair {
 }
 
 pub(super) async fn nodes(world: &World) -> (NodeId, NodeId, Box<dyn Listener>) {
-    let (client, server) = (world.add_node("client"), world.add_node("server"));
+    let client = world.add_node("client");
+    let server = world.add_node("server");
     let listener = world.env(server).net.listen(([0, 0, 0, 0], 7000).into()).await.unwrap();
     (client, server, listener)
 }

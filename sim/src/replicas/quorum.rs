@@ -30,14 +30,21 @@ pub(crate) struct QuorumWatch {
 
 impl QuorumWatch {
     pub(crate) fn new(brokers: Vec<Vec<NodeId>>, needed: usize, is_sync_flush: bool) -> QuorumWatch {
-        let (sent, logs) = Default::default();
-        QuorumWatch { brokers, is_sync_flush, needed, is_suspended: false, sent, logs }
+        QuorumWatch {
+            brokers,
+            is_sync_flush,
+            needed,
+            is_suspended: false,
+            sent: Default::default(),
+            logs: Default::default(),
+        }
     }
 
     /// Checks each further event of the world's history.
     pub(crate) fn start(self, world: &World) -> Arc<Mutex<QuorumWatch>> {
         let shared = Arc::new(Mutex::new(self));
-        let (watch, watched) = (shared.clone(), world.clone());
+        let watch = shared.clone();
+        let watched = world.clone();
         world.history().watch(move |event| {
             if let Err(violation) = watch.lock().unwrap_or_else(PoisonError::into_inner).see(&watched, event) {
                 watched.violated(violation);

@@ -65,7 +65,9 @@ pub fn beside(fails: &str, passes: &str) -> String {
 /// Lines as rows of numbers: microseconds since the line before, machine, sender or -1, kind, event, text, messages.
 /// Names and texts stand in tables, since many come again.
 fn trace(names: &[String], lines: &[Line]) -> Value {
-    let (mut machines, mut whats, mut texts) = (Table::default(), Table::default(), Table::default());
+    let mut machines = Table::default();
+    let mut whats = Table::default();
+    let mut texts = Table::default();
     for name in names {
         machines.place(name);
     }
@@ -74,7 +76,8 @@ fn trace(names: &[String], lines: &[Line]) -> Value {
         .iter()
         .map(|line| {
             let at = line.at.as_nanos().saturating_add(500) as i64 / 1_000;
-            let (step, machine) = (at - std::mem::replace(&mut before, at), machines.place(&line.machine));
+            let step = at - std::mem::replace(&mut before, at);
+            let machine = machines.place(&line.machine);
             let sender = line.sender.as_ref().map_or(-1, |sender| machines.place(sender));
             let mut row =
                 vec![step, machine, sender, line.kind as i64, whats.place(line.what), texts.place(&line.text)];
@@ -161,7 +164,8 @@ mod tests {
 
     #[test]
     fn two_pages_become_one() {
-        let (fails, passes) = ("<p class=\"a\">&amp;</p>", "<p>/*FAILS*/</p>");
+        let fails = "<p class=\"a\">&amp;</p>";
+        let passes = "<p>/*FAILS*/</p>";
         let page = beside(fails, passes);
         assert!(page.contains("srcdoc=\"<p class=&quot;a&quot;>&amp;amp;</p>\""), "{page}");
         assert!(page.contains("srcdoc=\"<p>/*FAILS*/</p>\""));

@@ -64,7 +64,10 @@ impl Stage {
     }
 
     pub(super) async fn heal_with_fixed_roles(&self, workload: &Workload, lasting: &[Fault]) -> Verdict {
-        let (world, plan, cluster, bounds) = (&self.world, &self.plan, &self.clients, Bounds::of(&self.plan));
+        let world = &self.world;
+        let plan = &self.plan;
+        let cluster = &self.clients;
+        let bounds = Bounds::of(&self.plan);
         let faults_end = world.began() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));
         workload.finished().await;
         world.sleep(faults_end.saturating_sub(world.now())).await;
@@ -83,7 +86,8 @@ impl Stage {
     }
 
     pub(super) async fn judge_with_fixed_roles(&self, workload: &Workload) -> Verdict {
-        let (world, plan) = (&self.world, &self.plan);
+        let world = &self.world;
+        let plan = &self.plan;
         // Workloads have waited for their own messages.
         if plan.workloads.is_empty() || !plan.clients.is_empty() {
             world.sleep(Bounds::of(plan).delivered).await;

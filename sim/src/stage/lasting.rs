@@ -79,7 +79,8 @@ impl Stage {
     /// Whether a member runs and has no lasting fault, and with failover whether the controllers trust this start of it.
     pub fn is_well(&self, node: NodeId) -> bool {
         let is_trusted = || {
-            let (group, standing) = (self.group(self.broker_of(node)?)?, self.status(node)?.standing);
+            let group = self.group(self.broker_of(node)?)?;
+            let standing = self.status(node)?.standing;
             let is_this_start = group.members.get(&standing.id?)?.start == standing.start;
             let serves = matches!(standing.phase, MemberPhase::Master | MemberPhase::Slave);
             Some(is_this_start && serves && group.trusts(standing.id?))
@@ -150,7 +151,8 @@ impl Stage {
 
     /// Lets the lasting faults strike a cluster that is whole, and waits for the verdicts of the workloads.
     pub(super) async fn outlast(&self) -> Verdict {
-        let (world, lasting) = (&self.world, &self.plan.lasting);
+        let world = &self.world;
+        let lasting = &self.plan.lasting;
         // A slow fsync would be one more fault.
         self.servers().into_iter().for_each(|node| world.disk(node).make_steady());
         let victim = |fault: &Fault| role::find(world, &fault.machine()?);

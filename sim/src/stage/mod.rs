@@ -73,7 +73,8 @@ impl Stage {
     }
 
     fn around(clients: Cluster, plan: &Arc<Plan>, members: Vec<Vec<NodeId>>) -> Stage {
-        let (world, controllers) = (clients.world.clone(), clients.nameservers.clone());
+        let world = clients.world.clone();
+        let controllers = clients.nameservers.clone();
         let failover = failover::State::new(members.len());
         Stage(Arc::new(Parts {
             world,
@@ -180,7 +181,8 @@ pub fn begin_faults(world: &World, plan: &Plan) {
     world.note(NodeId::WORLD, "workload begins", &[], "");
     world.begun();
     for timed in &plan.faults {
-        let (at, fault) = (Duration::from_micros(timed.at_us), timed.fault.clone());
+        let at = Duration::from_micros(timed.at_us);
+        let fault = timed.fault.clone();
         match timed.after.clone() {
             None => world.later(at, move |world| fault.apply(world)),
             // At once, or it would miss a step that the scenario takes next.

@@ -41,7 +41,8 @@ pub(super) async fn prepare(stage: &Stage) -> Verdict {
 }
 
 pub(super) async fn run(stage: &Stage) -> Verdict {
-    let (world, mut random) = (&stage.world, stage.world.random("changes"));
+    let world = &stage.world;
+    let mut random = stage.world.random("changes");
     // `None` is deleted. A name whose change has failed leaves the map for good: that change may yet take effect.
     let mut values: BTreeMap<(Kind, String), Option<u32>> = BTreeMap::new();
     for phase in [Phase::Faults, Phase::Struck] {
@@ -117,7 +118,8 @@ async fn read(stage: &Stage, (kind, name): &(Kind, String)) -> Result<Option<u32
 }
 
 pub(super) async fn is_routed(stage: &Stage, topic: &str, queues: u32) -> Verdict {
-    let (world, deadline) = (&stage.world, stage.world.now() + Bounds::of(&stage.plan).registered);
+    let world = &stage.world;
+    let deadline = stage.world.now() + Bounds::of(&stage.plan).registered;
     for (address, _) in
         stage.nameservers().into_iter().zip(&stage.controllers).filter(|(_, node)| stage.is_spared(**node))
     {

@@ -214,7 +214,8 @@ pub(crate) fn validate(plan: &Plan) -> anyhow::Result<()> {
 
 /// Before any fault: makes the topics, groups and users of a plan's workloads.
 pub(crate) async fn prepare(stage: &Stage) -> Verdict {
-    let (plan, mut workloads) = (&stage.plan, stage.plan.workloads.clone());
+    let plan = &stage.plan;
+    let mut workloads = stage.plan.workloads.clone();
     validate(plan).map_err(|error| crate::checkers::Violation::new("a plan can run", error.to_string()))?;
     if !workloads.is_empty() && plan.failover.is_none() {
         routes_are_true(&stage.clients, Bounds::of(plan).registered).await?;

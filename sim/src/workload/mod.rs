@@ -65,7 +65,9 @@ impl Workload {
                     world.run_program(node);
                 }
                 Client::Consumer { group, hands_back_per_mille, at_us, .. } => {
-                    let (cluster, group, per_mille) = (cluster.clone(), group.clone(), *hands_back_per_mille);
+                    let cluster = cluster.clone();
+                    let group = group.clone();
+                    let per_mille = *hands_back_per_mille;
                     world.set_program(node, move |_| run_consumer(&cluster, node, &group, per_mille));
                     world.later(Duration::from_micros(*at_us), move |world| world.run_program(node));
                 }
@@ -107,7 +109,8 @@ fn run_producer(world: &World, node: NodeId, nameservers: &[String], bursts: Bur
 }
 
 fn run_consumer(cluster: &Cluster, node: NodeId, group: &str, hands_back_per_mille: u64) {
-    let (world, nameservers) = (&cluster.world, cluster.nameserver_addresses());
+    let world = &cluster.world;
+    let nameservers = cluster.nameserver_addresses();
     let consumer = |queue: Queue| Consumer::new(world.clone(), node, &nameservers, queue, group);
     for queue in cluster.queues() {
         world.spawn(node, consumer(queue).failing(hands_back_per_mille).run());

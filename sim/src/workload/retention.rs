@@ -72,7 +72,8 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
 
 /// Recovery writes the end of a log again, and a member may have copied it anew.
 fn is_young_at(world: &World, node: NodeId) -> bool {
-    let (env, disk) = (world.env(node), world.disk(node));
+    let env = world.env(node);
+    let disk = world.disk(node);
     let age_of = |base: u64| {
         let file = env.disk.metadata(&Path::new(LOG).join(format!("{base:020}"))).ok()?;
         Some((base, env.clock.now().since(file.modified)))

@@ -52,7 +52,8 @@ impl World {
             assert!(!n.life.is_alive(), "kill {} before restarting it", n.name);
             n.life = Life::default();
             n.incarnation += 1;
-            (n.stop, n.stopped) = (None, false);
+            n.stop = None;
+            n.stopped = false;
             n.machine
         };
         self.note(node, "restarted", &[], "");

@@ -249,7 +249,8 @@ impl World {
         let machine = shared.runtime.create_node().name(name).build().id();
         pace_timers(machine, oscillator.clone());
         current::add_machine(machine, node, name);
-        let (life, name) = (Life::default(), name.to_owned());
+        let life = Life::default();
+        let name = name.to_owned();
         self.nodes().insert(
             node,
             Node {

@@ -162,7 +162,8 @@ impl Deliveries {
             edits: edits.get(..=D::REPLACED.len()).filter(|_| !self.added.is_empty()).unwrap_or_default(),
             ..NewRecord::copy_of(&record, &message.topic, &properties)
         };
-        let (group, batch) = (delivery.batch.next_group(), &mut delivery.batch);
+        let group = delivery.batch.next_group();
+        let batch = &mut delivery.batch;
         let pushed = restore::push((&self.node, &self.log), &mut self.queues, batch, group, &copy, message.tags_code);
         let counters = pushed.map_err(unmoved)?;
         delivery.counters.push(counters);

@@ -164,7 +164,8 @@ pub(crate) async fn repair_at_start(env: &Env, config: &BrokerConfig, own: Socke
     for (mut at, end) in damaged {
         while at < end {
             let Some(len) = others.mend(&opened.store, at).await else { break };
-            (at.0, mended) = (at.0 + len as u64, true);
+            at.0 += len as u64;
+            mended = true;
         }
     }
     mended

@@ -60,7 +60,8 @@ impl SavedRole {
     }
 
     fn apply_to(&self, config: &mut BrokerConfig) {
-        (config.broker_id, config.broker_role) = (MASTER_ID, self.broker_role);
+        config.broker_id = MASTER_ID;
+        config.broker_role = self.broker_role;
         if config.in_sync_replicas == 0 {
             config.in_sync_replicas = self.in_sync_replicas;
         }

@@ -53,7 +53,8 @@ impl RouteLookup {
         let remotes = self.remotes(node);
         let mut asked: FuturesUnordered<_> =
             remotes.iter().map(|remote| RouteLookup::ask(remote, topic, last)).collect();
-        let (mut best, mut enough) = (RouteResponse::Nothing, std::future::pending().boxed());
+        let mut best = RouteResponse::Nothing;
+        let mut enough = std::future::pending().boxed();
         while let Either::Left((Some(found), _)) = select(asked.next(), &mut enough).await {
             match (&found, &best) {
                 (RouteResponse::Route(_), _) => return found,
@@ -67,7 +68,8 @@ impl RouteLookup {
 
     /// Of the NameServers that the settings name now.
     fn remotes(&self, node: &Node) -> Vec<Arc<Remote>> {
-        let (settings, mut remotes) = (node.settings(), lock(&self.remotes));
+        let settings = node.settings();
+        let mut remotes = lock(&self.remotes);
         remotes.retain(|known, _| settings.config.name_servers().any(|address| address == known));
         let remote = |address: &str| {
             let new = || Arc::new(Remote::new(&node.env, address, RemoteLimits::connect_within(LIMIT)));

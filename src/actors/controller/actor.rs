@@ -72,12 +72,14 @@ impl Actor for ControllerActor {
         message: Message,
         state: &mut State,
     ) -> Result<(), ActorProcessingErr> {
-        let (consensus, unknown) = (Arc::clone(&state.consensus), Groups::default());
+        let consensus = Arc::clone(&state.consensus);
+        let unknown = Groups::default();
         let controllers = consensus.addresses();
         let not_leader = matches!(message, Message::Request(..) | Message::Order(..)).then(|| consensus.not_leader());
         consensus.view(|view| {
             let View { groups: saved, leads, is_informed } = view;
-            let (groups, now) = (if is_informed { saved } else { &unknown }, state.env.clock.monotonic_ms());
+            let groups = if is_informed { saved } else { &unknown };
+            let now = state.env.clock.monotonic_ms();
             let controllers = if is_informed { &controllers[..] } else { &[] };
             let turn = Turn { myself: &myself, groups, saved, leads, controllers, now };
             let leading = not_leader.filter(|_| !leads).map_or(Ok(()), Err);
@@ -183,10 +185,12 @@ impl State {
         }
         let Some(change) = self.judge.decide(turn.groups, name, turn.now, self.env.rng.next_u64()) else { return };
         self.proposing.insert(name.to_owned());
-        let (consensus, clock, myself) =
-            (Arc::clone(&self.consensus), Arc::clone(&self.env.clock), turn.myself.clone());
+        let consensus = Arc::clone(&self.consensus);
+        let clock = Arc::clone(&self.env.clock);
+        let myself = turn.myself.clone();
         spawn(async move {
-            let (name, step) = (change.name.clone(), change.step.clone());
+            let name = change.name.clone();
+            let step = change.step.clone();
             match consensus.propose(change).await {
                 Ok(()) => log(&name, &step),
                 Err(Declined::Refused(Refusal::Stale)) => {}

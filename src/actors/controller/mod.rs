@@ -106,7 +106,9 @@ pub enum Observation {
 impl ControllerHandle {
     /// Does not wait for the peers. `timeout_ms` is `controllerHeartBeatTimeoutMills`.
     pub(crate) async fn start(setup: Setup, timeout_ms: u64) -> Result<ControllerHandle> {
-        let (env, folder, actor) = (setup.env.clone(), setup.folder.clone(), Address::default());
+        let env = setup.env.clone();
+        let folder = setup.folder.clone();
+        let actor = Address::default();
         let told = actor.clone();
         let consensus = Consensus::start(setup, Box::new(move || told.tell(Message::Applied)))
             .await

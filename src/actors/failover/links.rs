@@ -136,7 +136,8 @@ impl Links {
                 }
                 Err(error) => error.to_string(),
             };
-            (*lock(&link.connection), *lock(&link.trouble)) = (None, Some(trouble));
+            *lock(&link.connection) = None;
+            *lock(&link.trouble) = Some(trouble);
             self.env.clock.sleep(pause).await;
             pause = (2 * pause).min(RECONNECT_PAUSE_MAX).max(self.interval);
         }

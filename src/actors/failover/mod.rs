@@ -135,7 +135,8 @@ impl Failover {
     /// `None` unless this broker is the master.
     pub(super) fn request(&self, wish: Wish) -> Option<MasterRequest> {
         let standing = self.standing();
-        let (id, epoch) = (standing.id.filter(|_| standing.is_elected())?, standing.epoch());
+        let id = standing.id.filter(|_| standing.is_elected())?;
+        let epoch = standing.epoch();
         Some(MasterRequest { name: self.name.clone(), id, epoch, wish })
     }
 }

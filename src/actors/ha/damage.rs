@@ -47,7 +47,8 @@ mod tests {
 
     #[test]
     fn the_same_damage_lasts_after_a_minute() {
-        let (damage, at) = (MasterDamage::default(), PhysicalOffset(7));
+        let damage = MasterDamage::default();
+        let at = PhysicalOffset(7);
         assert!(!damage.lasts(at, b"bytes of it", Millis(0)));
         assert!(!damage.lasts(at, b"bytes of it", Millis(59_999)));
         assert!(damage.lasts(at, b"bytes of it", Millis(60_000)));

@@ -61,7 +61,8 @@ impl<'a> MasterLink<'a> {
     /// Connects to a master that is addressed in this protocol. What a `learner` reports counts for no send.
     pub(super) async fn open(task: &'a Following, protocol: Protocol, learner: bool) -> Result<MasterLink<'a>, End> {
         let env = task.ha.env();
-        let (connecting, stopped) = (pin!(task.ha.connect(&task.master.ha_address)), pin!(task.stopped()));
+        let connecting = pin!(task.ha.connect(&task.master.ha_address));
+        let stopped = pin!(task.stopped());
         // A promotion waits for this task, and a master that is gone may never respond.
         let stream = match select(connecting, select(stopped, env.clock.sleep(CONNECT_LIMIT))).await {
             Either::Left((stream, _)) => stream?,
@@ -76,8 +77,19 @@ impl<'a> MasterLink<'a> {
             // The master needs no more of a slave's heartbeats than to keep the connection.
             follower.set_pulse(Pulse { heartbeat_ms: 4 * member.beat_ms, ..Pulse::of_member(member.beat_ms) });
         }
-        let (log, more_waits, confirmed, alarm) = Default::default();
-        Ok(MasterLink { task, stream, follower, out, written: 0, seen: 0, log, more_waits, confirmed, protocol, alarm })
+        Ok(MasterLink {
+            task,
+            stream,
+            follower,
+            out,
+            written: 0,
+            seen: 0,
+            log: Default::default(),
+            more_waits: false,
+            confirmed: Default::default(),
+            protocol,
+            alarm: Default::default(),
+        })
     }
 
     /// Compares the master's log at `at` with these bytes. Nothing is appended.
@@ -85,7 +97,8 @@ impl<'a> MasterLink<'a> {
         if self.protocol == Protocol::Switch {
             self.handshake().await?;
         }
-        let (task, began) = (self.task, self.task.now());
+        let task = self.task;
+        let began = self.task.now();
         self.follower.begin(at, None, task.ha.store().options().segment_size, began, &mut self.out);
         while !own.is_empty() {
             let taken = self.follower.take(&mut self.log)?;
@@ -112,7 +125,8 @@ impl<'a> MasterLink<'a> {
     pub(super) async fn fetch_before(mut self, end: u64, fetched: &Fetched) -> Result<u64, End> {
         let task = self.task;
         self.follower.begin(0, None, task.ha.store().options().segment_size, task.now(), &mut self.out);
-        let (mut at, mut written) = (0, 0);
+        let mut at = 0;
+        let mut written = 0;
         loop {
             let taken = self.follower.take(&mut self.log)?;
             at = taken.begins_at.unwrap_or(at);
@@ -120,7 +134,8 @@ impl<'a> MasterLink<'a> {
             if len > 0 {
                 fetched.write(at, self.log.bytes()[..len as usize].to_vec()).await.map_err(End::Fetched)?;
                 self.log.drop_front(len as usize);
-                (at, written) = (at + len, written + len);
+                at += len;
+                written += len;
             }
             if at >= end {
                 return Ok(written);
@@ -150,7 +165,8 @@ impl<'a> MasterLink<'a> {
     /// Follows until something ends it. A plain master may send nothing for long only if it `may_be_silent`.
     pub(super) async fn follow(&mut self, may_be_silent: bool) -> Result<(), End> {
         self.wait_for_sync().await?;
-        let (task, now) = (self.task, self.task.now());
+        let task = self.task;
+        let now = self.task.now();
         let store = task.ha.store();
         let mut end = store.end().0;
         if end == 0 && self.protocol == Protocol::Plain {
@@ -191,7 +207,8 @@ impl<'a> MasterLink<'a> {
     /// The first report says where the log ends, and the master acknowledges sends by it. Under SYNC_FLUSH it therefore waits
     /// for the fsync of what an earlier connection has appended.
     async fn wait_for_sync(&mut self) -> Result<(), End> {
-        let (task, store) = (self.task, self.task.ha.store());
+        let task = self.task;
+        let store = self.task.ha.store();
         let waits = store.flush_mode() == FlushMode::Sync && !task.ha.env().canary(Canary::SlaveBeginsUnsynced);
         while waits && store.flushed() < store.end() {
             if task.is_stopped() {
@@ -228,7 +245,8 @@ impl<'a> MasterLink<'a> {
             if task.is_stopped() {
                 return Err(End::Stopped);
             }
-            let (at, bytes) = (task.ha.store().end(), std::mem::take(&mut self.log));
+            let at = task.ha.store().end();
+            let bytes = std::mem::take(&mut self.log);
             let replicated = task.writer.replicate(at, bytes, confirmed).await;
             let replicated = replicated.ok_or(End::Stopped)?;
             self.log = replicated.rest;

@@ -89,7 +89,8 @@ impl Following {
     /// Says whether it may send nothing at all, since this log ends where its own does.
     pub(super) async fn meet_plainly(&self) -> Result<bool, End> {
         let store = self.ha.store();
-        let (begin, end) = (store.min().0, store.end().0);
+        let begin = store.min().0;
+        let end = store.end().0;
         if end == 0 {
             // No epoch describes what this master sends.
             self.take_back(PhysicalOffset(0), &[]).await?;
@@ -144,7 +145,8 @@ impl Following {
 
     /// Where the master's log begins and ends, if it answers.
     async fn extent(&self) -> Option<(u64, u64)> {
-        let (env, address) = (self.ha.env(), self.master.address.as_ref()?);
+        let env = self.ha.env();
+        let address = self.master.address.as_ref()?;
         let connection = OwnedConnection(connect(env, address, Arc::new(NoRequests), CONNECT_LIMIT).await.ok()?);
         let question = Command::request(request::GET_BROKER_RUNTIME_INFO);
         let answer = connection.call(&*env.clock, question, CONNECT_LIMIT).await;

@@ -163,7 +163,9 @@ impl Actor for Replica {
         let ReplicaArguments { ha, writer, broker_id } = &state.arguments;
         match master {
             Some(master) => {
-                let (ha, writer, stop) = (ha.clone(), writer.clone(), Arc::clone(&state.stop));
+                let ha = ha.clone();
+                let writer = writer.clone();
+                let stop = Arc::clone(&state.stop);
                 let damage = MasterDamage::default();
                 let followed = ha.followed();
                 let broker_id = match (followed, ha.member()) {
@@ -239,7 +241,8 @@ pub(super) struct Following {
 impl Following {
     async fn run(self) {
         let mut protocol = Protocol::Switch;
-        let (mut said, began) = (String::new(), self.now());
+        let mut said = String::new();
+        let began = self.now();
         while !self.is_stopped() {
             self.tell(FollowState::Connecting);
             let ended = self.connect(protocol).await;

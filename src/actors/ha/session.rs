@@ -159,7 +159,8 @@ impl Session {
             Poll::Ready(Ok(read)) => {
                 let lacks = foreign::BEGINNING_LEN - self.beginning.len();
                 self.beginning.extend_from_slice(&bytes[..lacks.min(read)]);
-                let (now, epochs) = (self.now(), self.ha.epochs());
+                let now = self.now();
+                let epochs = self.ha.epochs();
                 let mut answer = Vec::new();
                 let bytes = match self.greet(&bytes[..read]) {
                     Ok(bytes) => bytes,

@@ -234,7 +234,8 @@ impl HaState {
     /// How a slave stands to its master is news.
     pub(super) fn set_following(&self, master: Option<String>, state: FollowState) {
         let mut following = lock(&self.0.following);
-        (following.0, following.1) = (master, state);
+        following.0 = master;
+        following.1 = state;
     }
 
     pub(crate) fn following(&self) -> FollowState {
@@ -254,7 +255,8 @@ impl HaState {
     /// What is known now.
     pub fn status(&self) -> HaStatus {
         let (master, following, master_confirmed) = lock(&self.0.following).clone();
-        let (store, quorum) = (&self.0.store, &self.0.quorum);
+        let store = &self.0.store;
+        let quorum = &self.0.quorum;
         HaStatus {
             is_slave: self.is_slave(),
             following,

@@ -60,8 +60,10 @@ impl LogWriterHandle {
         supervisor: &ActorRef<M>,
     ) -> anyhow::Result<Self> {
         let gathered = Arc::default();
-        let (env, row) = (env.clone(), Arc::clone(&gathered));
-        let (flush, timing) = (options.flush, Arc::<Timing>::default());
+        let env = env.clone();
+        let row = Arc::clone(&gathered);
+        let flush = options.flush;
+        let timing = Arc::<Timing>::default();
         timing.set(&options);
         let arguments =
             Arguments { env, writer, gathered: row, flush, timing: Arc::clone(&timing), dispatch, quorum, signal };

@@ -339,7 +339,9 @@ impl State {
             return;
         }
         if let Some(sync) = self.writer.as_mut().and_then(LogWriter::start_sync) {
-            let (myself, clock, timing) = (myself.clone(), Arc::clone(&self.env.clock), Arc::clone(&self.timing));
+            let myself = myself.clone();
+            let clock = Arc::clone(&self.env.clock);
+            let timing = Arc::clone(&self.timing);
             spawn(async move {
                 let begun = clock.monotonic();
                 let done = sync.await;
@@ -431,7 +433,8 @@ async fn append(writer: &mut LogWriter, batch: &mut AppendBatch, results: &mut V
 /// Adds the records of `batch` to `joined`, its units behind those that are there.
 fn join(joined: &mut AppendBatch, batch: &AppendBatch) {
     let base = joined.bytes.len();
-    let (first, before) = (joined.next_group().0, batch.items.first().map_or(0, |item| item.group.0));
+    let first = joined.next_group().0;
+    let before = batch.items.first().map_or(0, |item| item.group.0);
     joined.bytes.extend_from_slice(&batch.bytes);
     joined.items.extend(batch.items.iter().map(|item| AppendItem {
         start: base + item.start,

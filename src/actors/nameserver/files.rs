@@ -30,7 +30,8 @@ pub(super) struct Files {
 impl Files {
     /// The files below `data`, the kv config, and the lock on both. No power cut takes that kv config back any more.
     pub(super) async fn open(env: &Env, settings: &NameServerSettings, data: &Path) -> Result<(Files, KvConfig, Lock)> {
-        let (disk, path) = (Arc::clone(&env.disk), data.join(&settings.kv_config_path));
+        let disk = Arc::clone(&env.disk);
+        let path = data.join(&settings.kv_config_path);
         let kv_directory = path.parent().unwrap_or(data).to_owned();
         disk.create_dir_all(&kv_directory).with_context(|| format!("cannot create {}", kv_directory.display()))?;
         let lock = lock(&*disk, &path)?;

@@ -52,14 +52,16 @@ pub(super) struct Question {
 impl Guard {
     /// `None` without inner credentials.
     pub(super) fn new(security: &Security, asks_slaves: bool) -> Option<Arc<Guard>> {
-        let (env, members) = (security.env.clone(), Arc::clone(&security.members));
+        let env = security.env.clone();
+        let members = Arc::clone(&security.members);
         let guard =
             Guard { audit: Arc::clone(&security.audit), checks: Semaphore::new(CHECKS_MAX), env, members, asks_slaves };
         (!guard.members.get().is_empty()).then(|| Arc::new(guard))
     }
 
     pub(super) fn judge(&self, peer: SocketAddr, head: &Head<'_>, frame: &RawFrame<'_>) -> Verdict {
-        let (code, signed) = (head.code, Signed::of(&head.ext, frame.body, head.version));
+        let code = head.code;
+        let signed = Signed::of(&head.ext, frame.body, head.version);
         // No request of a NameServer needs its body for this, and an unknown peer must not have it parsed.
         let needs = match needs(code, &head.ext, b"{}") {
             Ok(needs) if needs.is_empty() => return Verdict::Serve,

@@ -123,7 +123,8 @@ impl NameServerHandle {
         let rules = NameServer::new(settings, kv, now(env))
             .with_canaries(env.canaries())
             .with_standby_routes(config.standby_routes);
-        let (peers, mut controller) = (config.peers(), None);
+        let peers = config.peers();
+        let mut controller = None;
         if !peers.is_empty() {
             let setup = Setup {
                 env: security.env.clone(),
@@ -327,7 +328,8 @@ impl State {
     fn answer(&mut self, request: &Request, effects: &mut Vec<Effect>) -> Response {
         match Head::parse(request.serialization, &request.header) {
             Ok(head) if head.code == request::GET_NAMESRV_CONFIG => {
-                let (mut response, warnings) = (Response::success(), self.expiry.warnings());
+                let mut response = Response::success();
+                let warnings = self.expiry.warnings();
                 if !warnings.is_empty() {
                     response.remark = Some(warnings.join("; "));
                 }

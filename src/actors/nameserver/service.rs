@@ -98,7 +98,9 @@ impl NameServerService {
     ) -> (NameServerMessage, impl Future<Output = Option<(Response, Charge)>> + use<>) {
         let (session, answered) = oneshot::channel();
         let reply = Reply { session, unwritten: Arc::clone(self.budget.unwritten()) };
-        let (serialization, header, body) = (frame.serialization, frame.header.to_vec(), frame.body.to_vec());
+        let serialization = frame.serialization;
+        let header = frame.header.to_vec();
+        let body = frame.body.to_vec();
         let request = Request { connection, code, serialization, header, body, reply, _permit: permit };
         (NameServerMessage::Request(request), async { answered.await.ok() })
     }
@@ -136,10 +138,13 @@ impl Service for NameServerService {
         frame: &RawFrame<'_>,
         output: &mut Output,
     ) -> Result<(), String> {
-        let (serialization, opaque, oneway) = (frame.serialization, head.opaque, head.is_oneway());
+        let serialization = frame.serialization;
+        let opaque = head.opaque;
+        let oneway = head.is_oneway();
         let note = |shedder: &Arc<Shedder>| shedder.on_request(connection.id, connection.is_local, head);
-        let (freshness, code, language) =
-            (self.shedder.as_ref().map_or(Freshness::Fresh, note), head.code, head.language);
+        let freshness = self.shedder.as_ref().map_or(Freshness::Fresh, note);
+        let code = head.code;
+        let language = head.language;
         let write = move |response: Response| {
             let response = freshness.apply(code, language, response)?;
             (!oneway).then(|| {
@@ -158,17 +163,16 @@ impl Service for NameServerService {
                 None | Some((_, Verdict::Serve)) => None,
                 Some((_, Verdict::Refuse(response))) => return Err(response),
                 Some((guard, Verdict::AskBrokers(question))) => {
-                    let (code, header) = (
-                        request::GET_BROKER_CLUSTER_INFO,
-                        format!(r#"{{"code":{}}}"#, request::GET_BROKER_CLUSTER_INFO),
-                    );
+                    let code = request::GET_BROKER_CLUSTER_INFO;
+                    let header = format!(r#"{{"code":{}}}"#, request::GET_BROKER_CLUSTER_INFO);
                     let lookup =
                         RawFrame { serialization: Serialization::Json, header: header.as_bytes(), body: &[], len: 0 };
                     Some((Arc::clone(guard), question, self.prepare(connection.id, code, &lookup, acquire(frame.len)?)))
                 }
             };
             if let Some(request) = apache::Request::decode(head.code, &head.ext, frame.body) {
-                let (controller, request) = (self.controller.clone().ok_or_else(controller_service::absent)?, request?);
+                let controller = self.controller.clone().ok_or_else(controller_service::absent)?;
+                let request = request?;
                 let response = async move {
                     let _permit = permit;
                     request.answer(&controller).await
@@ -180,7 +184,9 @@ impl Service for NameServerService {
                 return Ok((check, Job::Routes(request, response)));
             }
             let controller = self.controller.clone().ok_or_else(controller_service::absent)?;
-            let (id, code, body) = (connection.id, head.code, frame.body.to_vec());
+            let id = connection.id;
+            let code = head.code;
+            let body = frame.body.to_vec();
             let response = async move {
                 let _permit = permit;
                 controller.serve(id, code, &body).await

@@ -56,7 +56,8 @@ impl Shedder {
             Some(controller) => controller.overview().await.ok(),
             None => None,
         };
-        let (now, mut rules) = (self.env.clock.monotonic_ms(), lock(&self.rules));
+        let now = self.env.clock.monotonic_ms();
+        let mut rules = lock(&self.rules);
         let was_fresh = rules.freshness() == Freshness::Fresh;
         if let Some(overview) = &overview {
             rules.on_overview(overview, now);
@@ -69,7 +70,8 @@ impl Shedder {
             (false, true) => tracing::info!("this NameServer hears its cluster again, and keeps its clients"),
             _ => {}
         }
-        let (due, connections) = (rules.on_tick(now), lock(&self.connections));
+        let due = rules.on_tick(now);
+        let connections = lock(&self.connections);
         due.iter().filter_map(|id| connections.get(id)).for_each(ConnectionHandle::close);
     }
 }

@@ -46,11 +46,13 @@ impl AuditLog {
     pub(crate) fn refused(&self, source: impl Into<Source>, user: Option<&str>, code: i32, denied: &Denied) {
         self.counts[reason(denied)].fetch_add(1, Ordering::Relaxed);
         let Source { peer, claimed } = source.into();
-        let (user, why) = (shown(user.unwrap_or("-")), denied.to_string());
+        let user = shown(user.unwrap_or("-"));
+        let why = denied.to_string();
         if let Some(Pass { held_back }) =
             self.pass(&self.refusals, (peer.ip(), claimed.map(|it| it.ip()), code, why.clone()))
         {
-            let (claimed, request) = (claimed.map(tracing::field::display), name(code));
+            let claimed = claimed.map(tracing::field::display);
+            let request = name(code);
             tracing::warn!(target: TARGET, user, %peer, claimed, request, why, held_back, "refused a request");
         }
     }
@@ -58,8 +60,8 @@ impl AuditLog {
     /// Remembers a refusal for the groups that the request wanted to consume in, so that a report can explain their lag.
     pub(crate) fn refused_consumer(&self, peer: SocketAddr, needs: &[Need<'_>], denied: &Denied) {
         let Denied::Lacks { user, right } = denied else { return };
-        let (mut known, now) =
-            (self.consumers.lock().unwrap_or_else(PoisonError::into_inner), self.clock.monotonic_ms());
+        let mut known = self.consumers.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = self.clock.monotonic_ms();
         let groups = needs.iter().filter_map(|need| match need {
             Need::Right(need) if need.kind == Kind::Group && need.actions == Actions::SUB => need.name.as_deref(),
             _ => None,
@@ -106,7 +108,8 @@ impl AuditLog {
         if let Some(Pass { held_back }) =
             self.pass(&self.changes, (peer.ip(), claimed.map(|it| it.ip()), code, format!("{user} {what}")))
         {
-            let (claimed, request) = (claimed.map(tracing::field::display), name(code));
+            let claimed = claimed.map(tracing::field::display);
+            let request = name(code);
             tracing::info!(target: TARGET, user, %peer, claimed, request, what, held_back, "administrative change");
         }
     }
@@ -151,7 +154,9 @@ impl Limit {
     fn pass(&mut self, line: Line, now: Millis) -> Option<Pass> {
         let mut held_back = None;
         if now.since(self.began) >= PERIOD.as_millis() as u64 {
-            (self.began, self.lines, self.seen) = (now, 0, LogLimit::new(PERIOD));
+            self.began = now;
+            self.lines = 0;
+            self.seen = LogLimit::new(PERIOD);
             held_back = Some(std::mem::take(&mut self.held_back)).filter(|lines| *lines > 0);
         }
         if self.lines == self.lines_max || self.seen.pass(line, now).is_none() {

@@ -65,7 +65,9 @@ impl AccessControl {
         cluster: &str,
         root: &Path,
     ) -> Result<Arc<AccessControl>> {
-        let (env, changes, path) = (&security.env, &security.changes, root.join("config/access.json"));
+        let env = &security.env;
+        let changes = &security.changes;
+        let path = root.join("config/access.json");
         let table = match env.disk.read_to_end(&path, TABLE_BYTES_MAX + 1) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(Table::default()),
             read => read.map_err(|error| error.to_string()).and_then(|bytes| Table::decode(&bytes)),
@@ -112,7 +114,8 @@ impl AccessControl {
         let imported = config
             .migrate_auth_from_v1_enabled
             .then(|| load_plain(&mut Files::on(&*self.env.disk), config.acl_file.as_ref()));
-        let (imported, initial) = (imported.transpose().map_err(|reason| anyhow!(reason))?, config.initial_user());
+        let imported = imported.transpose().map_err(|reason| anyhow!(reason))?;
+        let initial = config.initial_user();
         if imported.is_some() || initial.is_some() {
             let add = move |table: &mut Table| {
                 imported.map_or(Ok(()), |plain| table.import(&plain.accounts))?;
@@ -185,7 +188,8 @@ impl AccessControl {
         self: &Arc<Self>,
         change: impl FnOnce(&mut Table) -> Result<(), ChangeError> + Send + 'static,
     ) -> Result<(), ChangeError> {
-        let (control, (done, outcome)) = (Arc::clone(self), futures::channel::oneshot::channel());
+        let control = Arc::clone(self);
+        let (done, outcome) = futures::channel::oneshot::channel();
         // A task of its own: if the connection that asked closes, file and memory must not end up different.
         spawn(async move { drop(done.send(control.save(change).await)) });
         outcome.await.unwrap_or_else(|_| Err(ChangeError::Failed("the broker is stopping".to_owned())))

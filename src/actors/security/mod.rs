@@ -47,7 +47,8 @@ impl Security {
     /// Reads all files that the settings name, so that a wrong one stops the start.
     pub(crate) async fn open(env: &Env, config: &SecurityConfig, site: Site<'_>) -> Result<Security> {
         let config = with_tls_file(env, config)?;
-        let (changes, file) = (Arc::<Changes>::default(), path(&config.inner_credentials_file));
+        let changes = Arc::<Changes>::default();
+        let file = path(&config.inner_credentials_file);
         let inline = config.inner_credentials();
         let load = move |files: &mut Files<'_>| {
             file.as_ref().map_or(Ok(inline.clone()), |file| files.read(file, inner_credentials))
@@ -55,7 +56,8 @@ impl Security {
         let members = Watched::follow(env, "the inner credentials", Arc::clone(&changes), load)
             .map_err(|reason| anyhow!(reason))?;
 
-        let (mode, server) = (mode(&config), server_options(&config, &site));
+        let mode = mode(&config);
+        let server = server_options(&config, &site);
         let own = (mode != TlsMode::Disabled).then(|| server.identity.certificate.clone());
         let is_used =
             mode == TlsMode::Enforcing || config.client_tls || !matches!(server.client_auth, ClientAuth::None);
@@ -63,7 +65,9 @@ impl Security {
             .iter()
             .any(|it| !it.is_empty());
         let create = config.server_cert_path.is_empty().then(|| -> self_signed::Ensure {
-            let (env, folder, names) = (env.clone(), site.folder.to_owned(), site.names);
+            let env = env.clone();
+            let folder = site.folder.to_owned();
+            let names = site.names;
             Box::new(move || Box::pin(ensure_self_signed(env.clone(), folder.clone(), names.clone())))
         });
         let server = ServerTls::new(env, server, create);

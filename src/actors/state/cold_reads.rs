@@ -44,7 +44,8 @@ impl ColdReads {
     /// For one more connection.
     pub(crate) fn lane(&self, responses: Option<Arc<Gauge>>) -> Lane {
         let width = if self.env.canary(Canary::ColdReadsUnfair) { Semaphore::MAX_PERMITS } else { LANE_WIDTH };
-        let (disk, readers) = (Arc::clone(&self.env.disk), Arc::clone(&self.readers));
+        let disk = Arc::clone(&self.env.disk);
+        let readers = Arc::clone(&self.readers);
         Lane {
             disk,
             readers,
@@ -73,7 +74,8 @@ impl Lane {
         bytes: fn(&T) -> usize,
     ) -> T {
         let _own = self.own.acquire().await;
-        let (lane, (mut send, result)) = (self.clone(), oneshot::channel());
+        let lane = self.clone();
+        let (mut send, result) = oneshot::channel();
         // A task of its own: a session whose peer does not read stops polling, and must not keep a place meanwhile.
         spawn(async move {
             let _place = match select(Box::pin(send.closed()), Box::pin(lane.place())).await {

@@ -100,7 +100,8 @@ impl Ledgers {
         let mut guarded = lock(&self.guarded);
         let book = guarded.book.as_mut().ok_or(BrokerError::PopOnSlave)?;
         let result = change(book);
-        let (woken, is_ahead) = (book.take_woken(), book.is_ahead());
+        let woken = book.take_woken();
+        let is_ahead = book.is_ahead();
         self.has_any.store(book.len() > 0, Ordering::Release);
         if announces && is_ahead {
             self.announce(&mut guarded);

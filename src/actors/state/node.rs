@@ -79,7 +79,8 @@ impl Node {
     pub(crate) fn new(arguments: NodeArguments) -> Arc<Node> {
         let NodeArguments { env, advertised, listen_port, ha_address, role, .. } = arguments;
         let NodeArguments { settings, modules, protection, failover, .. } = arguments;
-        let (config, incarnation) = (&settings.config, env.rng.next_u64());
+        let config = &settings.config;
+        let incarnation = env.rng.next_u64();
         let statistics = Statistics::new(env.clock.monotonic_ms(), config.topics_max);
         Arc::new(Node {
             started: env.clock.now(),
@@ -131,7 +132,8 @@ impl Node {
     /// This broker's address in routes, by which other members know it too.
     pub(crate) fn route_address(&self) -> String {
         let settings = self.settings();
-        let (config, stored) = (&settings.config, &settings.stored.config);
+        let config = &settings.config;
+        let stored = &settings.stored.config;
         if !self.moves_by_request() {
             return as_written(&config.broker_ip1, self.advertised);
         }

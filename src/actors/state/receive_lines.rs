@@ -106,11 +106,13 @@ impl ReceiveLines {
         }
         let mut lines = lock(&self.lines);
         let line = lines.entry(Arc::clone(group)).or_default().entry(wish).or_insert_with_key(|wish| {
-            let (line, key) = (Arc::<Line>::default(), (Arc::clone(group), wish.clone()));
+            let line = Arc::<Line>::default();
+            let key = (Arc::clone(group), wish.clone());
             spawn(Arc::clone(&line).attend(Arc::clone(node), Arc::clone(&self.lines), key));
             line
         });
-        let (line, (wake, woken)) = (Arc::clone(line), oneshot::channel());
+        let line = Arc::clone(line);
+        let (wake, woken) = oneshot::channel();
         let mut state = lock(&line.state);
         drop(lines);
         state.joined += 1;

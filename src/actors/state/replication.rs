@@ -28,9 +28,16 @@ pub(crate) struct Replication {
 impl Replication {
     pub(crate) fn new(node: &Node, ha: HaState, replica: ReplicaHandle, group: KnownGroup) -> Arc<Replication> {
         ha.track(node.role.clone());
-        let (group, named_master) = (Arc::new(group), Arc::new(AtomicI64::new(i64::MIN)));
-        let (metadata_changed, has_copied_tables) = Default::default();
-        Arc::new(Replication { ha, replica, group, metadata_changed, named_master, has_copied_tables })
+        let group = Arc::new(group);
+        let named_master = Arc::new(AtomicI64::new(i64::MIN));
+        Arc::new(Replication {
+            ha,
+            replica,
+            group,
+            metadata_changed: Default::default(),
+            named_master,
+            has_copied_tables: Default::default(),
+        })
     }
 
     /// Changes and saves a master's replica group, and notifies its slaves if that made a difference.

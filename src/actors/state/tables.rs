@@ -208,7 +208,8 @@ impl Tables {
         let Marks { incarnation, topics, offsets, delays, .. } = self.marks();
         let groups = self.groups().recent_changes().count();
         let locks = self.locks().changes();
-        let (modes, users) = (self.modes().changes(), self.node.access.table().revision);
+        let modes = self.modes().changes();
+        let users = self.node.access.table().revision;
         TableMarks { run: incarnation as i64, topics, groups, modes, locks, users, resets, offsets, delays }
     }
 

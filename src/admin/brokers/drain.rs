@@ -122,7 +122,9 @@ pub async fn undrain(cluster: Cluster, args: DrainArgs) -> Result<()> {
 
 /// The topics of applications that this broker takes sends for, and no other one does.
 async fn only_writable_at(cluster: &Cluster, name: &str) -> Result<Vec<String>> {
-    let (kinds, mut own, mut elsewhere) = (Kinds::of(cluster).await?, Vec::new(), BTreeSet::new());
+    let kinds = Kinds::of(cluster).await?;
+    let mut own = Vec::new();
+    let mut elsewhere = BTreeSet::new();
     for broker in cluster
         .admin
         .all_clusters()

@@ -42,8 +42,15 @@ pub struct HealthArgs {
 /// Why a broker with this runtime information fails the check, whatever the state of the others.
 pub fn own_failure(runtime: BTreeMap<String, String>) -> Option<String> {
     // Without the others, a slave would be found to have no master.
-    let (cluster, name, address) = Default::default();
-    let broker = Broker { cluster, name, id: 0, address, state: Ok(runtime), replication: None, seat: None };
+    let broker = Broker {
+        cluster: Default::default(),
+        name: Default::default(),
+        id: 0,
+        address: Default::default(),
+        state: Ok(runtime),
+        replication: None,
+        seat: None,
+    };
     let (state, what) = findings::of_registered(&broker, &[], None);
     (state == State::Failed).then_some(what)
 }
@@ -88,7 +95,8 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     let mut rows = nameserver_rows(&answers, best, survey.controllers.as_ref());
     for (row, warning) in rows.iter_mut().filter(|row| responding.contains(&&*row.address)).zip(warnings) {
         if let Ok(Some(warning)) = warning {
-            (row.state, row.what) = (row.state.max(State::Warning), format!("{}; {warning}", row.what));
+            row.state = row.state.max(State::Warning);
+            row.what = format!("{}; {warning}", row.what);
         }
     }
     rows.extend(surveyed_rows(&survey, &reach));

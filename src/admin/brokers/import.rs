@@ -58,7 +58,8 @@ async fn import_all<T: Entry + 'static>(
 ) -> Result<Plan<Vec<ImportedEntry>, Vec<String>>> {
     let entries: Vec<T> = file::read(&cluster, &args.file)?;
     let masters = prepare(&cluster, &entries).await?;
-    let (mut changes, mut replaced) = (Vec::new(), Vec::new());
+    let mut changes = Vec::new();
+    let mut replaced = Vec::new();
     for (index, entry) in entries.iter().enumerate() {
         let change = describe(&masters, index);
         if change != NEW && change != UNCHANGED {
@@ -127,7 +128,8 @@ fn describe<T: Entry>(masters: &[Master<T>], index: usize) -> String {
 
 /// `FIELD OLD -> NEW` for each field that changes. Attributes that `new` does not name stay.
 fn differences<T: Entry>(old: &T, new: &T) -> Vec<String> {
-    let (old, new) = (json!(old), json!(new));
+    let old = json!(old);
+    let new = json!(new);
     let fields = new.as_object().into_iter().flatten().filter(|(key, _)| *key != "attributes");
     let attributes = new["attributes"].as_object().into_iter().flatten().map(|(signed, value)| {
         let (sign, key) = signed.split_at(1);

@@ -95,7 +95,8 @@ impl Broker {
     }
 
     fn sync_state(&self, all: &[Broker]) -> SyncState {
-        let (counts, at_master) = (self.slave_counts(all), self.at_master(all));
+        let counts = self.slave_counts(all);
+        let at_master = self.at_master(all);
         let is_in_sync = self.seat.as_ref().map_or(at_master.is_some_and(|slave| slave.in_sync), Seat::is_trusted);
         let in_sync = match &self.seat {
             _ if self.id == 0 => counts.map(|[in_sync, slaves]| format!("{in_sync} of {slaves}")),
@@ -154,7 +155,8 @@ async fn ask_brokers(cluster: &Cluster, table: BTreeMap<String, BrokerData>) -> 
             let state = cluster.admin.broker_state(&address).await;
             // RocketMQ before 5.0 does not know the question.
             let replication = cluster.admin.replication(&address).await.ok();
-            let (cluster, name) = (data.cluster.clone(), name.clone());
+            let cluster = data.cluster.clone();
+            let name = name.clone();
             brokers.push(Broker { cluster, name, id, address, state, replication, seat: None });
         }
     }

@@ -47,7 +47,8 @@ record! {
 
 /// For a group that the controllers manage or are about to adopt.
 pub(super) async fn promote(cluster: Cluster, all: Controllers, args: PromoteArgs) -> Result<Plan<Candidates>> {
-    let (name, leader) = (args.broker.clone(), leader(&cluster, &all)?.to_owned());
+    let name = args.broker.clone();
+    let leader = leader(&cluster, &all)?.to_owned();
     let wanted = args.id.map(u64::try_from).transpose().map_err(|_| Failure::usage("an id cannot be negative"))?;
     let (id, (what, changes)) = match all.managed(&name) {
         Some((group, report)) => choose(&cluster, group, report, wanted, &args)?,
@@ -141,7 +142,8 @@ fn choose(
 }
 
 fn adoption(report: &GroupReport, args: &PromoteArgs) -> Result<(String, Candidates)> {
-    let (name, awaited) = (&args.broker, report.awaited.as_deref().unwrap_or("one more time-out"));
+    let name = &args.broker;
+    let awaited = report.awaited.as_deref().unwrap_or("one more time-out");
     if !args.force {
         let failure = Failure::refused(format!("the controllers have not adopted {name} yet: they wait for {awaited}"));
         let hint = "start the missing brokers with failover; `--force` goes on without them and the messages that only they have";
@@ -154,8 +156,10 @@ fn adoption(report: &GroupReport, args: &PromoteArgs) -> Result<(String, Candida
 }
 
 pub async fn forget(cluster: Cluster, MemberArgs { id, of: args }: MemberArgs) -> Result<Plan<Vec<MemberLog>>> {
-    let (name, all) = (&args.broker, cluster.admin.controllers().await?.ok_or_else(no_controller)?);
-    let (leader, (group, report)) = (leader(&cluster, &all)?, managed(&cluster, &all, name)?);
+    let name = &args.broker;
+    let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
+    let leader = leader(&cluster, &all)?;
+    let (group, report) = managed(&cluster, &all, name)?;
     let Some(member) = group.members.get(&id) else {
         return Err(Failure::refused(format!("{name} has no member {id}")).hint(list_hint(&cluster)).into());
     };
@@ -167,8 +171,10 @@ pub async fn forget(cluster: Cluster, MemberArgs { id, of: args }: MemberArgs) -
             Failure::refused(format!("member {id} is in the in-sync set of {name}, and may have the only other copy"));
         return Err(failure.hint("start a new member; this one leaves the set once that one is in sync").into());
     }
-    let (changes, leader, name, address) =
-        (members(name, group, report, [id]), leader.to_owned(), name.clone(), member.address.clone());
+    let changes = members(name, group, report, [id]);
+    let leader = leader.to_owned();
+    let name = name.clone();
+    let address = member.address.clone();
     Ok(Plan::new(format!("remove member {id} at {address} from {name}"), changes, async move {
         cluster.admin.order(&leader, &Order::Forget { name: name.clone(), id }).await?;
         note!(cluster, "{name} has forgotten member {id} at {address}");
@@ -177,11 +183,15 @@ pub async fn forget(cluster: Cluster, MemberArgs { id, of: args }: MemberArgs) -
 }
 
 pub async fn manual(cluster: Cluster, args: GroupArgs) -> Result<Plan<Vec<MemberLog>>> {
-    let (name, all) = (&args.broker, cluster.admin.controllers().await?.ok_or_else(no_controller)?);
-    let (leader, (group, report)) = (leader(&cluster, &all)?, managed(&cluster, &all, name)?);
+    let name = &args.broker;
+    let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
+    let leader = leader(&cluster, &all)?;
+    let (group, report) = managed(&cluster, &all, name)?;
     let what = format!("end automatic failover for {name}; its members keep their present roles");
     let changes = members(name, group, report, group.members.keys().copied());
-    let (leader, name, report) = (leader.to_owned(), name.clone(), report.clone());
+    let leader = leader.to_owned();
+    let name = name.clone();
+    let report = report.clone();
     Ok(Plan::new(what, changes, async move {
         let group = cluster.admin.order(&leader, &Order::Manual { name: name.clone() }).await?;
         note!(cluster, "{name} is back to promotion by hand; its members save their present roles");
@@ -217,7 +227,8 @@ fn list_hint(cluster: &Cluster) -> String {
 
 fn members(name: &str, group: &Group, report: &GroupReport, ids: impl IntoIterator<Item = u64>) -> Vec<MemberLog> {
     let member = |id| {
-        let (address, log_end) = (group.members[&id].address.clone(), report.living.get(&id).map(|report| report.end));
+        let address = group.members[&id].address.clone();
+        let log_end = report.living.get(&id).map(|report| report.end);
         MemberLog { broker: name.to_owned(), id, address, log_end, log: log_end.map(|end| size(end as i64)) }
     };
     ids.into_iter().map(member).collect()

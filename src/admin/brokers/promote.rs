@@ -85,7 +85,9 @@ pub async fn promote(cluster: Cluster, args: PromoteArgs) -> Result<Plan<Candida
         }
     }
     let chosen = choose(&slaves(&cluster, &data).await, &args)?.clone();
-    let (id, address, log_end) = (chosen.id, chosen.address.clone(), chosen.log.end().0 as i64);
+    let id = chosen.id;
+    let address = chosen.address.clone();
+    let log_end = chosen.log.end().0 as i64;
     let what = format!("promote slave {id} at {address} to master of {}", args.broker);
     let slave = SlaveLog { broker: args.broker.clone(), id, address, log_end, log: size(log_end) };
     Ok(Plan::new(what, Candidates::Slaves(vec![slave]), promote_slave(cluster, args, data, chosen)))
@@ -113,7 +115,8 @@ async fn promote_slave(cluster: Cluster, args: PromoteArgs, data: BrokerData, mu
             return Err(if remark.starts_with("AskOthers") { failure.hint(hint) } else { failure }.into());
         }
         note!(cluster, "slave {} was not promoted, and slave {} now has a newer log: {refused}", chosen.id, newest.id);
-        (chosen, tries) = (newest, tries + 1);
+        chosen = newest;
+        tries += 1;
     }
 }
 

@@ -88,14 +88,18 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
                 Some(broker) => broker.seat = seat,
                 None => {
                     let is_joining = report.living.contains_key(id) || report.applicants.contains(&member.address);
-                    let (cluster, name, address) = (cluster.clone(), name.clone(), member.address.clone());
+                    let cluster = cluster.clone();
+                    let name = name.clone();
+                    let address = member.address.clone();
                     unlisted.push(Unlisted { cluster, name, address, seat, is_joining, is_cut_off: false });
                 }
             }
         }
         for address in &report.applicants {
             if all.iter().all(|broker| broker.address != *address) && unlisted.iter().all(|it| it.address != *address) {
-                let (cluster, name, address) = (cluster.clone(), name.clone(), address.clone());
+                let cluster = cluster.clone();
+                let name = name.clone();
+                let address = address.clone();
                 unlisted.push(Unlisted { cluster, name, address, seat: None, is_joining: true, is_cut_off: false });
             }
         }

@@ -29,7 +29,8 @@ record! {
 }
 
 pub async fn show(cluster: Cluster, args: ShowSettings) -> Result<Vec<Setting>> {
-    let (word, wanted) = (args.broker.unwrap_or_default(), args.key.unwrap_or_default().to_lowercase());
+    let word = args.broker.unwrap_or_default();
+    let wanted = args.key.unwrap_or_default().to_lowercase();
     let nameservers = target::nameservers(&cluster, &word).await?;
     if nameservers.is_empty() {
         return Ok(matching(None, &of_broker(&cluster, &word).await?, &wanted));
@@ -42,7 +43,8 @@ pub async fn show(cluster: Cluster, args: ShowSettings) -> Result<Vec<Setting>> 
 }
 
 async fn of_broker(cluster: &Cluster, word: &str) -> Result<String> {
-    let (admin, brokers) = (&cluster.admin, cluster.admin.clusters().await?.broker_addr_table);
+    let admin = &cluster.admin;
+    let brokers = cluster.admin.clusters().await?.broker_addr_table;
     let is_address = brokers.values().any(|broker| broker.broker_addrs.values().any(|at| at == word));
     Ok(match brokers.get(word) {
         Some(broker) => admin.read_with(broker, |address| admin.broker_settings(address)).await?,

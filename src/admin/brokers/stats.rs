@@ -46,7 +46,8 @@ record! {
 }
 
 pub async fn stats(cluster: Cluster, _: NoArgs) -> Result<Vec<BrokerStats>> {
-    let (now, all) = (cluster.now(), survey(&cluster).await?.all);
+    let now = cluster.now();
+    let all = survey(&cluster).await?.all;
     Ok(all.iter().map(|broker| stats_of(broker, &all, now)).collect())
 }
 

@@ -94,7 +94,8 @@ pub async fn flush(cluster: Cluster, args: FlushTier) -> Result<Vec<BucketStatus
     for master in some_masters(&cluster).await? {
         let asked = of_broker(&master.name, cluster.admin.order_tier(&master.address, TierOrder::Flush).await)?;
         let mut progress = cluster.progress("bytes uploaded", asked.lag_bytes);
-        let (mut written, mut since) = (asked.bytes_written, cluster.env.clock.monotonic());
+        let mut written = asked.bytes_written;
+        let mut since = cluster.env.clock.monotonic();
         let done = loop {
             let status = poll(&cluster, &master, &asked).await?;
             if status.flushes_done >= asked.flushes_asked {
@@ -115,7 +116,8 @@ pub async fn flush(cluster: Cluster, args: FlushTier) -> Result<Vec<BucketStatus
 }
 
 pub async fn check(cluster: Cluster, args: CheckTier) -> Result<Partial<Vec<BucketCheck>>> {
-    let (mut rows, order) = (Vec::new(), TierOrder::Check { is_deep: args.deep, deletes_orphans: args.delete_orphans });
+    let mut rows = Vec::new();
+    let order = TierOrder::Check { is_deep: args.deep, deletes_orphans: args.delete_orphans };
     for master in some_masters(&cluster).await? {
         let asked = of_broker(&master.name, cluster.admin.order_tier(&master.address, order).await)?;
         let mut progress = (0, cluster.progress("objects", 0));

@@ -43,7 +43,8 @@ pub async fn discard(cluster: Cluster, args: DiscardArgs) -> Result<Plan<Vec<Mes
     }
     let group = args.of.group;
     Ok(Plan::new(format!("discard {} of group {group}", count(found as i64, "dead letter")), listed, async move {
-        let (mut marker, mut discarded) = (Marker::new(&cluster, &group, State::Discarded), 0);
+        let mut marker = Marker::new(&cluster, &group, State::Discarded);
+        let mut discarded = 0;
         let take = async |letter, _| {
             marker.add(&letter);
             discarded += 1;

@@ -65,7 +65,8 @@ impl Selection {
     /// # Errors
     /// If the group has no dead letters, or they cannot be read.
     async fn open(&self, cluster: &Cluster) -> Result<Letters> {
-        let (group, topic) = (&self.group, dlq_topic(&self.group));
+        let group = &self.group;
+        let topic = dlq_topic(&self.group);
         cluster.name_lost_brokers().await;
         if let Err(Error::NoRoute { .. }) = cluster.admin.route(&topic).await {
             cluster.admin.brokers().await?;
@@ -114,7 +115,8 @@ pub struct ListDeadLetters {
 
 pub async fn list(cluster: Cluster, args: ListDeadLetters) -> Result<Vec<DeadLetterQueue>> {
     let only = args.group.as_deref().map(dlq_topic);
-    let (brokers, mut rows) = (cluster.admin.brokers().await?, BTreeMap::<String, DeadLetterQueue>::new());
+    let brokers = cluster.admin.brokers().await?;
+    let mut rows = BTreeMap::<String, DeadLetterQueue>::new();
     let reports = cluster
         .ask_each(&brokers, |broker| cluster.admin.topic_reports(broker, only.as_deref(), Some(&is_dlq_topic)))
         .await?;
@@ -148,7 +150,8 @@ pub async fn list(cluster: Cluster, args: ListDeadLetters) -> Result<Vec<DeadLet
 /// One state after the other, each oldest first.
 pub async fn show(cluster: Cluster, args: ShowDeadLetters) -> Result<Vec<Message>> {
     let letters = args.listed.of.open(&cluster).await?;
-    let (names, mut found) = (letters.names(), MessageList::new(&cluster, args.body));
+    let names = letters.names();
+    let mut found = MessageList::new(&cluster, args.body);
     let resumed = Cursor::resume(&names, args.after)?;
     for (pass, state) in args.listed.states().iter().enumerate().skip(resumed.pass) {
         let after = if pass == resumed.pass { resumed.clone() } else { Cursor::start(&names, pass) };
@@ -182,7 +185,8 @@ async fn choose(
     states: &[State],
     (max, body): (usize, BodyArg),
 ) -> Result<(usize, Vec<Message>)> {
-    let (mut listed, mut found) = (MessageList::new(cluster, body), 0);
+    let mut listed = MessageList::new(cluster, body);
+    let mut found = 0;
     let take = async |letter, state: State| {
         found += 1;
         if listed.len() < cluster.limits.plan_rows {

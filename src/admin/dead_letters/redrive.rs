@@ -104,7 +104,9 @@ impl Redrive {
             // Without the marks, each try would send the same letters again.
             marker.probe(&dead.queue).await.context("nothing was sent, because the progress could not be saved")?;
         }
-        let (mut sent, mut left, mut marked) = (0, 0, cluster.env.clock.monotonic());
+        let mut sent = 0;
+        let mut left = 0;
+        let mut marked = cluster.env.clock.monotonic();
         let outcome = letters
             .scan(&cluster, (args.states(), None), async |message, _| {
                 let message = unpacked(&cluster, message)?;

@@ -38,7 +38,8 @@ impl Letters {
         let Some(topic) = names.first().map(|queue| &queue.topic) else { return Ok(true) };
         let mut progress =
             cluster.progress("reading dead letters", ranges.iter().map(|range| range.len() as u64).sum());
-        let (mut merge, mut read) = (Merge::all(cluster, topic, ranges).await?, 0);
+        let mut merge = Merge::all(cluster, topic, ranges).await?;
+        let mut read = 0;
         while let Some(letter) = merge.next().await? {
             read += 1;
             progress(read);

@@ -74,14 +74,17 @@ impl Change {
         has: &'a Table<E>,
         wants: &'a Table<E>,
     ) -> Vec<Differing<'a, E::Stored>> {
-        let (defaults, mut differing) = (E::default().fields(), Vec::new());
+        let defaults = E::default().fields();
+        let mut differing = Vec::new();
         for (name, new) in wants {
-            let (old, wanted) = (has.get(name), E::of(name, new));
+            let old = has.get(name);
+            let wanted = E::of(name, new);
             let present = old.map(|old| E::of(name, old));
             if present.as_ref() == Some(&wanted) {
                 continue;
             }
-            let (before, after) = (present.map_or_else(|| defaults.clone(), |it| it.fields()), wanted.fields());
+            let before = present.map_or_else(|| defaults.clone(), |it| it.fields());
+            let after = wanted.fields();
             let keys: BTreeSet<_> =
                 before.keys().chain(after.keys()).filter(|key| before.get(*key) != after.get(*key)).collect();
             if keys.is_empty() && old.is_some() {

@@ -54,7 +54,8 @@ pub trait Entry: Clone + Default + PartialEq + Serialize {
 
 pub(super) fn flattened(entry: &impl Serialize) -> BTreeMap<String, String> {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let (entry, mut fields) = (json!(entry), BTreeMap::new());
+    let entry = json!(entry);
+    let mut fields = BTreeMap::new();
     for (key, value) in
         entry.as_object().into_iter().flatten().filter(|(key, _)| !["name", "brokers"].contains(&key.as_str()))
     {

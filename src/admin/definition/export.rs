@@ -26,7 +26,8 @@ pub struct ExportArgs {
 
 /// The file's text.
 pub async fn export(cluster: Cluster, args: ExportArgs) -> Result<String> {
-    let (mut all, mut has_users) = (Vec::new(), args.kind.is_none());
+    let mut all = Vec::new();
+    let mut has_users = args.kind.is_none();
     for broker in cluster.admin.brokers().await? {
         let mut has = Inventory::of(&cluster, &broker).await?;
         if has_users {

@@ -168,7 +168,8 @@ fn section<E: Entry>(
     let mut variants = BTreeMap::<&str, Vec<(E, Vec<&str>)>>::new();
     for (broker, has) in all {
         for (name, stored) in table(has).iter().filter(|(name, _)| is_listed(name)) {
-            let (entry, known) = (E::of(name, stored), variants.entry(name).or_default());
+            let entry = E::of(name, stored);
+            let known = variants.entry(name).or_default();
             match known.iter_mut().find(|(other, _)| *other == entry) {
                 Some((_, brokers)) => brokers.push(broker),
                 None => known.push((entry, vec![broker])),

@@ -48,7 +48,9 @@ pub fn is_applications(topic: &str) -> bool {
 
 impl Inventory {
     pub async fn of(cluster: &Cluster, broker: &BrokerData) -> Result<Inventory> {
-        let (admin, name, kinds) = (&cluster.admin, &broker.broker_name, Kinds::of(cluster).await?);
+        let admin = &cluster.admin;
+        let name = &broker.broker_name;
+        let kinds = Kinds::of(cluster).await?;
         let mut topics = of_broker(name, admin.topics_on(broker).await)?;
         topics.retain(|topic, _| kinds.kind(topic) != "system");
         let mut table = of_broker(name, admin.read_with(broker, |address| admin.group_table(address)).await)?;
@@ -88,7 +90,8 @@ pub async fn users_of(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap
     for info in infos {
         let name = info.username.unwrap_or_default();
         let policy = Policy::of(entries.remove(&name).unwrap_or_default()).map_err(|reason| anyhow!(reason))?;
-        let (is_super, enabled) = (is(&info.user_type, "Super"), !is(&info.user_status, "disable"));
+        let is_super = is(&info.user_type, "Super");
+        let enabled = !is(&info.user_status, "disable");
         users.insert(name, User { is_super, enabled, policy, secret: info.password });
     }
     Ok(users)

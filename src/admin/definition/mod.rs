@@ -98,7 +98,9 @@ async fn plan(
     mut secrets: Secrets,
 ) -> Result<Plan<Vec<Difference>, Vec<Difference>>> {
     check_names(&cluster, &definition).await?;
-    let (mut masters, mut unnamed, mut has_extras) = (Vec::new(), Vec::new(), false);
+    let mut masters = Vec::new();
+    let mut unnamed = Vec::new();
+    let mut has_extras = false;
     for Surveyed { broker, address, mut has } in surveyed {
         if definition.users.is_some() {
             has.users = users_of(&cluster, &broker).await?;

@@ -34,7 +34,8 @@ pub(super) fn unnamed(definition: &Definition, master: &Master) -> Vec<Differenc
         };
         present.filter(|name| !named.contains(name.as_str())).map(row).collect()
     }
-    let (has, broker) = (&master.has, &master.broker.broker_name);
+    let has = &master.has;
+    let broker = &master.broker.broker_name;
     let topics = rows(&definition.topics, has.topics.keys().filter(|topic| is_applications(topic)), broker);
     [topics, rows(&definition.groups, has.groups.keys(), broker), rows(&definition.users, has.users.keys(), broker)]
         .concat()

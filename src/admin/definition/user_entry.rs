@@ -90,8 +90,8 @@ impl Right {
         if from.as_ref().is_some_and(Addresses::is_empty) {
             return Err(format!("`from` of the right on {} names no address", self.resource));
         }
-        let (policy, actions) =
-            (PolicyType::parse(self.policy.as_deref())?, Actions::parse(&Vec::from_iter(actions.split(',')))?);
+        let policy = PolicyType::parse(self.policy.as_deref())?;
+        let actions = Actions::parse(&Vec::from_iter(actions.split(',')))?;
         Ok(access::Entry { policy, resource: self.resource.parse()?, actions, from: from.unwrap_or_default(), allows })
     }
 }

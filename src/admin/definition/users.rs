@@ -59,9 +59,11 @@ impl Secrets {
         if wanted.is_empty() {
             return Ok(());
         }
-        let ((broker, master), present) = (at, users_of(cluster, at.0).await?);
+        let (broker, master) = at;
+        let present = users_of(cluster, at.0).await?;
         self.create(cluster, at, wanted.iter().filter(|(name, _)| !present.contains_key(*name)).collect()).await?;
-        let (present, mut wanted) = (users_of(cluster, broker).await?, Vec::from_iter(wanted));
+        let present = users_of(cluster, broker).await?;
+        let mut wanted = Vec::from_iter(wanted);
         // A super user is demoted only once its successor exists.
         wanted.sort_by_key(|(_, user)| !(user.is_super && user.enabled));
         for (name, new) in wanted {

@@ -62,7 +62,8 @@ pub async fn lag_of(cluster: &Cluster, group: &str, topic: Option<&str>) -> Resu
     if let Some(topic) = topic {
         cluster.route(topic).await?;
     }
-    let (mut queues, mut per_second) = (Vec::new(), 0.0);
+    let mut queues = Vec::new();
+    let mut per_second = 0.0;
     for (broker, report) in &reports {
         for topic in report.topics.iter().filter(|topic| !topic.is_new) {
             per_second += topic.per_second;

@@ -88,7 +88,8 @@ record! {
 }
 
 pub async fn list(cluster: Cluster, args: ListGroups) -> Result<Vec<Group>> {
-    let (brokers, mut groups) = (cluster.admin.brokers().await?, BTreeMap::<String, Vec<GroupSummary>>::new());
+    let brokers = cluster.admin.brokers().await?;
+    let mut groups = BTreeMap::<String, Vec<GroupSummary>>::new();
     let answers = cluster.ask_each(&brokers, |broker| cluster.admin.group_summaries(broker)).await?;
     cluster.hint_if_partial(answers.iter().any(|(_, answer)| answer.is_partial), "groups");
     for summary in

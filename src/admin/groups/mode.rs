@@ -75,7 +75,8 @@ async fn list(cluster: &Cluster, args: &ModeArgs) -> Result<Vec<ConsumeMode>> {
     for (broker, modes) in cluster.admin.consume_modes(&args.group).await? {
         for set in modes.iter().filter(|set| args.topic.as_ref().is_none_or(|topic| *topic == set.topic)) {
             let shares = set.mode == MessageRequestMode::Pop && set.pop_share_queue_num > 0;
-            let (topic, share) = (set.topic.clone(), shares.then_some(set.pop_share_queue_num));
+            let topic = set.topic.clone();
+            let share = shares.then_some(set.pop_share_queue_num);
             rows.push(ConsumeMode { topic, broker: broker.clone(), mode: name(set.mode), share });
         }
     }

@@ -64,7 +64,9 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueRe
         return Err(failure.hint(cluster.command(&words!("topic show {}", args.topic)) + " shows why").into());
     }
     let mut changes = Vec::new();
-    let (mut targets, mut repeated, mut skipped) = (Vec::new(), 0, 0);
+    let mut targets = Vec::new();
+    let mut repeated = 0;
+    let mut skipped = 0;
     for whole in wholes {
         let then = place.offset_in(&cluster, &whole).await?;
         let now = cluster.admin.committed(&args.group, &whole.queue).await?;
@@ -73,8 +75,10 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueRe
         }
         // Messages that have expired are neither repeated nor skipped.
         let again = now.map_or(0, |now| now.clamp(whole.from, whole.to) - then);
-        (repeated, skipped) = (repeated + again.max(0), skipped + (-again).max(0));
-        let (broker, queue) = (whole.queue.broker_name.clone(), whole.queue.queue_id);
+        repeated += again.max(0);
+        skipped += (-again).max(0);
+        let broker = whole.queue.broker_name.clone();
+        let queue = whole.queue.queue_id;
         changes.push(QueueReset { broker, queue, begin: whole.from, end: whole.to, now, then, again });
         targets.push((whole.queue, then));
     }
@@ -82,9 +86,11 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueRe
         note!(cluster, "nothing was changed: group {} is not past that position in any queue", args.group);
         return Ok(Plan::without_change(async { Ok(changes) }));
     }
-    let (group, topic, to) =
-        (args.group.clone(), format!("topic {}{}", args.topic, cluster.place()), place.described(&cluster));
-    let (again, skip) = (count(repeated, "message"), count(skipped, "message"));
+    let group = args.group.clone();
+    let topic = format!("topic {}{}", args.topic, cluster.place());
+    let to = place.described(&cluster);
+    let again = count(repeated, "message");
+    let skip = count(skipped, "message");
     let what = match (repeated, skipped) {
         (0, 0) => format!("reset group {group} in {topic} to {to}"),
         (_, 0) => format!("make group {group} replay {again} of {topic}, from {to}"),

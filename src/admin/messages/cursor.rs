@@ -62,7 +62,8 @@ impl FromStr for Cursor {
     fn from_str(text: &str) -> Result<Cursor, Self::Err> {
         let parse = || {
             let mut parts = text.split('.');
-            let (checksum, pass) = (u32::from_str_radix(parts.next()?, 16).ok()?, parts.next()?.parse().ok()?);
+            let checksum = u32::from_str_radix(parts.next()?, 16).ok()?;
+            let pass = parts.next()?.parse().ok()?;
             Some(Cursor { pass, checksum, offsets: parts.map(|offset| offset.parse().ok()).collect::<Option<_>>()? })
         };
         parse().ok_or("it is not the cursor of an earlier page")

@@ -29,7 +29,8 @@ impl MessageList {
     /// Fails as soon as the list is too large.
     pub fn push(&mut self, message: Received) -> Result<()> {
         let mut excerpt = self.body.excerpt(&self.cluster, message);
-        let (cluster, message) = (&self.cluster, &mut excerpt.message);
+        let cluster = &self.cluster;
+        let message = &mut excerpt.message;
         unpack(cluster, message, &mut self.allowance)?;
         warn_if_packed(cluster, message);
         message.body.truncate(cluster.limits.listed_body_bytes);
@@ -44,7 +45,8 @@ impl MessageList {
     pub fn push_dead(&mut self, letter: Received, state: &'static str, cursor: Option<String>) -> Result<()> {
         self.push(letter)?;
         if let Some((_, last)) = self.messages.last_mut() {
-            (last.state, last.cursor) = (Some(state), cursor);
+            last.state = Some(state);
+            last.cursor = cursor;
         }
         Ok(())
     }

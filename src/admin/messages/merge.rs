@@ -97,7 +97,8 @@ impl Merge {
 
     /// Pulls until a part has a message or is at its end.
     async fn fill(&mut self, index: usize) -> Result<()> {
-        let (share, part) = (self.share(), &mut self.parts[index]);
+        let share = self.share();
+        let part = &mut self.parts[index];
         while part.messages.is_empty() {
             if part.rest.len() == 0 {
                 let Some(next) = part.later.pop_front() else { break };
@@ -131,7 +132,8 @@ impl Merge {
             let Some(last) = part.messages.pop_back() else { break };
             part.bytes -= weight(&last);
             self.bytes -= weight(&last);
-            (part.rest.from, part.pulls) = (last.offset, 1);
+            part.rest.from = last.offset;
+            part.pulls = 1;
         }
     }
 }

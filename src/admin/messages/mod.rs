@@ -66,7 +66,8 @@ async fn look_up(cluster: &Cluster, id: &str, topic: Option<&str>) -> Result<Rec
     let mut reach = None;
     if let Some(topic) = topic {
         cluster.route(topic).await?;
-        let (mut newest, mut found) = (None, 0);
+        let mut newest = None;
+        let mut found = 0;
         let take = |message| {
             newest = newest.take().into_iter().chain([message]).max_by_key(Received::order);
             found += 1;

@@ -100,7 +100,9 @@ pub async fn read(
         args.sql.as_ref().map_or((ExpressionType::Tag, &args.tag), |sql| (ExpressionType::Sql92, sql));
     let mut merge = Merge::new(Scanner::new(&cluster.client, &args.topic, kind, expression).await?, ranges.clone());
     let last = args.last.or_else(|| args.from.is_none().then_some(LAST));
-    let (mut newest, mut bytes, mut has_match) = (VecDeque::new(), 0, false);
+    let mut newest = VecDeque::new();
+    let mut bytes = 0;
+    let mut has_match = false;
     // Only while nothing is printed, which would run into its line.
     let mut progress = args.contains.is_some().then(|| (0, cluster.progress("searching", stored as u64)));
     while let Some(message) = merge.next().await? {

@@ -103,7 +103,8 @@ record! {
 
 impl MessageDetails {
     pub fn of(cluster: &Cluster, message: Received) -> Result<MessageDetails> {
-        let (stored_in, message) = (message.queue.topic.clone(), unpacked(cluster, message)?);
+        let stored_in = message.queue.topic.clone();
+        let message = unpacked(cluster, message)?;
         warn_if_packed(cluster, &message);
         let it = Message::of(Excerpt { message, is_truncated: None });
         Ok(MessageDetails {

@@ -104,7 +104,8 @@ impl Content {
         }
         let mut own = saved.properties.map(SavedProperties::users).unwrap_or_default();
         let mut take = |wanted: &str| own.extract_if(.., |(name, _)| name == wanted).last().map(|(_, value)| value);
-        let (tag, joined_keys) = (take(properties::TAGS), take(properties::KEYS));
+        let tag = take(properties::TAGS);
+        let joined_keys = take(properties::KEYS);
         let split = |joined: String| joined.split(' ').filter(|key| !key.is_empty()).map(str::to_owned).collect();
         let keys = saved.keys.or(saved.key.map(|key| vec![key])).or(joined_keys.map(split)).unwrap_or_default();
         Ok(Content { body, tag: saved.tag.or(tag), keys, properties: own, flag: saved.flag.unwrap_or(0) })

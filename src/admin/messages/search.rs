@@ -66,9 +66,10 @@ pub async fn search(cluster: Cluster, args: SearchMessages) -> Result<SearchPage
     let queues: Vec<_> = parts.iter().map(|part| part.queue.clone()).collect();
     let mut cursor = Cursor::resume(&queues, args.after)?;
     parts.iter_mut().for_each(|part| cursor.narrow(&queues, part));
-    let (mut found, mut read) = (MessageList::new(&cluster, args.body), 0);
-    let (mut merge, deadline) =
-        (Merge::all(&cluster, &args.topic, parts.clone()).await?, cluster.env.clock.monotonic() + PAGE_TIME);
+    let mut found = MessageList::new(&cluster, args.body);
+    let mut read = 0;
+    let mut merge = Merge::all(&cluster, &args.topic, parts.clone()).await?;
+    let deadline = cluster.env.clock.monotonic() + PAGE_TIME;
     while let Some(message) = merge.next().await? {
         read += 1;
         cursor.pass_over(&queues, &message);

@@ -190,7 +190,8 @@ impl<'a> Sender<'a> {
 
     /// With the name of the topic that was probably meant.
     pub async fn explained(&self, error: anyhow::Error) -> anyhow::Error {
-        let (cluster, topic) = (self.cluster, &self.args.topic);
+        let cluster = self.cluster;
+        let topic = &self.args.topic;
         let no_route = error
             .downcast_ref::<SendError>()
             .is_some_and(|error| matches!(error.error, crate::client::Error::NoRoute { .. }));

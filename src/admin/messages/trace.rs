@@ -56,7 +56,8 @@ pub async fn trace(cluster: Cluster, args: TraceMessage) -> Result<Vec<TraceEven
 
 /// Oldest first.
 async fn read(cluster: &Cluster, args: &TraceMessage) -> Result<Vec<Trace>> {
-    let (mut traces, mut bytes) = (Vec::new(), 0);
+    let mut traces = Vec::new();
+    let mut bytes = 0;
     let take = |message| -> Result<()> {
         for line in unpacked(cluster, message)?.body.split_inclusive(|byte| char::from(*byte) == RECORD_END) {
             let line = String::from_utf8_lossy(line);

@@ -58,7 +58,9 @@ pub async fn copy(cluster: &Cluster, old: &Side, new: &mut Side, wanted: Invento
     if cluster.env.canary(Canary::MoveSeedsNoOffsets) {
         return Ok(());
     }
-    let (at_old, at_new, new) = (old.offsets(cluster).await?, new.offsets(cluster).await?, &*new);
+    let at_old = old.offsets(cluster).await?;
+    let at_new = new.offsets(cluster).await?;
+    let new = &*new;
     let seed = async |(topic, lacking): (&str, Vec<(&str, i32)>)| {
         let queues = cluster.admin.topic_stats_on(&new.broker, topic).await?.offset_table;
         let begins: BTreeMap<_, _> = queues.iter().map(|(queue, ends)| (queue.queue_id, ends.min_offset)).collect();

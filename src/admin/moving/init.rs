@@ -35,7 +35,8 @@ pub async fn init(
     if args.broker == args.from {
         return Err(Failure::usage("`--from` has to name another broker").into());
     }
-    let (old, mut new) = (Side::of(&cluster, &args.from).await?, Side::of(&cluster, &args.broker).await?);
+    let old = Side::of(&cluster, &args.from).await?;
+    let mut new = Side::of(&cluster, &args.broker).await?;
     if old.broker.cluster != new.broker.cluster && !args.without_users {
         let failure = Failure::refused(format!(
             "{} and {} are in different clusters, so secrets are not copied",

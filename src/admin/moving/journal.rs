@@ -92,6 +92,7 @@ impl Journal {
     }
 
     pub fn enter(&mut self, stage: Stage) {
-        (self.stage, self.since) = (stage, None);
+        self.stage = stage;
+        self.since = None;
     }
 }

@@ -85,7 +85,8 @@ pub fn lags(queues: &Queues, offsets: &Offsets) -> BTreeMap<(String, String), i6
 pub async fn delayed(cluster: &Cluster, side: &Side, state: &State) -> Scheduled {
     // Only a super user may ask about this topic.
     let queues = cluster.admin.topic_stats_on(&side.broker, SCHEDULE_TOPIC).await.unwrap_or_default().offset_table;
-    let (mut messages, mut until) = (0, None);
+    let mut messages = 0;
+    let mut until = None;
     for (level, delay) in (1..).zip(side.delay_levels_ms()) {
         let ends =
             queues.iter().find(|(queue, _)| queue.queue_id + 1 == level).map(|(_, ends)| *ends).unwrap_or_default();
@@ -135,8 +136,9 @@ pub async fn check_points(cluster: &Cluster, side: &Side, offsets: &Offsets) -> 
     if ranges.is_empty() {
         return Ok(0);
     }
-    let (mut merge, mut found) =
-        (Merge::new(Scanner::new(&cluster.client, &topic, ExpressionType::Tag, CHECK_POINT_TAG).await?, ranges), 0);
+    let mut merge =
+        Merge::new(Scanner::new(&cluster.client, &topic, ExpressionType::Tag, CHECK_POINT_TAG).await?, ranges);
+    let mut found = 0;
     while merge.next().await?.is_some() {
         found += 1;
     }

@@ -144,7 +144,8 @@ pub(super) async fn look(
     let mut round = Round { cluster: cluster.narrowed_to(side.name())?, side, patience, left: Vec::new() };
     let ends = round.count().await;
     round.cluster.client.close().await;
-    let (now, since) = (cluster.now(), Since::after(earlier, ends?, cluster.now()));
+    let now = cluster.now();
+    let since = Since::after(earlier, ends?, cluster.now());
     let is_empty = round.left.iter().all(|left| !left.blocks);
     if earlier.is_some_and(|earlier| earlier.digest != since.digest) {
         round.left.push(Left {
@@ -170,8 +171,10 @@ struct Round<'a> {
 impl Round<'_> {
     /// Returns the digest of the queue ends. They are read last, so they show whatever has moved into a queue during the round.
     async fn count(&mut self) -> Result<u32> {
-        let (cluster, side) = (&self.cluster.clone(), self.side);
-        let (state, offsets) = (cluster.admin.broker_state(&side.master).await?, side.offsets(cluster).await?);
+        let cluster = &self.cluster.clone();
+        let side = self.side;
+        let state = cluster.admin.broker_state(&side.master).await?;
+        let offsets = side.offsets(cluster).await?;
         let is_metaq = state.contains_key(FENCED);
         let mut sends = Vec::from_iter(
             side.is_writable().then(|| words!("it is not drained; see `metaq broker drain {} --dry-run`", side.name())),

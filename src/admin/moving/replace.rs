@@ -105,9 +105,11 @@ pub async fn replace(
 }
 
 async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: &Path) -> Result<()> {
-    let (clock, pause) =
-        (&cluster.env.clock, (args.patience.settle / 10).clamp(Duration::from_millis(200), Duration::from_secs(5)));
-    let (mut saved, mut succeeded, mut told) = (None, clock.monotonic(), None::<(String, Duration)>);
+    let clock = &cluster.env.clock;
+    let pause = (args.patience.settle / 10).clamp(Duration::from_millis(200), Duration::from_secs(5));
+    let mut saved = None;
+    let mut succeeded = clock.monotonic();
+    let mut told = None::<(String, Duration)>;
     loop {
         let stage = journal.stage;
         if saved.as_ref() != Some(&journal) {
@@ -209,7 +211,8 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
     if args.broker == args.with {
         return Err(Failure::usage("the new broker needs another brokerName than the old one").into());
     }
-    let (mut old, mut new) = (Side::of(cluster, &args.broker).await?, Side::of(cluster, &args.with).await?);
+    let mut old = Side::of(cluster, &args.broker).await?;
+    let mut new = Side::of(cluster, &args.with).await?;
     (old.has.users, new.has.users) = (users_of(cluster, &old.broker).await?, users_of(cluster, &new.broker).await?);
     let mut reasons = objections(&old, &new);
     let unknown = args.ordered_topic.iter().filter(|topic| !old.has.topics.contains_key(*topic));
@@ -255,8 +258,8 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
 
 fn tell_limits(cluster: &Cluster, journal: &Journal, old: &Side, new: &Side) {
     let lacking = missing(&old.has, &new.has);
-    let (topics, groups) =
-        (count(lacking.application_topics().count() as i64, "topic"), count(lacking.groups.len() as i64, "group"));
+    let topics = count(lacking.application_topics().count() as i64, "topic");
+    let groups = count(lacking.groups.len() as i64, "group");
     note!(
         cluster,
         "{} gets {topics} and {groups}; secrets and consume modes (`metaq group mode`) are not copied",
@@ -291,9 +294,10 @@ fn question(Journal { old, new, stage, .. }: &Journal) -> String {
 
 /// The stages that are still to come.
 fn steps(journal: &Journal, args: &ReplaceArgs) -> Vec<MoveStep> {
-    let (Journal { old, new, .. }, settle) = (journal, span(args.patience.settle.as_millis() as i64));
-    let (paused, changed) =
-        (named(journal.paused.keys()), named(BTreeSet::from_iter(journal.paused.keys().chain(journal.pins.keys()))));
+    let Journal { old, new, .. } = journal;
+    let settle = span(args.patience.settle.as_millis() as i64);
+    let paused = named(journal.paused.keys());
+    let changed = named(BTreeSet::from_iter(journal.paused.keys().chain(journal.pins.keys())));
     let all = [
         (Stage::Copying, format!("copy groups and read-only topics to {new}, and give the groups its first offsets")),
         (Stage::Settling, format!("wait until the routes show the queues of {new}, and {settle} more")),

@@ -30,9 +30,12 @@ pub fn is_ordered(topic: &TopicConfig) -> bool {
 
 /// Why the clients of `old` would fare differently at `new`.
 pub fn objections(old: &Side, new: &Side) -> Vec<String> {
-    let (from, to, mut found) = (old.name(), new.name(), Vec::new());
+    let from = old.name();
+    let to = new.name();
+    let mut found = Vec::new();
     let mut object = |applies: bool, text: String| found.extend(applies.then_some(text));
-    let (ours, theirs) = (&old.broker.cluster, &new.broker.cluster);
+    let ours = &old.broker.cluster;
+    let theirs = &new.broker.cluster;
     object(
         ours != theirs,
         format!("{from} is in cluster {ours}, and {to} in {theirs}; start it with the same brokerClusterName"),
@@ -90,7 +93,8 @@ pub fn moved(journal: &Journal, old: &Side, new: &Side) -> Vec<TopicConfig> {
 
 /// The permission that a paused topic has at each broker at this stage.
 pub fn paused_perms(journal: &Journal, before: &BTreeMap<String, i32>) -> BTreeMap<String, i32> {
-    let (mut perms, at_old) = (before.clone(), before.get(&journal.old).copied().unwrap_or(0));
+    let mut perms = before.clone();
+    let at_old = before.get(&journal.old).copied().unwrap_or(0);
     match journal.stage {
         Stage::Undoing => {}
         Stage::Pausing => perms.values_mut().for_each(|perm| *perm &= !WRITE),

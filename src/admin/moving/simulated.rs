@@ -30,7 +30,8 @@ pub async fn replace(
 ) -> Result<()> {
     let matches =
         ReplaceWithFile::augment_args(Command::new("replace")).no_binary_name(true).try_get_matches_from(words)?;
-    let (scope, caller) = (ScopeArgs::default(), Rc::new(Notes(note)));
+    let scope = ScopeArgs::default();
+    let caller = Rc::new(Notes(note));
     let cluster = Session {
         nameservers,
         options,

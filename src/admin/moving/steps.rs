@@ -22,7 +22,8 @@ pub async fn advance(cluster: &Cluster, journal: &mut Journal, patience: &Patien
     if matches!(journal.stage, Stage::Done | Stage::Undone) {
         return Ok(None);
     }
-    let (old, mut new) = (Side::of(cluster, &journal.old).await?, Side::of(cluster, &journal.new).await?);
+    let old = Side::of(cluster, &journal.old).await?;
+    let mut new = Side::of(cluster, &journal.new).await?;
     if journal.stage != Stage::Undoing {
         let lacking = missing(&old.has, &new.has);
         copy(cluster, &old, &mut new, lacking).await?;
@@ -71,7 +72,8 @@ impl Step<'_> {
 
     /// What is awaited until `digest` has been the same for the time to settle.
     fn await_calm(&mut self, digest: u32, what: &str) -> Option<String> {
-        let (now, settle) = (self.cluster.now(), self.patience.settle);
+        let now = self.cluster.now();
+        let settle = self.patience.settle;
         let since = self.journal.since.insert(Since::after(self.journal.since, digest, now));
         (!since.has_lasted(settle, now)).then(|| format!("{what}, {}", span(settle.as_millis() as i64)))
     }
@@ -99,8 +101,8 @@ impl Step<'_> {
     async fn set_paused(&self) -> Result<Vec<Side>> {
         let perms: Vec<_> =
             self.journal.paused.iter().map(|(topic, before)| (topic, paused_perms(self.journal, before))).collect();
-        let (names, mut sides) =
-            (std::collections::BTreeSet::from_iter(perms.iter().flat_map(|(_, perms)| perms.keys())), Vec::new());
+        let names = std::collections::BTreeSet::from_iter(perms.iter().flat_map(|(_, perms)| perms.keys()));
+        let mut sides = Vec::new();
         for name in names {
             sides.push(Side::of(self.cluster, name).await?);
         }
@@ -115,14 +117,16 @@ impl Step<'_> {
     }
 
     async fn pause(&mut self) -> Result<Option<String>> {
-        let (cluster, sides) = (self.cluster, self.set_paused().await?);
+        let cluster = self.cluster;
+        let sides = self.set_paused().await?;
         // Producers use pinned queues whatever their permission.
         for topic in
             cluster.admin.every_fixed_queues().await?.keys().filter(|topic| self.journal.paused.contains_key(*topic))
         {
             cluster.admin.unfix_queues(topic).await?;
         }
-        let (mut all, mut behind) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut behind = Vec::new();
         for side in &sides {
             let topics: Vec<_> =
                 self.journal.paused.keys().filter_map(|topic| side.has.topics.get(topic)).cloned().collect();

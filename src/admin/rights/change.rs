@@ -67,7 +67,8 @@ impl Edit {
 
 /// Makes the edits at every master.
 pub(super) async fn apply(cluster: &Cluster, user: &str, edits: &[Edit]) -> Result<()> {
-    let (mut changed, mut surprises) = (0, BTreeSet::new());
+    let mut changed = 0;
+    let mut surprises = BTreeSet::new();
     for (broker, master) in cluster.admin.every_master().await? {
         if !cluster.admin.users(&broker).await?.iter().any(|known| known.username.as_deref() == Some(user)) {
             return Err(not_found(cluster, user).into());

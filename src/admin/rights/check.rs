@@ -42,7 +42,8 @@ pub async fn check(cluster: Cluster, args: CheckArgs) -> Result<Vec<Decision>> {
     if args.resource.right(args.actions).is_none() {
         return Err(Failure::usage(format!("`{}` is a pattern; name one resource", args.resource)).into());
     }
-    let (mut rows, mut has_addresses) = (Vec::new(), false);
+    let mut rows = Vec::new();
+    let mut has_addresses = false;
     for broker in cluster.admin.brokers().await? {
         let users = cluster.admin.users(&broker).await?;
         let user = users.iter().find(|user| user.username.as_deref() == Some(&args.name));
@@ -73,7 +74,8 @@ pub async fn check(cluster: Cluster, args: CheckArgs) -> Result<Vec<Decision>> {
 async fn warn_if_not_enforced(cluster: &Cluster, broker: &BrokerData) {
     for address in broker.broker_addrs.values() {
         let Ok(text) = cluster.admin.broker_settings(address).await else { continue };
-        let (name, settings) = (&broker.broker_name, BTreeMap::from_iter(properties::parse(&text)));
+        let name = &broker.broker_name;
+        let settings = BTreeMap::from_iter(properties::parse(&text));
         let value = |key: &str| settings.get(key).map_or("", String::as_str);
         if value("authorizationEnabled") == "false" && value("aclEnable") != "true" {
             note!(cluster, "warning: {name} at {address} does not enforce rights: authorizationEnabled is false");

@@ -63,7 +63,8 @@ fn actions(text: &str) -> Result<Actions, String> {
 
 impl NewEntries {
     fn entry(&self, resource: &Resource) -> Entry {
-        let (actions, from) = (self.rights.actions, self.from.clone().unwrap_or_default());
+        let actions = self.rights.actions;
+        let from = self.from.clone().unwrap_or_default();
         Entry { policy: PolicyType::Custom, resource: resource.clone(), actions, from, allows: !self.deny }
     }
 
@@ -124,7 +125,8 @@ async fn entries(cluster: &Cluster, broker: &BrokerData, only: Option<&str>) -> 
 }
 
 pub(super) fn entries_in(broker: &str, acls: Vec<AclInfo>, only: Option<&str>) -> Result<Vec<(String, Entry)>> {
-    let (mut all, unreadable) = (Vec::new(), |reason| anyhow!("{broker} has a policy that cannot be read: {reason}"));
+    let mut all = Vec::new();
+    let unreadable = |reason| anyhow!("{broker} has a policy that cannot be read: {reason}");
     for acl in acls {
         let user = subject_user(acl.subject.as_deref().unwrap_or_default()).map_err(unreadable)?;
         if only.is_none_or(|only| only == user) {

@@ -28,9 +28,11 @@ pub fn count(number: i64, what: &str) -> String {
 /// Bytes for eyes.
 pub fn size(bytes: i64) -> String {
     let units = ["B", "KiB", "MiB", "GiB", "TiB"];
-    let (mut size, mut unit) = (bytes as f64, 0);
+    let mut size = bytes as f64;
+    let mut unit = 0;
     while size >= 1024.0 && unit + 1 < units.len() {
-        (size, unit) = (size / 1024.0, unit + 1);
+        size /= 1024.0;
+        unit += 1;
     }
     if unit == 0 {
         format!("{bytes} B")

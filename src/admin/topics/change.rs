@@ -190,7 +190,9 @@ pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<()> {
 
 /// What waits in the queues that `--replace` removes, as far as this user may know.
 async fn abandoned_by(cluster: &Cluster, config: &TopicConfig) -> Backlog {
-    let (topic, queues, mut all) = (&config.topic_name, config.read_queue_nums, Backlog::default());
+    let topic = &config.topic_name;
+    let queues = config.read_queue_nums;
+    let mut all = Backlog::default();
     let now = cluster.admin.route(topic).await.map(|route| route.queue_datas).unwrap_or_default();
     for larger in now.iter().filter(|now| now.read_queue_nums > queues) {
         all.extend(Backlog::of(cluster, topic, &larger.broker_name, queues).await.unwrap_or_default());

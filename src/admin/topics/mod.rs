@@ -177,11 +177,15 @@ record! {
 }
 
 pub async fn show(cluster: Cluster, OneTopic { topic }: OneTopic) -> Result<TopicDetails> {
-    let (reports, kinds) = (reports(&cluster, &topic, true).await?, Kinds::of(&cluster).await?);
-    let (mut brokers, mut queues, mut groups) = (Vec::new(), Vec::new(), BTreeSet::new());
+    let reports = reports(&cluster, &topic, true).await?;
+    let kinds = Kinds::of(&cluster).await?;
+    let mut brokers = Vec::new();
+    let mut queues = Vec::new();
+    let mut groups = BTreeSet::new();
     for (broker, TopicReport { config, figures }) in &reports {
-        let (read, write, attributes) =
-            (config.read_queue_nums, config.write_queue_nums, Pairs(config.attributes.clone().into_iter().collect()));
+        let read = config.read_queue_nums;
+        let write = config.write_queue_nums;
+        let attributes = Pairs(config.attributes.clone().into_iter().collect());
         brokers.push(TopicOnBroker { broker: broker.clone(), read, write, perm: perm_text(config.perm), attributes });
         groups.extend(
             figures.iter().flat_map(|figures| &figures.groups).filter(|group| !is_system_group(group)).cloned(),
@@ -234,7 +238,8 @@ pub async fn stats(cluster: Cluster, args: StatsTopic) -> Result<Vec<TopicStats>
     let reports: Vec<TopicReport> = match &args.topic {
         Some(topic) => reports(&cluster, topic, true).await?.into_iter().map(|(_, report)| report).collect(),
         None => {
-            let (brokers, kinds) = (cluster.admin.brokers().await?, Kinds::of(&cluster).await?);
+            let brokers = cluster.admin.brokers().await?;
+            let kinds = Kinds::of(&cluster).await?;
             let is_normal = |topic: &str| kinds.kind(topic) == "normal";
             let answers = cluster
                 .ask_each(&brokers, |broker| cluster.admin.topic_reports(broker, None, Some(&is_normal)))

@@ -50,7 +50,8 @@ pub async fn scan(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Resu
     cluster.name_lost_brokers().await;
     let open = undecided(cluster, &wanted).await?;
     let ids: BTreeSet<_> = open.iter().filter_map(|message| transaction_of(&message.properties)).collect();
-    let (mut given_up, mut bytes) = (Vec::new(), 0);
+    let mut given_up = Vec::new();
+    let mut bytes = 0;
     let mut merge = read(cluster, system::TRANS_CHECK_MAX_TIME_TOPIC, false).await?;
     while let Some(mut message) = merge.next().await? {
         // One that was put into work again is open.
@@ -81,7 +82,8 @@ enum Fate {
 async fn undecided(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Result<Vec<Received>> {
     let mut halves = read(cluster, system::TRANS_HALF_TOPIC, true).await?;
     let decisions = decisions(cluster).await?;
-    let (mut fates, mut bytes) = (BTreeMap::<(String, TransactionId), Fate>::new(), 0);
+    let mut fates = BTreeMap::<(String, TransactionId), Fate>::new();
+    let mut bytes = 0;
     while let Some(mut half) = halves.next().await? {
         let Some(id) = transaction_of(&half.properties).filter(|_| wanted(&half)) else { continue };
         let key = (half.queue.broker_name.clone(), id);
@@ -130,7 +132,8 @@ async fn read(cluster: &Cluster, topic: &str, undone: bool) -> Result<Merge> {
     };
     let mut ranges = Vec::new();
     for queue in queues {
-        let (min, to) = (cluster.admin.min_offset(&queue).await?, cluster.admin.max_offset(&queue).await?);
+        let min = cluster.admin.min_offset(&queue).await?;
+        let to = cluster.admin.max_offset(&queue).await?;
         let from = if undone { progress(cluster, &queue).await?.clamp(min, to) } else { min };
         ranges.push(Range { queue, from, to });
     }

@@ -52,7 +52,8 @@ pub fn delayed_on_time(history: &[Timed]) -> Result<(), Violation> {
         let Event::Scheduled(message, delay) = event else { continue };
         let due = sent.get(message).copied().unwrap_or_default() + *delay;
         if let Some(at) = consumed.get(message).filter(|at| **at + PRECISION <= due) {
-            let (at, due) = (at.as_secs_f64(), due.as_secs_f64());
+            let at = at.as_secs_f64();
+            let due = due.as_secs_f64();
             return Err(Violation::new(NAME, format!("{message} was delivered at {at:.3} s, due at {due:.3} s")));
         }
     }

@@ -59,7 +59,8 @@ type Seen<'a> = (Message, &'a Queue, u64);
 
 impl<'a> Sends<'a> {
     fn of(history: &'a [Event]) -> Sends<'a> {
-        let (mut sends, mut again) = (Sends::default(), BTreeSet::new());
+        let mut sends = Sends::default();
+        let mut again = BTreeSet::new();
         for (index, event) in history.iter().enumerate() {
             match event {
                 Event::Sending(message) if *sends.began.entry(*message).or_insert(index) < index => {
@@ -108,7 +109,8 @@ struct Played {
 
 impl Played {
     fn new(queue: &Queue) -> Played {
-        let (mut model, topic) = (Model::default(), queue.topic.to_string());
+        let mut model = Model::default();
+        let topic = queue.topic.to_string();
         model.answer(&Request::MakeTopic(topic.clone()), Duration::ZERO);
         Played { model, queue: (topic, queue.id), waiting: BTreeMap::new(), read: None }
     }

@@ -47,7 +47,8 @@ pub fn acknowledged_kept(history: &[Event]) -> Result<(), Violation> {
 /// its sending and `unsynced_for` after its answer.
 pub fn synced_kept(history: &[Timed], unsynced_for: Duration) -> Result<(), Violation> {
     let found: BTreeMap<&Place, u64> = history.iter().filter_map(|(_, event)| found(event)).collect();
-    let (mut sent, mut downs) = (BTreeMap::new(), BTreeMap::<&str, Vec<Duration>>::new());
+    let mut sent = BTreeMap::new();
+    let mut downs = BTreeMap::<&str, Vec<Duration>>::new();
     for (at, event) in history {
         match event {
             Event::Sending(message) => drop(sent.insert(*message, *at)),
@@ -57,7 +58,8 @@ pub fn synced_kept(history: &[Timed], unsynced_for: Duration) -> Result<(), Viol
     }
     for (at, event) in history {
         let Event::Acknowledged(message, place) = event else { continue };
-        let (from, until) = (sent.get(message).copied().unwrap_or_default(), *at + unsynced_for);
+        let from = sent.get(message).copied().unwrap_or_default();
+        let until = *at + unsynced_for;
         let taken = downs.get(&*place.0.broker).is_some_and(|downs| downs.iter().any(|at| (from..until).contains(at)));
         if !taken && found.get(place) != Some(message) {
             let (queue, offset) = place;

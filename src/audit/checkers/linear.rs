@@ -64,7 +64,8 @@ fn collect(events: &[Event]) -> BTreeMap<Arc<str>, Vec<Operation>> {
     for (now, event) in events.iter().enumerate() {
         match event {
             Event::Writing(number, register, value) => {
-                let (register, write) = (Arc::clone(register), Some(*value));
+                let register = Arc::clone(register);
+                let write = Some(*value);
                 open.insert(*number, Begun { register, at: now, write });
             }
             Event::Reading(number, register) => {

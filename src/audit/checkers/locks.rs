@@ -44,7 +44,8 @@ pub fn one_lock_holder(history: &[Timed]) -> Result<(), Violation> {
 /// every further `limit` until the history ends: whoever holds it renews it. The simulator's limit is 90 s.
 pub fn locks_come_free(history: &[Timed], limit: Duration) -> Result<(), Violation> {
     let Some(healed) = history.iter().rposition(|(_, event)| matches!(event, Event::Healed)) else { return Ok(()) };
-    let (began, ended) = (history[healed].0, history.last().map_or(Duration::ZERO, |(at, _)| *at));
+    let began = history[healed].0;
+    let ended = history.last().map_or(Duration::ZERO, |(at, _)| *at);
     let mut last: BTreeMap<(&Arc<str>, &Queue), Duration> = BTreeMap::new();
     for (index, (at, event)) in history.iter().enumerate() {
         let Event::Locked(group, _, queue, _) = event else { continue };

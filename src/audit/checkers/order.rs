@@ -21,7 +21,8 @@ pub fn stored_in_order(history: &[Event]) -> Result<(), Violation> {
                 began.insert(*message, now);
             }
             Event::Acknowledged(message, (queue, offset)) => {
-                let (largest, began) = (largest.entry(queue).or_default(), began.remove(message).unwrap_or(0));
+                let largest = largest.entry(queue).or_default();
+                let began = began.remove(message).unwrap_or(0);
                 let before = &largest[..largest.partition_point(|(moment, ..)| *moment < began)];
                 if let Some((_, first, at)) = before.last().filter(|(.., at)| at >= offset) {
                     let finding = format!("{message} got offset {offset} of {queue} after {first} got offset {at}");

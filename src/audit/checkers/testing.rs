@@ -19,7 +19,8 @@ fn queue(text: &str) -> Queue {
 
 /// The events of a history in words.
 pub(in crate::audit) fn parse(text: &str) -> Vec<Timed> {
-    let (mut now, mut events) = (Duration::ZERO, Vec::new());
+    let mut now = Duration::ZERO;
+    let mut events = Vec::new();
     for line in text.split(',').map(str::trim).filter(|line| !line.is_empty()) {
         let words: Vec<&str> = line.split_whitespace().collect();
         let number = |index: usize| words[index].parse::<u64>().expect("a number");

@@ -83,11 +83,13 @@ pub fn timed_on_time(history: &[Timed], bound: Option<Duration>) -> Result<(), V
         let due = story.sent.get(message).copied().unwrap_or_default() + *delay;
         let Some(at) = story.consumed.get(message) else { continue };
         if *at + PRECISION <= due {
-            let (at, due) = (at.as_secs_f64(), due.as_secs_f64());
+            let at = at.as_secs_f64();
+            let due = due.as_secs_f64();
             return Err(Violation::new(EARLY, format!("{message} was delivered at {at:.3} s, due at {due:.3} s")));
         }
         if bound.is_some_and(|bound| *at > *accepted + *delay + bound) {
-            let (at, due) = (at.as_secs_f64(), (*accepted + *delay).as_secs_f64());
+            let at = at.as_secs_f64();
+            let due = (*accepted + *delay).as_secs_f64();
             return Err(Violation::new(LATE, format!("{message} was delivered at {at:.3} s, due at {due:.3} s")));
         }
     }

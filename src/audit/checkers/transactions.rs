@@ -63,7 +63,8 @@ pub fn transactions_as_decided(history: &[Event], promises: Promises) -> Result<
 
 impl Transaction<'_> {
     fn check(&self, Promises { may_lose, all_heard }: Promises) -> Result<(), String> {
-        let (commit, rollback) = (self.told.contains(&true), self.told.contains(&false));
+        let commit = self.told.contains(&true);
+        let rollback = self.told.contains(&false);
         let seen = !self.consumed.is_empty() || !self.found.is_empty();
         if self.found.len() > 1 {
             return Err(format!("is stored {} times", self.found.len()));

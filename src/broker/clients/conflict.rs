@@ -27,7 +27,8 @@ pub struct Conflict {
 impl fmt::Display for Conflict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Conflict { group, first, first_subscribes, second, second_subscribes } = self;
-        let (first_subscribes, second_subscribes) = (shortened(first_subscribes), shortened(second_subscribes));
+        let first_subscribes = shortened(first_subscribes);
+        let second_subscribes = shortened(second_subscribes);
         write!(
             f,
             "members of group {group} have different subscriptions, both will miss messages: {first} to \

@@ -64,7 +64,8 @@ mod tests {
 
     #[test]
     fn op_14_joins_within_a_second_cost_one_notice_a_member() {
-        let (mut notices, group): (_, Arc<str>) = (Notices::default(), "g".into());
+        let mut notices = Notices::default();
+        let group: Arc<str> = "g".into();
         let members = |count: u64| (0..count).map(ConnectionId).collect::<Vec<_>>();
         let at_once: usize = (1..=2000).map(|count| notices.on_changed(&group, members(count), true).len()).sum();
         assert_eq!(at_once, (1..=22).sum::<usize>());
@@ -76,7 +77,8 @@ mod tests {
 
     #[test]
     fn changes_are_told_at_once_or_collected() {
-        let (mut notices, group): (_, Arc<str>) = (Notices::default(), "g".into());
+        let mut notices = Notices::default();
+        let group: Arc<str> = "g".into();
         assert_eq!(notices.on_changed(&group, vec![A], true), [A]);
         assert!(notices.on_tick().is_empty(), "told already");
         assert_eq!(notices.on_changed(&group, vec![A], false), []);

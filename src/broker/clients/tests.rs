@@ -310,7 +310,8 @@ proptest::proptest! {
         for (action, id, variant, pass) in steps {
             now += pass;
             let expressions = [("t", "A", now), ("t", "B", now), ("u", "*", now)];
-            let (client, mut out) = (format!("client{id}"), Vec::new());
+            let client = format!("client{id}");
+            let mut out = Vec::new();
             match action {
                 0 | 1 => drop(broker.beat(id, &consumer(&client, &expressions[variant..]), now)),
                 2 => drop(broker.beat(id, &producer(&client, &format!("pg{variant}")), now)),

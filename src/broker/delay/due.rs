@@ -146,7 +146,8 @@ mod tests {
     #[test]
     fn a_due_record_goes_where_apache_delivered_it() {
         for (waiting, level, delivered) in [(2083, 1, 2363), (4539, 3, 4904)] {
-            let (waiting, delivered) = (captured(waiting), captured(delivered));
+            let waiting = captured(waiting);
+            let delivered = captured(delivered);
             let due = due_message(&waiting, level, waiting.queue_offset()).unwrap();
             assert_eq!((&*due.topic, due.queue_id), (&*delivered.topic(), delivered.queue_id()));
             let tag = properties::find(&delivered.properties(), properties::TAGS).map(hash::tags_code);

@@ -94,7 +94,8 @@ mod tests {
             Some(QueueRange { min: QueueOffset(0), max })
         };
         for table in ["1s 2s", "1s 5s 10s 30s 1m 2m 3m 4m 5m 6m 7m 8m 9m 10m 20m 30m 1h 2h"] {
-            let (levels, saved) = (DelayLevels::parse(table).unwrap(), saved_progress(loaded.clone()));
+            let levels = DelayLevels::parse(table).unwrap();
+            let saved = saved_progress(loaded.clone());
             let mut scheduler = DelayScheduler::new(&levels, 200, saved, range, &mut Vec::new());
             assert!(!scheduler.take_dirty());
             assert_eq!(scheduler.snapshot(Millis(1)), loaded);

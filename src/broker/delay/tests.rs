@@ -141,7 +141,8 @@ fn a_clock_set_back_delays_by_the_level_at_most_and_never_hurries() {
 #[test]
 fn deleted_and_unreadable_entries_are_reported() {
     let (mut scheduler, _) = level_3(0, range(0, 9));
-    let (mut due, mut out) = (Vec::new(), Vec::new());
+    let mut due = Vec::new();
+    let mut out = Vec::new();
     scheduler.on_entries(3, at(10), range(4, 9), &[entry(4, 1)], &mut due, &mut out);
     assert_eq!(due.len(), 1);
     scheduler.on_undeliverable(3, QueueOffset(4), "its record is gone", &mut out);
@@ -152,7 +153,8 @@ fn deleted_and_unreadable_entries_are_reported() {
 #[test]
 fn a_missing_queue_file_is_a_hole_that_is_reported_and_passed() {
     let (mut scheduler, _) = level_3(0, range(0, 9));
-    let (mut due, mut out) = (Vec::new(), Vec::new());
+    let mut due = Vec::new();
+    let mut out = Vec::new();
     scheduler.on_entries(3, at(10), range(0, 9), &[entry(6, 1)], &mut due, &mut out);
     assert_eq!((due.len(), out.len()), (1, 1));
     scheduler.on_delivered(3, QueueOffset(6));
@@ -195,9 +197,11 @@ proptest::proptest! {
     ) {
         const DELAY: i64 = 10_000;
         let (mut scheduler, _) = level_3(0, range(0, 0));
-        let (mut stored, mut delivered) = (Vec::<DelayEntry>::new(), BTreeMap::<u64, i64>::new());
+        let mut stored = Vec::<DelayEntry>::new();
+        let mut delivered = BTreeMap::<u64, i64>::new();
         let mut stored_at = Vec::new();
-        let (mut wall, mut monotonic) = (1_000_000i64, 0i64);
+        let mut wall = 1_000_000i64;
+        let mut monotonic = 0i64;
         let mut jumps = jumps.into_iter();
         let settle = std::iter::repeat_n((0u8, 4_000i64, 0u8), 40);
         for (action, pass, fail) in steps.into_iter().chain(settle) {
@@ -214,7 +218,8 @@ proptest::proptest! {
                 2 => wall -= jumps.next().map_or(0, i64::abs),
                 _ => {}
             }
-            let (now, held) = (Now { wall: Millis(wall), monotonic: Millis(monotonic) }, range(0, stored.len() as u64));
+            let now = Now { wall: Millis(wall), monotonic: Millis(monotonic) };
+            let held = range(0, stored.len() as u64);
             for offset in due_offsets(&mut scheduler, now, held, &stored) {
                 if offset % 4 == u64::from(fail) && fail > 0 {
                     scheduler.on_failed(3, QueueOffset(offset), now);

@@ -96,7 +96,8 @@ mod tests {
     #[test]
     fn one_session_cannot_use_up_the_broker() {
         let broker = ByteBudget::new(1000);
-        let (greedy, modest) = (SessionFlow::new(600, broker.clone()), SessionFlow::new(600, broker.clone()));
+        let greedy = SessionFlow::new(600, broker.clone());
+        let modest = SessionFlow::new(600, broker.clone());
         let first = greedy.acquire(500).unwrap();
         assert_eq!(greedy.acquire(200).err(), Some(BrokerError::Overload));
         let second = modest.acquire(400).unwrap();

@@ -412,7 +412,9 @@ mod tests {
 
     #[test]
     fn unknown_groups_are_made_if_settings_and_name_allow() {
-        let (mut open, mut closed, mut out) = (table(true), table(false), Vec::new());
+        let mut open = table(true);
+        let mut closed = table(false);
+        let mut out = Vec::new();
         assert_eq!(open.find_or_create("g", WALL, &mut out).map(|group| group.retry_max_times()), Some(16));
         assert_eq!(out, [Effect::PersistGroups]);
         assert!(open.find_or_create("a b", WALL, &mut out).is_none());
@@ -426,7 +428,8 @@ mod tests {
 
     #[test]
     fn a_group_is_declared_if_a_heartbeat_would_not_create_it_so() {
-        let (mut groups, mut out) = (table(true), Vec::new());
+        let mut groups = table(true);
+        let mut out = Vec::new();
         let billing = SubscriptionGroupConfig { retry_max_times: 3, ..SubscriptionGroupConfig::new("billing") };
         groups.update(vec![billing, SubscriptionGroupConfig::new("plain")], WALL, &mut out).unwrap();
         let declared = |groups: &GroupTable| ["billing", "plain"].map(|name| groups.declared().contains_key(name));
@@ -437,7 +440,8 @@ mod tests {
 
     #[test]
     fn updates_are_all_or_none_and_equal_ones_cause_nothing() {
-        let (mut groups, mut out) = (table(true), Vec::new());
+        let mut groups = table(true);
+        let mut out = Vec::new();
         let asked = SubscriptionGroupConfig { retry_max_times: 3, ..SubscriptionGroupConfig::new("g") };
         assert_eq!(groups.update(vec![asked.clone()], WALL, &mut out), Ok(()));
         assert_eq!(groups.update(vec![asked.clone()], WALL, &mut out), Ok(()));
@@ -453,7 +457,8 @@ mod tests {
 
     #[test]
     fn a_group_can_be_kept_from_one_topic() {
-        let (mut groups, mut out) = (table(true), Vec::new());
+        let mut groups = table(true);
+        let mut out = Vec::new();
         assert_eq!(groups.set_readable("g", "t", Some(false), WALL, &mut out).unwrap_err().code(), 26);
         groups.find_or_create("g", WALL, &mut out);
         assert_eq!(groups.set_readable("g", "t", None, WALL, &mut out), Ok(true));
@@ -468,7 +473,9 @@ mod tests {
 
     #[test]
     fn a_slave_takes_over_its_masters_groups() {
-        let (mut master, mut slave, mut out) = (table(true), table(true).with_role(Role::slave(1)), Vec::new());
+        let mut master = table(true);
+        let mut slave = table(true).with_role(Role::slave(1));
+        let mut out = Vec::new();
         master.find_or_create("g", WALL, &mut out);
         master.set_readable("g", "t", Some(false), WALL, &mut out).unwrap();
         out.clear();

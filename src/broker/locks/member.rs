@@ -24,7 +24,8 @@ const LOCK_BYTES: usize = 24;
 impl QueueLocks {
     /// This broker is a slave with failover: only [`QueueLocks::mirror`] ends a lock.
     pub(crate) fn follow_elected(&mut self) {
-        (self.follows, self.confirmed) = (true, Some(0));
+        self.follows = true;
+        self.confirmed = Some(0);
         self.unknown_until = self.unknown_until.map(|_| NEVER);
         self.groups.values_mut().flat_map(|locks| locks.values_mut()).for_each(|lock| lock.lease_ms = i64::MAX);
     }
@@ -39,7 +40,9 @@ impl QueueLocks {
     /// Takes the master's locks in place of its own.
     pub(crate) fn mirror(&mut self, master: SavedLocks, now: Millis, out: &mut Vec<Effect>) {
         let QueueLocks { groups, count, unknown_until, .. } = QueueLocks::load(master, false, self.limit, now);
-        (self.groups, self.count, self.unknown_until) = (groups, count, unknown_until);
+        self.groups = groups;
+        self.count = count;
+        self.unknown_until = unknown_until;
         self.changes += 1;
         self.follow_elected();
         out.push(Effect::PersistLocks);
@@ -52,7 +55,9 @@ impl QueueLocks {
         // A grant that was never acknowledged may have reached only this broker, so a first renewal waits for the set.
         self.changes += 1;
         for lock in self.groups.values_mut().flat_map(|locks| locks.values_mut()) {
-            (lock.granted, lock.lease_ms, lock.change) = (now, INHERITED_MS, self.changes);
+            lock.granted = now;
+            lock.lease_ms = INHERITED_MS;
+            lock.change = self.changes;
         }
     }
 
@@ -118,7 +123,9 @@ mod tests {
 
     #[test]
     fn an_elected_slave_keeps_each_lock_for_its_holder() {
-        let (mut master, mut slave, start) = (QueueLocks::new(9), QueueLocks::new(9), Millis(0));
+        let mut master = QueueLocks::new(9);
+        let mut slave = QueueLocks::new(9);
+        let start = Millis(0);
         (0..3).for_each(|id| assert!(lock(&mut master, "a", id, start).is_some()));
         let (mut copy, mut after) = master.page(None, 1, start);
         while let Some(key) = after {

@@ -110,7 +110,9 @@ impl Module {
             running.failures += 1;
             // Ever more rarely: whoever can send messages cannot fill the log.
             if running.failures.is_power_of_two() {
-                let (module, failures, position) = (&*self.name, running.failures, record.physical_offset().0);
+                let module = &*self.name;
+                let failures = running.failures;
+                let position = record.physical_offset().0;
                 tracing::warn!(
                     module,
                     failures,

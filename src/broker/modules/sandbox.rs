@@ -36,7 +36,8 @@ impl Sandbox {
         // The translator validates as it goes, and panics at instructions behind a function's end before that is noticed.
         let module = Module::validate(&engine, wasm).and_then(|()| Module::new(&engine, wasm)).map_err(invalid)?;
         if let Some(import) = module.imports().next() {
-            let (from, name) = (import.module(), import.name());
+            let from = import.module();
+            let name = import.name();
             return Err(ModuleError::Invalid(format!(
                 "it imports `{from}.{name}`; a filter module must not import anything"
             )));

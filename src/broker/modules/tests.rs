@@ -31,7 +31,8 @@ fn what_is_no_filter_is_refused_with_the_reason() {
 
 #[test]
 fn names_sizes_and_the_number_of_modules_are_limited() {
-    let (mut modules, good) = (Modules::default(), wasm("", "(i32.const 1)"));
+    let mut modules = Modules::default();
+    let good = wasm("", "(i32.const 1)");
     assert_eq!(modules.add("two words", &good), Err(ModuleError::Name));
     assert_eq!(modules.add("large", &vec![0; MODULE_BYTES_MAX + 1]), Err(ModuleError::TooLarge));
     (0..MODULES_MAX).for_each(|number| modules.add(&number.to_string(), &good).unwrap());

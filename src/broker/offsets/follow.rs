@@ -293,7 +293,8 @@ mod tests {
         slave.master_is_away(NOW, |_, _| 1_000);
         commit(&mut slave, "g", 200, NOW);
         follow(&mut slave, &[("g", 100)], Restarted, NOW);
-        let (soon, hour) = (NOW.plus(5_000), NOW.plus(3_600_000));
+        let soon = NOW.plus(5_000);
+        let hour = NOW.plus(3_600_000);
         slave.master_is_away(soon, |_, _| 1_000);
         slave.master_is_away(hour, |_, _| 1_000);
         assert_eq!(slave.kept(None, 1_000, hour).0.offset_table, table(&[("g", 200)]).offset_table);

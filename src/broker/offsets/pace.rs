@@ -38,7 +38,8 @@ impl Pace {
         } else if now.since(self.samples[1].0) >= PACE_WINDOW_MS {
             self.samples = [self.samples[1], (now, done)];
         }
-        (self.done, self.moved_at) = (done, now);
+        self.done = done;
+        self.moved_at = now;
     }
 
     pub(crate) fn still_ms(&self, now: Millis) -> u64 {

@@ -223,7 +223,8 @@ impl Position {
 
     /// The queue ends before the committed offset.
     pub(super) fn lower(&mut self, end: i64) {
-        (self.committed, self.kept_until) = (Some(end), None);
+        self.committed = Some(end);
+        self.kept_until = None;
         if let Some(reset) = &mut self.reset {
             reset.target = reset.target.min(end);
         }
@@ -250,7 +251,8 @@ impl Position {
     /// others will take.
     pub(super) fn doubt_beyond(&mut self, end: i64) {
         if self.committed.is_some_and(|own| own > end) {
-            (self.kept_until, self.beyond_log) = (None, true);
+            self.kept_until = None;
+            self.beyond_log = true;
         }
     }
 
@@ -408,7 +410,8 @@ mod tests {
 
     #[test]
     fn a_pull_before_the_first_heartbeat_does_not_undo_a_reset() {
-        let ((a, _), mut position) = (clients(), Position::at(900));
+        let (a, _) = clients();
+        let mut position = Position::at(900);
         position.reset(0);
         position.pull(0, Who::Member(&a), NOW);
         position.pull(900, Who::Other, NOW);
@@ -435,7 +438,9 @@ mod tests {
             let mut position = Position::at(500);
             position.pull(500, Who::Member(&a), NOW);
             position.reset(100);
-            let (mut steps, mut told, mut insists) = (history, 0, false);
+            let mut steps = history;
+            let mut told = 0;
+            let mut insists = false;
             for _ in 0..5 {
                 match steps % 4 {
                     0 => match position.pull(510, Who::Member(&a), NOW) {

@@ -119,7 +119,9 @@ impl OffsetTable {
         bytes: usize,
         wanted: impl Fn(&Position) -> bool,
     ) -> (Wrapper, Option<String>) {
-        let (mut table, mut left, mut last) = (Wrapper::default(), bytes, None);
+        let mut table = Wrapper::default();
+        let mut left = bytes;
+        let mut last = None;
         for (group, topic, queues) in entries {
             let queues = queues.iter().filter(|(_, position)| wanted(position));
             let committed = queues.clone().filter_map(|(id, position)| Some((*id, position.committed()?)));
@@ -152,7 +154,8 @@ mod tests {
     use super::*;
 
     fn pages(table: &mut OffsetTable, bytes: usize) -> Vec<Wrapper> {
-        let (mut pages, mut after) = (Vec::new(), None);
+        let mut pages = Vec::new();
+        let mut after = None;
         loop {
             let (page, next) = table.page(after.as_deref(), bytes, Millis(0));
             pages.push(page);

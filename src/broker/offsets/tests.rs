@@ -14,7 +14,8 @@ fn commit(table: &mut OffsetTable, group: &str, queue: (&str, i32), offset: i64)
 }
 
 fn pull(table: &mut OffsetTable, from: i64, commit: Option<i64>, by: &Arc<str>) -> (Option<i64>, Vec<Effect>) {
-    let (topic, mut out) = ("t".into(), Vec::new());
+    let topic = "t".into();
+    let mut out = Vec::new();
     let by = Who::Member(by);
     let step = PullStep { group: "g", topic: &topic, queue_id: 0, from, commit, by, holder: None };
     (table.pull(step, NOW, &mut out), out)
@@ -28,8 +29,10 @@ fn facts(min: i64, max: i64) -> QueueFacts {
 #[test]
 fn off_5_first_commits_do_not_replace_each_other() {
     for order in 0..24 {
-        let (mut left, mut order) = (vec![(0, 5), (1, 6), (0, 7), (1, 8)], order);
-        let (mut table, mut last) = (table(), BTreeMap::new());
+        let mut left = vec![(0, 5), (1, 6), (0, 7), (1, 8)];
+        let mut order = order;
+        let mut table = table();
+        let mut last = BTreeMap::new();
         while !left.is_empty() {
             let (queue_id, offset) = left.remove(order % left.len());
             order /= left.len() + 1;
@@ -44,7 +47,8 @@ fn off_5_first_commits_do_not_replace_each_other() {
 /// OFF-3 and OFF-7: the piggybacked offset of the pull that fetched a reset is not committed.
 #[test]
 fn off_7_the_pull_that_fetches_a_reset_does_not_undo_it() {
-    let (mut table, client) = (table(), Arc::from("a"));
+    let mut table = table();
+    let client = Arc::from("a");
     pull(&mut table, 100, Some(100), &client);
     table.reset("g", ("t", 0), 40, &mut Vec::new());
     assert_eq!(table.query("g", ("t", 0), true, facts(0, 200)), Some(40), "a restarted consumer begins there");
@@ -59,7 +63,9 @@ fn off_7_the_pull_that_fetches_a_reset_does_not_undo_it() {
 /// OTH-7: the report names everyone and the numbers.
 #[test]
 fn oth_7_a_late_commit_is_reported() {
-    let (mut table, a, b) = (table(), Arc::from("a"), Arc::from("b"));
+    let mut table = table();
+    let a = Arc::from("a");
+    let b = Arc::from("b");
     pull(&mut table, 100, None, &a);
     pull(&mut table, 100, Some(200), &b);
     let mut out = Vec::new();
@@ -72,7 +78,8 @@ fn oth_7_a_late_commit_is_reported() {
 /// OFF-4: offsets of a deleted topic came back with the next topic of that name.
 #[test]
 fn off_4_nothing_of_a_deleted_topic_stays() {
-    let (mut table, client) = (table(), Arc::from("a"));
+    let mut table = table();
+    let client = Arc::from("a");
     pull(&mut table, 1000, Some(1000), &client);
     table.reset("g", ("t", 1), 7, &mut Vec::new());
     commit(&mut table, "g", ("other", 0), 3);
@@ -130,7 +137,8 @@ fn a_group_can_be_cloned() {
 
 #[test]
 fn the_table_is_bounded_and_says_so() {
-    let (mut table, mut out) = (OffsetTable::new(500, 1), Vec::new());
+    let mut table = OffsetTable::new(500, 1);
+    let mut out = Vec::new();
     commit(&mut table, "g", ("t", 0), 1);
     table.commit("g", ("t", 1), 1, (Who::Other, None), NOW, &mut out);
     assert_eq!(out, [Effect::Report(Report::TableFull { setting: "offsetsMax", limit: 1 })]);
@@ -186,7 +194,9 @@ fn the_files_of_apache_brokers_are_read_and_kept() {
 /// OFF-7: after a restart of the broker the running consumer's next commit undid the reset.
 #[test]
 fn off_7_a_reset_survives_a_restart_and_goes_to_slaves() {
-    let (mut table, a, b) = (table(), Arc::from("a"), Arc::from("b"));
+    let mut table = table();
+    let a = Arc::from("a");
+    let b = Arc::from("b");
     pull(&mut table, 100, Some(100), &a);
     table.reset("g", ("t", 0), 40, &mut Vec::new());
     let file = Wrapper::parse(&table.snapshot(WALL).print()).unwrap();
@@ -211,14 +221,17 @@ fn off_7_a_reset_survives_a_restart_and_goes_to_slaves() {
 /// A former owner that comes back on a new connection has not said who it is yet.
 #[test]
 fn off_7_a_nameless_commit_does_not_undo_a_reset_that_was_taken_up() {
-    let (mut table, a) = (table(), Arc::from("a"));
+    let mut table = table();
+    let a = Arc::from("a");
     table.reset("g", ("t", 0), 40, &mut Vec::new());
     pull(&mut table, 40, None, &a);
     assert_eq!(commit(&mut table, "g", ("t", 0), 110), Commit::Resetting);
     assert_eq!(table.committed_offset("g", "t", 0), Some(40));
     table.reset("g", ("t", 0), 40, &mut Vec::new());
-    let (topic, mut out) = ("t".into(), Vec::new());
-    let (from, by) = (40, Who::Other);
+    let topic = "t".into();
+    let mut out = Vec::new();
+    let from = 40;
+    let by = Who::Other;
     let step = PullStep { group: "g", topic: &topic, queue_id: 0, from, commit: None, by, holder: None };
     assert_eq!(table.pull(step, NOW, &mut out), None);
     assert_eq!(commit(&mut table, "g", ("t", 0), 41), Commit::Stored, "a consumer that never registers");
@@ -226,7 +239,8 @@ fn off_7_a_nameless_commit_does_not_undo_a_reset_that_was_taken_up() {
 
 #[test]
 fn a_group_that_runs_goes_where_another_one_is_cloned_to_it() {
-    let (mut table, a) = (table(), Arc::from("a"));
+    let mut table = table();
+    let a = Arc::from("a");
     commit(&mut table, "from", ("t", 0), 30);
     pull(&mut table, 100, Some(100), &a);
     assert_eq!(table.clone_group("from", "g", &["t"], &mut Vec::new()), 1);

@@ -60,7 +60,8 @@ impl InFlight {
     /// Anything but a check point or an ack is ignored.
     pub(crate) fn on_record(&mut self, tag: &str, body: &[u8]) {
         let Ok(body) = from_slice::<Body>(body) else { return };
-        let (group, queue) = (Arc::<str>::from(body.group), QueueKey::new(body.topic, body.queue_id));
+        let group = Arc::<str>::from(body.group);
+        let queue = QueueKey::new(body.topic, body.queue_id);
         let delivery = |offset| (Arc::clone(&group), queue.clone(), offset, body.pop_time);
         match tag {
             "ck" => {

@@ -83,7 +83,8 @@ impl Checkpoints {
         all_bytes: u64,
         bytes_of: impl Fn(Number) -> u64,
     ) -> BTreeSet<Number> {
-        let (mut due, mut bytes) = (std::mem::take(&mut self.unsaved), 0);
+        let mut due = std::mem::take(&mut self.unsaved);
+        let mut bytes = 0;
         let replayed_max = REPLAYED_BYTES_MIN.min(self.segment_bytes.unwrap_or(u64::MAX) / 4).max(2 * all_bytes);
         for (place, number) in &self.by_age {
             let is_old = place.position < unwanted || self.bytes - place.bytes > replayed_max;

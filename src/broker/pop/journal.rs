@@ -136,7 +136,8 @@ pub(crate) enum JournalError {
 /// The bodies that hold `ops`, each of little more than `bytes_max`. The last one starts a replay at `after`. The others
 /// start it at `before`, because a crash may keep them and lose the States behind them.
 pub(crate) fn records(ops: &[Op], (before, after): (u64, u64), bytes_max: usize) -> Vec<Vec<u8>> {
-    let (mut bodies, mut part) = (Vec::new(), Vec::new());
+    let mut bodies = Vec::new();
+    let mut part = Vec::new();
     for op in ops {
         if part.len() >= bytes_max {
             bodies.push(body(before, &std::mem::take(&mut part)));
@@ -172,7 +173,8 @@ pub(crate) fn decode(body: &[u8]) -> Result<(u64, Vec<Op>), JournalError> {
         Some((&version, _)) if version > VERSION => return Err(JournalError::Version(version)),
         _ => return Err(JournalError::Malformed),
     };
-    let (replay_from, mut ops) = (take(&mut rest)?, Vec::new());
+    let replay_from = take(&mut rest)?;
+    let mut ops = Vec::new();
     while !rest.is_empty() {
         ops.push(take(&mut rest)?);
     }

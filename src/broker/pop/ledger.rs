@@ -153,8 +153,18 @@ pub(crate) struct Batch {
 
 impl Ledger {
     pub(super) fn new(number: Number, group: Arc<str>, queue: QueueKey, next: u64, is_ordered: bool) -> Ledger {
-        let (open, deadlines, batches, suspects) = Default::default();
-        Ledger { number, group, queue, next, is_ordered, open, deadlines, batches, suspects, pace: None }
+        Ledger {
+            number,
+            group,
+            queue,
+            next,
+            is_ordered,
+            open: Default::default(),
+            deadlines: Default::default(),
+            batches: Default::default(),
+            suspects: Default::default(),
+            pace: None,
+        }
     }
 
     /// The first offset that was never given out.
@@ -405,7 +415,9 @@ impl Ledger {
     /// Appends the operations that make this ledger from nothing.
     pub(super) fn state(&self, now: Millis, out: &mut Vec<Op>) {
         let Ledger { number, next, is_ordered, .. } = *self;
-        let (group, topic, queue_id) = (Arc::clone(&self.group), Arc::clone(&self.queue.topic), self.queue.queue_id);
+        let group = Arc::clone(&self.group);
+        let topic = Arc::clone(&self.queue.topic);
+        let queue_id = self.queue.queue_id;
         out.push(Op::State { number, group, topic, queue_id, next, is_ordered, open: self.open() as u64 });
         let mut listed = self.open.iter().map(|(&offset, open)| {
             let hidden = match open.stand {

@@ -22,7 +22,8 @@ struct World {
 
 impl World {
     fn new() -> World {
-        let (book, queue) = (Book::new(1, Canaries::default()), QueueKey::new("T", 0));
+        let book = Book::new(1, Canaries::default());
+        let queue = QueueKey::new("T", 0);
         let mut world = World { book, queue, now: Millis(0), journal: Vec::new() };
         world.book.start(&Arc::from(GROUP), &world.queue, 0);
         world.store(false);
@@ -35,8 +36,10 @@ impl World {
 
     /// What is due, and `new` more messages.
     fn receive(&mut self, terms: Terms, new: u64) -> Vec<Handle> {
-        let (ledger, offer) = (self.ledger(), self.ledger().offer(terms.is_ordered, terms.attempts_max, self.now));
-        let (from, to) = (ledger.next(), ledger.next() + if offer.takes_new { new } else { 0 });
+        let ledger = self.ledger();
+        let offer = self.ledger().offer(terms.is_ordered, terms.attempts_max, self.now);
+        let from = ledger.next();
+        let to = ledger.next() + if offer.takes_new { new } else { 0 };
         let pick = Pick { number: ledger.number, due: offer.due, from, to, new: (from..to).collect() };
         let (token, leased) = self.book.lease([&pick].into_iter(), &terms, (self.now, self.now));
         assert!(leased[0].is_some());
@@ -63,7 +66,8 @@ impl World {
         for (at, (body, time)) in
             self.journal[..count].iter().enumerate().skip(from).filter(|(at, _)| Some(*at) != lost)
         {
-            let ((replay_from, ops), offset) = (decode(body).unwrap(), at as u64);
+            let (replay_from, ops) = decode(body).unwrap();
+            let offset = at as u64;
             let stored = Stored {
                 offset,
                 position: PhysicalOffset(offset),
@@ -142,7 +146,8 @@ fn inv_pop_6_fifo_acks_count_as_a_prefix() {
 
 #[test]
 fn a_held_message_returns_when_its_holder_is_gone_and_a_released_one_loses_no_attempt() {
-    let (mut world, holder) = (World::new(), Holder::of("c", None));
+    let mut world = World::new();
+    let holder = Holder::of("c", None);
     let batch = world.receive(Terms { hide: Hide::WhileAlive(holder), ..PLAIN }, 1);
     world.book.renew(GROUP, &batch[0], holder, world.now);
     world.now = Millis(3_600_000);
@@ -158,7 +163,8 @@ fn a_held_message_returns_when_its_holder_is_gone_and_a_released_one_loses_no_at
 
 #[test]
 fn as_3_a_renewal_does_not_undo_a_change_also_after_a_replay() {
-    let (mut world, holder) = (World::new(), Holder::of("c", None));
+    let mut world = World::new();
+    let holder = Holder::of("c", None);
     let batch = world.receive(Terms { hide: Hide::WhileAlive(holder), ..PLAIN }, 2);
     world.book.change(GROUP, &batch[0], 30_000, world.now);
     world.store(false);
@@ -238,7 +244,9 @@ proptest! {
         is_ordered: bool,
         steps in proptest::collection::vec((0..6u8, 0..40usize), 1..40),
     ) {
-        let (mut world, mut handles, mut acked) = (World::new(), Vec::new(), BTreeSet::new());
+        let mut world = World::new();
+        let mut handles = Vec::new();
+        let mut acked = BTreeSet::new();
         for (kind, value) in steps {
             let handle: Option<Handle> = value.checked_rem(handles.len()).and_then(|back| handles.iter().nth_back(back).cloned());
             match (kind, handle) {

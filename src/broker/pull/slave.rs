@@ -97,7 +97,8 @@ mod tests {
     /// REP-8: a consumer that came to a lagging slave was told that its offset was illegal, and began anew at 0.
     #[test]
     fn rep_8_a_slave_moves_nobody() {
-        let (with, without) = (rules(true, false), rules(false, false));
+        let with = rules(true, false);
+        let without = rules(false, false);
         let ahead = Read { examined_to: 500, ..read(ReadStatus::OffsetOverflowBadly, 1000) };
         assert_eq!(code_and_next(&with, &ahead, false), (20, 1000), "the master knows");
         assert_eq!(code_and_next(&without, &ahead, false), (19, 1000));
@@ -115,7 +116,8 @@ mod tests {
 
     #[test]
     fn who_has_caught_up_is_sent_to_the_master_after_a_moment() {
-        let (with, without) = (rules(true, false), rules(false, false));
+        let with = rules(true, false);
+        let without = rules(false, false);
         assert_eq!(code_and_next(&with, &read(ReadStatus::Found, 50), true), (0, 53));
         let end = read(ReadStatus::OffsetOverflowOne, 500);
         assert_eq!((code_and_next(&with, &end, true), code_and_next(&with, &end, false)), ((-1, 500), (20, 500)));
@@ -132,7 +134,8 @@ mod tests {
         let loaded = SubscriptionGroupWrapper::default();
         let mut groups = GroupTable::new(group_rules, loaded, Millis(1), &mut Vec::new());
         let group = groups.find_or_create("g", Millis(1), &mut Vec::new()).unwrap();
-        let (near, far) = (read(ReadStatus::Found, 50), Read { far_behind: true, ..read(ReadStatus::Found, 50) });
+        let near = read(ReadStatus::Found, 50);
+        let far = Read { far_behind: true, ..read(ReadStatus::Found, 50) };
         assert_eq!(suggested_broker_id(&rules(true, false), &group, &far), 1);
         assert_eq!(suggested_broker_id(&rules(true, false), &group, &near), 0);
         assert_eq!(suggested_broker_id(&rules(false, false), &group, &near), 0, "the group's own");

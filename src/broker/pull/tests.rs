@@ -96,8 +96,10 @@ fn refusal(result: Result<Arc<Filter>, BrokerError>) -> (i32, Option<i32>) {
 #[test]
 fn what_forbids_a_pull_is_told_in_rocketmqs_order() {
     let nobody = Clients::new(10, 1000).consumers;
-    let (known, open) = (group(SubscriptionGroupConfig::default()), topic(6));
-    let (view, open) = (Some(&*known), Some(&open));
+    let known = group(SubscriptionGroupConfig::default());
+    let open = topic(6);
+    let view = Some(&*known);
+    let open = Some(&open);
     let off = group(SubscriptionGroupConfig { consume_enable: false, ..SubscriptionGroupConfig::default() });
     let lite = PullRequest { lite: true, ..request(0) };
     let closed = PullRules { readable: false, ..rules() };
@@ -123,7 +125,8 @@ fn what_forbids_a_pull_is_told_in_rocketmqs_order() {
 #[test]
 fn a_pull_may_bring_its_own_filter() {
     let nobody = Clients::new(10, 1000).consumers;
-    let (known, open) = (group(SubscriptionGroupConfig::default()), topic(6));
+    let known = group(SubscriptionGroupConfig::default());
+    let open = topic(6);
     let pull = |expression, kind| {
         let request = PullRequest { subscription: expression, expression_type: kind, ..request(flag::SUBSCRIPTION) };
         checked(&rules(), &request, Some(&known), Some(&open), &nobody)
@@ -138,7 +141,8 @@ fn a_pull_may_bring_its_own_filter() {
 
 #[test]
 fn otherwise_the_heartbeats_subscription_counts() {
-    let (known, open) = (group(SubscriptionGroupConfig::default()), topic(6));
+    let known = group(SubscriptionGroupConfig::default());
+    let open = topic(6);
     let pull = |clients: &Clients, known: &GroupView, version| {
         let request = PullRequest { sub_version: version, ..request(0) };
         checked(&rules(), &request, Some(known), Some(&open), &clients.consumers)
@@ -158,7 +162,8 @@ fn otherwise_the_heartbeats_subscription_counts() {
 #[test]
 fn sql_is_evaluated_where_the_broker_is_told_to() {
     let rules = PullRules { property_filter: true, ..rules() };
-    let (known, open) = (group(SubscriptionGroupConfig::default()), topic(6));
+    let known = group(SubscriptionGroupConfig::default());
+    let open = topic(6);
     let nobody = Clients::new(10, 1000).consumers;
     let brought = |expression| PullRequest {
         subscription: Some(expression),
@@ -199,7 +204,8 @@ fn a_consumer_is_told_at_its_start_whether_its_expression_works() {
 /// SUB-3: a consumer added tags, and until the broker heard of it messages were skipped.
 #[test]
 fn sub_3_a_newer_subscription_than_the_heartbeats_gets_everything() {
-    let (known, open) = (group(SubscriptionGroupConfig::default()), topic(6));
+    let known = group(SubscriptionGroupConfig::default());
+    let open = topic(6);
     let member = clients(subscription("TAG", "A", 5), MessageModel::Clustering);
     let newer = PullRequest { sub_version: 6, ..request(0) };
     let filter = checked(&rules(), &newer, Some(&known), Some(&open), &member.consumers).unwrap();

@@ -152,7 +152,8 @@ impl SendRules {
                 return Err(BrokerError::Unstorable { what: "a transactional message cannot have a delivery time" });
             }
             plan.target = Target::Half;
-            let (real_topic, real_queue_id) = (request.topic, queue_id.to_string());
+            let real_topic = request.topic;
+            let real_queue_id = queue_id.to_string();
             plan.half = Some(Half { real_topic, real_queue_id, drop_level: found.level > 0 });
         } else if found.level > 0 {
             self.delay(&mut plan, request.topic, queue_id, &found);
@@ -246,7 +247,8 @@ impl SendRules {
             return Ok((random % topic.write_queues() as u64) as i32);
         }
         if request.queue_id >= topic.write_queues().max(topic.read_queues()) {
-            let (config, peer) = (topic.config().to_string(), request.peer.to_string());
+            let config = topic.config().to_string();
+            let peer = request.peer.to_string();
             return Err(BrokerError::SendQueueId { queue_id: request.queue_id, config, peer });
         }
         Ok(request.queue_id)

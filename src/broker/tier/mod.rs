@@ -40,7 +40,8 @@ impl LogFacts {
 
 /// The range that is due. The packer moves its end to that of a record.
 pub(crate) fn range_to_cut(catalog: &Catalog, log: &LogFacts, now: Millis) -> Option<Range<u64>> {
-    let (from, has_gap) = (catalog.to.max(log.min), catalog.to < log.min);
+    let from = catalog.to.max(log.min);
+    let has_gap = catalog.to < log.min;
     let limit = log.segment_end(from).min(from + RANGE_BYTES_MAX);
     let is_due = log.safe >= limit || now.0.abs_diff(catalog.cut_at.0) >= HOUR_MS as u64;
     (log.safe > from && (has_gap || is_due && log.news_end > from)).then_some(from..limit.min(log.safe))

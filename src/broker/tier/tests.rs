@@ -20,7 +20,8 @@ fn catalog(ranges: u64) -> Catalog {
     let mut catalog = Catalog::new(1, 0, Millis(0));
     for n in 0..ranges {
         let packs = (0..3).map(|number| Pack { number, len: 1, is_rest: number == 2 }).collect();
-        let (from, newest) = (n * SEGMENT, hours(n as i64));
+        let from = n * SEGMENT;
+        let newest = hours(n as i64);
         let range = LogRange { from, to: from + SEGMENT, newest, packs, ..LogRange::default() };
         let kept = Kept { since: from, lowest: n * 10, next: n * 10 + 10 };
         let queues = vec![(queue("brief"), kept), (queue("long"), kept)];

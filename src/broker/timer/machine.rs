@@ -98,7 +98,8 @@ impl<L: UnitLog> Timer<L> {
     /// The disk's.
     pub fn adopt_copies(&mut self, found: &BTreeSet<u64>, end: PhysicalOffset) -> io::Result<()> {
         let wheel = &self.wheel;
-        let (mut pending_count, mut copied) = (0, BTreeSet::new());
+        let mut pending_count = 0;
+        let mut copied = BTreeSet::new();
         let mut live: BTreeMap<u64, u64> = BTreeMap::new();
         let file_size = self.log.file_size();
         self.log.walk(&mut |at, unit| {
@@ -214,7 +215,8 @@ impl<L: UnitLog> Timer<L> {
             if !drain.unread_recalls().is_empty() {
                 break;
             }
-            let (mut done, mut found) = (Vec::new(), false);
+            let mut done = Vec::new();
+            let mut found = false;
             for item in drain.undone() {
                 let ItemState::Waiting { not_before, failures } = item.state else { continue };
                 let is_copied = self.copied.remove(&item.pending.number.0);

@@ -146,7 +146,8 @@ impl World {
             (false, true) => (due, PendingKind::Recall),
             (false, false) => (due, PendingKind::Deliver),
         };
-        let (record, number) = (PhysicalOffset(at as u64), QueueOffset(number));
+        let record = PhysicalOffset(at as u64);
+        let number = QueueOffset(number);
         Pending { kind, second, previous: None, record, size: 1, number }
     }
 
@@ -204,7 +205,8 @@ impl World {
     }
 
     fn settle(&mut self) {
-        let (flushed, end) = (PhysicalOffset(self.flushed as u64), self.end());
+        let flushed = PhysicalOffset(self.flushed as u64);
+        let end = self.end();
         self.timer.settle(flushed, end).unwrap();
         self.timer.delete_files().unwrap();
     }
@@ -212,7 +214,8 @@ impl World {
     /// The timer begins again with what a crash left of its log, as the actor does.
     fn reopen(&mut self, mut log: MemoryLog) {
         let timed = self.timed();
-        let (end, next) = (self.end(), QueueOffset(timed.len() as u64));
+        let end = self.end();
+        let next = QueueOffset(timed.len() as u64);
         let foreign = log.units.iter().skip(log.begin).position(|unit| unit.is_ahead_of(end, next));
         if let Some(foreign) = foreign {
             log.units.truncate(log.begin + foreign);
@@ -371,7 +374,8 @@ fn one_second_with_very_many_messages_is_delivered_in_order() {
     let count = 40_000_u64;
     let mut timer = Timer::open(MemoryLog::default(), Canaries::default()).unwrap();
     for number in 0..count {
-        let (record, number) = (PhysicalOffset(number), QueueOffset(number));
+        let record = PhysicalOffset(number);
+        let number = QueueOffset(number);
         let kind = PendingKind::Deliver;
         timer.take_in(Pending { kind, second: 5, previous: None, record, size: 1, number });
     }

@@ -84,8 +84,10 @@ impl<L: UnitLog> Timer<L> {
             return Ok(());
         }
         let Some(start) = self.first_live_file().map(|base| base.max(self.wheel.floor)) else { return Ok(()) };
-        let (mut at, mut units) = (start, Vec::new());
-        let (mut scan_from, mut copies_end) = (log_end, PhysicalOffset(0));
+        let mut at = start;
+        let mut units = Vec::new();
+        let mut scan_from = log_end;
+        let mut copies_end = PhysicalOffset(0);
         for _ in 0..TRIM_UNITS_MAX {
             match self.log.read(at)? {
                 Some(Unit::Pending(pending)) if pending.record >= unwanted || self.stops_trim(at, &pending, below) => {

@@ -87,7 +87,9 @@ mod tests {
     /// REP-6: a slave stopped at the first topic with attributes.
     #[test]
     fn rep_6_every_topic_is_copied_with_its_attributes() {
-        let (mut master, mut slave, mut out) = (table(), table().with_role(Role::slave(1)), Vec::new());
+        let mut master = table();
+        let mut slave = table().with_role(Role::slave(1));
+        let mut out = Vec::new();
         let attributes = [("+message.type".to_owned(), "FIFO".to_owned())].into();
         let fifo = TopicConfig { attributes, ..TopicConfig::new("Fifo", 4, 6) };
         master.update(vec![fifo], WALL, &mut out).unwrap();
@@ -105,7 +107,9 @@ mod tests {
 
     #[test]
     fn a_topic_that_is_gone_goes_with_its_queues() {
-        let (mut master, mut slave, mut out) = (table(), table().with_role(Role::slave(1)), Vec::new());
+        let mut master = table();
+        let mut slave = table().with_role(Role::slave(1));
+        let mut out = Vec::new();
         made(&mut master, "Orders");
         slave.follow(master.snapshot(), true, &mut out);
         slave.ensure("%RETRY%here", 1, false, 0, WALL, &mut out).unwrap();

@@ -42,7 +42,8 @@ impl Unconfirmed {
 impl TopicTable {
     /// From now on a topic counts only once [`TopicTable::on_confirmed`] covers it.
     pub(crate) fn await_confirmations(&mut self) {
-        (self.unconfirmed.all, self.unconfirmed.made) = (true, Some(BTreeMap::new()));
+        self.unconfirmed.all = true;
+        self.unconfirmed.made = Some(BTreeMap::new());
         self.unconfirmed.any.store(true, Ordering::Release);
     }
 

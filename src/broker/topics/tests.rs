@@ -95,7 +95,8 @@ fn nsr_2_a_snapshot_is_of_one_moment() {
 
 #[test]
 fn updates_are_checked_and_equal_ones_cause_nothing() {
-    let (mut table, mut out) = (table(), Vec::new());
+    let mut table = table();
+    let mut out = Vec::new();
     assert_eq!(table.update(vec![asked("orders", &[("+message.type", "FIFO")])], WALL, &mut out), Ok(()));
     assert_eq!(out, [Effect::PersistTopics, Effect::Register]);
     let version = table.version();
@@ -123,14 +124,16 @@ fn updates_are_checked_and_equal_ones_cause_nothing() {
 /// OFF-4: a topic was deleted and made again, its groups kept the old offsets.
 #[test]
 fn off_4_deleting_a_topic_has_its_offsets_and_queues_dropped() {
-    let (mut table, mut out) = (table(), Vec::new());
+    let mut table = table();
+    let mut out = Vec::new();
     table.update(vec![asked("orders", &[]), asked("%RETRY%g_orders", &[])], WALL, &mut out).unwrap();
     table.ensure("%RETRY%g+orders", 1, false, 0, WALL, &mut out).unwrap();
     out.clear();
     assert_eq!(table.delete("orders", WALL, &mut out), Ok(()));
     let drop = |topic: &str| Effect::DropQueues { topic: topic.into() };
     let forget = |topic: &str| Effect::ForgetTopicOffsets { topic: topic.into() };
-    let (retry, topic) = ("%RETRY%g+orders", "orders");
+    let retry = "%RETRY%g+orders";
+    let topic = "orders";
     assert_eq!(out, [drop(topic), forget(topic), drop(retry), forget(retry), Effect::PersistTopics, Effect::Register]);
     assert!(table.get("orders").is_none() && table.directory().get("orders").is_none());
     assert!(table.get("%RETRY%g_orders").is_some(), "perhaps those of a group `g_orders`");
@@ -140,7 +143,8 @@ fn off_4_deleting_a_topic_has_its_offsets_and_queues_dropped() {
 
 #[test]
 fn a_retry_topic_keeps_its_configuration_but_for_order() {
-    let (mut table, mut out) = (table(), Vec::new());
+    let mut table = table();
+    let mut out = Vec::new();
     table.ensure("%RETRY%g", 1, false, 2, WALL, &mut out).unwrap();
     out.clear();
     table.ensure("%RETRY%g", 8, false, 0, WALL, &mut out).unwrap();
@@ -194,7 +198,8 @@ fn what_changed_lately_is_told_by_itself() {
 
 #[test]
 fn a_topic_is_not_made_again_before_its_queues_are_gone() {
-    let (mut table, mut out) = (table(), Vec::new());
+    let mut table = table();
+    let mut out = Vec::new();
     let send = FirstSend { topic: "orders", default_topic: "TBW102", default_topic_queue_nums: 1, sys_flag: 0 };
     let refusal = Some(BrokerError::TopicBeingDeleted { topic: "orders".into() });
     (0..2).for_each(|_| table.delete("orders", WALL, &mut out).unwrap());
@@ -208,7 +213,8 @@ fn a_topic_is_not_made_again_before_its_queues_are_gone() {
 
 #[test]
 fn who_finds_a_topic_that_is_not_saved_has_it_saved() {
-    let (mut table, mut out) = (table(), Vec::new());
+    let mut table = table();
+    let mut out = Vec::new();
     let before = table.changes();
     table.ensure("%DLQ%g", 1, false, 0, WALL, &mut Vec::new()).unwrap();
     table.on_saved(before);

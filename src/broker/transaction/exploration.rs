@@ -127,7 +127,8 @@ impl World {
 
     /// Writes the ops that are owed.
     fn pay(&mut self) {
-        let (named, number) = (self.ledger.owed(), self.next_op());
+        let named = self.ledger.owed();
+        let number = self.next_op();
         if !named.is_empty() && self.write(vec![Record::Op { offset: number, named: named.clone() }]) {
             self.ledger.on_paid(QueueOffset(number), &named);
         }
@@ -229,7 +230,8 @@ impl World {
                     }
                 }
                 DueKind::Ask if heard => {
-                    let (offset, position) = (self.halves().count() as u64, self.log.len());
+                    let offset = self.halves().count() as u64;
+                    let position = self.log.len();
                     let first = Some(self.ledger.first_of(due.half));
                     let checks = self.ledger.checks_of(due.half) + 1;
                     if self.write(vec![Record::Half { transaction, offset, first, checks }]) {

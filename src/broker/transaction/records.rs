@@ -62,8 +62,8 @@ pub fn half_of(record: &RecordView<'_>, offset: QueueOffset) -> Result<HalfFacts
 
 /// The transaction of a half or committed message, by its property text.
 pub fn transaction_of(text: &str) -> Option<TransactionId> {
-    let (group, key) =
-        (properties::find(text, properties::PRODUCER_GROUP)?, properties::find(text, properties::UNIQ_KEY)?);
+    let group = properties::find(text, properties::PRODUCER_GROUP)?;
+    let key = properties::find(text, properties::UNIQ_KEY)?;
     let topic = properties::find(text, properties::REAL_TOPIC).unwrap_or_default();
     Some(TransactionId { group: group.into(), key: key.into(), topic: topic.into() })
 }
@@ -104,7 +104,9 @@ mod tests {
 
     #[test]
     fn half_messages_of_apache_are_understood() {
-        let (new, asked, immune) = (captured(3317), captured(6595), captured(6953));
+        let new = captured(3317);
+        let asked = captured(6595);
+        let immune = captured(6953);
         let facts = half_of(&new, QueueOffset(0)).unwrap();
         let id = TransactionId {
             group: "pgtx".into(),

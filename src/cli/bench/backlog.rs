@@ -116,9 +116,11 @@ fn fill(bench: &Bench, broker: &PrivateBroker, args: &BacklogArgs) -> Result<Vec
 /// Sends and pulls with the backlog and with little.
 fn compare(bench: &Bench, ground: &Ground, large: &PrivateBroker, args: &BacklogArgs) -> Result<Value> {
     let small = PrivateBroker::start(ground, &[])?;
-    let (few, many) = (small.target(&bench.clock, TOPIC)?, large.target(&bench.clock, TOPIC)?);
+    let few = small.target(&bench.clock, TOPIC)?;
+    let many = large.target(&bench.clock, TOPIC)?;
     bench.produce(&few, sends(args.size), extent(60.0, Some(NEW_MESSAGES)))?;
-    let (rounds, round) = (args.rounds, || extent(1.5, None));
+    let rounds = args.rounds;
+    let round = || extent(1.5, None);
     let single = Sends { in_flight: 64, batch: 1, ..sends(args.size) };
     if !args.json {
         Beside::print_head("few messages", "the backlog");

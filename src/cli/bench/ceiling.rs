@@ -131,7 +131,8 @@ impl Row {
             Metric::Rate => self.name.to_owned(),
             Metric::Latency(_) => format!("{}, {}", self.name, self.metric.name()),
         };
-        let (result, reference) = (self.metric.show(self.broker), self.metric.show(self.probe));
+        let result = self.metric.show(self.broker);
+        let reference = self.metric.show(self.probe);
         TableRow { workload, result, reference, ratio: Some(ratio), target, is_missed }
     }
 
@@ -213,7 +214,8 @@ pub fn compare(
         tell!("{}: round {} of {rounds}", case.name, round + 1);
         // Each goes first as often as the other.
         let (first, second) = if round % 2 == 0 { (probe, broker) } else { (broker, probe) };
-        let (first, second) = (turn(first)?, turn(second)?);
+        let first = turn(first)?;
+        let second = turn(second)?;
         measured.push(if round % 2 == 0 { (first, second) } else { (second, first) });
     }
     Ok(case.metrics.iter().map(|metric| Row::of(case.name, *metric, &measured)).collect())

@@ -54,7 +54,8 @@ fn take(socket: &mut Socket, file: &dyn File, bytes: u64) -> Result<()> {
     let mut poller = Poller::new()?;
     poller.watch(socket, 0)?;
     let mut buffer = vec![0; PIECE];
-    let (mut at, mut tokens) = (0, Vec::new());
+    let mut at = 0;
+    let mut tokens = Vec::new();
     while at < bytes {
         match socket.read(&mut buffer)? {
             Some(0) => return Ok(()),
@@ -122,7 +123,8 @@ impl Source {
         let mut socket = Socket::connect(to, LIMIT)?;
         let mut poller = Poller::new()?;
         poller.watch(&socket, 0)?;
-        let (began, mut tokens) = (self.clock.monotonic(), Vec::new());
+        let began = self.clock.monotonic();
+        let mut tokens = Vec::new();
         self.read(bytes, |mut piece| {
             while !piece.is_empty() {
                 match socket.write(piece)? {

@@ -41,7 +41,8 @@ impl Row {
     }
 
     fn print(&self) {
-        let (bare, library) = (Row::nanos(&self.bare), Row::nanos(&self.library));
+        let bare = Row::nanos(&self.bare);
+        let library = Row::nanos(&self.library);
         let rate = grouped(self.library.rate() as u64);
         say!("{:<16} {rate:>12} {library:>12.0} {bare:>12.0} {:>12.0}", self.name, library - bare);
     }
@@ -159,7 +160,8 @@ impl Work<'_> {
         let client = self.client()?;
         let builder = client.pull_consumer("metaq_bench_poll").subscribe(self.topic, "*");
         let mut consumer = builder.consume_from(ConsumeFrom::First).start().await?;
-        let (consumed, total) = (AtomicU64::new(0), self.stored(&client).await?);
+        let consumed = AtomicU64::new(0);
+        let total = self.stored(&client).await?;
         let end = self.clock.monotonic() + self.extent.span;
         let polls = async {
             while consumed.load(Ordering::Relaxed) < total && self.clock.monotonic() < end {
@@ -192,7 +194,9 @@ impl Work<'_> {
     /// What the counter has gained while something ran, and what that cost.
     async fn counted(&self, counter: &AtomicU64, work: impl Future<Output = Result<()>>) -> Result<Measured> {
         let cpu = || process::cpu_time(std::process::id()).context("the CPU time of this process");
-        let (began, before, used) = (self.clock.monotonic(), counter.load(Ordering::Relaxed), cpu()?);
+        let began = self.clock.monotonic();
+        let before = counter.load(Ordering::Relaxed);
+        let used = cpu()?;
         work.await?;
         Ok(Measured {
             messages: counter.load(Ordering::Relaxed) - before,

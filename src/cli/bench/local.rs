@@ -168,7 +168,8 @@ impl PrivateBroker {
         }
         let (running, told) = Running::start(ground, Arc::clone(folder), &arguments, "ready")?;
         let ready_after = ground.env.clock.monotonic() - started;
-        let (nameserver, address) = (told.address("nameserver")?, told.address("broker")?);
+        let nameserver = told.address("nameserver")?;
+        let address = told.address("broker")?;
         let grpc = told.word_after("grpc").map(str::to_owned);
         Ok(PrivateBroker { running, nameserver, address, grpc, ready_after })
     }
@@ -195,7 +196,8 @@ impl PrivateBroker {
 
     /// The files of its log and their lengths, oldest first.
     pub(crate) fn segments(&self) -> Result<Vec<(PathBuf, u64)>> {
-        let (disk, log) = (&self.running.folder.disk, self.log());
+        let disk = &self.running.folder.disk;
+        let log = self.log();
         let entries = disk.read_dir(&log).with_context(|| format!("cannot list {}", log.display()))?;
         let segments = entries.iter().filter(|entry| entry.name.bytes().all(|byte| byte.is_ascii_digit()));
         segments.map(|entry| log.join(&entry.name)).map(|path| Ok((path.clone(), disk.metadata(&path)?.len))).collect()

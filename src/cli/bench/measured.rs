@@ -64,7 +64,8 @@ impl Measured {
     /// What to say if there were clearly fewer messages than were to be sent.
     pub fn shortfall(&self, rate: f64) -> Option<String> {
         (self.rate() < 0.95 * rate).then(|| {
-            let (got, asked) = (grouped(self.rate() as u64), grouped(rate as u64));
+            let got = grouped(self.rate() as u64);
+            let asked = grouped(rate as u64);
             format!("{got} of {asked} messages per second (--rate): each send waits until the previous message is delivered")
         })
     }

@@ -306,7 +306,8 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
     let bench = Bench { clock: Arc::clone(&real::env().clock) };
     match args.command {
         BenchCommand::Produce { common, sends, delay, against_ceiling } => {
-            let (ground, sends) = (common.ground()?, sends.sends(common.size));
+            let ground = common.ground()?;
+            let sends = sends.sends(common.size);
             let (target, _broker) = common.target(&bench, &ground, true)?;
             if against_ceiling {
                 let latencies = [Metric::Latency(0.5), Metric::Latency(0.99), Metric::Latency(0.999)];
@@ -323,7 +324,8 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
             common.show(&[("produce", &measured)])?;
         }
         BenchCommand::Consume { common, pulls, against_ceiling } => {
-            let (ground, pulls) = (common.ground()?, pulls.pulls());
+            let ground = common.ground()?;
+            let pulls = pulls.pulls();
             let (target, broker) = common.target(&bench, &ground, common.start)?;
             if against_ceiling {
                 let case = Case {

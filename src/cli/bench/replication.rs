@@ -62,7 +62,8 @@ pub fn run(bench: &Bench, args: &ReplicationArgs) -> Result<()> {
     let data = args.data.clone().unwrap_or_else(std::env::temp_dir);
     let ground = Ground { env: real::env(), data, settings: args.set.clone(), cpu: None, program: None };
     let run = Run { bench, ground: &ground, args };
-    let (copies, sends) = (run.copies()?, run.sends()?);
+    let copies = run.copies()?;
+    let sends = run.sends()?;
     if args.json {
         say!("{}", json!({ "copy": copies, "send": sends }));
     }
@@ -91,7 +92,10 @@ impl Run<'_> {
         let end = self.fill(&target)?;
         let source = Source::folder(&self.ground.env.disk, &self.bench.clock, master.log())?;
         let ballast = Ballast::new(self.ground)?;
-        let (mut plain, mut replicated, mut ratios, mut cpu) = (Vec::new(), Vec::new(), Vec::new(), [0.0; 2]);
+        let mut plain = Vec::new();
+        let mut replicated = Vec::new();
+        let mut ratios = Vec::new();
+        let mut cpu = [0.0; 2];
         let prepare = || self.settle().and_then(|()| source.warm(end)).and_then(|()| ballast.fill());
         for round in 1..=self.args.rounds.max(1) {
             prepare()?;
@@ -107,7 +111,9 @@ impl Run<'_> {
             ratios.push(rate / plain[round - 1]);
             replicated.push(rate);
         }
-        let (plain, replicated, ratio) = (median(&mut plain), median(&mut replicated), median(&mut ratios));
+        let plain = median(&mut plain);
+        let replicated = median(&mut replicated);
+        let ratio = median(&mut ratios);
         let ten = 10.0 * f64::from(1 << 30) / 1e6 / replicated;
         if !self.args.json {
             say!("plain copy     {plain:>8.0} MB/s");
@@ -153,9 +159,12 @@ impl Run<'_> {
         let times = || -> Result<[Duration; 2]> {
             Ok([process::cpu_time(slave.process())?, process::cpu_time(master.process())?])
         };
-        let (began, at, before) = (clock.monotonic(), self.log_end(slave.address())?, times()?);
+        let began = clock.monotonic();
+        let at = self.log_end(slave.address())?;
+        let before = times()?;
         self.until("the slave does not catch up", || Ok(self.log_end(slave.address())? >= end))?;
-        let (took, after) = (clock.monotonic() - began, times()?);
+        let took = clock.monotonic() - began;
+        let after = times()?;
         let cpu = [after[0].saturating_sub(before[0]), after[1].saturating_sub(before[1])];
         Ok(Copied { bytes: end - at, took, cpu })
     }
@@ -179,7 +188,8 @@ impl Run<'_> {
 
     /// Waits until a condition holds.
     fn until(&self, what: &str, holds: impl Fn() -> Result<bool>) -> Result<()> {
-        let (clock, mut poller) = (&self.bench.clock, Poller::new()?);
+        let clock = &self.bench.clock;
+        let mut poller = Poller::new()?;
         let end = clock.monotonic() + LIMIT;
         while !holds()? {
             if clock.monotonic() > end || process::interrupted() {
@@ -214,7 +224,8 @@ impl Run<'_> {
             let [echo, alone, waiting] = micros.each_ref().map(|micros| micros[micros.len() - 1]);
             ratios.push((waiting - alone) / echo.max(1e-9));
         }
-        let ([echo, alone, waiting], ratio) = (micros.map(|mut micros| median(&mut micros)), median(&mut ratios));
+        let [echo, alone, waiting] = micros.map(|mut micros| median(&mut micros));
+        let ratio = median(&mut ratios);
         if !self.args.json {
             say!("loopback       {:>8} round trip", span(echo));
             say!(

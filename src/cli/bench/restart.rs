@@ -39,7 +39,8 @@ impl Restart {
         drop(broker);
         let stop = clock.monotonic() - began;
         let broker = PrivateBroker::start_in(ground, folder, &[])?;
-        let (after_stop, memory) = (broker.ready_after, process::anonymous_memory(broker.process())?);
+        let after_stop = broker.ready_after;
+        let memory = process::anonymous_memory(broker.process())?;
         sends(&broker)?;
         broker.kill()?;
         let broker = PrivateBroker::start_in(ground, folder, &[])?;

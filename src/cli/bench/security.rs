@@ -25,7 +25,8 @@ use crate::server::new_secret;
 const ROUND_MESSAGES: u64 = 200_000;
 
 pub(super) fn run(bench: &Bench, common: &Common) -> Result<()> {
-    let (ground, secret) = (common.ground()?, new_secret(&real::env()));
+    let ground = common.ground()?;
+    let secret = new_secret(&real::env());
     let admin = format!(r#"initAuthenticationUser={{"username":"admin","password":"{secret}"}}"#);
     let access = ["authenticationEnabled=true".to_owned(), "authorizationEnabled=true".to_owned(), admin];
     let exporter = Acceptor::listen((Ipv4Addr::LOCALHOST, 0).into())?.local_addr()?;
@@ -114,7 +115,8 @@ async fn scrape(exporter: SocketAddr) -> Result<()> {
     let request = b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     let mut stream = real::env().net.connect(&exporter.to_string()).await?;
     poll_fn(|cx| stream.poll_write(cx, request)).await?;
-    let (mut response, mut buffer) = (Vec::new(), [0; 8192]);
+    let mut response = Vec::new();
+    let mut buffer = [0; 8192];
     while let read @ 1.. = poll_fn(|cx| stream.poll_read(cx, &mut buffer)).await? {
         response.extend_from_slice(&buffer[..read]);
     }
@@ -135,8 +137,8 @@ fn ordinary_user(broker: &PrivateBroker, secret: &str, topic: &str) -> Result<Cr
     let user = UserInfo { username: Some("bench".into()), password: Some(secret.into()), ..UserInfo::default() };
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
         let options = ClientOptions::new().credentials(Credentials::new("admin", secret));
-        let (admin, master) =
-            (Client::with_options(&real::env(), &broker.nameserver(), options)?.admin(), broker.address().to_string());
+        let admin = Client::with_options(&real::env(), &broker.nameserver(), options)?.admin();
+        let master = broker.address().to_string();
         admin.change_user(&master, request::AUTH_CREATE_USER, &user).await?;
         admin.put_acl(&master, &acl).await?;
         Ok(Credentials::new("bench", secret))

@@ -129,8 +129,11 @@ impl Table<'_> {
         let broker = PrivateBroker::start(self.ground, &["flushDiskType=SYNC_FLUSH".to_owned()])?;
         let target = broker.target(&self.bench.clock, self.topic)?;
         let file = self.ground.data.join(format!("metaq-bench-sync-{:016x}", self.ground.env.rng.next_u64()));
-        let (mut lines, mut value) = (Vec::new(), serde_json::Map::new());
-        let (mut bare, mut rows, mut lone) = (Vec::new(), Vec::new(), 0.0);
+        let mut lines = Vec::new();
+        let mut value = serde_json::Map::new();
+        let mut bare = Vec::new();
+        let mut rows = Vec::new();
+        let mut lone = 0.0;
         for (name, connections, in_flight) in [("64 x 1", 64, 1), ("1 x 64", 1, 64), ("lone", 1, 1)] {
             let sends = Sends { connections, in_flight, size: self.size, batch: 1, rate: None };
             let mut rates = Vec::new();
@@ -142,7 +145,8 @@ impl Table<'_> {
                 rates.push(measured.rate());
                 middles.push(measured.micros(0.5));
             }
-            let (rate, p50) = (median(&mut rates), median(&mut middles));
+            let rate = median(&mut rates);
+            let p50 = median(&mut middles);
             lines.push(format!(
                 "{:<20} {:>12}/s  p50 {}",
                 format!("SYNC_FLUSH {name}"),
@@ -198,7 +202,8 @@ impl Table<'_> {
     /// A broker that nobody uses.
     fn idle(&self) -> Result<Found> {
         let clock = &self.bench.clock;
-        let (mut readies, mut firsts) = (Vec::new(), Vec::new());
+        let mut readies = Vec::new();
+        let mut firsts = Vec::new();
         let mut last = None;
         for _ in 0..self.rounds.max(1) {
             drop(last.take());
@@ -210,7 +215,8 @@ impl Table<'_> {
             readies.push(broker.ready_after.as_secs_f64() * 1e6);
             last = Some(broker);
         }
-        let (ready, first) = (median(&mut readies), median(&mut firsts));
+        let ready = median(&mut readies);
+        let first = median(&mut firsts);
         let broker = last.expect("there is at least one round");
         wait(Duration::from_secs(2))?;
         let before = process::cpu_time(broker.process())?;

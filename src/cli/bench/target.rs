@@ -141,7 +141,9 @@ fn exchange(clock: &Arc<dyn Clock>, wire: &Wire, address: &str, unsigned: &[u8])
     let end = clock.monotonic() + LIMIT;
     let mut poller = Poller::new()?;
     let mut socket = wire.connect(&**clock, address, &poller, 0)?;
-    let (mut written, mut answer, mut tokens) = (0, Vec::new(), Vec::new());
+    let mut written = 0;
+    let mut answer = Vec::new();
+    let mut tokens = Vec::new();
     let mut buffer = [0; 16 * 1024];
     loop {
         while written < request.len() {

@@ -50,7 +50,8 @@ async fn measure(cluster: Cluster, args: TransactionsArgs) -> Result<ExitCode> {
     transact(&producer, &args).await?;
     let measured = RefCell::new(Measured::default());
     let clock = &cluster.env.clock;
-    let (began, span) = (clock.monotonic(), Duration::from_secs_f64(args.seconds.clamp(0.1, 1e6)));
+    let began = clock.monotonic();
+    let span = Duration::from_secs_f64(args.seconds.clamp(0.1, 1e6));
     let one_after_another = (0..args.in_flight.clamp(1, 1024)).map(|_| async {
         while clock.monotonic() < began + span {
             let since = clock.monotonic();

@@ -49,7 +49,8 @@ impl Wire {
             .with_context(|| format!("cannot connect to {address}"))?;
         poller.watch(&socket, token)?;
         let Some(tls) = &self.tls else { return Ok(Channel { stream: Box::new(socket), is_tls: false }) };
-        let (mut waiting, end) = (Poller::new()?, clock.monotonic() + CONNECT_LIMIT);
+        let mut waiting = Poller::new()?;
+        let end = clock.monotonic() + CONNECT_LIMIT;
         waiting.watch(&socket, 0)?;
         let mut handshake = pin!(tls.connect(Box::new(socket), address));
         loop {

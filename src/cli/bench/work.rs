@@ -149,8 +149,8 @@ impl Bench {
         let connections = sends.connections + pulls.connections;
         let mut client = Client::connect(&self.clock, target, connections, in_flight)?;
         let ends = target.ends(&self.clock)?;
-        let (mut produce, mut consume) =
-            (producer(target, sends, extent.messages), consumer(target, pulls, ends, None));
+        let mut produce = producer(target, sends, extent.messages);
+        let mut consume = consumer(target, pulls, ends, None);
         let mut load = Mixed { produce: &mut produce, consume: &mut consume, producers: sends.connections };
         let (elapsed, server_cpu, client_cpu) = self.measure(&mut client, &mut load, target, extent)?;
         let counted = |measured| Measured { elapsed, server_cpu, client_cpu, ..measured };
@@ -186,7 +186,8 @@ impl Bench {
     ) -> Result<(Duration, Option<Duration>, Duration)> {
         client.run(load, extent.warmup)?;
         let cpu = |process: Option<u32>| process.and_then(|process| process::cpu_time(process).ok());
-        let (server, own) = (cpu(target.process), cpu(Some(std::process::id())));
+        let server = cpu(target.process);
+        let own = cpu(Some(std::process::id()));
         load.begin();
         let start = client.now();
         client.run(load, extent.span)?;

@@ -107,7 +107,8 @@ async fn await_empty(
     AwaitedRemaining { mut args, wait }: AwaitedRemaining,
     list: ListArgs,
 ) -> Result<()> {
-    let (settle, mut told) = (args.patience.settle, String::new());
+    let settle = args.patience.settle;
+    let mut told = String::new();
     loop {
         let began = cluster.env.clock.monotonic();
         let found = remaining(&cluster, &args).await?;

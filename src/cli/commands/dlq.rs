@@ -62,13 +62,15 @@ pub fn run(args: DlqArgs) -> Result<ExitCode> {
             it.run(async |cluster, args| dead_letters::export(&cluster, &args, |letter| print_json(&letter)).await)
         }
         DlqCommand::Discard(it) => it.run_with(async |cluster, args, confirm| {
-            let (body, list) = (args.body, &confirm.list);
+            let body = args.body;
+            let list = &confirm.list;
             let done = confirm.apply(discard(cluster, args).await?, |letters| table(letters, body, list)).await?;
             done.filter(|_| list.json.json).into_iter().for_each(|done| list.json.print(done, &[]));
             Ok(())
         }),
         DlqCommand::Redrive(it) => it.run_with(async |cluster, args, confirm| {
-            let (body, list) = (args.body, &confirm.list);
+            let body = args.body;
+            let list = &confirm.list;
             let done = confirm.apply(redrive(cluster, args).await?, |letters| table(letters, body, list)).await?;
             let Some(Partial { data, outcome }) = done.flatten() else { return Ok(()) };
             if list.json.json {
@@ -80,7 +82,9 @@ pub fn run(args: DlqArgs) -> Result<ExitCode> {
 }
 
 async fn show(cluster: Cluster, args: ShowDeadLetters, list: ListArgs) -> Result<()> {
-    let (group, max, body) = (args.listed.of.group.clone(), args.max, args.body);
+    let group = args.listed.of.group.clone();
+    let max = args.max;
+    let body = args.body;
     let letters = dead_letters::show(cluster.clone(), args).await?;
     if list.is_table() && !letters.is_empty() {
         if let Some(cursor) = letters.get(max.saturating_sub(1)).and_then(|last| last.cursor.as_ref()) {

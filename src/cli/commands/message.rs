@@ -90,7 +90,8 @@ pub fn run(args: MessageArgs) -> Result<ExitCode> {
 }
 
 async fn find(cluster: Cluster, args: FindMessages, list: ListArgs) -> Result<()> {
-    let (topic, body) = (args.topic.clone(), args.body);
+    let topic = args.topic.clone();
+    let body = args.body;
     let Partial { data: found, outcome } = messages::find(cluster.clone(), args).await?;
     if let Some(first) = found.first().filter(|_| list.is_table()) {
         cluster.closing_hint("see a message's details with", &words!("message show {} --topic {}", first.id, topic));

@@ -204,7 +204,8 @@ fn words(command: Mqadmin) -> Result<Words> {
             Words::new("topic show").name(args.topic).cluster(args.cluster)
         }
         Mqadmin::UpdateTopic(args) => {
-            let (read, write) = (args.read.unwrap_or(8), args.write.unwrap_or(8));
+            let read = args.read.unwrap_or(8);
+            let write = args.write.unwrap_or(8);
             let words = Words::new("topic create --replace").name(args.topic).brokers(args.brokers);
             let words = words.option("--queues", Some(write));
             let words = words.option("--read-queues", (read != write).then_some(read)).option("--perm", args.perm);

@@ -56,7 +56,9 @@ impl ApplyAtStart {
         let inner = broker.node().access.snapshot().rules.members.first().map(|member| (**member).clone());
         let options =
             ClientOptions { credentials: inner.or_else(|| settings.access.initial_user()), tls, on_behalf: None };
-        let (nameservers, scope, caller) = (nameservers.to_owned(), ScopeArgs::default(), Rc::new(StandardError));
+        let nameservers = nameservers.to_owned();
+        let scope = ScopeArgs::default();
+        let caller = Rc::new(StandardError);
         let session = Session {
             nameservers,
             options,
@@ -66,7 +68,9 @@ impl ApplyAtStart {
             limits: Limits::NONE,
             caller,
         };
-        let (cluster, mut answered, mut has_told) = (session.open(env.clone())?, env.clock.monotonic(), false);
+        let cluster = session.open(env.clone())?;
+        let mut answered = env.clock.monotonic();
+        let mut has_told = false;
         let outcome = loop {
             let plan = definition::apply(
                 cluster.clone(),

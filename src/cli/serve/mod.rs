@@ -70,7 +70,8 @@ pub fn up(
         // From here on: one that comes while the store is opened must end it in order, too.
         let mut stop = pin!(signals::stop_requested());
         let env = real::env();
-        let (broker_address, definition) = (resolve(&args.broker)?, apply.read(&env)?);
+        let broker_address = resolve(&args.broker)?;
+        let definition = apply.read(&env)?;
         let nameserver_address = up_nameserver_address(&args, broker_address)?;
         let master = master_member(&env, &args)?;
         let secrets = Secrets::of(&env, &args.data, secure)?;
@@ -132,7 +133,8 @@ pub fn up(
         }
         say!("nameserver  {}", nameserver.address());
         peers::announce(&controller);
-        let (broker, slaves) = (&members[0], &members[1..]);
+        let broker = &members[0];
+        let slaves = &members[1..];
         if !until_in_sync(&env, broker, slaves.len()).await {
             tell!("warning: the slaves are not in sync yet; `metaq cluster list` shows their lag");
         }
@@ -325,7 +327,8 @@ pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs
         let kv_config = settings.kv_config_path.clone();
         let nameserver =
             NameServerHandle::start_with_controller(&env, settings, &security, &controller, address, &data).await?;
-        let (folder, names) = (data.join(&kv_config).with_file_name(""), vec![address.ip().to_string()]);
+        let folder = data.join(&kv_config).with_file_name("");
+        let names = vec![address.ip().to_string()];
         let host = Host { security, folder, names, protection: Protection::Unknown(None), exporter: None };
         let http = Http::start(&env, http, false, host, write_talk).await?;
         say!("nameserver  {}", nameserver.address());
@@ -377,7 +380,8 @@ pub fn broker(args: BrokerArgs, failover: bool, grpc: GrpcArgs, http: HttpArgs) 
         }
         let nameservers = settings.config.namesrv_addr.clone();
         let (root, is_new) = store_of(&settings.config);
-        let (security, access) = (with_tls_file(&env, &settings.security)?, settings.access.clone());
+        let security = with_tls_file(&env, &settings.security)?;
+        let access = settings.access.clone();
         let mut address = address;
         if listen.is_none() && address.is_ipv4() && address.ip().is_unspecified() {
             address.set_ip(OwnHosts::resolve(&env, &settings.config).await?.wildcard(&env));

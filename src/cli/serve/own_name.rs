@@ -46,7 +46,8 @@ async fn until_resolved(env: &Env, key: &str, host: &str) -> Result<()> {
     if values::ip(host).is_some() || !values::is_host(host) {
         return Ok(());
     }
-    let (deadline, mut has_said) = (env.clock.monotonic() + LIMIT, false);
+    let deadline = env.clock.monotonic() + LIMIT;
+    let mut has_said = false;
     while let Err(error) = env.resolve(host).await {
         if env.clock.monotonic() >= deadline {
             bail!("this broker's own name `{host}` does not resolve: {error}. Correct the name, {key} or --advertise");

@@ -88,14 +88,16 @@ pub fn advertise_certified(
     if !security.client_verifies || !security.client_tls && security.mode() != "enforcing" {
         return Ok(());
     }
-    let (options, certificate) = (client_options(security, None), Path::new(&security.server_cert_path));
+    let options = client_options(security, None);
+    let certificate = Path::new(&security.server_cert_path);
     let misses = |host: &str| options.misses_name(env, certificate, host).map_err(|reason| anyhow!(reason));
     let is_chosen = !config.broker_ip1.is_empty() && values::ip(&config.broker_ip1) != Some(listens_on.ip());
     let own = if config.broker_ip1.is_empty() { env.net.own_address().to_string() } else { config.broker_ip1.clone() };
     if !misses(&own)? {
         return Ok(());
     }
-    let (peers, mut named) = (controller.peers(), BTreeSet::new());
+    let peers = controller.peers();
+    let mut named = BTreeSet::new();
     for host in peers.iter().map(|peer| host_of(peer)) {
         if !misses(host)? {
             named.insert(host);

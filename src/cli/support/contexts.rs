@@ -43,7 +43,8 @@ impl Contexts {
 
     pub fn save(&self) -> Result<()> {
         let path = Contexts::path().context("there is no place for contexts: set HOME or METAQ_CONFIG")?;
-        let (disk, json) = (real::env().disk, serde_json::to_string_pretty(self)? + "\n");
+        let disk = real::env().disk;
+        let json = serde_json::to_string_pretty(self)? + "\n";
         let runtime = tokio::runtime::Builder::new_current_thread().build()?;
         Ok(runtime.block_on(private_file::save(&*disk, &disk.resolve(&path)?, json.as_bytes()))?)
     }

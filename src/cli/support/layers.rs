@@ -93,7 +93,8 @@ impl Layers {
         added.remove(STORE);
         if !added.entries.is_empty() {
             let keys: Vec<&str> = added.entries.iter().map(|entry| entry.key.as_str()).collect();
-            let (path, keys) = (overrides.path().display(), keys.join(", "));
+            let path = overrides.path().display();
+            let keys = keys.join(", ");
             tell!("warning: {path} overrides the settings file for {keys}; delete a key there to use the settings file's value");
         }
         self.extend(added);
@@ -141,7 +142,8 @@ impl Layers {
                     if let Some(doubt) =
                         values::doubt(&entry.key, &entry.value).filter(|_| !keys::is_harmless(&entry.key))
                     {
-                        let (key, value) = (&entry.key, keys::shown(keys::hidden(&entry.key, &entry.value)));
+                        let key = &entry.key;
+                        let value = keys::shown(keys::hidden(&entry.key, &entry.value));
                         tell!("warning: {}", entry.located(&format!("`{key}` is `{value}`: {doubt}")));
                     }
                 }

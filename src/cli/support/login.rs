@@ -68,7 +68,8 @@ impl LoginArgs {
 
     /// The options, completed by the context.
     pub fn resolve(&self) -> Result<Login> {
-        let (contexts, mut given) = (Contexts::load()?, self.given.clone());
+        let contexts = Contexts::load()?;
+        let mut given = self.given.clone();
         let Some(name) = &self.context else {
             // One cluster's credentials are not sent to another.
             let fits =

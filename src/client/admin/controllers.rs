@@ -65,7 +65,9 @@ impl Admin {
         };
         let mut asked: BTreeSet<String> = self.nameservers().iter().cloned().collect();
         let mut answers: FuturesUnordered<_> = asked.iter().cloned().map(ask).collect();
-        let (mut best, mut failed, mut runs_none) = (None::<Controllers>, None, false);
+        let mut best = None::<Controllers>;
+        let mut failed = None;
+        let mut runs_none = false;
         while !best.as_ref().is_some_and(Controllers::have_majority) {
             let limit = if runs_none && best.is_none() { OTHERS_LIMIT } else { 2 * ANSWER_LIMIT };
             match within(&*self.client.env.clock, limit, answers.next()).await.flatten() {

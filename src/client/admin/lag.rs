@@ -61,7 +61,8 @@ impl Admin {
                     let Some(at) = stats.offset_table.get_mut(&queue) else { continue };
                     let first = ends.min_offset.min(at.broker_offset);
                     if first > at.consumer_offset.max(0) {
-                        (at.consumer_offset, at.pull_offset) = (first, at.pull_offset.max(first));
+                        at.consumer_offset = first;
+                        at.pull_offset = at.pull_offset.max(first);
                     }
                 }
             }

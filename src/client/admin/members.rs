@@ -48,7 +48,8 @@ impl Admin {
         let lists = join_all(self.client.nameservers.addresses().iter().map(|address| self.unrouted_at(address))).await;
         let mut brokers: Vec<UnroutedBroker> = lists.into_iter().flatten().flatten().collect();
         brokers.retain(|broker| {
-            let (broker_name, cluster) = (broker.broker_name.clone(), broker.cluster.clone());
+            let broker_name = broker.broker_name.clone();
+            let cluster = broker.cluster.clone();
             let broker_addrs = [(broker.broker_id, broker.address.clone())].into();
             self.client.scope.holds(&BrokerData { broker_addrs, broker_name, cluster, ..BrokerData::default() })
         });
@@ -62,7 +63,8 @@ impl Admin {
         let answer = self.client.ask_nameservers(Command::request(own_request::GET_UNROUTED_BROKERS)).await;
         let unrouted: Vec<UnroutedBroker> = answer.and_then(|answer| read_body(&answer)).unwrap_or_default();
         let is_meant = |it: &UnroutedBroker| {
-            let (broker_name, cluster) = (it.broker_name.clone(), it.cluster.clone());
+            let broker_name = it.broker_name.clone();
+            let cluster = it.cluster.clone();
             it.lost && self.client.scope.holds(&BrokerData { broker_name, cluster, ..BrokerData::default() })
         };
         let mut lost: BTreeSet<_> = unrouted.into_iter().filter(is_meant).map(|broker| broker.broker_name).collect();

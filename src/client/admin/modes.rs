@@ -32,7 +32,8 @@ impl Admin {
         &self,
         group: &str,
     ) -> Result<BTreeMap<String, Vec<SetMessageRequestModeRequestBody>>, Error> {
-        let (command, mut modes) = (Command::request(request::GET_ALL_MESSAGE_REQUEST_MODE), BTreeMap::new());
+        let command = Command::request(request::GET_ALL_MESSAGE_REQUEST_MODE);
+        let mut modes = BTreeMap::new();
         for broker in self.brokers().await? {
             let all: RequestModes = read_body(&self.read(&broker, &command).await?)?;
             let own = all.by_topic.into_values().filter_map(|mut groups| groups.remove(group));

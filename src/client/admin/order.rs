@@ -85,7 +85,8 @@ impl Admin {
 
     /// Succeeds if any has made the change and none has refused it, with the error of one that did not respond.
     pub(super) async fn tell_responding_nameservers(&self, command: Command) -> Result<Option<Error>, Error> {
-        let (addresses, mut silent) = (self.client.nameservers.addresses(), BTreeMap::new());
+        let addresses = self.client.nameservers.addresses();
+        let mut silent = BTreeMap::new();
         for address in addresses {
             match self.tell(address, command.clone()).await {
                 Err(refusal @ Error::Refused { .. }) => return Err(refusal),

@@ -56,8 +56,8 @@ impl Admin {
             return own;
         }
         let summary = async |group: String| {
-            let (members, progress) =
-                (self.members_on(broker, &group).await?, self.progress_on(broker, &group, None).await?);
+            let members = self.members_on(broker, &group).await?;
+            let progress = self.progress_on(broker, &group, None).await?;
             let ids = members.iter().flat_map(|members| &members.connection_set).map(|it| it.client_id.clone());
             Ok(GroupSummary {
                 members: ids.collect(),
@@ -96,7 +96,8 @@ impl Admin {
         if !is_unknown(&own) {
             return read_body(&own?);
         }
-        let (members, topics) = (self.members_on(broker, group).await?, self.progress_on(broker, group, topic).await?);
+        let members = self.members_on(broker, group).await?;
+        let topics = self.progress_on(broker, group, topic).await?;
         let mut report = GroupReport { members, topics, ..self.group_settings(broker, group).await? };
         self.ask_members(&mut report, broker, group).await;
         for topic in report.topics.iter_mut().filter(|topic| topic.queues.iter().any(|queue| queue.lag() > 0)) {

@@ -33,7 +33,8 @@ impl State {
         let wanted = queues.len();
         let locked = if self.core.needs_locks() { self.locked(&queues).await } else { unlocked(queues) };
         let starts = locked.into_iter().map(|(queue, until)| {
-            let (core, seek) = (Arc::clone(&self.core), self.seeks.get(&queue).copied());
+            let core = Arc::clone(&self.core);
+            let seek = self.seeks.get(&queue).copied();
             async move {
                 let found = match seek {
                     Some(sought) => Ok((sought.offset, None)),

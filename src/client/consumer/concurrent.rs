@@ -60,7 +60,8 @@ fn change<T>(core: &Arc<Core>, change: impl FnOnce(&mut State) -> T) -> T {
     let changed = change(&mut row);
     let most = if core.client.env.canary(Canary::ClientCallsOneByOne) { 1 } else { core.settings.concurrency.max(1) };
     if !row.begins && !row.waiting.is_empty() && row.workers < most {
-        (row.begins, row.workers) = (true, row.workers + 1);
+        row.begins = true;
+        row.workers += 1;
         drop(row);
         spawn(work(Arc::clone(core)));
     }
@@ -142,7 +143,8 @@ async fn call<'a>(core: &'a Core, owned: &OwnedQueue, batch: &[Arc<Received>]) -
     if owned.is_dropped() || core.is_stopping() {
         return None;
     }
-    let (clock, began) = (&*core.client.env.clock, core.now());
+    let clock = &*core.client.env.clock;
+    let began = core.now();
     let traced = core.client.trace_consuming(&core.group, batch);
     // A call that takes too long is dropped at its next await, so its messages are never in two hands (RTY-4). Only the
     // call itself counts, not the wait for its turn (RTY-5).

@@ -73,7 +73,9 @@ pub(super) async fn send_to_retry(
     let most = core.max_reconsume_times();
     let (times, most) = if hopeless { (times, times - 1) } else { (times, most) };
     let level = level.unwrap_or(FIRST_LEVEL.saturating_add(message.reconsume_times)).to_string();
-    let (origin, times_text, most_text) = (message.offset_message_id(), times.to_string(), most.to_string());
+    let origin = message.offset_message_id();
+    let times_text = times.to_string();
+    let most_text = most.to_string();
     let text = properties::edited(
         &message.properties,
         &[

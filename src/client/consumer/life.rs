@@ -80,7 +80,8 @@ impl Life {
     /// What a call gives; `None` if it was dropped.
     pub async fn unless_ended<T>(&self, call: impl Future<Output = T>) -> Option<T> {
         // From here on no notification is missed.
-        let (mut end, mut call) = (pin!(self.end.notified()), pin!(call));
+        let mut end = pin!(self.end.notified());
+        let mut call = pin!(call);
         poll_fn(|cx| {
             if self.has_ended() {
                 return Poll::Ready(None);

@@ -97,7 +97,8 @@ async fn turn(core: &Core, owned: &OwnedQueue) -> Turn {
 /// What a call gives; `None` if the lock expired before.
 async fn while_locked<T>(core: &Core, owned: &OwnedQueue, call: impl Future<Output = T>) -> Option<T> {
     let needs_lock = core.needs_locks() && !core.client.env.canary(Canary::ClientOutlivesLock);
-    let (mut call, mut expiry) = (pin!(call), pin!(lock_expiry(core, owned)));
+    let mut call = pin!(call);
+    let mut expiry = pin!(lock_expiry(core, owned));
     poll_fn(|cx| {
         // The lease first: a process that stood still meanwhile must not go on with the call.
         if needs_lock && !owned.is_locked(core.now()) {

@@ -156,7 +156,8 @@ impl PullConsumerBuilder {
     /// - `bytes`: default 100 MiB; 1 KiB to 4 GiB.
     pub fn flow_control(mut self, messages: usize, bytes: usize) -> Self {
         let limits = &mut self.setup.settings.limits;
-        (limits.count, limits.bytes) = (messages, bytes);
+        limits.count = messages;
+        limits.bytes = bytes;
         self
     }
 

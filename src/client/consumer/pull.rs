@@ -44,7 +44,8 @@ pub(super) enum Pulled {
 
 /// Pulls until the queue is taken away.
 pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
-    let (mut broker_id, mut refused) = (0, None);
+    let mut broker_id = 0;
+    let mut refused = None;
     loop {
         wait_for_room(&core, &owned).await;
         if owned.is_dropped() || core.is_stopping() {
@@ -62,7 +63,8 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
         };
         let pause = match pulled {
             Ok(Pulled::Messages { messages, next, broker_id: id }) => {
-                (broker_id, refused) = (id, None);
+                broker_id = id;
+                refused = None;
                 deliver(&core, &owned, messages, next);
                 continue;
             }
@@ -71,7 +73,8 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
             Err(error) => {
                 let lasting = error.code().filter(|code| LASTING.contains(code));
                 if std::mem::replace(&mut refused, lasting) != lasting && lasting.is_some() {
-                    let (group, queue) = (&core.group, &owned.queue);
+                    let group = &core.group;
+                    let queue = &owned.queue;
                     tracing::error!(group, queue.topic, queue.queue_id, "pulls are refused, retrying: {error}");
                 }
                 let pause = after_error(&core, &owned, &error);
@@ -150,7 +153,8 @@ pub(super) fn read_answer(
     let malformed = |what: String| Error::Malformed { address: address.to_owned(), what };
     let fields = answer.ext_fields().map_err(|error| malformed(error.to_string()))?;
     let fields = PullResponse::decode(&fields).map_err(|error| malformed(error.to_string()))?;
-    let (next, broker_id) = (fields.next_begin_offset, fields.suggest_which_broker_id);
+    let next = fields.next_begin_offset;
+    let broker_id = fields.suggest_which_broker_id;
     let known = || client.routes().reader(&queue.broker_name, broker_id).is_some_and(|(id, _)| id == broker_id);
     if answer.code == response::PULL_RETRY_IMMEDIATELY && !known() {
         // A slave that knows of a master again sends this client there.

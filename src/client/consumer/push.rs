@@ -186,7 +186,9 @@ impl PushConsumerBuilder {
     ///   ignore it.
     pub fn flow_control(mut self, messages: usize, bytes: usize, span: i64) -> Self {
         let limits = &mut self.setup.settings.limits;
-        (limits.count, limits.bytes, limits.span) = (messages, bytes, Some(span));
+        limits.count = messages;
+        limits.bytes = bytes;
+        limits.span = Some(span);
         self
     }
 

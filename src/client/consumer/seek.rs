@@ -81,7 +81,8 @@ impl Core {
             Position::End => client.max_offset(queue).await,
             Position::Time(time) => client.search_offset(queue, time).await,
             Position::Offset(offset) => {
-                let (min, max) = (client.min_offset(queue).await?, client.max_offset(queue).await?);
+                let min = client.min_offset(queue).await?;
+                let max = client.max_offset(queue).await?;
                 if !(min..=max).contains(&offset) {
                     return Err(Error::Invalid(format!("the queue has offsets {min} to {max}, not {offset}")));
                 }

@@ -83,7 +83,8 @@ impl Inner {
                 Ok(route) => route,
                 Err(error) => return Err(SendError { error, attempts: failed }),
             };
-            let (began, before) = (clock.monotonic(), failed.last().map(|attempt| &*attempt.broker));
+            let began = clock.monotonic();
+            let before = failed.last().map(|attempt| &*attempt.broker);
             let chosen = self.choose(&route, &target, &packet.topic, before, began);
             let Some(queue) = chosen else {
                 return Err(SendError { error: Error::NoRoute { topic: packet.topic }, attempts: failed });
@@ -101,7 +102,8 @@ impl Inner {
                 }
                 Err(error) => error,
             };
-            let (now, failure) = (clock.monotonic(), failure_of(&error));
+            let now = clock.monotonic();
+            let failure = failure_of(&error);
             if failure != Failure::Final {
                 self.choices().latency.on_failure(&queue.broker_name, now);
             }
@@ -168,7 +170,8 @@ impl Inner {
 
     async fn attempt(&self, packet: &Packet, queue: &MessageQueue, limit: Duration) -> Result<Placed, Error> {
         let address = self.client.master(&queue.broker_name)?;
-        let (command, body) = (self.command(packet, queue), Arc::clone(&packet.body));
+        let command = self.command(packet, queue);
+        let body = Arc::clone(&packet.body);
         let answer = self.client.connections.call_with_body(&address, command, Some(body), limit).await?;
         let Some(durability) = Durability::of_code(answer.code) else { return Err(refusal(&address, answer)) };
         let malformed = |what: String| Error::Malformed { address: address.clone(), what };

@@ -41,7 +41,8 @@ impl Producer {
             spawn(async move { inner.send_gathered(full).await });
         }
         if let Some(number) = pushed.opened {
-            let (inner, hold) = (Arc::clone(&self.inner), settings.auto_batch.unwrap_or_default().hold);
+            let inner = Arc::clone(&self.inner);
+            let hold = settings.auto_batch.unwrap_or_default().hold;
             spawn(async move {
                 inner.client.env.clock.sleep(hold).await;
                 let batch = inner.gathering.lock().expect("no holder panics").take(&kind, number);

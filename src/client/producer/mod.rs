@@ -252,7 +252,9 @@ impl Inner {
     ) -> Result<Vec<Sent>, SendError> {
         let about = (packet.properties.as_str(), packet.body.len());
         let traced = self.client.trace_sending(&self.group, &packet.topic, &packet.ids, about);
-        let (group, topic, messages) = (&*self.group, &*packet.topic, packet.ids.len());
+        let group = &*self.group;
+        let topic = &*packet.topic;
+        let messages = packet.ids.len();
         let span = tracing::debug_span!("send", group, topic, messages);
         let result = self.deliver(packet, target, deadline).instrument(span).await;
         if let Some(recorded) = recorded {

@@ -55,8 +55,10 @@ impl Packet {
         let invalid = |what: &str| Err(Error::Invalid(what.to_owned()));
         let Some(first) = messages.first() else { return invalid("the batch is empty") };
         let wait = first.properties.get(properties::WAIT);
-        let (born_at, mut ids) = (client.env.clock.now(), SmallVec::with_capacity(messages.len()));
-        let (mut body, mut item_properties) = (Vec::new(), String::new());
+        let born_at = client.env.clock.now();
+        let mut ids = SmallVec::with_capacity(messages.len());
+        let mut body = Vec::new();
+        let mut item_properties = String::new();
         for message in messages {
             message.check(settings.body_max)?;
             if message.topic != first.topic {
@@ -82,7 +84,8 @@ impl Packet {
         if let Some(wait) = wait {
             properties::append(&mut properties, properties::WAIT, wait);
         }
-        let (topic, body) = (first.topic.clone(), Arc::new(body));
+        let topic = first.topic.clone();
+        let body = Arc::new(body);
         Ok(Packet { topic, body, properties, sys_flag: 0, flag: 0, born_at, ids, is_batch: true, is_reply: false })
     }
 }

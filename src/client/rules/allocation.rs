@@ -144,7 +144,8 @@ fn machine_room<'q>(
     };
     let queues: Vec<_> =
         queues.iter().filter(|queue| room_of(queue).is_some_and(|room| rooms.contains(&room))).copied().collect();
-    let (each, more) = (queues.len() / members, queues.len() % members);
+    let each = queues.len() / members;
+    let more = queues.len() % members;
     let mut share: Vec<_> = queues.iter().skip(index * each).take(each).copied().collect();
     if index < more {
         share.push(queues[each * members + index]);
@@ -162,7 +163,8 @@ fn nearby<'q>(
     let known = |room: Option<String>, what: &str| {
         room.filter(|room| !room.is_empty()).ok_or_else(|| AllocationError::UnknownRoom(what.to_owned()))
     };
-    let (mut queues_of, mut members_of) = (BTreeMap::new(), BTreeMap::new());
+    let mut queues_of = BTreeMap::new();
+    let mut members_of = BTreeMap::new();
     for queue in queues {
         let room = known(rooms.of_broker(queue), &queue.broker_name)?;
         queues_of.entry(room).or_insert_with(Vec::new).push(*queue);
@@ -241,7 +243,8 @@ mod tests {
             for count in 0..=10 {
                 for members in 1..=10 {
                     let members: Vec<String> = (0..members).map(|member| format!("c{member}")).collect();
-                    let (mut turned_queues, mut turned_members) = (queues(count), members.clone());
+                    let mut turned_queues = queues(count);
+                    let mut turned_members = members.clone();
                     turned_queues.reverse();
                     turned_members.reverse();
                     let mut owned = Vec::new();

@@ -45,7 +45,8 @@ mod tests {
 
     #[test]
     fn pauses_double_up_to_the_longest() {
-        let (mut backoff, now) = (Backoff::default(), Duration::from_secs(9));
+        let mut backoff = Backoff::default();
+        let now = Duration::from_secs(9);
         assert_eq!(backoff.pause(now), Duration::ZERO);
         for expected in [50, 100, 200, 400, 800, 1600, 2000, 2000] {
             backoff.on_failure(now);

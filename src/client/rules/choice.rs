@@ -56,9 +56,11 @@ mod tests {
     /// PRO-8: the same queue again and again; PRO-2: the counter overflowed after 2^31 sends.
     #[test]
     fn pro_2_pro_8_queues_take_turns_across_the_counters_end() {
-        let (queues, latency) = (queues(), LatencyTable::default());
+        let queues = queues();
+        let latency = LatencyTable::default();
         for start in [0, i32::MAX as u32 - 1, u32::MAX - 300] {
-            let (mut robin, mut counts) = (RoundRobin::starting_at(start), [0; 8]);
+            let mut robin = RoundRobin::starting_at(start);
+            let mut counts = [0; 8];
             for _ in 0..800 {
                 let picked = robin.pick(&queues, None, &latency, Duration::ZERO).unwrap();
                 counts[queues.iter().position(|queue| queue == picked).unwrap()] += 1;
@@ -69,7 +71,9 @@ mod tests {
 
     #[test]
     fn a_retry_goes_to_another_broker_even_to_a_slow_one() {
-        let (queues, mut latency, now) = (queues(), LatencyTable::default(), Duration::ZERO);
+        let queues = queues();
+        let mut latency = LatencyTable::default();
+        let now = Duration::ZERO;
         let mut robin = RoundRobin::default();
         for _ in 0..20 {
             assert_eq!(robin.pick(&queues, Some("a"), &latency, now).unwrap().broker_name, "b");

@@ -47,7 +47,8 @@ mod tests {
         for (took, avoided) in
             [(0, 0), (549, 0), (550, 2000), (1799, 2000), (1800, 5000), (3000, 6000), (5000, 10_000), (60_000, 30_000)]
         {
-            let (mut table, now) = (LatencyTable::default(), Duration::from_secs(1));
+            let mut table = LatencyTable::default();
+            let now = Duration::from_secs(1);
             table.on_answer("a", Duration::from_millis(took), now);
             assert!(table.is_available("a", now + Duration::from_millis(avoided)), "{took}");
             assert!(avoided == 0 || !table.is_available("a", now + Duration::from_millis(avoided - 1)), "{took}");

@@ -243,7 +243,8 @@ mod tests {
 
     #[test]
     fn the_latest_route_says_where_a_broker_is() {
-        let (mut table, second) = (RouteTable::default(), Duration::from_secs(1));
+        let mut table = RouteTable::default();
+        let second = Duration::from_secs(1);
         let mut moved = route_data(&[("a", 0, 1, 1, 6)]);
         moved.broker_datas[0].broker_addrs = [(0, "new:1".to_owned()), (1, "slave:1".to_owned())].into();
         assert!(table.put("T1", Route::new("T1", moved.clone()), second));
@@ -262,8 +263,10 @@ mod tests {
     /// before was not heard: sends failed until the next difference.
     #[test]
     fn a_route_that_says_the_same_as_before_is_the_newest_word_on_its_brokers() {
-        let (mut table, second) = (RouteTable::default(), Duration::from_secs(1));
-        let (with, without) = (route_data(&[("a", 0, 1, 1, 6)]), route_data(&[("a", 1, 1, 1, 6)]));
+        let mut table = RouteTable::default();
+        let second = Duration::from_secs(1);
+        let with = route_data(&[("a", 0, 1, 1, 6)]);
+        let without = route_data(&[("a", 1, 1, 1, 6)]);
         table.put("T0", Route::new("T0", with.clone()), second);
         table.put("T1", Route::new("T1", without), second * 2);
         assert_eq!(table.master("a"), None);

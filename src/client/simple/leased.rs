@@ -62,10 +62,13 @@ impl Leased {
         let fields = PopResponse::decode(&ext).map_err(|error| malformed(broker, error))?;
         let starts: BTreeMap<_, _> =
             fields.start_offset_info.iter().flat_map(|all| all.split(';')).filter_map(start).collect();
-        let (mut messages, topic) = (Received::all_in(broker, &answer.body)?, Arc::<str>::from(topic.as_str()));
+        let mut messages = Received::all_in(broker, &answer.body)?;
+        let topic = Arc::<str>::from(topic.as_str());
         unpack_list(&mut messages);
         let lease = |mut message: Received| {
-            let (stored, queue_id, offset) = (&message.queue.topic, message.queue.queue_id, message.offset as u64);
+            let stored = &message.queue.topic;
+            let queue_id = message.queue.queue_id;
+            let offset = message.offset as u64;
             let is_retry = |origin: &Origin| **stored != *topic && origin.topic(group, &topic) == **stored;
             let origin = [Origin::RetryV1, Origin::RetryV2].into_iter().find(is_retry).unwrap_or(Origin::Topic);
             // Apache's broker writes the handle into a message that it delivers again.
@@ -112,7 +115,9 @@ fn batch_of(group: &str, messages: &[&Leased]) -> Vec<BatchAck> {
     }
     let mut acks = Vec::new();
     for ((topic, origin, queue_id, pop_time, revive_queue, start), (invisible_ms, offsets)) in entries {
-        let (group, topic, retry) = (group.to_owned(), topic.to_string(), (origin as u8).to_string());
+        let group = group.to_owned();
+        let topic = topic.to_string();
+        let retry = (origin as u8).to_string();
         let bits = BatchAck::bits_of(start, &offsets);
         acks.push(BatchAck { bits, group, invisible_ms, pop_time, queue_id, retry, revive_queue, start, topic });
     }
@@ -125,7 +130,8 @@ impl Core {
     }
 
     pub(super) async fn ack_all(&self, messages: &[Leased]) -> Result<(), Error> {
-        let (mut by_broker, mut alone) = (BTreeMap::<&str, Vec<&Leased>>::new(), Vec::new());
+        let mut by_broker = BTreeMap::<&str, Vec<&Leased>>::new();
+        let mut alone = Vec::new();
         for message in messages {
             match message.fits_a_batch() {
                 true => by_broker.entry(&message.receipt.broker_name).or_default().push(message),
@@ -145,11 +151,14 @@ impl Core {
 
     pub(super) async fn change_invisible(&self, message: &mut Leased, time: Duration) -> Result<(), Error> {
         let command = self.naming(request::CHANGE_MESSAGE_INVISIBLETIME, message, Some(time.as_millis() as i64));
-        let (answer, receipt) = (self.ask_about(message, command).await?, &mut message.receipt);
+        let answer = self.ask_about(message, command).await?;
+        let receipt = &mut message.receipt;
         let ext = answer.ext_fields().map_err(|error| malformed(&receipt.broker_name, error))?;
         let new = ChangeInvisibleTimeResponse::decode(&ext).map_err(|error| malformed(&receipt.broker_name, error))?;
-        (receipt.start, receipt.pop_time) = (receipt.offset, new.pop_time);
-        (receipt.invisible_ms, receipt.revive_queue) = (new.invisible_time, new.revive_qid);
+        receipt.start = receipt.offset;
+        receipt.pop_time = new.pop_time;
+        receipt.invisible_ms = new.invisible_time;
+        receipt.revive_queue = new.revive_qid;
         Ok(())
     }
 

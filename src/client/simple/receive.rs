@@ -36,12 +36,15 @@ const LASTING: [i32; 5] = [
 impl Core {
     pub(super) async fn receive(self: &Arc<Core>, timeout: Duration) -> Result<Vec<Leased>, Error> {
         let clock = &*self.client.env.clock;
-        let (deadline, mut refused, mut late_asks) = (Deadline::after(clock, timeout), None, 0);
+        let deadline = Deadline::after(clock, timeout);
+        let mut refused = None;
+        let mut late_asks = 0;
         loop {
             if self.has_ended() {
                 return Err(Error::Closed);
             }
-            let (changed, left) = (self.changed.notified(), deadline.left(clock));
+            let changed = self.changed.notified();
+            let left = deadline.left(clock);
             let (next, count) = self.next_source();
             // When the time is over, each source is still asked once.
             let Some(source) = next.filter(|_| late_asks < count) else {
@@ -63,7 +66,8 @@ impl Core {
 
     /// The source to ask now, and how many the routes name.
     fn next_source(&self) -> (Option<Source>, usize) {
-        let (mut current, mut missing) = (BTreeSet::new(), Vec::new());
+        let mut current = BTreeSet::new();
+        let mut missing = Vec::new();
         for topic in self.subscriptions.keys() {
             let route = self.client.known_route(topic);
             let queues = route.iter().flat_map(|route| &route.data.queue_datas);
@@ -82,7 +86,8 @@ impl Core {
 
     /// A task outlives a caller that gives up, and gives back what the broker leases afterwards.
     async fn pop_in_task(self: &Arc<Core>, source: Source, hold: Option<Duration>) -> Result<Vec<Leased>, Error> {
-        let (core, (done, result)) = (Arc::clone(self), oneshot::channel());
+        let core = Arc::clone(self);
+        let (done, result) = oneshot::channel();
         spawn(async move {
             if let Err(Ok(mut unwanted)) = done.send(core.pop_and_note(&source, hold).await) {
                 // If this fails, they come back after their invisible time.
@@ -184,7 +189,8 @@ impl Core {
             }
         };
         if let Some(state) = self.sources().state(&source) {
-            (state.is_watched, state.was_announced) = (false, has_messages);
+            state.is_watched = false;
+            state.was_announced = has_messages;
         }
         self.changed.notify_waiters();
     }

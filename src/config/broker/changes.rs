@@ -210,7 +210,8 @@ fn update(table: &mut impl Table, text: &str) -> Result<Update, UpdateError> {
     if pairs.iter().any(|(key, _)| table.config().is_protected(key)) {
         return Err(UpdateError::Protected);
     }
-    let (mut changed, mut update) = (table.clone(), Update::default());
+    let mut changed = table.clone();
+    let mut update = Update::default();
     update.ignored.extend(repeated.into_iter().map(|(key, _)| Warning::WithoutEffect { key }));
     for (key, value) in pairs {
         match set(&mut changed, &key, &value) {

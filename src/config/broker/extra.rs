@@ -290,7 +290,8 @@ impl BrokerSettings {
         if !self.min_in_sync_is_set.0 {
             self.config.min_in_sync_replicas = self.config.min_in_sync_replicas.max(2);
         }
-        let (interval, extra) = (self.extra.broker_heartbeat_interval, &self.extra);
+        let interval = self.extra.broker_heartbeat_interval;
+        let extra = &self.extra;
         let longest = extra.controller_heart_beat_timeout_mills.min(extra.ha_max_time_slave_not_catchup);
         if self.controllers().is_empty() {
             Err("failover needs controllers: list the NameServers that run with --peers in namesrvAddr".to_owned())
@@ -309,7 +310,8 @@ impl BrokerSettings {
 
     /// GET_BROKER_CONFIG: all keys with their values, `key=value` a line. Secrets are hidden.
     pub fn to_properties(&self) -> String {
-        let (extra, access) = (keys::to_properties(&self.extra), keys::to_properties(&self.access));
+        let extra = keys::to_properties(&self.extra);
+        let access = keys::to_properties(&self.access);
         [self.config.to_properties(), extra, self.security.to_properties(), access].concat()
     }
 }

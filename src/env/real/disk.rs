@@ -104,7 +104,9 @@ impl Disk for FileDisk {
         };
         // Blocks that only root may use are neither used nor available, and count for nobody.
         #[allow(clippy::useless_conversion)] // on macOS the counts have 32 bits
-        let (used, available) = (u64::from(stat.f_blocks - stat.f_bfree), u64::from(stat.f_bavail));
+        let used = u64::from(stat.f_blocks - stat.f_bfree);
+        #[allow(clippy::useless_conversion)] // the same
+        let available = u64::from(stat.f_bavail);
         Ok(Space { total: (used + available) * stat.f_frsize, available: available * stat.f_frsize })
     }
 
@@ -130,7 +132,8 @@ impl Disk for FileDisk {
     }
 
     fn copy_permissions(&self, from: &Path, to: &Path) -> io::Result<()> {
-        let (from, now) = (fs::metadata(from)?, fs::metadata(to)?);
+        let from = fs::metadata(from)?;
+        let now = fs::metadata(to)?;
         if (from.uid(), from.gid()) != (now.uid(), now.gid()) {
             // Only root may give a file away; for anybody else it stays their own.
             let _ = chown(to, Some(from.uid()), Some(from.gid()));
@@ -189,7 +192,9 @@ impl File for OpenFile {
     fn make_pages(&self, at: u64, len: u64) -> io::Result<()> {
         // As a constant they would stand in the binary. Never written to, they all are the kernel's one page of zeros.
         static ZEROS: LazyLock<Vec<u8>> = LazyLock::new(|| vec![0; 1 << 20]);
-        let (mut from, end, most) = (at, at + len, ZEROS.len() as u64);
+        let mut from = at;
+        let end = at + len;
+        let most = ZEROS.len() as u64;
         while from < end {
             // A folio is as large as the write that makes it is long and aligned.
             let to = end.min((from + 1).next_multiple_of(most));

@@ -128,7 +128,8 @@ fn load(raw: &MmapRaw, at: usize, len: usize) -> io::Result<()> {
 /// Takes the whole pages of a range out of the process's page table. The mapping is shared, so what was written is the
 /// page cache's by then and nothing is lost; who reads them here again finds them there.
 fn unmap(raw: &MmapRaw, at: usize, len: usize) {
-    let (first, end) = (at.next_multiple_of(PAGE), (at + len) / PAGE * PAGE);
+    let first = at.next_multiple_of(PAGE);
+    let end = (at + len) / PAGE * PAGE;
     if first < end {
         // SAFETY: the range is mapped (checked by the caller) for as long as `raw` lives, and of a shared mapping this
         // advice drops no byte. A failure only means that the next sync is slower.

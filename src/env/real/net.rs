@@ -75,7 +75,8 @@ impl Net for TcpNet {
 
 /// Makes `[::]` serve both families, whatever the system's default is. Where that is refused it serves IPv6 alone.
 fn accept_ipv4_too(socket: &TcpSocket) {
-    let (off, len): (libc::c_int, _) = (0, size_of::<libc::c_int>() as libc::socklen_t);
+    let off: libc::c_int = 0;
+    let len = size_of::<libc::c_int>() as libc::socklen_t;
     // SAFETY: the socket is open, and the kernel reads `len` bytes of `off`.
     unsafe {
         libc::setsockopt(socket.as_raw_fd(), libc::IPPROTO_IPV6, libc::IPV6_V6ONLY, (&raw const off).cast(), len)

@@ -15,9 +15,11 @@ static PAGE_BITS: LazyLock<u32> = LazyLock::new(|| unsafe { libc::sysconf(libc::
 
 /// See [`Mapping::cached_len`](crate::env::Mapping::cached_len). The range is within the mapping.
 pub(super) fn cached_len(raw: &MmapRaw, at: usize, len: usize) -> usize {
-    let (bits, mut pages) = (*PAGE_BITS, [0_u8; 128]);
+    let bits = *PAGE_BITS;
+    let mut pages = [0_u8; 128];
     let start = raw.as_ptr() as usize + at;
-    let (mut from, end) = (start >> bits << bits, start + len);
+    let mut from = start >> bits << bits;
+    let end = start + len;
     while from < end {
         let bytes = (end - from).min(pages.len() << bits);
         // SAFETY: the kernel checks the address, and writes one byte for each page of `bytes`, which `pages` has room for.
@@ -36,9 +38,11 @@ pub(super) fn cached_len(raw: &MmapRaw, at: usize, len: usize) -> usize {
 /// See [`File::read_cached_at`](crate::env::File::read_cached_at).
 #[cfg(target_os = "linux")]
 pub(super) fn read(file: &File, at: u64, into: &mut [u8]) -> io::Result<usize> {
-    let (fd, len) = (file.as_raw_fd(), into.len());
+    let fd = file.as_raw_fd();
+    let len = into.len();
     let buffer = libc::iovec { iov_base: into.as_mut_ptr().cast(), iov_len: len };
-    let (low, high) = (at as libc::c_long, (at >> 32) as libc::c_long);
+    let low = at as libc::c_long;
+    let high = (at >> 32) as libc::c_long;
     // SAFETY: the descriptor is open for the whole call, and the kernel writes at most `len` bytes into `into`. Not every C
     // library wraps this call.
     let read = unsafe { libc::syscall(libc::SYS_preadv2, fd, &raw const buffer, 1, low, high, libc::RWF_NOWAIT) };

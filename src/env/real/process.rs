@@ -176,7 +176,8 @@ pub fn beside_writes<T>(path: &Path, bytes_per_second: f64, work: impl FnOnce() 
     // A mapping begins with a page, as direct writes need it.
     let mut piece = memmap2::MmapMut::map_anon(PIECE)?;
     piece.fill(1);
-    let (start, each) = (Instant::now(), Duration::from_secs_f64(PIECE as f64 / bytes_per_second));
+    let start = Instant::now();
+    let each = Duration::from_secs_f64(PIECE as f64 / bytes_per_second);
     let is_done = AtomicBool::new(false);
     let write = |number: u32| {
         std::thread::sleep((each * number).saturating_sub(start.elapsed()));

@@ -40,7 +40,8 @@ impl<'a> Consuming<'a> {
         topic: &'a Option<Resource>,
     ) -> Result<Self, Status> {
         call.note_namespace(topic);
-        let (topic, group) = (inbound::topic(topic)?, inbound::group(group)?);
+        let topic = inbound::topic(topic)?;
+        let group = inbound::group(group)?;
         call.require([Need::topic(topic, Actions::SUB), Need::group(group, Actions::SUB)])?;
         Ok(Consuming { group, topic })
     }
@@ -91,7 +92,8 @@ pub(super) async fn ack(mut call: Call, request: AckMessageRequest) -> Result<Ac
     if !(1..=ACKS_MAX).contains(&request.entries.len()) {
         return Err(Status::refusal(code::BAD_REQUEST, format!("an ack has 1 to {ACKS_MAX} entries")));
     }
-    let (mut results, mut by_broker) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    let mut results = Vec::new();
+    let mut by_broker = BTreeMap::<_, Vec<_>>::new();
     for (at, entry) in request.entries.iter().enumerate() {
         let parsed = parse(&entry.receipt_handle, &entry.lite_topic);
         results.push(
@@ -191,7 +193,8 @@ pub(super) async fn give_up(
             acknowledged(pop::give_up(call.backend().popper(), &call.connection.lane, of.group, &handle).await?)?;
         }
         Place::There(master) => {
-            let (by, receipt) = (call.forwarder(), call.client.renewals.end(of, &receipt));
+            let by = call.forwarder();
+            let receipt = call.client.renewals.end(of, &receipt);
             let command = of.command(&receipt, Some(HELD_AFTER_LOSS_MS as i64)).with(DEAD_LETTER, "true");
             let response = by.ask(&master, command, WRITE_LIMIT_MS).await?;
             if response.ext(DEAD_LETTER).is_some() {

@@ -35,7 +35,8 @@ pub(super) async fn once_read(
     responder: &mut Responder,
     on_read: impl FnMut(),
 ) {
-    let (node, connection) = (call.node(), &call.connection);
+    let node = call.node();
+    let connection = &call.connection;
     let mut verdict = Verdict { is_read: node.env.canary(Canary::PopLateResponseRenewed), on_read };
     if verdict.is_read {
         return;

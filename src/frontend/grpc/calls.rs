@@ -157,7 +157,8 @@ fn request_code(method: Method) -> i32 {
 
 /// Nothing of the request's body is kept before this has succeeded.
 fn admit(connection: &Arc<Connection>, method: Method, all: &Known<'_>) -> Result<Call, Status> {
-    let (node, id) = (&connection.backend.node, all.client_id);
+    let node = &connection.backend.node;
+    let id = all.client_id;
     if id.is_empty() || id.len() > CLIENT_ID_BYTES_MAX {
         let why = format!("the header {} is required, with at most {CLIENT_ID_BYTES_MAX} bytes", headers::CLIENT_ID);
         return Err(Status::refusal(code::CLIENT_ID_REQUIRED, why));
@@ -169,7 +170,8 @@ fn admit(connection: &Arc<Connection>, method: Method, all: &Known<'_>) -> Resul
     let visit = Visit::of(connection, id, language, ticket.as_ref().map(|ticket| &ticket.caller))?;
     let timeout_ms = headers::timeout_ms(all.timeout);
     let deadline = timeout_ms.map(|ms| node.now().plus(i64::try_from(ms).unwrap_or(i64::MAX)));
-    let (client, is_gzip) = (Arc::clone(&visit.0), all.encoding == headers::GZIP);
+    let client = Arc::clone(&visit.0);
+    let is_gzip = all.encoding == headers::GZIP;
     Ok(Call { connection: Arc::clone(connection), client, ticket, deadline, permit, is_gzip, _visit: visit })
 }
 
@@ -280,7 +282,8 @@ fn refuse(method: Method, status: Status, responder: &mut Responder) {
         code::INTERNAL_SERVER_ERROR.. => transport::UNAVAILABLE,
         _ => transport::INVALID_ARGUMENT,
     };
-    let (message, response) = (status.message.clone(), StatusResponse { status: Some(status) });
+    let message = status.message.clone();
+    let response = StatusResponse { status: Some(status) };
     match method {
         // Java would take the response's empty receipt handle in place of its own.
         Method::ChangeInvisibleDuration => responder.finish(transport, &message),

@@ -132,7 +132,8 @@ impl FrontEnd for Clients {
     }
 
     fn check_transaction(&self, connection: ConnectionId, check: &BackCheck<'_>) -> Result<(), CallError> {
-        let (queue_offset, position) = (check.half.queue_offset().0 as i64, check.half.physical_offset().0 as i64);
+        let queue_offset = check.half.queue_offset().0 as i64;
+        let position = check.half.physical_offset().0 as i64;
         let handle = TransactionHandle { broker_name: check.broker_name, queue_offset, position, id: check.id };
         self.get(connection).ok_or(CallError::Closed)?.check_transaction(handle, &check.message)
     }
@@ -194,7 +195,8 @@ impl Visit {
         language: Language,
         caller: Option<&Caller>,
     ) -> Result<Arc<Visit>, Status> {
-        let (user, mut visits) = (caller.and_then(Caller::name), lock(&connection.clients));
+        let user = caller.and_then(Caller::name);
+        let mut visits = lock(&connection.clients);
         let known = visits.iter().find(|it| it.0.name == name && it.0.user.as_deref() == user && !it.0.is_closed());
         let visit = match known {
             Some(visit) => Arc::clone(visit),
@@ -209,13 +211,15 @@ impl Visit {
             }
         };
         let mut state = lock(&visit.0.state);
-        (state.last_call, state.caller) = (connection.backend.node.now(), caller.cloned());
+        state.last_call = connection.backend.node.now();
+        state.caller = caller.cloned();
         drop(state);
         Ok(visit)
     }
 
     fn begin(connection: &Connection, name: &str, user: Option<&str>, language: Language) -> Result<Visit, Status> {
-        let (backend, holder) = (&connection.backend, Holder::of(name, user));
+        let backend = &connection.backend;
+        let holder = Holder::of(name, user);
         let mut all = lock(&backend.grpc.all);
         if let Some(client) = all.by_holder.get(&holder).and_then(|id| all.by_id.get(id)?.upgrade()) {
             let mut state = lock(&client.state);
@@ -262,7 +266,8 @@ impl Drop for Visit {
             pop::holder_gone(backend.popper(), *holder);
         }
         let mut state = lock(state);
-        (state.connections, state.disconnected) = (state.connections - 1, backend.node.now());
+        state.connections -= 1;
+        state.disconnected = backend.node.now();
     }
 }
 
@@ -288,7 +293,8 @@ impl Client {
     }
 
     async fn close_when_gone(&self) {
-        let (node, (short_ms, long_ms)) = (&self.backend.node, LINGER_MS);
+        let node = &self.backend.node;
+        let (short_ms, long_ms) = LINGER_MS;
         loop {
             node.env.clock.sleep(Duration::from_millis(short_ms)).await;
             let state = lock(&self.state);

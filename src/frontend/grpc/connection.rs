@@ -119,7 +119,8 @@ type Http2 = h2::server::Connection<Http2Io, Bytes>;
 /// Serves an accepted connection until it ends.
 pub(super) async fn serve(backend: &Arc<Backend>, budget: &Budget, stream: Box<dyn Stream>, stop: &Stop) -> End {
     let node = &backend.node;
-    let (stopping, cut_off) = (pin!(stop.reached(Phase::Draining)), pin!(until_cut_off(node)));
+    let stopping = pin!(stop.reached(Phase::Draining));
+    let cut_off = pin!(until_cut_off(node));
     let mut draining = pin!(select(stopping, cut_off).map(drop));
     let given_up = select(&mut draining, node.env.clock.sleep(HANDSHAKE_LIMIT));
     let (mut http2, peer, local) = match select(given_up, Box::pin(handshake(backend, stream))).await {
@@ -174,7 +175,8 @@ async fn handshake(backend: &Backend, mut stream: Box<dyn Stream>) -> Result<(Ht
         stream = entrance.admit_http2(stream).await.map_err(|error| End::Broken(error.to_string()))?;
     }
     let broken = |error: std::io::Error| End::Broken(error.to_string());
-    let (peer, local) = (stream.peer_addr().map_err(broken)?, stream.local_addr().map_err(broken)?);
+    let peer = stream.peer_addr().map_err(broken)?;
+    let local = stream.local_addr().map_err(broken)?;
     let io = Http2Io::of_server(stream).await.map_err(broken)?;
     let handshake = h2::server::Builder::new()
         .max_concurrent_streams(CALLS_MAX)
@@ -260,8 +262,10 @@ impl Task {
     }
 
     fn on_tick(&mut self) -> Result<(), End> {
-        let (connection, ticks) = (&self.connection, &mut self.ticks);
-        let (node, responses) = (&connection.backend.node, &connection.responses);
+        let connection = &self.connection;
+        let ticks = &mut self.ticks;
+        let node = &connection.backend.node;
+        let responses = &connection.responses;
         let now = node.now();
         lock(&connection.clients).retain(|visit| !Visit::is_over(visit, now));
 

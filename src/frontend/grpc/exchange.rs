@@ -88,7 +88,8 @@ impl Responses {
 
     /// Polls `work` only while there is room for its response. A `long` one also needs room at the broker.
     pub(super) async fn with_room<T>(&self, long: bool, work: impl Future<Output = T>) -> T {
-        let ([mut own, mut all], mut work) = (self.charge(0), pin!(work));
+        let [mut own, mut all] = self.charge(0);
+        let mut work = pin!(work);
         poll_fn(|cx| match own.poll_full(cx) || long && all.poll_full(cx) {
             true => Poll::Pending,
             false => work.as_mut().poll(cx),
@@ -169,7 +170,8 @@ impl Responder {
     /// Responds to a request that is no gRPC call.
     pub(super) fn refuse_http(&mut self) {
         let mut head = http::Response::new(());
-        (*head.status_mut(), self.is_finished) = (http::StatusCode::UNSUPPORTED_MEDIA_TYPE, true);
+        *head.status_mut() = http::StatusCode::UNSUPPORTED_MEDIA_TYPE;
+        self.is_finished = true;
         let _ = self.respond.send_response(head, true);
     }
 

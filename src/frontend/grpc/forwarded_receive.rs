@@ -37,15 +37,18 @@ pub(super) async fn receive(
     master: &Master,
     responder: &mut Responder,
 ) -> Result<(), Status> {
-    let (client, responses) = (&call.client, &call.connection.responses);
-    let ((answer, answered), (delivered, is_delivered)) = (oneshot::channel(), oneshot::channel());
+    let client = &call.client;
+    let responses = &call.connection.responses;
+    let (answer, answered) = oneshot::channel();
+    let (delivered, is_delivered) = oneshot::channel();
     let polled = async {
         let link = responses.with_room(true, client.link(master)).await?;
         spawn(Poll::new(call, wanted, master)?.run(link, answer, is_delivered));
         answered.await.map_err(|_| nothing())?
     };
     // After "no new message" the consumer asks again at once, and that receive goes to the next master.
-    let (polled, replaced) = (pin!(polled), pin!(places::replaced(call.backend(), master)));
+    let polled = pin!(polled);
+    let replaced = pin!(places::replaced(call.backend(), master));
     let response = match while_wanted(call, responder, select(polled, replaced)).await? {
         Either::Left((Err(status), _)) if status.code == code::HA_NOT_AVAILABLE => return Err(nothing()),
         Either::Left((response, _)) => response?,
@@ -151,7 +154,9 @@ fn messages<'a>(
     let fields = PopResponse::decode(&response.ext_fields().map_err(unreadable)?).map_err(unreadable)?;
     let starts = fields.start_offset_info.as_deref().unwrap_or_default();
     let message = |record: RecordView<'a>| {
-        let (stored_in, queue_id, offset) = (record.topic(), record.queue_id(), record.queue_offset().0);
+        let stored_in = record.topic();
+        let queue_id = record.queue_id();
+        let offset = record.queue_offset().0;
         let is_origin = |origin: &Origin| origin.topic(of.group, of.topic) == stored_in;
         let origin = [Origin::RetryV1, Origin::RetryV2].into_iter().find(is_origin).unwrap_or(Origin::Topic);
         let queue = format!("{} {queue_id} ", origin as u8);

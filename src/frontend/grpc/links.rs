@@ -60,7 +60,8 @@ pub(super) struct Link {
 impl Links {
     /// The open links. Later requests open new ones.
     pub(super) async fn take_all(&self) -> Vec<Arc<Link>> {
-        let (slots, mut links) = (std::mem::take(&mut *lock(&self.0)), Vec::new());
+        let slots = std::mem::take(&mut *lock(&self.0));
+        let mut links = Vec::new();
         for slot in slots.into_values() {
             links.extend(slot.lock().await.link.take());
         }
@@ -84,7 +85,8 @@ impl Client {
     /// The link to a master. After an error nothing was sent.
     pub(super) async fn link(self: &Arc<Self>, master: &Master) -> Result<Arc<Link>, Status> {
         let Master { name, address } = master;
-        let (node, slot) = (&self.backend.node, Arc::clone(lock(&self.links.0).entry(name.clone()).or_default()));
+        let node = &self.backend.node;
+        let slot = Arc::clone(lock(&self.links.0).entry(name.clone()).or_default());
         let mut slot = slot.lock().await;
         if slot.address != *address {
             *slot = Slot { address: address.clone(), ..Slot::default() };
@@ -103,7 +105,8 @@ impl Client {
         let relay = Arc::new(Relay { client: Arc::downgrade(self), broker_name: name.clone() });
         match connect(&node.env, address, relay, CONNECT_LIMIT).await {
             Ok(handle) => {
-                let (connection, master) = (OwnedConnection(handle), master.clone());
+                let connection = OwnedConnection(handle);
+                let master = master.clone();
                 Ok(Arc::clone(slot.link.insert(Arc::new(Link { connection, master, is_suspect: false.into() }))))
             }
             Err(error) => {
@@ -146,7 +149,8 @@ impl Link {
     pub(super) async fn call(&self, by: &Forwarder, command: Command, limit_ms: u64) -> Result<Command, Status> {
         let backend = &*by.client.backend;
         let until = backend.node.env.clock.monotonic() + Duration::from_millis(limit_ms);
-        let (name, response) = (&self.master.name, pin!(self.connection.call_until(by.signed(command), until)));
+        let name = &self.master.name;
+        let response = pin!(self.connection.call_until(by.signed(command), until));
         let Either::Left((response, _)) = select(response, Box::pin(self.given_up(backend))).await else {
             self.is_suspect.store(true, Ordering::Relaxed);
             let why = format!("the master of broker {name} has changed; the request may have taken effect");
@@ -172,7 +176,8 @@ impl Link {
 
     /// Whether the master responds at once, with whatever code.
     pub(super) async fn shows_life(&self, backend: &Backend) -> bool {
-        let (clock, question) = (&*backend.node.env.clock, Command::request(own_request::GET_STANDING));
+        let clock = &*backend.node.env.clock;
+        let question = Command::request(own_request::GET_STANDING);
         let lives = self.connection.call(clock, question, SIGN_OF_LIFE_LIMIT).await.is_ok();
         self.is_suspect.fetch_or(!lives, Ordering::Relaxed);
         lives
@@ -200,7 +205,8 @@ impl Service for Relay {
         if head.code != request::CHECK_TRANSACTION_STATE {
             // The others that need no response, such as notices about the group, mean nothing to a POP consumer.
             if !head.is_oneway() {
-                let (reply, command) = (ReplyTo::new(head, frame), Command::of(head, frame));
+                let reply = ReplyTo::new(head, frame);
+                let command = Command::of(head, frame);
                 output.hold(Box::pin(async move { reply.answer(relays::answer(client, command).await) }));
             }
         } else if let Ok(check) = CheckTransactionState::decode(&head.ext) {

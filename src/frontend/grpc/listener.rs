@@ -85,8 +85,9 @@ impl GrpcPort {
         threads: Arc<SessionThreads>,
     ) -> GrpcPort {
         let env = &backend.node.env;
-        let (stop, logged, (running, _running)) =
-            (Arc::<Stop>::default(), Mutex::new(LogLimit::new(LOG_EVERY)), mpsc::channel(1));
+        let stop = Arc::<Stop>::default();
+        let logged = Mutex::new(LogLimit::new(LOG_EVERY));
+        let (running, _running) = mpsc::channel(1);
         let port = Port { backend: Arc::clone(backend), budget, threads, logged, stop: Arc::clone(&stop), _running };
         spawn(Arc::new(port).accept(within_open_files(env, listener, SocketUse::Client)));
         GrpcPort { clock: Arc::clone(&env.clock), stop, running }
@@ -129,7 +130,9 @@ impl Port {
             }
             return;
         }
-        let (port, counted, moves) = (Arc::clone(self), self.budget.for_session(), !self.threads.is_empty());
+        let port = Arc::clone(self);
+        let counted = self.budget.for_session();
+        let moves = !self.threads.is_empty();
         let serve = async move {
             if let Some(Err(error)) = moves.then(|| stream.adopt()) {
                 tracing::debug!(%peer, %error, "the listener's thread keeps polling this connection");

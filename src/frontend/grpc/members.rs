@@ -62,7 +62,8 @@ fn needs(data: &HeartbeatData) -> Vec<Need<'_>> {
 /// Makes the client a member as its settings say, if it has the rights. They take about so many `bytes`.
 pub(super) async fn join(call: &mut Call, data: Arc<HeartbeatData>, bytes: Option<usize>) -> Result<(), Status> {
     call.require(needs(&data))?;
-    let (client, Backend { tables, peers, grpc, .. }) = (&call.client, call.backend());
+    let client = &call.client;
+    let Backend { tables, peers, grpc, .. } = call.backend();
     if let Some(ticket) = &call.ticket {
         // Replies of the remoting protocol go to the connection that has a client id.
         let holder = tables.clients().producers.connection_of(&client.name).filter(|other| *other != client.id);
@@ -155,7 +156,8 @@ async fn end_leases(client: &Arc<Client>, group: &str) {
     client.end_receives();
     pop::holder_gone(client.backend.popper(), client.holder);
     let data = HeartbeatData { producer_data_set: Vec::new(), ..heartbeat_of(client) };
-    let (by, command) = (client.forwarder(), unregistering(client, None).with(LEASE_HOLDER, &client.name));
+    let by = client.forwarder();
+    let command = unregistering(client, None).with(LEASE_HOLDER, &client.name);
     let masters = other_masters(client, &data, group).await;
     // Otherwise the leases run out.
     let told = join_all(masters.iter().map(|master| by.ask(master, command.clone(), SHORT_LIMIT_MS)));
@@ -174,7 +176,8 @@ async fn leave(client: &Arc<Client>) {
 }
 
 fn unregistering(client: &Client, group: Option<&str>) -> Command {
-    let (client_id, consumer_group) = (client.name.as_str().into(), group.map(Into::into));
+    let client_id = client.name.as_str().into();
+    let consumer_group = group.map(Into::into);
     Command::request(request::UNREGISTER_CLIENT).with_ext(&UnregisterClient {
         client_id,
         producer_group: None,
@@ -210,7 +213,8 @@ pub(super) async fn pass_heartbeats_on(client: &Arc<Client>) {
     loop {
         client.beat.notified().await;
         let mut data = heartbeat_of(client);
-        let (masters, by) = (other_masters(client, &data, "").await, client.forwarder());
+        let masters = other_masters(client, &data, "").await;
+        let by = client.forwarder();
         // Apache's broker would take that for the end of the group's subscriptions.
         data.consumer_data_set.retain(|it| !it.subscription_data_set.is_empty());
         if !masters.is_empty() {

@@ -128,8 +128,10 @@ pub(super) async fn replaced(backend: &Backend, master: &Master) {
 
 /// What the NameServers say, and this broker's own queues even if they do not know of those.
 pub(super) async fn route(backend: &Backend, topic: &str) -> Result<Arc<TopicRouteData>, Status> {
-    let (node, settings) = (&backend.node, backend.node.settings());
-    let (name, is_alone) = (&settings.config.broker_name, settings.config.name_servers().next().is_none());
+    let node = &backend.node;
+    let settings = backend.node.settings();
+    let name = &settings.config.broker_name;
+    let is_alone = settings.config.name_servers().next().is_none();
     // Without failover, a slave has only the routes to find its master by.
     let can_place = is_alone || node.role.takes_writes() || node.member().is_some();
     let Some(view) = backend.tables.topic_directory.get(topic).filter(|_| can_place) else {
@@ -154,7 +156,8 @@ pub(super) async fn route(backend: &Backend, topic: &str) -> Result<Arc<TopicRou
 
 /// What a NameServer would say of a topic once this broker and its master have registered.
 fn own_entry(node: &Node, topic: &TopicConfig) -> Result<(QueueData, BrokerData), BrokerError> {
-    let (config, name) = (&node.settings().config, &topic.topic_name);
+    let config = &node.settings().config;
+    let name = &topic.topic_name;
     let mut shown = BTreeMap::from([(name.clone(), topic.clone())]);
     hide_switched_off(&mut shown, &boot_options(config));
     let topic = shown.get(name).ok_or_else(|| BrokerError::TopicNotExist { topic: name.clone() })?;
@@ -179,7 +182,8 @@ pub(super) async fn route_to_send(
     topic: &str,
     is_ordered: bool,
 ) -> Result<Arc<TopicRouteData>, Status> {
-    let (node, mut until) = (&backend.node, None);
+    let node = &backend.node;
+    let mut until = None;
     loop {
         let route = route(backend, topic).await?;
         let holders = if node.failover.is_some() { holders(&route) } else { Vec::new() };
@@ -209,7 +213,8 @@ pub(super) async fn place(backend: &Backend, topic: &str, broker_name: &str) -> 
     if is_here(&backend.node, broker_name) {
         return Ok(Place::Here);
     }
-    let (node, began) = (&backend.node, backend.node.env.clock.monotonic());
+    let node = &backend.node;
+    let began = backend.node.env.clock.monotonic();
     while course(node, broker_name) == Some(Course::Hold) && node.env.clock.monotonic() < began + HOLD {
         node.env.clock.sleep(LOOK_EVERY).await;
     }

@@ -74,7 +74,8 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
         Hide::WhileAlive(call.client.holder)
     } else {
         let extra = &call.node().settings().extra;
-        let (min, max) = (extra.min_invisible_time_mills_for_recv.max(1), extra.max_invisible_time_mills);
+        let min = extra.min_invisible_time_mills_for_recv.max(1);
+        let max = extra.max_invisible_time_mills;
         Hide::For(invisible_ms(&request.invisible_duration, min, max)?)
     };
     let expression = inbound::expression(&request.filter_expression)?;
@@ -114,7 +115,8 @@ async fn here(
     broker_name: &str,
     responder: &mut Responder,
 ) -> Result<(), Status> {
-    let (popper, connection) = (call.backend().popper(), &call.connection);
+    let popper = call.backend().popper();
+    let connection = &call.connection;
     // Nothing is leased to a peer that does not read.
     let poll = connection.responses.with_room(true, pop::receive(popper, &connection.lane, wanted));
     let delivery = while_wanted(call, responder, poll).await??;
@@ -150,7 +152,8 @@ pub(super) async fn while_wanted<T>(
             None => pending().await,
         }
     });
-    let (mut left, mut work) = (pin!(call.client.until_receives_end()), pin!(work));
+    let mut left = pin!(call.client.until_receives_end());
+    let mut work = pin!(work);
     poll_fn(|cx| {
         if let Poll::Ready(denied) = revoked.as_mut().poll(cx) {
             return Poll::Ready(Err(call.refuse(&denied)));
@@ -170,7 +173,8 @@ pub(super) async fn deliver(
     messages: &[(ReceiptHandle, RecordView<'_>)],
     responder: &mut Responder,
 ) -> Result<oneshot::Receiver<()>, Status> {
-    let (node, responses) = (call.node(), &call.connection.responses);
+    let node = call.node();
+    let responses = &call.connection.responses;
     if messages.is_empty() || call.deadline.is_some_and(|deadline| node.now() >= deadline) {
         return Err(nothing());
     }
@@ -192,8 +196,8 @@ pub(super) async fn deliver(
         }
         let mut message = outbound::message(wanted.topic, record, body_bytes_max, call.client.language);
         if let Some(system) = &mut message.system_properties {
-            (system.receipt_handle, system.invisible_duration) =
-                (Some(handle.text()), Some(Time::of_ms(hidden_ms as i64)));
+            system.receipt_handle = Some(handle.text());
+            system.invisible_duration = Some(Time::of_ms(hidden_ms as i64));
         }
         frame::append(
             &mut out,

@@ -76,7 +76,8 @@ async fn consume_directly(client: &Client, group: &str, record: &[u8]) -> Result
     let Ok(Parsed::Record(record)) = parse(record, BodyCrc::Trust) else {
         return Ok(Response::error(response::SYSTEM_ERROR, "the request names no message"));
     };
-    let (node, began) = (&client.backend.node, client.backend.node.now());
+    let node = &client.backend.node;
+    let began = client.backend.node.now();
     let message = Some(outbound::message(
         &record.topic(),
         &record,
@@ -102,8 +103,11 @@ async fn ask(
     group: &str,
     command: impl FnOnce(String) -> TelemetryCommand,
 ) -> Result<TelemetryCommand, BrokerError> {
-    let (env, (asker, reply)) = (&client.backend.node.env, oneshot::channel());
-    let (nonce, group, name) = (format!("{:016x}", env.rng.next_u64()), group.to_owned(), client.name.clone());
+    let env = &client.backend.node.env;
+    let (asker, reply) = oneshot::channel();
+    let nonce = format!("{:016x}", env.rng.next_u64());
+    let group = group.to_owned();
+    let name = client.name.clone();
     {
         let mut waiting = lock(&client.questions.0);
         waiting.retain(|_, asker| !asker.is_closed());

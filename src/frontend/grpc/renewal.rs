@@ -78,8 +78,10 @@ impl Renewals {
     ) {
         let attempt_id = attempt_id.filter(|id| !id.is_empty()).map(str::to_owned);
         let bytes = ENTRY_BYTES + of.group.len() + of.topic.len() + attempt_id.as_ref().map_or(0, String::len);
-        let (now, _charge) = (client.backend.node.now(), client.backend.grpc.kept.charge(bytes));
-        let (pop_time, master) = (receipt.pop_time, master.clone());
+        let now = client.backend.node.now();
+        let _charge = client.backend.grpc.kept.charge(bytes);
+        let pop_time = receipt.pop_time;
+        let master = master.clone();
         let held = Held { pop_time, receipt: receipt.clone(), master, received: now, attempt_id, due: None, _charge };
         lock(&self.held).insert(key(of, receipt), held);
         self.added.notify_one();
@@ -105,7 +107,8 @@ impl Renewals {
 
     /// Stops renewing a delivery, and returns its newest receipt.
     pub(super) fn end(&self, of: Consuming<'_>, receipt: &Receipt) -> Receipt {
-        let (mut held, key) = (lock(&self.held), key(of, receipt));
+        let mut held = lock(&self.held);
+        let key = key(of, receipt);
         let is_renewed = held.get(&key).is_some_and(|held| held.pop_time == receipt.pop_time);
         is_renewed.then(|| held.remove(&key)).flatten().map_or_else(|| receipt.clone(), |held| held.receipt)
     }
@@ -113,7 +116,8 @@ impl Renewals {
 
 /// Runs as long as the client.
 pub(super) async fn renew(client: &Arc<Client>) {
-    let (Renewals { held, added }, node) = (&client.renewals, &client.backend.node);
+    let Renewals { held, added } = &client.renewals;
+    let node = &client.backend.node;
     loop {
         if lock(held).is_empty() {
             added.notified().await;
@@ -131,7 +135,8 @@ pub(super) async fn renew(client: &Arc<Client>) {
 }
 
 async fn renew_one(client: &Arc<Client>, key: Key) {
-    let (held, of) = (&client.renewals.held, Consuming { group: &key.0, topic: &key.1 });
+    let held = &client.renewals.held;
+    let of = Consuming { group: &key.0, topic: &key.1 };
     let terms = |held: &Held| (held.master.clone(), held.receipt.clone(), held.attempt_id.clone());
     let Some((master, receipt, attempt_id)) = lock(held).get(&key).map(terms) else {
         return;

@@ -88,7 +88,8 @@ pub(super) async fn query_route(mut call: Call, request: QueryRouteRequest) -> R
         places::topic_type(&call, topic, &holders).await.ok().flatten().map_or(MIXED.into(), |kind| vec![kind]);
     let mut message_queues = Vec::new();
     for holder in holders {
-        let (readable, writable) = (holder.readable(), holder.writable());
+        let readable = holder.readable();
+        let writable = holder.writable();
         // SDKs use only the master's queues, and keep a route for longer than an election takes.
         let awaited = holder.awaits_election(call.node()).then_some(&0);
         for id in holder.brokers.broker_addrs.keys().chain(awaited).collect::<BTreeSet<_>>() {
@@ -110,10 +111,12 @@ pub(super) async fn query_assignment(
     mut call: Call,
     request: QueryAssignmentRequest,
 ) -> Result<QueryAssignmentResponse, Status> {
-    let (topic, group) = (inbound::topic(&request.topic)?, inbound::group(&request.group)?);
+    let topic = inbound::topic(&request.topic)?;
+    let group = inbound::group(&request.group)?;
     check_namespace(&call, &request.topic)?;
     call.require([Need::topic(topic, Actions::SUB), Need::group(group, Actions::SUB)])?;
-    let (call, endpoints) = (&call, Some(endpoints(&call, request.endpoints)?));
+    let endpoints = Some(endpoints(&call, request.endpoints)?);
+    let call = &call;
     let route = places::route(call.backend(), topic).await?;
     let readable = places::holders(&route).into_iter().filter(|holder| holder.readable() > 0);
     let asked = readable.filter_map(|holder| Some((holder, holder.place(call.node())?)));
@@ -123,7 +126,8 @@ pub(super) async fn query_assignment(
     // A master that does not respond keeps its assignments, so that consumers keep what they have received from it.
     let fallback = told.iter().find(|told| told.is_ok()).or(told.first()).cloned();
     let no_queue = || Status::refusal(code::FORBIDDEN, format!("topic `{topic}` has no readable queue"));
-    let (fallback, mut assignments) = (fallback.ok_or_else(no_queue)??, Vec::new());
+    let fallback = fallback.ok_or_else(no_queue)??;
+    let mut assignments = Vec::new();
     for ((holder, _), is_fifo) in asked.iter().zip(told) {
         let broker = Broker { name: holder.queues.broker_name.clone(), id: 0, endpoints: endpoints.clone() };
         let ids = if is_fifo.unwrap_or(fallback) { 0..holder.readable() } else { -1..0 };

@@ -86,8 +86,14 @@ pub(super) struct Sending {
 impl Sending {
     pub(super) fn new(node: &Node) -> Sending {
         let flow = SessionFlow::new(node.settings().config.in_flight_bytes_per_session, node.flow.clone());
-        let (sends, waiters, topics, queues, turns) = Default::default();
-        Sending { sends, waiters, topics, queues, flow, turns }
+        Sending {
+            sends: Default::default(),
+            waiters: Default::default(),
+            topics: Default::default(),
+            queues: Default::default(),
+            flow,
+            turns: Default::default(),
+        }
     }
 
     pub(super) fn submit(&mut self, node: &Node, log: &Log) {
@@ -157,7 +163,8 @@ pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<
     }
 
     let turn = lock(&call.connection.sending).next_turn(call.node(), topic);
-    let (mut names, mut pending) = (Vec::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut pending = Vec::new();
     for message in &messages {
         let (broker_name, queue_id, link) = targets.pick(message.group_hash, turn).await;
         names.push(broker_name);
@@ -179,7 +186,8 @@ fn check(call: &mut Call, topic: &str, request: &SendMessageRequest) -> Result<V
     if request.messages.len() > MESSAGES_MAX {
         return Err(Status::refusal(code::PAYLOAD_TOO_LARGE, format!("a send has at most {MESSAGES_MAX} messages")));
     }
-    let (node, extra) = (call.node(), &call.node().settings().extra);
+    let node = call.node();
+    let extra = &call.node().settings().extra;
     let limits = Limits {
         body_bytes_max: body_bytes_max(node),
         delay_ms_max: i64::try_from(extra.max_delay_time_mills).unwrap_or(i64::MAX),
@@ -188,7 +196,8 @@ fn check(call: &mut Call, topic: &str, request: &SendMessageRequest) -> Result<V
         group_bytes_max: extra.max_message_group_size.checked_sub(1).unwrap_or(usize::MAX),
         now: node.wall(),
     };
-    let (mut messages, mut bytes) = (Vec::with_capacity(request.messages.len()), 0);
+    let mut messages = Vec::with_capacity(request.messages.len());
+    let mut bytes = 0;
     for message in &request.messages {
         let checked = inbound::message(topic, message, &limits)?;
         bytes += checked.body.len();

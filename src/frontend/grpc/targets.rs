@@ -33,7 +33,8 @@ pub(super) struct Targets<'a> {
 
 impl<'a> Targets<'a> {
     pub(super) fn of(call: &'a Call, topic: &'a str, holders: &[Holder<'a>]) -> Result<Targets<'a>, Status> {
-        let (node, mut all) = (call.node(), Vec::new());
+        let node = call.node();
+        let mut all = Vec::new();
         let has_choice = holders.len() > 1 && !node.env.canary(Canary::SendsKeepSilentMaster);
         for holder in holders.iter().filter(|holder| holder.writable() > 0) {
             let (Some(place), broker_name) = (holder.place(node), &*holder.queues.broker_name) else { continue };
@@ -60,7 +61,8 @@ impl<'a> Targets<'a> {
         let usable =
             |target: &Target<'_>| if group_hash.is_some() || Some(target.health) == best { target.queues } else { 0 };
         let queues = self.all.iter().map(usable).sum();
-        let (mut at, mut index) = (0, group_hash.map_or(turn % queues, |hash| inbound::queue_of_group(hash, queues)));
+        let mut at = 0;
+        let mut index = group_hash.map_or(turn % queues, |hash| inbound::queue_of_group(hash, queues));
         while index >= usable(&self.all[at]) {
             (at, index) = (at + 1, index - usable(&self.all[at]));
         }
@@ -74,7 +76,8 @@ impl<'a> Targets<'a> {
             if link.is_ok() || others == 0 {
                 return (target.broker_name, (index % target.queues) as i32, link);
             }
-            (at, others) = (at + 1, others - 1);
+            at += 1;
+            others -= 1;
         }
     }
 
@@ -83,7 +86,8 @@ impl<'a> Targets<'a> {
         if self.all.len() == 1 {
             return send.await;
         }
-        let (node, avoided) = (self.call.node(), &self.call.backend().grpc.avoided);
+        let node = self.call.node();
+        let avoided = &self.call.backend().grpc.avoided;
         let half_ms = self.call.deadline.map_or(u64::MAX, |deadline| deadline.since(node.now()) / 2);
         // One client with a very short deadline must not have a master avoided for all.
         let patience = Duration::from_millis(half_ms.clamp(PATIENCE_MS / 4, PATIENCE_MS));
@@ -114,11 +118,13 @@ impl<'a> Targets<'a> {
 
 /// A silent master is asked in the background, so that no send has to find out whether it is back.
 fn health(call: &Call, topic: &str, broker_name: &str, place: &Place) -> Health {
-    let (avoided, now) = (&call.backend().grpc.avoided, call.node().now());
+    let avoided = &call.backend().grpc.avoided;
+    let now = call.node().now();
     match place {
         Place::Here => avoided.on_life(broker_name),
         Place::There(master) if avoided.is_time_to_ask(broker_name, now) => {
-            let (client, master) = (Arc::clone(&call.client), master.clone());
+            let client = Arc::clone(&call.client);
+            let master = master.clone();
             spawn(async move {
                 let Ok(link) = client.link(&master).await else { return };
                 if link.shows_life(&client.backend).await {

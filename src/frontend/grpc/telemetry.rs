@@ -64,7 +64,8 @@ impl Drop for Stream {
 }
 
 pub(super) async fn serve(mut call: Call, body: &mut RecvStream, responder: &mut Responder) -> Result<(), Status> {
-    let (client, (commands, mut queued)) = (Arc::clone(&call.client), mpsc::channel(QUEUED_MAX));
+    let client = Arc::clone(&call.client);
+    let (commands, mut queued) = mpsc::channel(QUEUED_MAX);
     let _stream = Stream(Arc::clone(&client), commands.clone());
     let ended = {
         let mut reading = pin!(read(&mut call, body, commands));
@@ -90,7 +91,8 @@ pub(super) async fn serve(mut call: Call, body: &mut RecvStream, responder: &mut
             // Java's SDK does not show the reason.
             let pass = lock(&call.backend().grpc.refusals).pass(status.code, call.node().now());
             if let Some(Pass { held_back }) = pass {
-                let (peer, why) = (client.peer, shown(&status.message));
+                let peer = client.peer;
+                let why = shown(&status.message);
                 tracing::warn!(%peer, client = shown(&client.name), why, held_back, "refused a gRPC client's settings");
             }
             return Err(status);
@@ -101,7 +103,8 @@ pub(super) async fn serve(mut call: Call, body: &mut RecvStream, responder: &mut
 
 /// Until the client ends its side.
 async fn read(call: &mut Call, body: &mut RecvStream, commands: mpsc::Sender<Bytes>) -> Result<(), Ended> {
-    let (mut reader, connection) = (Reader::new(body, COMMAND_BYTES_MAX, call.is_gzip), Arc::clone(&call.connection));
+    let mut reader = Reader::new(body, COMMAND_BYTES_MAX, call.is_gzip);
+    let connection = Arc::clone(&call.connection);
     loop {
         let mut permit =
             connection.requests.acquire(reader.buffered()).map_err(|error| Ended::Refused(error.into()))?;
@@ -168,9 +171,11 @@ async fn consumer(
     subscription: &mut Subscription,
     kept: usize,
 ) -> Result<RetryPolicy, Status> {
-    let (group, mut all) = (inbound::group(&subscription.group)?, Vec::new());
+    let group = inbound::group(&subscription.group)?;
+    let mut all = Vec::new();
     for entry in &subscription.subscriptions {
-        let (topic, (kind, expression)) = (inbound::topic(&entry.topic)?, inbound::expression(&entry.expression)?);
+        let topic = inbound::topic(&entry.topic)?;
+        let (kind, expression) = inbound::expression(&entry.expression)?;
         let data = SubscriptionData::new(topic, kind, expression, call.node().wall().0)
             .map_err(|error| Status::refusal(code::ILLEGAL_FILTER_EXPRESSION, error.to_string()))?;
         groups::check_subscription(call.node(), &data)?;
@@ -194,7 +199,8 @@ async fn consumer(
 
 /// Python's SDK reads only a list of delays and Node's only an exponential policy. Each gets the group's policy in its form.
 fn retry_policy(config: SubscriptionGroupConfig, language: Language) -> RetryPolicy {
-    let (own, max_attempts) = (config.group_retry_policy, config.retry_max_times.max(0).saturating_add(1));
+    let own = config.group_retry_policy;
+    let max_attempts = config.retry_max_times.max(0).saturating_add(1);
     let exponential = |initial, max, multiplier: i64| {
         let backoff = ExponentialBackoff {
             initial: Some(Time::of_ms(initial)),

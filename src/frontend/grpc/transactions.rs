@@ -46,7 +46,8 @@ pub(super) async fn end(mut call: Call, request: EndTransactionRequest) -> Resul
                     Invalid::Message(error) => error.into(),
                 })?;
             }
-            let (producer_group, id) = (topic.to_owned(), Some(id.to_owned()));
+            let producer_group = topic.to_owned();
+            let id = Some(id.to_owned());
             let end = End { producer_group, id, queue_offset, commit_log_offset: position, decision, from_check };
             transactions::end(node, checker, end).await?;
         }
@@ -70,7 +71,8 @@ pub(super) async fn end(mut call: Call, request: EndTransactionRequest) -> Resul
 }
 
 pub(super) async fn recall(mut call: Call, request: RecallMessageRequest) -> Result<RecallMessageResponse, Status> {
-    let (topic, handle) = (inbound::topic(&request.topic)?, request.recall_handle.as_str());
+    let topic = inbound::topic(&request.topic)?;
+    let handle = request.recall_handle.as_str();
     call.require([Need::topic(topic, Actions::PUB)])?;
     let route = places::route(call.backend(), topic).await?;
     if places::topic_type(&call, topic, &places::holders(&route)).await?.is_some_and(|only| only != message_type::DELAY)

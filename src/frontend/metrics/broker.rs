@@ -85,15 +85,16 @@ fn latencies(report: &mut Report, statistics: &Statistics) {
         statistics.requests.all(Protocol::Remoting).chain([(request::PULL_MESSAGE, &statistics.get_latency)]);
     let grpc = statistics.requests.all(Protocol::Grpc);
     for (protocol, (code, latency)) in remoting.map(|it| ("remoting", it)).chain(grpc.map(|it| ("grpc", it))) {
-        let (name, waits) =
-            (request::name(code).unwrap_or_default().to_lowercase(), (code == request::POP_MESSAGE).to_string());
+        let name = request::name(code).unwrap_or_default().to_lowercase();
+        let waits = (code == request::POP_MESSAGE).to_string();
         let labels = [("protocol_type", protocol), ("request_code", &name), ("is_long_polling", &waits)];
         report.histogram(LATENCY, &labels, &latency.distribution(), 1e3);
     }
 }
 
 fn storage(report: &mut Report, Backend { node, log, .. }: &Backend) {
-    let (store, end) = (&log.store, log.store.end().0);
+    let store = &log.store;
+    let end = log.store.end().0;
     for (name, value) in [
         (LOG_SIZE, end.saturating_sub(store.min().0)),
         (UNFLUSHED, end.saturating_sub(store.flushed().0)),
@@ -144,7 +145,8 @@ fn pop(report: &mut Report, Backend { node, tables, .. }: &Backend) {
 }
 
 fn budgets(report: &mut Report, backend: &Backend) {
-    let (node, settings) = (&backend.node, backend.node.settings());
+    let node = &backend.node;
+    let settings = backend.node.settings();
     let config = &settings.config;
     let mut budgets = vec![
         ("send_bytes", node.flow.used(), config.in_flight_bytes_per_broker),

@@ -80,7 +80,8 @@ fn lag(report: &mut Report, Backend { node, log, tables, retries, .. }: &Backend
     let groups: Vec<Arc<str>> = tables.groups().iter().map(|group| Arc::clone(group.name())).collect();
     for group in groups {
         for progress in progress_of(tables, &log.store, &group, Wanted::All) {
-            let (topic, lag) = (progress.topic(), progress.lag(&log.store, node.wall()));
+            let topic = progress.topic();
+            let lag = progress.lag(&log.store, node.wall());
             let labels = [
                 ("consumer_group", &*group),
                 ("topic", topic),
@@ -101,7 +102,8 @@ fn lag(report: &mut Report, Backend { node, log, tables, retries, .. }: &Backend
 }
 
 fn connections(report: &mut Report, backend: &Backend) {
-    let (mut producers, mut consumers) = (BTreeMap::<_, u32>::new(), BTreeMap::<_, u32>::new());
+    let mut producers = BTreeMap::<_, u32>::new();
+    let mut consumers = BTreeMap::<_, u32>::new();
     let remoting: BTreeSet<_> = backend.connections().keys().copied().collect();
     let kind = |connection: Connection| match remoting.contains(&connection.id) {
         true => (connection.language.name(), version::name(connection.version), "remoting"),

@@ -54,7 +54,9 @@ impl Report {
 
     /// `unit` is the metric's unit in those of `values`.
     pub(crate) fn histogram(&mut self, name: Name, labels: Labels<'_>, values: &Distribution, unit: f64) {
-        let (mut histogram, mut buckets, mut total) = (Histogram::default(), Vec::new(), 0);
+        let mut histogram = Histogram::default();
+        let mut buckets = Vec::new();
+        let mut total = 0;
         for (bound, count) in &values.buckets {
             total += count;
             // The encoder adds `+Inf`.

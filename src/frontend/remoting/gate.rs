@@ -78,7 +78,9 @@ impl Gate {
         if std::mem::replace(&mut self.is_watched, true) {
             return;
         }
-        let (backend, connection, mut seen) = (Arc::clone(backend), connection.clone(), self.seen.clone());
+        let backend = Arc::clone(backend);
+        let connection = connection.clone();
+        let mut seen = self.seen.clone();
         let watch = Box::pin(async move {
             let access = &backend.node.access;
             loop {
@@ -104,7 +106,8 @@ pub(super) fn check<'a>(
     head: &'a Head<'a>,
     body: &'a [u8],
 ) -> Result<(Caller, Needs<'a>), Response> {
-    let (code, signed) = (head.code, Signed::of(&head.ext, body, head.version));
+    let code = head.code;
+    let signed = Signed::of(&head.ext, body, head.version);
     let source = Source::of(peer, head, &rules.members).map_err(|unfit| unfit.response(code))?;
     let name = signed.as_ref().map(|signed| &*signed.user);
     let refused = |denied: Denied| {

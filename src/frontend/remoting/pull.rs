@@ -132,7 +132,8 @@ async fn finish(
     reply: ReplyTo,
     ticket: Option<Box<Ticket>>,
 ) -> Option<Answer> {
-    let (access, mut records) = (&backend.node.access, Vec::new());
+    let access = &backend.node.access;
+    let mut records = Vec::new();
     let pulled = {
         let finished = pin!(pull.finish(attempt, backend.reader(), &lane, &mut records));
         match ticket.filter(|_| !backend.node.env.canary(Canary::WaitingPullKeepsRight)) {

@@ -199,7 +199,8 @@ impl Leadership {
         }
         let Some(master) = named.first().map(|master| (*master).clone()) else { return };
         let replaced = self.shunned.as_ref().is_some_and(|left| left.master.address != master.address);
-        (self.followed, self.is_following) = (Some(master.clone()), true);
+        self.followed = Some(master.clone());
+        self.is_following = true;
         out.push(Command::Follow { master, replaced });
     }
 

@@ -85,7 +85,8 @@ fn a_slave_follows_a_successor_at_once_even_at_the_old_address() {
 fn a_promotion_takes_writes_only_after_its_last_slow_step() {
     let (mut slave, role) = slave();
     assert!(matches!(promote(&mut slave, false)[..], [Command::RefusePromotion(_)]), "a master is registered");
-    let (mut commands, mut steps) = (promote(&mut slave, true), Vec::new());
+    let mut commands = promote(&mut slave, true);
+    let mut steps = Vec::new();
     while let [Command::RunStep { step, .. }] = commands[..] {
         assert!(role.is_slave() && role.is_changing());
         assert_eq!(on(&mut slave, Event::Registered(vec![names("b")]), 0), [], "it follows nobody meanwhile");

@@ -42,7 +42,8 @@ impl Start<'_> {
     }
 
     pub(super) fn application(&self) -> Application {
-        let (BrokerSettings { config, extra, .. }, record) = (self.settings, &self.record);
+        let BrokerSettings { config, extra, .. } = self.settings;
+        let record = &self.record;
         let clean = record.clean.filter(|clean| self.log_end >= clean.end && self.lost_before() == 0);
         let mut application = Application {
             cluster: config.broker_cluster_name.clone(),
@@ -128,8 +129,10 @@ impl Member {
     }
 
     fn application(&self, facts: &Facts) -> Application {
-        let (mut application, record) = (self.application.clone(), &self.record);
-        (application.id, application.group) = (record.id.or(application.id), record.group);
+        let mut application = self.application.clone();
+        let record = &self.record;
+        application.id = record.id.or(application.id);
+        application.group = record.group;
         let past = &mut application.past;
         if record.group.is_some() {
             past.expected = record.members.clone();

@@ -236,7 +236,8 @@ impl Member {
         } else if is_deposed || !self.is_committed(&group, id) {
             self.resign("its mastership or its start has ended", out);
         }
-        (self.standing.group, self.standing.id) = (Some(Arc::clone(&group)), Some(id));
+        self.standing.group = Some(Arc::clone(&group));
+        self.standing.id = Some(id);
         out.extend([Command::Publish(self.standing.clone()), Command::UpdateInSyncSet(Arc::clone(&group))]);
         if matches!(self.state, State::Joining(_)) {
             out.push(Command::Admit { id });

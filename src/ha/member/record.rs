@@ -63,13 +63,17 @@ impl MemberRecord {
 
     /// This record for member `id` of `group`, whose log begins at `log_min`.
     pub(super) fn as_member_of(&self, group: &Group, id: u64, log_min: u64) -> MemberRecord {
-        let (mut record, members) = (self.clone(), group.members.keys().copied().collect());
+        let mut record = self.clone();
+        let members = group.members.keys().copied().collect();
         if record.id.is_none() {
             record.oldest = log_min;
         }
         if (record.id, &record.members) != (Some(id), &members) {
-            (record.stage, record.group, record.id) = (Stage::Member, Some(group.id), Some(id));
-            (record.version, record.members) = (group.version, members);
+            record.stage = Stage::Member;
+            record.group = Some(group.id);
+            record.id = Some(id);
+            record.version = group.version;
+            record.members = members;
         }
         record
     }
@@ -100,7 +104,8 @@ impl Opening<'_> {
 
     /// The id with which it opens as a slave, whatever its settings say. `was_promoted`: it has the record of a promotion.
     pub(crate) fn slave_id(&self, stage: Stage, was_promoted: bool) -> Option<u64> {
-        let (config, id) = (&self.settings.config, self.record.and_then(|record| record.id));
+        let config = &self.settings.config;
+        let id = self.record.and_then(|record| record.id);
         match stage {
             Stage::Member if self.settings.extra.enable_failover => Some(id.unwrap_or(config.broker_id.max(1))),
             // Its settings may still be those of every member.

@@ -204,7 +204,8 @@ fn a_new_store_does_not_join_before_its_id_is_saved() {
 
 #[test]
 fn a_master_that_cannot_save_is_still_deposed() {
-    let (mut driver, mut grown) = (Driver { can_save: false, ..Driver::in_phase(Master) }, group(3, 3, Some(2)));
+    let mut driver = Driver { can_save: false, ..Driver::in_phase(Master) };
+    let mut grown = group(3, 3, Some(2));
     grown.members.insert(3, controller::Member::default());
     assert_eq!(driver.names(changed(grown)), "SaveRecord Resign");
 }
@@ -311,7 +312,8 @@ fn only_a_master_hands_over_when_its_disk_is_full() {
 fn a_heartbeat_is_due() {
     in_each_phase(Event::HeartbeatDue(Facts::default()), &[(&PHASES, None, "SendHeartbeat")]);
     for phase in PHASES {
-        let (mut driver, facts) = (Driver::in_phase(phase), Facts { stuck_ms: 40, ..Facts::default() });
+        let mut driver = Driver::in_phase(phase);
+        let facts = Facts { stuck_ms: 40, ..Facts::default() };
         let Heartbeat { application, report, .. } = driver.heartbeat(facts);
         assert_eq!(application.is_some(), matches!(phase, Manual | Joining), "{phase:?}");
         let expected = (phase == Slave, phase == Slave, phase == Promoting, REVIEWS_SET.0.contains(&phase));
@@ -325,8 +327,8 @@ fn a_heartbeat_is_due() {
 
 #[test]
 fn a_slave_reports_its_epochs_only_once_it_has_stopped_copying() {
-    let (mut driver, heard) =
-        (Driver::in_phase(Slave), Facts { heard_master: Some(Millis(4_000)), ..Facts::default() });
+    let mut driver = Driver::in_phase(Slave);
+    let heard = Facts { heard_master: Some(Millis(4_000)), ..Facts::default() };
     let report = driver.heartbeat(heard.clone()).report;
     assert_eq!((report.misses_master, report.epochs), (false, None));
     driver.on(changed(group(2, 1, None)));
@@ -374,7 +376,8 @@ fn a_store_opens_in_the_stage_and_role_that_its_record_and_the_flag_give_it() {
         (Some(ReleasedMaster), true, true, Some((ReleasedMaster, Some(3)))),
     ] {
         let mut settings = BrokerSettings::default();
-        (settings.extra.enable_failover, settings.config.broker_role) = (has_flag, BrokerRole::AsyncMaster);
+        settings.extra.enable_failover = has_flag;
+        settings.config.broker_role = BrokerRole::AsyncMaster;
         let record = saved.map(|stage| MemberRecord { id: Some(3), ..record(stage) });
         let opening = Opening { settings: &settings, record: record.as_ref() };
         let found = opening.stage(|| has_past).map(|stage| (stage, opening.slave_id(stage, has_past)));

@@ -36,7 +36,8 @@ impl Authority {
 
     /// A server's certificate for these host names and IP addresses, and its key.
     pub(crate) fn issue(&self, names: Vec<String>) -> Result<(String, String), rcgen::Error> {
-        let (mut parameters, key) = (parameters("metaq node", names, self.now)?, KeyPair::generate()?);
+        let mut parameters = parameters("metaq node", names, self.now)?;
+        let key = KeyPair::generate()?;
         parameters.is_ca = IsCa::ExplicitNoCa;
         parameters.use_authority_key_identifier_extension = true;
         parameters.key_usages = vec![KeyUsagePurpose::DigitalSignature];

@@ -111,7 +111,8 @@ impl ClientOptions {
     #[cfg(feature = "tokio")]
     pub(crate) fn misses_name(&self, env: &Env, certificate: &Path, host: &str) -> Result<bool, String> {
         let files = &mut Files::on(&*env.disk);
-        let (verifier, chain) = (Verifier::load(files, self)?, files.read(certificate, pem::certificates)?);
+        let verifier = Verifier::load(files, self)?;
+        let chain = files.read(certificate, pem::certificates)?;
         let Ok(name) = server_name(host) else { return Ok(true) };
         let now = UnixTime::since_unix_epoch(std::time::Duration::from_millis(env.clock.now().0.max(0) as u64));
         Ok(verifier.verify_server_cert(&chain[0], &chain[1..], &name, &[], now).is_err_and(|it| is_about_name(&it)))

@@ -42,7 +42,8 @@ impl Expiry {
 
     /// The last step of loading a certificate. It fails if one that is not valid now would replace one that is.
     pub(super) fn adopt(&self, side: &'static str, files: &mut Files<'_>, path: &Path) -> Result<(), String> {
-        let (chain, now) = (files.read(path, pem::certificates)?, self.now());
+        let chain = files.read(path, pem::certificates)?;
+        let now = self.now();
         // Whether a certificate with unreadable dates will do is for the peers to say.
         let Ok(own) = Validity::of(&chain[0]) else {
             self.in_use().remove(side);

@@ -32,7 +32,8 @@ pub(super) fn identity(files: &mut Files<'_>, paths: &KeyFiles) -> Result<Arc<Si
     let pair = CertifiedKey::new(files.read(&paths.certificate, certificates)?, files.read(&paths.key, key)?);
     // Other errors mean that rustls cannot parse the certificate, such as one of X.509 version 1. Java and Go clients can.
     if pair.keys_match() == Err(InconsistentKeys::KeyMismatch.into()) {
-        let (key, certificate) = (paths.key.display(), paths.certificate.display());
+        let key = paths.key.display();
+        let certificate = paths.certificate.display();
         return Err(format!("{key} is not the key of the first certificate in {certificate}"));
     }
     Ok(Arc::new(pair.into()))

@@ -31,6 +31,7 @@ pub(super) fn parameters(subject: &str, names: Vec<String>, now: Millis) -> Resu
     let now = OffsetDateTime::UNIX_EPOCH + Duration::milliseconds(now.0);
     let mut parameters = CertificateParams::new(names)?;
     parameters.distinguished_name.push(DnType::CommonName, subject);
-    (parameters.not_before, parameters.not_after) = (now - VALID_BEFORE, now + VALID_FOR);
+    parameters.not_before = now - VALID_BEFORE;
+    parameters.not_after = now + VALID_FOR;
     Ok(parameters)
 }

@@ -74,7 +74,9 @@ impl ServerTls {
         if let Some(create) = &self.create {
             create().await?;
         }
-        let (options, clock, expiry) = (self.options.clone(), Arc::clone(&self.env.clock), Arc::clone(&self.expiry));
+        let options = self.options.clone();
+        let clock = Arc::clone(&self.env.clock);
+        let expiry = Arc::clone(&self.expiry);
         let load = move |files: &mut Files<'_>| {
             let acceptor = Acceptor::load(files, &options, &clock)?;
             expiry.adopt("server", files, &options.identity.certificate).map(|()| acceptor)
@@ -102,8 +104,8 @@ impl Acceptor {
             ClientAuth::Optional(path) | ClientAuth::Required(path) => read(Some(path))?,
         };
         let members = read(options.members.as_deref())?;
-        let (provider, versions) =
-            (Arc::new(offered_ciphers(&options.ciphers)?), offered_versions(&options.protocols)?);
+        let provider = Arc::new(offered_ciphers(&options.ciphers)?);
+        let versions = offered_versions(&options.protocols)?;
         let is_required = matches!(options.client_auth, ClientAuth::Required(_));
         let config = |trusted: &Certificates| {
             let verifier = verifier(trusted, is_required)?.unwrap_or_else(WebPkiClientVerifier::no_client_auth);
@@ -114,7 +116,8 @@ impl Acceptor {
                     .with_client_cert_verifier(verifier)
                     .with_cert_resolver(Arc::clone(&identity) as _);
             // Connections are long-lived, so resumption would save little.
-            (config.session_storage, config.send_tls13_tickets) = (Arc::new(NoServerSessionStorage {}), 0);
+            config.session_storage = Arc::new(NoServerSessionStorage {});
+            config.send_tls13_tickets = 0;
             Ok::<_, String>(Arc::new(config))
         };
         let both = [&clients[..], &members].concat();

@@ -31,7 +31,8 @@ pub(crate) async fn update_topics(node: &Node, tables: &Tables, configs: Vec<Top
     };
     let mut poppers: BTreeMap<_, _> = configs.iter().filter(grows).filter_map(poppers).collect();
     {
-        let (mut topics, mut of_topics) = (tables.topics(), Vec::new());
+        let mut topics = tables.topics();
+        let mut of_topics = Vec::new();
         let before: Vec<_> =
             configs.iter().filter_map(|config| tables.topic_directory.get(&config.topic_name)).collect();
         topics.update(configs, node.wall(), &mut of_topics)?;

@@ -102,8 +102,10 @@ impl GroupReporter<'_> {
     }
 
     fn topic(&self, group: &str, progress: &Progress, members: &Members) -> Result<TopicProgress, BrokerError> {
-        let (GroupReporter { node, log, tables, .. }, topic) = (*self, progress.view());
-        let (mut queues, mut needs_bucket) = (Vec::new(), false);
+        let GroupReporter { node, log, tables, .. } = *self;
+        let topic = progress.view();
+        let mut queues = Vec::new();
+        let mut needs_bucket = false;
         for (mut queue, stored) in progress.queues(&log.store) {
             needs_bucket |= queue.lag() > 0 && stored.as_ref().is_some_and(|it| queue.committed < it.min().0 as i64);
             queue.note_ages(&log.store, stored.as_deref(), node.wall());
@@ -155,7 +157,8 @@ impl GroupReporter<'_> {
     }
 
     fn add_ledger(&self, queue: &mut QueueProgress, group: &str, key: &QueueKey, members: &Members) {
-        let (now, wall) = (self.node.now(), self.node.wall());
+        let now = self.node.now();
+        let wall = self.node.wall();
         self.tables.ledgers.read(|book| {
             let Some(ledger) = book.get(group, key) else { return };
             let oldest = ledger.oldest_delivery(now);
@@ -173,7 +176,8 @@ impl GroupReporter<'_> {
 
     /// Messages a second that a queue has got lately, by the log.
     fn arrival_rate(&self, queue: &ConsumeQueue) -> Result<f64, BrokerError> {
-        let (store, wall) = (&self.log.store, self.node.wall());
+        let store = &self.log.store;
+        let wall = self.node.wall();
         let since = wall.plus(-(PACE_WINDOW_MS as i64));
         let end = queue.max().0;
         if stored_at(store, Some(queue), end as i64 - 1)?.is_none_or(|newest| newest < since) {

@@ -116,7 +116,8 @@ impl Progress {
             let (begin, end) =
                 stored.as_ref().map_or((0, 0), |queue| (store.oldest(queue).0 as i64, queue.max().0 as i64));
             let open = self.oldest.get(&id);
-            let (oldest, is_shared) = (begin.max(*open.unwrap_or(&committed)), open.is_some());
+            let oldest = begin.max(*open.unwrap_or(&committed));
+            let is_shared = open.is_some();
             (
                 QueueProgress { queue: id, begin, end, committed, pulled, oldest, is_shared, ..Default::default() },
                 stored,
@@ -142,7 +143,8 @@ impl QueueProgress {
     /// Reads the ages of the waiting messages from the log.
     pub(super) fn note_ages(&mut self, store: &Store, queue: Option<&ConsumeQueue>, wall: Millis) {
         let age = |offset| stored_at(store, queue, offset).ok().flatten().map(|time| wall.since(time) as i64);
-        (self.oldest_ms, self.unread_ms) = (age(self.oldest), age(self.pulled.max(self.begin)));
+        self.oldest_ms = age(self.oldest);
+        self.unread_ms = age(self.pulled.max(self.begin));
     }
 }
 
@@ -184,7 +186,8 @@ pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: W
     let has_ledgers = tables.ledgers.has_any() && tables.is_master();
     let popped: Option<BTreeSet<_>> =
         has_ledgers.then(|| tables.ledgers.read(|book| book.topics_of(group).cloned().collect())).flatten();
-    let (clients, offsets) = (tables.clients(), tables.offsets());
+    let clients = tables.clients();
+    let offsets = tables.offsets();
     let mut all = progress(group, wanted, &tables.topic_directory, &clients, &offsets);
     drop(clients);
     if wanted == Wanted::All {

@@ -63,7 +63,8 @@ pub(crate) fn entries(
     let EntryQuery { topic, queue_id, index, .. } = *query;
     let queue = u32::try_from(queue_id).ok().and_then(|id| store.queue(topic, id));
     let Some(queue) = queue else { return Err(BrokerError::NoQueue { topic: topic.to_owned(), queue_id }) };
-    let (min, max) = (queue.min(), queue.max());
+    let min = queue.min();
+    let max = queue.max();
     let inside = |offset: u64| (min.0..max.0).contains(&offset);
     let Some(from) = u64::try_from(index).ok().filter(|offset| inside(*offset)) else {
         return Err(BrokerError::NoQueueEntry { topic: topic.to_owned(), queue_id, index });
@@ -72,7 +73,8 @@ pub(crate) fn entries(
     let chosen = tags.map(SubscriptionData::tag_filter);
     let count = query.count.clamp(0, ENTRIES_MAX) as usize;
     let mut found = Vec::new();
-    let (mut next, mut nothing) = (QueueOffset(from), Vec::new());
+    let mut next = QueueOffset(from);
+    let mut nothing = Vec::new();
     while found.len() < count && next < max {
         // A filter sees every entry; one that chooses none reads no record.
         let mut look = |entry: &EntryForFilter| {

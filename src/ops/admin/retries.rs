@@ -23,7 +23,8 @@ pub(crate) struct RetryCounter(Mutex<(Option<i32>, WaitingRetries)>);
 impl RetryCounter {
     /// By group, the retries in the delay levels and the POP messages that have failed. It reads the disk.
     pub(crate) fn count(&self, node: &Node, log: &Log, tables: &Tables, only: Option<&str>) -> BTreeMap<Arc<str>, u64> {
-        let (levels, epoch) = (delayed::progress(node, log, tables), node.member().map(|it| it.standing().epoch()));
+        let levels = delayed::progress(node, log, tables);
+        let epoch = node.member().map(|it| it.standing().epoch());
         let mut counts = {
             let (known_epoch, retries) = &mut *lock(&self.0);
             if std::mem::replace(known_epoch, epoch) != epoch {
@@ -59,7 +60,9 @@ fn read(
     room: &mut usize,
 ) -> Result<(), StoreError> {
     let Some(queue) = store.queue(system::SCHEDULE_TOPIC, DelayLevels::queue_id(level) as u32) else { return Ok(()) };
-    let (mut from, mut entries, mut bytes) = (QueueOffset(from).max(queue.min()), Vec::new(), Vec::new());
+    let mut from = QueueOffset(from).max(queue.min());
+    let mut entries = Vec::new();
+    let mut bytes = Vec::new();
     loop {
         entries.clear();
         store.entries(&queue, from, ENTRIES_AT_ONCE, &mut entries)?;

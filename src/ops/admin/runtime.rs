@@ -133,7 +133,10 @@ impl Table {
     }
 
     fn store(&mut self, facts: &RuntimeFacts<'_>, store: &Store) {
-        let (min, end, flushed, dispatched) = (store.min().0, store.end().0, store.flushed().0, store.dispatched().0);
+        let min = store.min().0;
+        let end = store.end().0;
+        let flushed = store.flushed().0;
+        let dispatched = store.dispatched().0;
         let (log, queues) = facts.space;
         self.put("commitLogMinOffset", min);
         self.put("commitLogMaxOffset", end);
@@ -207,7 +210,9 @@ pub(crate) fn earliest_store_time(store: &Store) -> Option<Millis> {
 /// `[ 0 days, 1 hours, 2 minutes, 3 seconds ]`
 fn uptime(millis: u64) -> String {
     let seconds = millis / 1000;
-    let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
+    let days = seconds / 86_400;
+    let hours = seconds / 3600 % 24;
+    let minutes = seconds / 60 % 60;
     format!("[ {days} days, {hours} hours, {minutes} minutes, {} seconds ]", seconds % 60)
 }
 

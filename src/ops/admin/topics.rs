@@ -39,7 +39,8 @@ pub(crate) fn topic_figures(
     topic: &TopicView,
     in_detail: bool,
 ) -> Result<TopicFigures, BrokerError> {
-    let (name, mut figures) = (topic.name(), node.statistics.traffic(topic.name()));
+    let name = topic.name();
+    let mut figures = node.statistics.traffic(topic.name());
     for id in 0..topic.queues() {
         let offsets = queue_offsets(&log.store, name, id)?;
         figures.messages += offsets.max_offset - offsets.min_offset;

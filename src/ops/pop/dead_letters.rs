@@ -102,7 +102,8 @@ impl Mover {
     }
 
     async fn bury(&self, queue: &QueueKey, burial: Burial) -> Result<(), BrokerError> {
-        let (Mover { node, tables, group, .. }, (saved, result)) = (self, oneshot::channel());
+        let Mover { node, tables, group, .. } = self;
+        let (saved, result) = oneshot::channel();
         match self.copy(queue, burial, saved).await {
             Ok(Copied::Letter(letter)) => tables.ledgers.gather(|gathered| gathered.dead_letters.push(letter)),
             Ok(Copied::NotYet) => {

@@ -47,10 +47,8 @@ impl Look {
                     repeated.push(candidate(Offer { due, ..Offer::default() }, None));
                 }
             }
-            let (offer, unread) = (
-                ledger.offer(terms.is_ordered, terms.attempts_max, now),
-                source.queue.max().0.saturating_sub(ledger.next()),
-            );
+            let offer = ledger.offer(terms.is_ordered, terms.attempts_max, now);
+            let unread = source.queue.max().0.saturating_sub(ledger.next());
             look.unread += unread;
             offer.changes_at.into_iter().for_each(|at| look.again_at(at));
             match (offer.takes_new, look.room) {

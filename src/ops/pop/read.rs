@@ -74,7 +74,8 @@ pub(super) struct Reading {
 impl Reading {
     /// It waits for the bucket only if there is nothing else to deliver.
     pub(super) async fn run(self, node: &Arc<Node>, log: &Arc<Log>, lane: &Lane) -> Result<Vec<Found>, BrokerError> {
-        let (reading, mut failures) = (Arc::new(self), Vec::new());
+        let reading = Arc::new(self);
+        let mut failures = Vec::new();
         let mut found = reading.read_local(node, log, lane, &mut failures).await;
         let loads: Vec<_> = failures.iter().filter_map(|error| log.begin_load(lane, error)).take(LOADS_MAX).collect();
         if let Some(tier) = log.tier.get().filter(|_| found.is_empty() && !loads.is_empty()) {
@@ -100,7 +101,9 @@ impl Reading {
         (found, *failures) = self.read(node, log, Wait::Never);
         if found.is_empty() && failures.last().is_some_and(StoreError::is_cold) {
             log.store.yield_to_sends().await;
-            let (reading, node, log) = (Arc::clone(self), Arc::clone(node), Arc::clone(log));
+            let reading = Arc::clone(self);
+            let node = Arc::clone(node);
+            let log = Arc::clone(log);
             (found, *failures) = lane.run(move || reading.read(&node, &log, Wait::ForDevice)).await;
         }
         found
@@ -111,7 +114,8 @@ impl Reading {
         let bytes = node.settings().config.max_transfer_bytes_on_message_in_memory as usize;
         let mut room =
             Room { messages: self.messages_max, due: self.due_max, new: self.new_max, bytes, is_empty: true };
-        let (mut all, mut failures) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut failures = Vec::new();
         for candidate in &self.candidates {
             if room.is_full() {
                 break;
@@ -143,7 +147,8 @@ impl Reading {
         let is_apart =
             new_from.zip(offer.due.first()).is_some_and(|(new, due)| new.saturating_sub(*due) > SPAN_MAX / 2);
         let skips_due = is_apart && room.new > 0 && node.env.rng.next_u64() & 1 == 0;
-        let (Found { pick, records, lost, .. }, mut missed) = (&mut *found, Ok(()));
+        let Found { pick, records, lost, .. } = &mut *found;
+        let mut missed = Ok(());
         for &offset in offer.due.iter().filter(|_| !skips_due) {
             if room.is_full() || room.due == 0 {
                 break;
@@ -186,7 +191,8 @@ impl Reading {
         let Ok(chosen) = Chosen::new(&self.subscription.filter, &node.modules) else { return Ok(()) };
         let portion = Portion { records: room.messages.min(room.new) as u32, bytes: room.bytes as u32 };
         let limits = ReadLimits { records: portion.records, bytes: portion.bytes, recent: portion, cold: portion };
-        let (before, mut filter) = (records.len(), ExactTags { chosen, tags: &self.subscription.tags });
+        let before = records.len();
+        let mut filter = ExactTags { chosen, tags: &self.subscription.tags };
         let (outcome, is_from_device) =
             log.store.read_as(wait, &source.queue, QueueOffset(from), &limits, &mut filter, records)?;
         if is_from_device {
@@ -230,7 +236,8 @@ impl Room {
     fn take(&mut self, (due, new): (usize, usize), bytes: usize) {
         self.is_empty &= bytes == 0;
         self.messages = self.messages.saturating_sub(due + new);
-        (self.due, self.new) = (self.due.saturating_sub(due), self.new.saturating_sub(new));
+        self.due = self.due.saturating_sub(due);
+        self.new = self.new.saturating_sub(new);
         self.bytes = self.bytes.saturating_sub(bytes);
     }
 }

@@ -83,7 +83,8 @@ impl<'a> Receive<'a> {
     /// It also sends the messages that have had their last delivery to the dead letters.
     async fn look(&self, sources: &Sources, terms: &Terms) -> Result<Look, BrokerError> {
         let Popper { node, tables, replication, .. } = self.popper;
-        let (open_max, now) = (node.settings().extra.pop_open_max, node.now());
+        let open_max = node.settings().extra.pop_open_max;
+        let now = node.now();
         let look_now =
             || tables.ledgers.read(|book| Look::at(book, sources, terms, open_max, now)).ok_or(BrokerError::PopOnSlave);
         let mut look = look_now()?;
@@ -93,7 +94,8 @@ impl<'a> Receive<'a> {
             crate::sometimes!("a consumer could not read a response");
             let numbers: Vec<_> = look.candidates.iter().map(|candidate| candidate.number).collect();
             tables.ledgers.change(|book| book.on_unread(&numbers, terms, now))?;
-            let (Candidate { source, offer, .. }, group) = (&look.candidates[0], Arc::clone(sources.group.name()));
+            let Candidate { source, offer, .. } = &look.candidates[0];
+            let group = Arc::clone(sources.group.name());
             let report = Report::ResponseUnread { group, queue: source.key.clone(), offset: offer.due[0] };
             tables.submit(vec![Effect::Report(report)]);
             look = look_now()?;
@@ -124,15 +126,18 @@ impl<'a> Receive<'a> {
         look: &Look,
         found: Vec<Found>,
     ) -> Result<Option<Delivery>, BrokerError> {
-        let (Popper { node, tables, .. }, group) = (self.popper, sources.group.name());
+        let Popper { node, tables, .. } = self.popper;
+        let group = sources.group.name();
         let bytes = found.iter().map(|found| found.records.len()).sum();
         let permit = SessionFlow::new(usize::MAX, node.flow.clone()).acquire(bytes)?;
         self.popper.check_journal()?;
-        let (now, mut effects) = (node.now(), Vec::new());
+        let now = node.now();
+        let mut effects = Vec::new();
         let (token, attempts) = tables.ledgers.change(|book| {
             for Found { source, pick, lost, .. } in &found {
                 lost.iter().for_each(|offset| book.finish(pick.number, *offset, now));
-                let (group, queue) = (Arc::clone(group), source.key.clone());
+                let group = Arc::clone(group);
+                let queue = source.key.clone();
                 if !lost.is_empty() {
                     effects.push(Effect::Report(Report::OpenMessagesLost { group, queue, count: lost.len() }));
                 } else if pick.from < pick.to && pick.from < self.popper.log.store.oldest(&source.queue).0 {
@@ -155,7 +160,8 @@ impl<'a> Receive<'a> {
             .into_iter()
             .zip(attempts)
             .filter_map(|(found, attempts)| Some((found, attempts.filter(|all| !all.is_empty())?)));
-        let (mut batches, mut rest) = (Vec::new(), look.unread);
+        let mut batches = Vec::new();
+        let mut rest = look.unread;
         for (found, attempts) in leased {
             rest = rest.saturating_sub(found.pick.to - found.pick.from);
             batches.push(QueueBatch::new(found, &attempts));
@@ -185,7 +191,8 @@ impl<'a> Receive<'a> {
 /// Leases messages to a consumer. The lease is as safe as an acknowledged send when this returns. Dropping the future ends
 /// the receive.
 pub(crate) async fn receive(popper: Popper<'_>, lane: &Lane, wanted: &Wanted<'_>) -> Result<Delivery, BrokerError> {
-    let (Popper { node, log, tables, .. }, receive) = (popper, Receive::new(popper, lane, wanted)?);
+    let Popper { node, log, tables, .. } = popper;
+    let receive = Receive::new(popper, lane, wanted)?;
     let scan_until = receive.deadline.max(node.now().plus(SCAN_MS_MIN));
     let mut turn = None;
     loop {
@@ -220,7 +227,8 @@ pub(crate) async fn receive(popper: Popper<'_>, lane: &Lane, wanted: &Wanted<'_>
 
 /// Waits until a receive would find a message, whatever its filter says of it. `false` if none came in time.
 pub(crate) async fn has_messages(popper: Popper<'_>, lane: &Lane, wanted: &Wanted<'_>) -> Result<bool, BrokerError> {
-    let (receive, mut turn) = (Receive::new(popper, lane, wanted)?, None);
+    let receive = Receive::new(popper, lane, wanted)?;
+    let mut turn = None;
     loop {
         let (sources, terms) = receive.begin().await?;
         let look = receive.look(&sources, &terms).await?;
@@ -239,7 +247,9 @@ pub(crate) async fn peek(popper: Popper<'_>, lane: &Lane, wanted: &Wanted<'_>) -
     if !popper.node.role.takes_writes() {
         return Err(BrokerError::PopOnSlave);
     }
-    let (sources, mut candidates, mut unread) = (Sources::of(popper, wanted)?, Vec::new(), 0);
+    let sources = Sources::of(popper, wanted)?;
+    let mut candidates = Vec::new();
+    let mut unread = 0;
     for source in &sources.queues {
         let next = match popper
             .tables

@@ -94,9 +94,11 @@ impl Mover {
             return None;
         }
         moving.insert(group.into(), None);
-        let (node, log, tables) = (Arc::clone(node), Arc::clone(log), Arc::clone(tables));
-        let (mover, (first, moved)) =
-            (Mover { node, log, tables, lane: lane.unmetered(), group: group.into() }, oneshot::channel());
+        let node = Arc::clone(node);
+        let log = Arc::clone(log);
+        let tables = Arc::clone(tables);
+        let mover = Mover { node, log, tables, lane: lane.unmetered(), group: group.into() };
+        let (first, moved) = oneshot::channel();
         spawn(mover.run(queues, Some(first)));
         Some(moved)
     }
@@ -145,9 +147,11 @@ impl Mover {
     /// The next records, and the offset behind them.
     async fn read(&self, queue: &Arc<ConsumeQueue>) -> Result<(Vec<u8>, u64), BrokerError> {
         let offsets = owed(&self.log.store, &self.tables.offsets(), &self.group, queue);
-        let (store, queue) = (Arc::clone(&self.log.store), Arc::clone(queue));
+        let store = Arc::clone(&self.log.store);
+        let queue = Arc::clone(queue);
         let read = move || {
-            let (mut records, mut end) = (Vec::new(), offsets.start);
+            let mut records = Vec::new();
+            let mut end = offsets.start;
             for offset in offsets.clone().take(BATCH_MAX) {
                 let before = records.len();
                 match store.read_one(Wait::ForDevice, &queue, QueueOffset(offset), &mut records) {
@@ -173,7 +177,9 @@ impl Mover {
     /// A message's offset and its copy. No receive can get a message whose topic is not here: it becomes a dead letter.
     fn copy(&self, view: &RecordView<'_>, effects: &mut Vec<Effect>) -> Result<(u64, AppendBatch), BrokerError> {
         let Mover { node, log, tables, group, .. } = self;
-        let (text, from, pulled) = (view.properties(), view.topic(), names::retry_topic(group));
+        let text = view.properties();
+        let from = view.topic();
+        let pulled = names::retry_topic(group);
         let origin = properties::find(&text, properties::RETRY_TOPIC).unwrap_or(Origin::consumed(group, &from));
         let topic = if from != pulled {
             pulled

@@ -38,7 +38,8 @@ impl Sources {
         Popper { node, log, tables, .. }: Popper<'_>,
         wanted: &Wanted<'_>,
     ) -> Result<Sources, BrokerError> {
-        let (rules, wakes) = (&node.settings().pull, tables.ledgers.lines.wakes(wanted.group));
+        let rules = &node.settings().pull;
+        let wakes = tables.ledgers.lines.wakes(wanted.group);
         if !rules.readable {
             return Err(BrokerError::BrokerNotReadable { address: rules.address.clone() });
         }
@@ -97,7 +98,8 @@ impl Sources {
 
     /// Gives the group a ledger in each queue. That is stored when this returns, so that nothing sent later is skipped.
     pub(super) async fn start(&self, popper: Popper<'_>, lane: &Lane, from_first: bool) -> Result<(), BrokerError> {
-        let (Popper { node, tables, .. }, group) = (popper, self.group.name());
+        let Popper { node, tables, .. } = popper;
+        let group = self.group.name();
         let missing = tables
             .ledgers
             .read(|book| self.queues.iter().filter(|source| book.get(group, &source.key).is_none()).collect());
@@ -109,7 +111,8 @@ impl Sources {
         for source in missing {
             starts.push((source, self.first_offset(popper, lane, source, from_first).await?));
         }
-        let (mut effects, limit) = (Vec::new(), node.settings().config.offsets_max);
+        let mut effects = Vec::new();
+        let limit = node.settings().config.offsets_max;
         let started = tables.ledgers.change(|book| {
             // A deletion or a reset may have come meanwhile.
             if tables.topic_directory.get(self.topic.name()).is_none() {

@@ -44,7 +44,8 @@ impl Pull {
     /// Checks a pull and commits the offset that it carries. A group's first pull creates the group.
     #[inline]
     pub(crate) fn begin(reader: Reader<'_>, lookups: Lookups<'_>, wanted: &Wanted<'_>) -> Result<Pull, BrokerError> {
-        let (Reader { node, log, tables, long_polls }, request) = (reader, &wanted.request);
+        let Reader { node, log, tables, long_polls } = reader;
+        let request = &wanted.request;
         let known = lookups.groups.get(&tables.group_directory, request.group).cloned();
         let group = known.or_else(|| new_group(node, tables, request.group));
         let topic = lookups.topics.get(&tables.topic_directory, request.topic).cloned();
@@ -53,7 +54,8 @@ impl Pull {
 
         let settings = node.settings();
         let mut clients = tables.clients();
-        let (known_group, known_topic) = (group.as_deref(), topic.as_deref());
+        let known_group = group.as_deref();
+        let known_topic = topic.as_deref();
         let members = &clients.consumers;
         let checked = pull::check(&settings.pull, request, known_group, known_topic, members, lookups.expressions);
         let filter = match (checked, known_group) {

@@ -24,14 +24,16 @@ impl Pull {
         records: &mut Vec<u8>,
     ) -> Result<Attempt, BrokerError> {
         let Reader { node, log, .. } = reader;
-        let (topic, offset) = (Arc::clone(self.topic.name()), QueueOffset(self.from as u64));
+        let topic = Arc::clone(self.topic.name());
+        let offset = QueueOffset(self.from as u64);
         let missed = StoreError::InBucket { topic, queue_id: self.queue_id as u32, offset };
         self.deadline = None;
         let loaded = log.load(lane, missed.clone()).await;
         if let Some(queue) =
             self.queue.as_ref().filter(|_| loaded.is_err() && node.env.canary(Canary::BucketFailureMovesOffset))
         {
-            let (min, max) = (queue.min().0 as i64, queue.max().0 as i64);
+            let min = queue.min().0 as i64;
+            let max = queue.max().0 as i64;
             return self.judge(reader, Some(self.outcome(ReadStatus::OffsetTooSmall, min, min, max, false)), false);
         }
         let _block = loaded.map_err(|error| store_failure(&error))?;

@@ -20,7 +20,9 @@ impl Pull {
     ) -> Result<(Attempt, Pull), BrokerError> {
         self.deadline = None;
         reader.log.store.yield_to_sends().await;
-        let (node, log, mut bytes) = (Arc::clone(reader.node), Arc::clone(reader.log), std::mem::take(records));
+        let node = Arc::clone(reader.node);
+        let log = Arc::clone(reader.log);
+        let mut bytes = std::mem::take(records);
         let read = move || {
             if !node.env.canary(Canary::ColdReadsInTurn) {
                 self.prefetch(&log);

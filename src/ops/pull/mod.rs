@@ -167,7 +167,8 @@ impl Pull {
             },
         };
         let Ok(from) = u64::try_from(self.from) else {
-            let (min, max) = (log.store.oldest(queue).0 as i64, queue.max().0 as i64);
+            let min = log.store.oldest(queue).0 as i64;
+            let max = queue.max().0 as i64;
             let status = if max == 0 { ReadStatus::NoMessageInQueue } else { ReadStatus::OffsetTooSmall };
             return Ok(Some(self.outcome(status, self.from, min, max, false)));
         };
@@ -177,7 +178,8 @@ impl Pull {
             filter = &Filter::ALL;
         }
         let mut matches = Chosen::new(filter, &node.modules)?;
-        let (before, begun) = (records.len(), node.env.clock.monotonic());
+        let before = records.len();
+        let begun = node.env.clock.monotonic();
         let (outcome, is_from_device) =
             match log.store.read_as(wait, queue, QueueOffset(from), &self.limits, &mut matches, records) {
                 Err(error) if wait == Wait::Never && error.is_cold() => return Ok(None),
@@ -209,7 +211,9 @@ impl Pull {
             store::ReadStatus::OffsetTooSmall => ReadStatus::OffsetTooSmall,
             store::ReadStatus::NoMessageInQueue => ReadStatus::NoMessageInQueue,
         };
-        let (mut next, min, max) = (outcome.next.0 as i64, outcome.min.0 as i64, outcome.max.0 as i64);
+        let mut next = outcome.next.0 as i64;
+        let min = outcome.min.0 as i64;
+        let max = outcome.max.0 as i64;
         if status == ReadStatus::NoMatchedMessage && node.env.canary(Canary::UnmatchedSkipsAhead) {
             next = max;
         }

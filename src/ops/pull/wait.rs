@@ -31,7 +31,8 @@ impl Pull {
     /// The member may have subscribed to more while its pull waited, which the old filter would pass over (SUB-3).
     fn renew_filter(&mut self, tables: &Tables) {
         let Some(sub_version) = self.sub_version else { return };
-        let (member, asked) = ((&*self.group, self.connection), (&**self.topic.name(), sub_version));
+        let member = (&*self.group, self.connection);
+        let asked = (&**self.topic.name(), sub_version);
         if let Ok(filter) = pull::registered_filter(&self.settings.pull, member, asked, &tables.clients().consumers) {
             self.filter = filter;
         }

@@ -50,8 +50,13 @@ impl<R> Spare<R> {
 
 impl<R> Default for SendBatch<R> {
     fn default() -> Self {
-        let (records, answers, unique_keys, results, permit) = Default::default();
-        SendBatch { records, answers, unique_keys, results, permit }
+        SendBatch {
+            records: Default::default(),
+            answers: Default::default(),
+            unique_keys: Default::default(),
+            results: Default::default(),
+            permit: Default::default(),
+        }
     }
 }
 
@@ -113,7 +118,8 @@ impl<R: ReplyToken> SendBatch<R> {
         (topic, retry): (&TopicView, Option<RetryFacts<'_>>),
         reply: R,
     ) -> Result<(), BrokerError> {
-        let (bytes, items) = (self.records.bytes.len(), self.records.items.len());
+        let bytes = self.records.bytes.len();
+        let items = self.records.items.len();
         let added = if message.batch {
             self.add_batch(writer, settings, queues, message, topic)
         } else {
@@ -142,7 +148,8 @@ impl<R: ReplyToken> SendBatch<R> {
         topic: &TopicView,
         retry: Option<RetryFacts<'_>>,
     ) -> Result<Added, BrokerError> {
-        let (node, request) = (writer.node, &message.request);
+        let node = writer.node;
+        let request = &message.request;
         let random = if request.queue_id < 0 { node.env.rng.next_u64() } else { 0 };
         let plan = settings.send.plan(request, topic, retry, random, || node.wall())?;
         if let Target::Timed { due, recalls: true } = &plan.target {
@@ -200,11 +207,13 @@ impl<R: ReplyToken> SendBatch<R> {
         message: &Message<'_>,
         topic: &TopicView,
     ) -> Result<Added, BrokerError> {
-        let (node, request) = (writer.node, &message.request);
+        let node = writer.node;
+        let request = &message.request;
         let plan = settings.send.plan_batch(request, topic, node.env.rng.next_u64())?;
         let QueueHandles { queue, counters } =
             queues.handles(writer.log, plan.topic, plan.queue_id as u32).map_err(|error| store_failure(&error))?;
-        let (group, as_sent) = (self.records.next_group(), self.records.bytes.len() + request.body.len());
+        let group = self.records.next_group();
+        let as_sent = self.records.bytes.len() + request.body.len();
         let window_ms = topic.deduplication_ms(settings.config.deduplication_window_ms as i64);
         let hasher = KeyHasher::new(plan.topic);
         for item in batch::items(request.body) {
@@ -242,7 +251,8 @@ impl<R: ReplyToken> SendBatch<R> {
                 return Err(BrokerError::Unstorable { what });
             }
             let item = self.records.push_to_group(start, Arc::clone(&queue), tags_code(planned.entry_code), group);
-            (item.unique, item.keys) = (unique, Some(hasher.hashes(Some(planned.unique_key), planned.keys)));
+            item.unique = unique;
+            item.keys = Some(hasher.hashes(Some(planned.unique_key), planned.keys));
             if node.env.canary(Canary::BatchItemsUnindexed) {
                 item.keys = Some(KeyHashes::new());
             }
@@ -269,7 +279,9 @@ impl<R: ReplyToken> SendBatch<R> {
 
 /// What the send is known by, if it may be tried again.
 fn unique_send(plan: &SendPlan<'_>, request: &SendRequest<'_>, window_ms: i64) -> Option<UniqueSend> {
-    let (topic, key, queue_id) = (request.topic, plan.unique_key?, plan.reply_queue_id);
+    let topic = request.topic;
+    let key = plan.unique_key?;
+    let queue_id = plan.reply_queue_id;
     let send = || UniqueSend::new(topic, key, window_ms, queue_id);
     match &plan.target {
         Target::Asked { .. } | Target::Delayed { .. } => send(),

@@ -109,8 +109,14 @@ pub struct Sends<R> {
 
 impl<R> Default for Sends<R> {
     fn default() -> Self {
-        let (waiting, hasty, settings, submitted, inbox, arrived) = Default::default();
-        Sends { waiting, hasty, settings, submitted, inbox, arrived }
+        Sends {
+            waiting: Default::default(),
+            hasty: Default::default(),
+            settings: Default::default(),
+            submitted: Default::default(),
+            inbox: Default::default(),
+            arrived: Default::default(),
+        }
     }
 }
 
@@ -125,7 +131,8 @@ impl<R: ReplyToken> Sends<R> {
         message: &Message<'_>,
         reply: R,
     ) -> Result<Taken<R>, BrokerError> {
-        let (Writer { node, log, tables, quorum, .. }, request) = (writer, &message.request);
+        let Writer { node, log, tables, quorum, .. } = writer;
+        let request = &message.request;
         let settings = &*self.settings.get_or_insert_with(|| node.settings());
         settings.send.precheck(request, || node.wall())?;
         let known = match names::is_retry_topic(request.topic) {
@@ -170,8 +177,10 @@ impl<R: ReplyToken> Sends<R> {
                 continue;
             }
             let mut batch = std::mem::take(gathered);
-            let (records, results) = (std::mem::take(&mut batch.records), std::mem::take(&mut batch.results));
-            let (settings, at) = (Arc::clone(&settings), node.env.clock.monotonic());
+            let records = std::mem::take(&mut batch.records);
+            let results = std::mem::take(&mut batch.results);
+            let settings = Arc::clone(&settings);
+            let at = node.env.clock.monotonic();
             let ticket = self.submitted.insert(Submitted { batch, settings, at });
             log.writer.append_for(&self.inbox, ticket, records, results, wait);
             batches += 1;
@@ -194,7 +203,8 @@ impl<R: ReplyToken> Sends<R> {
             submitted.finish(node, appended.as_ref(), &mut respond);
             if let Some(Appended { batch: records, results, .. }) = appended {
                 let mut batch = submitted.batch;
-                (batch.records, batch.results) = (records, results);
+                batch.records = records;
+                batch.results = results;
                 batch.retire();
             }
         }

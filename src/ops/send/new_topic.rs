@@ -40,7 +40,8 @@ pub(super) fn send_to_new_topic<R: ReplyToken>(
     reply: R,
 ) -> Result<BoxFuture<'static, Result<Finished<R>, BrokerError>>, BrokerError> {
     let permit = flow.acquire(message.bytes())?;
-    let (mut batch, mut effects) = (SendBatch { permit: Some(permit), ..SendBatch::default() }, Vec::new());
+    let mut batch = SendBatch { permit: Some(permit), ..SendBatch::default() };
+    let mut effects = Vec::new();
     let added = create_and_add(writer, settings, message, &mut batch, reply, &mut effects);
     // Also for a send that is refused: the next one finds what this one has created.
     let saved = writer.tables.apply(effects);
@@ -65,7 +66,8 @@ fn create_and_add<R: ReplyToken>(
     reply: R,
     effects: &mut Vec<Effect>,
 ) -> Result<(), BrokerError> {
-    let (Writer { node, tables, .. }, request) = (writer, &message.request);
+    let Writer { node, tables, .. } = writer;
+    let request = &message.request;
     let group = names::group_of_retry_topic(request.topic)
         .map(|name| (name, tables.groups().find_or_create(name, node.wall(), effects)));
     let first_send = FirstSend {

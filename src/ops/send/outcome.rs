@@ -63,7 +63,9 @@ impl<R: ReplyToken> Submitted<R> {
         node.statistics.put_latency.record(took, answers.len());
         node.statistics.requests.sends(R::PROTOCOL).record(took, answers.len());
         let durability = appended.map_or(Durability::SyncFailed, |appended| appended.durability);
-        let (mut puts, mut failed, mut sizes) = (0, 0, BatchSizes::default());
+        let mut puts = 0;
+        let mut failed = 0;
+        let mut sizes = BatchSizes::default();
         for answer in answers {
             let results =
                 appended.and_then(|appended| appended.results.get(answer.records.clone())).unwrap_or_default();

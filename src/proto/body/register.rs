@@ -169,7 +169,9 @@ fn topic_of_line(line: &str) -> Option<TopicConfig> {
     let mut parts = line.splitn(6, ' ');
     let name = parts.next().filter(|name| !name.is_empty())?;
     let mut number = || parts.next()?.parse::<i32>().ok();
-    let (read, write, perm) = (number()?, number()?, number()?);
+    let read = number()?;
+    let write = number()?;
+    let perm = number()?;
     let filter_type = TopicFilterType::of_name(parts.next()?);
     let attributes = match parts.next() {
         None | Some("" | "null") => BTreeMap::new(),

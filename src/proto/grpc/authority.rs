@@ -68,7 +68,8 @@ fn replace_authority(frame: &mut Vec<u8>) -> Option<()> {
     let start = HEAD_BYTES + usize::from(padding.is_some()) + if flags & PRIORITY != 0 { 5 } else { 0 };
     let end = frame.len().checked_sub(padding.unwrap_or(0))?;
     let (value, behind) = find_authority(frame.get(start..end)?)?;
-    let (from, to) = (end - behind - value, end - behind);
+    let from = end - behind - value;
+    let to = end - behind;
     frame.splice(from..to, *b"\x01x");
     let len = (frame.len() - HEAD_BYTES) as u32;
     frame[..3].copy_from_slice(&len.to_be_bytes()[1..]);
@@ -139,7 +140,8 @@ mod tests {
         };
         let input = stream(b"\x07a:1,b:2");
         for size in 1..=input.len() {
-            let (mut filter, mut out) = (AuthorityFilter::default(), Vec::new());
+            let mut filter = AuthorityFilter::default();
+            let mut out = Vec::new();
             input.chunks(size).for_each(|chunk| filter.filter(chunk, &mut out));
             assert_eq!(out, stream(b"\x01x"), "{size}");
         }

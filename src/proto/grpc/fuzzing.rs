@@ -62,7 +62,8 @@ pub fn stored(message: &Message) -> Option<Message> {
         now: Millis(0),
     };
     let checked = inbound::message("T", message, &limits).ok()?;
-    let (host, mut bytes) = (SocketAddr::from(([127, 0, 0, 1], 1)), Vec::new());
+    let host = SocketAddr::from(([127, 0, 0, 1], 1));
+    let mut bytes = Vec::new();
     let record = NewRecord {
         topic: "T",
         queue_id: 0,
@@ -80,7 +81,8 @@ pub fn stored(message: &Message) -> Option<Message> {
     encode_record(&mut bytes, &record).ok()?;
     let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Verify) else { panic!("the record cannot be read") };
     let got = outbound::message("T", &record, limits.body_bytes_max, crate::proto::remoting::Language::Java);
-    let (sent, system) = (message.system_properties.as_ref()?, got.system_properties.as_ref()?);
+    let sent = message.system_properties.as_ref()?;
+    let system = got.system_properties.as_ref()?;
     let is_own = |(name, _): &(&String, _)| {
         ![SHARDING_KEY, inbound::TRACE_CONTEXT, CHECK_IMMUNITY_TIME_IN_SECONDS].contains(&name.as_str())
     };
@@ -93,7 +95,9 @@ pub fn stored(message: &Message) -> Option<Message> {
 /// How a stream's bytes are cut makes no difference to its messages, or to what `h2` reads.
 pub fn streams(bytes: &[u8]) {
     let read = |size: usize| {
-        let (mut frames, mut filter, mut out) = (Frames::new(1 << 16), AuthorityFilter::default(), Vec::new());
+        let mut frames = Frames::new(1 << 16);
+        let mut filter = AuthorityFilter::default();
+        let mut out = Vec::new();
         filter.filter(&[0; 24], &mut out);
         let mut messages = Vec::new();
         for chunk in bytes.chunks(size) {

@@ -68,7 +68,8 @@ pub(crate) fn with_receipt<'a>(half: &RecordView<'a>, broker_name: &str) -> Cow<
     if !is_grpc || text.len() + SPARE_BYTES > PROPERTIES_MAX {
         return text;
     }
-    let (queue_offset, position) = (half.queue_offset().0 as i64, half.physical_offset().0 as i64);
+    let queue_offset = half.queue_offset().0 as i64;
+    let position = half.physical_offset().0 as i64;
     let id = find(UNIQ_KEY).filter(|id| id.len() < SPARE_BYTES / 2).unwrap_or_default();
     let handle = TransactionHandle { broker_name, queue_offset, position, id }.to_string();
     properties::edited(&text, &[Edit::SetIfAbsent(TRANSACTION_RECEIPT, &handle)]).into()

@@ -124,7 +124,8 @@ impl<'a> Signed<'a> {
 
     /// Whether `secret` signed it. The comparison takes constant time (SEC-3).
     pub(crate) fn is_by(&self, secret: &Secret) -> bool {
-        let (digits, mut signature) = (self.signature.as_bytes(), [0; SIGNATURE_LEN]);
+        let digits = self.signature.as_bytes();
+        let mut signature = [0; SIGNATURE_LEN];
         let value = |at: usize| char::from(digits[at]).to_digit(16).map(|value| value as u8);
         let mut read =
             |at: usize| value(2 * at).zip(value(2 * at + 1)).map(|(high, low)| signature[at] = high << 4 | low);
@@ -148,7 +149,8 @@ mod tests {
     #[test]
     fn a_signature_is_hmac_sha1_of_the_date_in_either_case() {
         // RFC 2202, case 2.
-        let (secret, text) = (Secret::new("Jefe"), "what do ya want for nothing?");
+        let secret = Secret::new("Jefe");
+        let text = "what do ya want for nothing?";
         let header = "MQv2-HMAC-SHA1 Credential=jefe//Rocketmq, SignedHeaders=x-mq-date-time, \
                       Signature=effcdf6ae5eb2fa2d27416d5f184df9c259A7C79";
         let signed = Signed::of(header, text).unwrap();

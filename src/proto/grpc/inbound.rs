@@ -52,7 +52,8 @@ pub(crate) fn topic_name(name: &str) -> Result<&str, Status> {
 
 /// The name of a group that clients may use.
 pub(crate) fn group(resource: &Option<Resource>) -> Result<&str, Status> {
-    let (name, illegal) = (Resource::name_of(resource), |why| Status::refusal(code::ILLEGAL_CONSUMER_GROUP, why));
+    let name = Resource::name_of(resource);
+    let illegal = |why| Status::refusal(code::ILLEGAL_CONSUMER_GROUP, why);
     if name.len() > GROUP_BYTES_MAX {
         return Err(illegal(format!("a group's name has at most {GROUP_BYTES_MAX} characters")));
     }
@@ -152,9 +153,11 @@ pub(crate) fn message(topic: &str, message: &Message, limits: &Limits) -> Result
     let mut sys_flag = packing;
     if system.message_type == message_type::TRANSACTION {
         mark_half(topic, system, &mut text)?;
-        (kind, sys_flag) = (message_type::TRANSACTION, packing | sys_flag::TRANSACTION_PREPARED);
+        kind = message_type::TRANSACTION;
+        sys_flag = packing | sys_flag::TRANSACTION_PREPARED;
     }
-    let (id, group_hash) = (system.message_id.clone(), group.map(hash::java_hash));
+    let id = system.message_id.clone();
+    let group_hash = group.map(hash::java_hash);
     Ok(Checked { id, kind, group_hash, sys_flag, born, properties: text, body })
 }
 
@@ -216,7 +219,8 @@ fn field_or_property<'a>(field: &'a Option<String>, message: &'a Message, name: 
 /// The property text for all that the application chose.
 fn own_properties(message: &Message, system: &SystemProperties, limits: &Limits) -> Result<String, Status> {
     let &Limits { properties_max, property_bytes_max, group_bytes_max, .. } = limits;
-    let (tag, group) = (system.tag(), field_or_property(&system.message_group, message, SHARDING_KEY));
+    let tag = system.tag();
+    let group = field_or_property(&system.message_group, message, SHARDING_KEY);
     let trace = field_or_property(&system.trace_context, message, TRACE_CONTEXT);
     let own = message.user_properties.iter().flat_map(|(name, value)| [name, value]).chain(&system.keys);
     let bytes = own.map(String::len).sum::<usize>() + tag.len();
@@ -266,7 +270,8 @@ fn own_properties(message: &Message, system: &SystemProperties, limits: &Limits)
 
 /// Which of so many `queues` a message group has: the jump consistent hash that Apache's proxy uses.
 pub(crate) fn queue_of_group(group_hash: i32, queues: usize) -> usize {
-    let (mut state, mut queue) = (i64::from(group_hash) as u64, 0);
+    let mut state = i64::from(group_hash) as u64;
+    let mut queue = 0;
     loop {
         state = state.wrapping_mul(2_862_933_555_777_941_757).wrapping_add(1);
         // Java adds the 1 in 32 bits, which can wrap.

@@ -27,8 +27,12 @@ pub(crate) fn message(topic: &str, record: &RecordView<'_>, body_bytes_max: usiz
         delivery_attempt: Some(record.reconsume_times().saturating_add(1)),
         ..SystemProperties::default()
     };
-    let (text, mut user_properties) = (record.properties(), BTreeMap::new());
-    let (mut is_half, mut is_delayed, mut origin, mut receipt) = (false, false, None, None);
+    let text = record.properties();
+    let mut user_properties = BTreeMap::new();
+    let mut is_half = false;
+    let mut is_delayed = false;
+    let mut origin = None;
+    let mut receipt = None;
     for (name, value) in text.split(VALUE_END).filter_map(|property| property.split_once(NAME_END)) {
         match name {
             UNIQ_KEY => system.message_id = value.to_owned(),
@@ -87,7 +91,8 @@ fn digest(body: &[u8], reader: Language) -> Digest {
 /// Only Java's SDK reads what remoting clients compress, so it is unpacked. A body that cannot be is passed on as GZIP, and the
 /// consumer treats it as corrupt unless it can read it.
 fn body(record: &RecordView<'_>, max: usize) -> (Bytes, i32) {
-    let (flags, stored) = (record.sys_flag(), record.body());
+    let flags = record.sys_flag();
+    let stored = record.body();
     if flags & sys_flag::COMPRESSED == 0 {
         return (Bytes::copy_from_slice(stored), encoding::IDENTITY);
     }

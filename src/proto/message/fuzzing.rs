@@ -20,7 +20,8 @@ pub fn record(bytes: &[u8]) {
 
 fn record_survives(view: &RecordView<'_>) {
     let _ = view.check_property_crc();
-    let (topic, properties) = (view.topic(), view.properties());
+    let topic = view.topic();
+    let properties = view.properties();
     let mut again = Vec::new();
     // Texts that were no UTF-8 may have grown beyond what a record holds.
     let Ok(size) = encode_record(&mut again, &NewRecord::copy_of(view, &topic, &properties)) else { return };

@@ -13,7 +13,8 @@ pub fn extend(hash: i32, text: impl AsRef<[u8]>) -> i32 {
     const PAIRS: u64 = 0x0000_FFFF_0000_FFFF;
     // As if it were ASCII, eight bytes at a time: neighbours are joined to pairs, those to fours, side by side in one word.
     let (words, rest) = text.as_ref().as_chunks::<8>();
-    let (mut of_ascii, mut bits) = (hash, 0);
+    let mut of_ascii = hash;
+    let mut bits = 0;
     for word in words.iter().copied().map(u64::from_be_bytes) {
         let pairs = (word >> 8 & BYTES) * 31 + (word & BYTES);
         let fours = (pairs >> 16 & PAIRS) * 31_u64.pow(2) + (pairs & PAIRS);

@@ -106,7 +106,8 @@ mod tests {
         let v4 = ("10.0.0.5:10911", 0x4000_0400, "0A00000500002A9F0000000040000400");
         let v6 = ("[2001:db8::1]:10911", 0x2000, "20010DB800000000000000000000000100002A9F0000000000002000");
         for (host, at, id) in [v4, v6] {
-            let (host, at) = (host.parse().unwrap(), PhysicalOffset(at));
+            let host = host.parse().unwrap();
+            let at = PhysicalOffset(at);
             assert_eq!(offset_message_id(host, at), id);
             assert_eq!(offset_message_ids(&mut b"old".to_vec(), host, [at; 2].into_iter()), format!("{id},{id}"));
             assert_eq!(parse_offset_message_id(id), Ok((host, at)));

@@ -313,7 +313,8 @@ fn position(separator: char, bytes: &[u8]) -> Option<usize> {
 #[inline(always)]
 fn pair(segment: &str) -> Option<(&str, &str)> {
     let end = position(NAME_END, segment.as_bytes())?;
-    let (name, value) = (&segment[..end], &segment[end + 1..]);
+    let name = &segment[..end];
+    let value = &segment[end + 1..];
     (!name.is_empty() && !value.is_empty()).then_some((name, value))
 }
 
@@ -399,7 +400,8 @@ mod tests {
 
     #[test]
     fn edits_are_made_one_after_another() {
-        let (one, two) = (Edit::Set("A", "1"), Edit::Set("A", "2"));
+        let one = Edit::Set("A", "1");
+        let two = Edit::Set("A", "2");
         let if_absent = Edit::SetIfAbsent("A", "3");
         for (edits, expected) in [
             ([one, two], "A\u{1}2\u{2}"),

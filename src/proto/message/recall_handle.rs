@@ -34,7 +34,8 @@ impl RecallHandle {
         if parts.next() != Some(VERSION) {
             return None;
         }
-        let (topic, broker) = (parts.next()?.to_owned(), parts.next()?.to_owned());
+        let topic = parts.next()?.to_owned();
+        let broker = parts.next()?.to_owned();
         let deliver_at = Millis(parts.next()?.parse().ok()?);
         let unique_key = parts.next()?.to_owned();
         let is_whole = parts.next().is_none() && !topic.is_empty() && !unique_key.is_empty();

@@ -86,7 +86,8 @@ impl Receipt {
 
     /// It has room for a position behind it. `format!` would take three times as long.
     pub(crate) fn text(&self) -> String {
-        let (mut text, mut digits) = (String::with_capacity(80 + self.broker_name.len()), itoa::Buffer::new());
+        let mut text = String::with_capacity(80 + self.broker_name.len());
+        let mut digits = itoa::Buffer::new();
         text.extend([digits.format(self.start), " "]);
         for number in [self.pop_time, self.invisible_ms, self.revive_queue.into(), self.origin as i64] {
             text.extend([digits.format(number), " "]);

@@ -191,7 +191,8 @@ fn fields(bytes: &[u8], total_size: i32, magic: u32, crc: BodyCrc) -> Result<Rec
     let length = rest.length(4, "body")?;
     let body = rest.take(length, "body")?;
     if crc == BodyCrc::Verify && !body.is_empty() {
-        let (stored, computed) = (i32_at(bytes, BODY_CRC_AT) as u32, body_crc(body));
+        let stored = i32_at(bytes, BODY_CRC_AT) as u32;
+        let computed = body_crc(body);
         if stored != computed {
             return Err(RecordError::BodyCrc { stored, computed });
         }

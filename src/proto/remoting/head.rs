@@ -51,7 +51,12 @@ impl<'a> Head<'a> {
 
     fn clear(&mut self) {
         let Self { code, language, version, opaque, flag, remark, ext } = self;
-        (*code, *language, *version, *opaque, *flag, *remark) = (0, Language::Java, 0, 0, 0, None);
+        *code = 0;
+        *language = Language::Java;
+        *version = 0;
+        *opaque = 0;
+        *flag = 0;
+        *remark = None;
         ext.clear();
     }
 

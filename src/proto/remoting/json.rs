@@ -15,7 +15,9 @@ pub(super) const MAX_DEPTH: u32 = 64;
 pub(super) fn read<'a>(header: &'a [u8], head: &mut Head<'a>) -> Result<(), HeadError> {
     let text = std::str::from_utf8(header).map_err(|_| HeadError::NotUtf8)?;
     let mut scanner = Scanner { rest: text, len: text.len() };
-    let (mut code, mut opaque, mut flag) = (Some(0), Some(0), Some(0));
+    let mut code = Some(0);
+    let mut opaque = Some(0);
+    let mut flag = Some(0);
     let mut more = scanner.open(OBJECT)?;
     while more {
         let member = scanner.member()?;
@@ -171,7 +173,8 @@ impl<'a> Scanner<'a> {
         if matches!(bytes, [one, b'"', ..] if !matches!(one, b'"' | b'\\')) {
             return Ok(Text::plain(self.up_to_quote(1)));
         }
-        let (mut end, mut escapes) = (0, 0);
+        let mut end = 0;
+        let mut escapes = 0;
         loop {
             let unclosed = HeadError::NotJson { at: self.len, expected: "a closing quote" };
             end += words::position(&bytes[end..], [b'"', b'\\']).ok_or(unclosed)?;

@@ -171,7 +171,8 @@ mod tests {
             command.ext.extend(fields.iter().rev());
             let signed = command.signed(&Credentials::new("alice", "secret"));
             let (name, value) = fields.iter().nth(changed.index(fields.len())).unwrap();
-            let (mut other_field, mut other_body) = (signed.clone(), signed.clone());
+            let mut other_field = signed.clone();
+            let mut other_body = signed.clone();
             other_field.ext.set(name, &format!("{value}x"));
             other_body.body.push(0);
             for serialization in [Serialization::Json, Serialization::RocketMq] {

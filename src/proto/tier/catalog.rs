@@ -209,7 +209,8 @@ impl Catalog {
                 }
             }
             Change::Restored { is_read_only, paused_until } => {
-                (self.is_read_only, self.paused_until) = (is_read_only, paused_until);
+                self.is_read_only = is_read_only;
+                self.paused_until = paused_until;
             }
             Change::Forget => *self = Catalog::default(),
         }
@@ -227,7 +228,8 @@ impl Catalog {
                 _ => self.replace(name, Some(added)),
             }
         }
-        (self.to, self.cut_at) = (range.to, cut_at);
+        self.to = range.to;
+        self.cut_at = cut_at;
         let packed = self.tails.extract_if(.., |tail| tail.name.tail().end <= range.to);
         self.trash.extend(packed.map(|object| Trash { object, dropped_at: at }));
         self.bytes = range.objects().map(|object| object.len).fold(self.bytes, u64::saturating_add);

@@ -65,7 +65,8 @@ impl Entry {
         } else {
             properties::find(properties, properties::TAGS).map_or(0, hash::tags_code)
         };
-        let (phy_offset, size) = (view.physical_offset().0 as i64, view.total_size() as i32);
+        let phy_offset = view.physical_offset().0 as i64;
+        let size = view.total_size() as i32;
         Entry { phy_offset, size, tags_code, batch: None }
     }
 
@@ -110,7 +111,8 @@ impl BatchPart {
 
 /// Tags code and store time of an ext unit; `None` if its sizes do not fit.
 pub(super) fn decode_ext(head: &[u8; EXT_HEAD_SIZE]) -> Option<(i64, i64)> {
-    let (size, bitmap) = (number(head, 0, 2), number(head, 18, 2));
+    let size = number(head, 0, 2);
+    let bitmap = number(head, 18, 2);
     (size == EXT_HEAD_SIZE as i64 + bitmap).then(|| (number(head, 2, 8), number(head, 10, 8)))
 }
 

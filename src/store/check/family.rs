@@ -47,7 +47,9 @@ impl Family {
                         report.damage(&path, 0, "name or length is not a whole number of entries");
                         return Ok(None);
                     }
-                    (family.base, family.file_len, family.files) = (base, len, 1);
+                    family.base = base;
+                    family.file_len = len;
+                    family.files = 1;
                 }
                 Some(base) if base == family.end() && len == family.file_len => family.files += 1,
                 Some(_) => {

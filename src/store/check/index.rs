@@ -128,7 +128,8 @@ fn check_entry(
     if last.at != entry.phy_offset {
         let mut found = LastRecord { at: entry.phy_offset, hashes: None, stored: Millis(0) };
         if let (Ok(view), true) = (log.record(PhysicalOffset(entry.phy_offset as u64))?, entry.phy_offset >= 0) {
-            let (topic, properties) = (view.topic(), view.properties());
+            let topic = view.topic();
+            let properties = view.properties();
             let record = IndexRecord::of(&view, &topic, &properties);
             // From 5.4.0 on Apache RocketMQ indexes the tag too, as `topic#T#tag`.
             let tag = properties::find(&properties, properties::TAGS).map(|tag| key_hash(&topic, &format!("T#{tag}")));

@@ -103,7 +103,9 @@ impl LogReader {
         on_record: &mut dyn FnMut(&RecordView<'_>, &mut CheckReport) -> io::Result<()>,
     ) -> io::Result<bool> {
         let Segment { base, path, len } = &self.segments[number];
-        let (base, path, len) = (*base, path.clone(), *len);
+        let base = *base;
+        let path = path.clone();
+        let len = *len;
         let mut at = 0;
         while len - at >= BLANK_SIZE as u64 {
             report.log_end = PhysicalOffset(base + at);

@@ -143,7 +143,8 @@ impl QueueChecker {
     }
 
     fn list_queues(&mut self, root: &Path, kind: &str, unit: u64, report: &mut CheckReport) -> io::Result<()> {
-        let (directory, deletions) = (root.join(kind), Ends::read(&*self.disk, root));
+        let directory = root.join(kind);
+        let deletions = Ends::read(&*self.disk, root);
         for topic in
             super::list(&*self.disk, &directory)?.into_iter().filter(|entry| entry.is_dir && !is_trash(&entry.name))
         {
@@ -187,7 +188,8 @@ impl QueueChecker {
         if !matches!(kind, sys_flag::TRANSACTION_NONE | sys_flag::TRANSACTION_COMMIT) {
             return Ok(());
         }
-        let (topic, properties) = (view.topic(), view.properties());
+        let topic = view.topic();
+        let properties = view.properties();
         let entry = Entry::of(view, &topic, &properties, &self.delay_levels);
         let stored = view.store_timestamp().0;
         match self.find(&topic, view.queue_id()) {
@@ -282,7 +284,8 @@ impl QueueChecker {
         match self.tags_code(queue, &found, stored)? {
             Some(code) if code == wanted.tags_code => {}
             Some(code) if is_delayed => {
-                let (is, should) = (code.saturating_sub(stored), wanted.tags_code.saturating_sub(stored));
+                let is = code.saturating_sub(stored);
+                let should = wanted.tags_code.saturating_sub(stored);
                 damage(12, format!("entry {number} has a delay of {is} ms, its delay level {should} ms"));
                 report.other_delays += 1;
             }
@@ -322,7 +325,8 @@ impl QueueChecker {
     /// Entries before the first one met have to be fillers or of records that expired.
     fn check_front(&mut self, queue: usize, report: &mut CheckReport) -> io::Result<()> {
         let state = &self.queues[queue];
-        let (start, end) = (state.start(), state.first.unwrap_or(state.end()));
+        let start = state.start();
+        let end = state.first.unwrap_or(state.end());
         for number in start..end {
             let Some(entry) = self.entry(queue, number)? else { break };
             if entry.is_empty() && self.queues[queue].first.is_none() {

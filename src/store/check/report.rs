@@ -75,7 +75,8 @@ pub struct CheckReport {
 /// A summary, one line per area; the findings are for the caller to list.
 impl fmt::Display for CheckReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (min, end) = (self.log_min.0, self.log_end.0);
+        let min = self.log_min.0;
+        let end = self.log_end.0;
         writeln!(
             f,
             "commit log: {} segments from {min} to {end} with {} records and {} end-of-segment markers",

@@ -132,7 +132,8 @@ impl QueueFiles {
     ) -> Option<BoxFuture<'static, io::Result<()>>> {
         let byte = |number: u64| number * CQ_UNIT_SIZE as u64;
         let base = Some(self.base(byte(from + step))).filter(|base| base + self.file_size <= byte(queue.max().0))?;
-        let (start, end) = (byte(from).saturating_sub(base), (byte(from + 2 * step) - base).min(self.file_size));
+        let start = byte(from).saturating_sub(base);
+        let end = (byte(from + 2 * step) - base).min(self.file_size);
         let mapping = self.open(queue, base, false).ok()?.map(self.file_size).ok()?;
         Some(mapping.load(start as usize, (end - start) as usize))
     }
@@ -216,7 +217,8 @@ impl QueueFiles {
         if self.has_failed_sync() {
             return Err(io::Error::other("an earlier fsync of consume queues failed"));
         }
-        let (mut syncs, mut result) = (FuturesUnordered::new(), Ok(()));
+        let mut syncs = FuturesUnordered::new();
+        let mut result = Ok(());
         let syncs_max = self.open.syncs_max();
         // Syncs that wait together share the journal's commits: thousands of files one after the other take seconds.
         for ((_, base), (topic, id)) in &taken.files {

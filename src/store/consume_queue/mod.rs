@@ -323,7 +323,8 @@ impl ConsumeQueue {
 
 impl std::fmt::Debug for ConsumeQueue {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (min, max) = (self.min().0, self.max().0);
+        let min = self.min().0;
+        let max = self.max().0;
         write!(f, "ConsumeQueue({}/{} {min}..{max})", self.topic, self.id)
     }
 }

@@ -41,7 +41,8 @@ impl Tail {
     pub(super) fn push(&mut self, at: u64, entry: &QueueEntry) {
         if self.bytes.is_empty() && self.first_file.is_none() {
             // The first entry of a queue without files may have any number.
-            (self.first, self.written) = (at, at);
+            self.first = at;
+            self.written = at;
         }
         assert_eq!(self.next(), at, "entries are added in order");
         self.bytes.extend_from_slice(&entry.encode());

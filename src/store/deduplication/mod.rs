@@ -161,8 +161,10 @@ impl Deduplication {
     /// Remembers what an item has become.
     pub(super) fn remember(&mut self, item: &AppendItem, stored: &Stored) {
         let Some(send) = item.unique else { return };
-        let (queue, len) = (Arc::clone(&item.queue), item.len as u32);
-        let (offset, physical) = (stored.queue_offset, stored.physical);
+        let queue = Arc::clone(&item.queue);
+        let len = item.len as u32;
+        let offset = stored.queue_offset;
+        let physical = stored.physical;
         self.push(Entry { send, queue, offset, physical, len, stored: stored.store_time });
     }
 

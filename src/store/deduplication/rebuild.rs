@@ -79,7 +79,8 @@ impl Newest {
         let found = store.offset_by_time(queue, since, Boundary::Lower)?;
         let end = queue.next();
         let mut next = found.0.max(end.saturating_sub(self.max as u64));
-        let (mut entries, mut bytes) = (Vec::new(), Vec::new());
+        let mut entries = Vec::new();
+        let mut bytes = Vec::new();
         while next < end {
             entries.clear();
             store.entries_unconfirmed_too(queue, QueueOffset(next), BLOCK, &mut entries)?;
@@ -91,7 +92,9 @@ impl Newest {
                     read => read?,
                 }
                 if let Some((send, stored)) = unique_send(&bytes, window_ms) {
-                    let (queue, len, physical) = (Arc::clone(queue), bytes.len() as u32, entry.physical);
+                    let queue = Arc::clone(queue);
+                    let len = bytes.len() as u32;
+                    let physical = entry.physical;
                     self.add(Entry { send, queue, offset, physical, len, stored });
                 }
             }
@@ -139,7 +142,8 @@ impl Ord for Found {
 /// producer was asked, a timed one that was put again, and what takes one back.
 fn unique_send(bytes: &[u8], window_ms: &impl Fn(&str) -> i64) -> Option<(UniqueSend, Millis)> {
     let Ok(Parsed::Record(message)) = record::parse(bytes, BodyCrc::Trust) else { return None };
-    let (topic, text) = (message.topic(), message.properties());
+    let topic = message.topic();
+    let text = message.properties();
     let property = |name| properties::find(&text, name);
     let key = property(properties::UNIQ_KEY)?;
     if message.reconsume_times() > 0 {

@@ -211,7 +211,8 @@ impl IndexFile {
 
 /// Reads and checks the header of a file of the configured geometry.
 pub(super) fn read_header(file: &dyn File, geometry: IndexGeometry) -> Result<IndexHeader, IndexFileError> {
-    let (len, expected) = (file.len()?, geometry.file_len());
+    let len = file.len()?;
+    let expected = geometry.file_len();
     if len != expected {
         return Err(IndexFileError::Length { len, expected });
     }

@@ -28,7 +28,8 @@ pub struct IndexRecord<'a> {
 impl<'a> IndexRecord<'a> {
     /// What the index needs of `view`, whose topic and properties the caller has as text already.
     pub fn of(view: &RecordView<'_>, topic: &'a str, properties: &'a str) -> IndexRecord<'a> {
-        let (mut unique_key, mut keys) = (None, None);
+        let mut unique_key = None;
+        let mut keys = None;
         for (name, value) in properties::iterate(properties) {
             match name {
                 properties::UNIQ_KEY => unique_key = Some(value),

@@ -78,7 +78,8 @@ impl IndexService {
         &self,
         report: &mut IndexLoadReport,
     ) -> io::Result<(Vec<(String, IndexHeader)>, Vec<(String, String)>)> {
-        let (mut good, mut unusable) = (Vec::new(), Vec::new());
+        let mut good = Vec::new();
+        let mut unusable = Vec::new();
         let entries = match self.disk.read_dir(&self.options.directory) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             entries => entries?,

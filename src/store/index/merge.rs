@@ -112,7 +112,8 @@ impl Merge {
     /// Reads the next stretch of slots, hooks its entries in and writes it back.
     fn merge_stretch(&mut self, file: &dyn File, geometry: IndexGeometry, entries: &mut [u8]) -> io::Result<()> {
         let places = &self.order[self.next_stretch()];
-        let (start, end) = (places[0].slot(), places[places.len() - 1].slot());
+        let start = places[0].slot();
+        let end = places[places.len() - 1].slot();
         let at = geometry.slot_at(start);
         self.slots.resize((end - start + 1) as usize * SLOT_SIZE, 0);
         if file.read_at(at, &mut self.slots)? < self.slots.len() {

@@ -185,7 +185,8 @@ impl IndexService {
     /// as the log it derives from.
     pub fn sync_finished(&self) -> BoxFuture<'static, Result<Option<Millis>, IndexError>> {
         let finished = std::mem::take(&mut self.lock().unsynced);
-        let (disk, failed) = (self.disk.clone(), self.sync_failed.clone());
+        let disk = self.disk.clone();
+        let failed = self.sync_failed.clone();
         let directory = self.options.directory.clone();
         Box::pin(async move {
             if finished.is_empty() || failed.load(Ordering::Relaxed) {

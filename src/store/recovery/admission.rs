@@ -31,7 +31,8 @@ pub(crate) enum LogOwner {
 
 /// Refuses a folder that cannot be served whole. Reads only.
 pub(super) fn check(disk: &Arc<dyn Disk>, options: &StoreOptions, owner: LogOwner) -> Result<(), OpenError> {
-    let (root, directory) = (&options.root, &options.commit_log_dir);
+    let root = &options.root;
+    let directory = &options.commit_log_dir;
     unserved::check(disk, root, directory)?;
     let log_limit = segments::survey(&**disk, options)?.last().map(|base| base + options.segment_size);
     let is_ours = last_used_by_metaq(&**disk, root).is_some();
@@ -90,7 +91,8 @@ fn has_offsets(disk: &Arc<dyn Disk>, root: &Path) -> bool {
 /// Where the newest record ends that the first `queues_max` queues point to. Their files have to be of the configured size.
 fn queues_end(disk: &dyn Disk, options: &StoreOptions, queues_max: usize) -> Result<u64, OpenError> {
     let queues = paths::consume_queue_dir(&options.root);
-    let (mut end, mut seen) = (0, 0);
+    let mut end = 0;
+    let mut seen = 0;
     for topic in list(disk, &queues)?.iter().filter(|entry| entry.is_dir) {
         let topic = queues.join(&topic.name);
         for queue in list(disk, &topic)?.iter().filter(|entry| entry.is_dir && entry.name.parse::<i32>().is_ok()) {
@@ -113,9 +115,12 @@ fn queues_end(disk: &dyn Disk, options: &StoreOptions, queues_max: usize) -> Res
 /// The last entry of a queue's file. Recovery reports a file that cannot be read.
 fn last_entry(disk: &dyn Disk, path: &Path) -> Option<QueueEntry> {
     let file = disk.open(path, OpenMode::Read).ok()?;
-    let (mut low, mut high, mut last) = (0, file.len().ok()? / CQ_UNIT_SIZE as u64, None);
+    let mut low = 0;
+    let mut high = file.len().ok()? / CQ_UNIT_SIZE as u64;
+    let mut last = None;
     while low < high {
-        let (middle, mut bytes) = (low + (high - low) / 2, [0; CQ_UNIT_SIZE]);
+        let middle = low + (high - low) / 2;
+        let mut bytes = [0; CQ_UNIT_SIZE];
         file.read_at(middle * CQ_UNIT_SIZE as u64, &mut bytes).ok()?;
         match QueueEntry::decode(&bytes) {
             Some(entry) => (low, last) = (middle + 1, Some(entry)),

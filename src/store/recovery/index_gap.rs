@@ -14,7 +14,8 @@ const RECORDS_MAX: usize = 16;
 /// Where the first file begins that has records with keys before it which no file has. `spans` are the starts of each file's
 /// first and last record, oldest first. What cannot be read shows no gap.
 pub(super) fn first(segments: &Segments, spans: &[(PhysicalOffset, PhysicalOffset)]) -> Option<PhysicalOffset> {
-    let (log_min, mut scanner) = (segments.first()?.base(), Scanner::new(segments).record_by_record());
+    let log_min = segments.first()?.base();
+    let mut scanner = Scanner::new(segments).record_by_record();
     let indexed = std::iter::once(None).chain(spans.iter().map(|(_, last)| Some(last.0).filter(|at| *at >= log_min)));
     spans.iter().zip(indexed).find_map(|((begin, _), indexed)| {
         let from = indexed.map_or(Some(log_min), |last| scanner.behind(last).ok()?)?;

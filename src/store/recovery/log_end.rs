@@ -57,7 +57,8 @@ pub(super) fn read(
             }
             Stop::Bad { at, bad } => match resume(recovery, plan, at, &bad)? {
                 Some(resumed) => {
-                    let (at, resumed) = (PhysicalOffset(at), PhysicalOffset(resumed));
+                    let at = PhysicalOffset(at);
+                    let resumed = PhysicalOffset(resumed);
                     repairs.push(Repair::Damage { at, resumed, what: bad.to_string() });
                     end.at = resumed.0;
                 }

@@ -101,7 +101,8 @@ impl Recovery<'_> {
             },
         };
         let plan = decide(&facts);
-        let (mut repairs, mut unwritten) = (Vec::new(), Vec::new());
+        let mut repairs = Vec::new();
+        let mut unwritten = Vec::new();
         let end = log_end::read(self, &plan, &mut replays, &mut repairs).map_err(io())?;
         assert!(log_min <= end.at && end.at <= log_limit, "the log ends within its files");
         let incomplete = table.is_some() && replays.iter_mut().any(|replay| replay.lacks_entries());
@@ -111,7 +112,8 @@ impl Recovery<'_> {
                 replays.iter_mut().try_for_each(|replay| replay.drop_unvouched(&self.files, log_min)).map_err(io())?;
             }
             for replay in replays.into_iter() {
-                let (queue, was) = (Arc::clone(&replay.queue), replay.was);
+                let queue = Arc::clone(&replay.queue);
+                let was = replay.was;
                 let finished = replay.finish(&self.files, log_min.min(end.at), end.at).map_err(io())?;
                 if was > queue.next() && self.env.canary(Canary::QueuesAheadOfLog) {
                     queue.set_next(was);

@@ -103,12 +103,15 @@ impl QueueReplay {
             }
         }
         self.extent = extent;
-        (self.was, self.known, self.floor) = (extent.next, true, extent.next);
+        self.was = extent.next;
+        self.known = true;
+        self.floor = extent.next;
         self.skip_below = log.end;
         let Some(newest) = extent.next.checked_sub(1) else { return Ok(true) };
         if extent.min == extent.next && extent.last_end == 0 && self.bases.is_empty() {
             // A slave's queue that never had its files. Its first record says where it begins; without one the table does.
-            (self.extent, self.known) = (QueueExtent::default(), false);
+            self.extent = QueueExtent::default();
+            self.known = false;
             return Ok(true);
         }
         let wanted = files.base(extent.min.min(newest) * UNIT)..=files.base(newest * UNIT);
@@ -140,7 +143,10 @@ impl QueueReplay {
         min: Option<u64>,
         is_right: &mut dyn FnMut(u64, &QueueEntry) -> io::Result<bool>,
     ) -> io::Result<u64> {
-        (self.extent, self.known, self.skip_below, self.was) = (QueueExtent::default(), false, 0, 0);
+        self.extent = QueueExtent::default();
+        self.known = false;
+        self.skip_below = 0;
+        self.was = 0;
         let Some((first, end)) = self.valid_range(files, true)? else { return Ok(0) };
         let Some(last) = self.last_record(files, first, end)? else { return Ok(0) };
         // The names of the first files are gone: what they held lies in the log.
@@ -151,7 +157,8 @@ impl QueueReplay {
             return Ok(0);
         }
         self.extent = QueueExtent { min: first, next: end, last_end: last.end().0 };
-        (self.was, self.known) = (end, true);
+        self.was = end;
+        self.known = true;
         self.skip_below = last.end().0;
         Ok(self.skip_below)
     }
@@ -163,7 +170,9 @@ impl QueueReplay {
             self.extent = QueueExtent { min: first, next: end, last_end: 0 };
             self.was = end;
         }
-        (self.known, self.skip_below, self.touched) = (false, log_min, true);
+        self.known = false;
+        self.skip_below = log_min;
+        self.touched = true;
         Ok(())
     }
 
@@ -206,7 +215,9 @@ impl QueueReplay {
 
     /// A record whose number cannot be right.
     fn leave_out(&mut self, found: u64, entry: &QueueEntry) {
-        let (queue, at, next) = (self.name(), entry.physical, self.extent.next);
+        let queue = self.name();
+        let at = entry.physical;
+        let next = self.extent.next;
         self.repairs.push(Repair::ImpossibleOffset { queue, at, next, found });
     }
 
@@ -263,7 +274,8 @@ impl QueueReplay {
         self.write_piece(files)?;
         if !self.known {
             // No record of it is left in the log; its entries keep the numbers going.
-            let (min, next) = (self.extent.min, self.extent.next);
+            let min = self.extent.min;
+            let next = self.extent.next;
             self.extent.last_end = self.last_record(files, min, next)?.map_or(0, |last| last.end().0);
         }
         if self.extent.last_end > log_end {
@@ -293,7 +305,8 @@ impl QueueReplay {
             self.extent.min = self.first_at_or_above(files, log_min)?;
         }
         self.remove_strays(files)?;
-        let (queue, was) = (self.name(), self.was);
+        let queue = self.name();
+        let was = self.was;
         if self.replaced > 0 {
             self.repairs.push(Repair::EntriesReplaced { queue: queue.clone(), count: self.replaced });
         }
@@ -337,7 +350,8 @@ impl QueueReplay {
             self.extent.next = if min > number { 0 } else { next };
             self.start_at(files, number)?;
         }
-        (self.extent.min, self.extent.next) = (number, number);
+        self.extent.min = number;
+        self.extent.next = number;
         Ok(())
     }
 
@@ -418,7 +432,8 @@ impl QueueReplay {
                 written => written?,
             }
         }
-        let (first, last) = (files.base(at), files.base(at + self.piece.len() as u64 - 1));
+        let first = files.base(at);
+        let last = files.base(at + self.piece.len() as u64 - 1);
         for base in (first..=last).step_by(files.file_size() as usize) {
             self.note_file(base);
             files.note_unknown(&self.queue, base);

@@ -15,7 +15,8 @@ use crate::store::segment::Segment;
 /// Where the segments begin, without empty files at the end. Reads only. Anything that does not belong into the directory
 /// is an error, as it is for RocketMQ: guessing could lose messages. The last segment may be too short.
 pub(super) fn survey(disk: &dyn Disk, options: &StoreOptions) -> Result<Vec<u64>, OpenError> {
-    let (directory, size) = (&options.commit_log_dir, options.segment_size);
+    let directory = &options.commit_log_dir;
+    let size = options.segment_size;
     let path = |base: u64| directory.join(paths::file_name(base));
     let mut files = Vec::new();
     for base in file_bases(disk, directory)? {
@@ -37,7 +38,8 @@ pub(super) fn survey(disk: &dyn Disk, options: &StoreOptions) -> Result<Vec<u64>
 
 /// Refuses the segment at `base` unless it has the configured length.
 pub(super) fn check_len(disk: &dyn Disk, options: &StoreOptions, base: u64) -> Result<(), OpenError> {
-    let (path, size) = (options.commit_log_dir.join(paths::file_name(base)), options.segment_size);
+    let path = options.commit_log_dir.join(paths::file_name(base));
+    let size = options.segment_size;
     match disk.metadata(&path).map_err(OpenError::io("inspect", &path))?.len {
         len if len == size => Ok(()),
         len => {

@@ -130,7 +130,8 @@ impl Search<'_> {
         }
         self.database(self.root.join("kvStore"), "the state of POP consumers (popConsumerKVServiceEnable)", POP)?;
         // This database may hold an index only, which metaq builds from the log.
-        let (path, queues) = (self.root.join("rocksdbstore"), paths::consume_queue_dir(self.root));
+        let path = self.root.join("rocksdbstore");
+        let queues = paths::consume_queue_dir(self.root);
         if self.disk.exists(&path) {
             for (topic, what) in [
                 (ROCKSDB_HALF_TOPIC, "transactions in RocksDB (transRocksDBEnable)"),
@@ -179,8 +180,10 @@ impl Search<'_> {
 
         let config = paths::config_dir(self.root);
         let written = |path: &Path| self.disk.metadata(path).ok().map(|file| file.modified);
-        let (tiered, mappings) = (config.join("tieredStoreMetadata.json"), config.join("topicQueueMapping.json"));
-        let (tiered_written, mappings_written) = (written(&tiered), written(&mappings));
+        let tiered = config.join("tieredStoreMetadata.json");
+        let mappings = config.join("topicQueueMapping.json");
+        let tiered_written = written(&tiered);
+        let mappings_written = written(&mappings);
         self.add(tiered, tiered_written, "the metadata of tiered storage (messageStorePlugIn)", TIERED);
         if mappings_written.is_some() {
             // A file that cannot be read names no topic.

@@ -151,7 +151,8 @@ impl RetentionPolicy {
     /// if it stays below the limit with two more segments, and with 2% more.
     pub(crate) fn fitness(&self, partitions: [Option<Space>; 2], segment_size: u64) -> Fitness {
         let fitness = |space: Space| {
-            let (used, margin) = (self.counted_percent(space)?, (2 * segment_size).max(space.total / 50));
+            let used = self.counted_percent(space)?;
+            let margin = (2 * segment_size).max(space.total / 50);
             Some(if used > self.warning_percent {
                 Fitness::Refusing
             } else if used > self.resume_percent() {

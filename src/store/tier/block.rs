@@ -36,7 +36,8 @@ impl From<SnapshotError> for Flaw {
 
 /// Appends the block of `content`.
 pub(super) fn seal(content: &[u8], out: &mut Vec<u8>) {
-    let (start, data) = (out.len(), lz4_flex::block::compress(content));
+    let start = out.len();
+    let data = lz4_flex::block::compress(content);
     out.extend_from_slice(&(data.len() as u32).to_be_bytes());
     out.extend_from_slice(&(content.len() as u32).to_be_bytes());
     out.extend_from_slice(&data);
@@ -47,7 +48,8 @@ pub(super) fn seal(content: &[u8], out: &mut Vec<u8>) {
 pub(super) fn unseal(bytes: &mut &[u8]) -> Result<Vec<u8>, Flaw> {
     const SHORT: Flaw = Flaw::Corrupt("a block is cut off");
     let [a, b, c, d, e, f, g, h] = *bytes.first_chunk::<HEAD_LEN>().ok_or(SHORT)?;
-    let (stored, len) = (u32::from_be_bytes([a, b, c, d]) as usize, u32::from_be_bytes([e, f, g, h]) as usize);
+    let stored = u32::from_be_bytes([a, b, c, d]) as usize;
+    let len = u32::from_be_bytes([e, f, g, h]) as usize;
     let (covered, rest) = bytes.split_at_checked(HEAD_LEN + stored).ok_or(SHORT)?;
     let (checksum, rest) = rest.split_first_chunk::<CRC_LEN>().ok_or(SHORT)?;
     if crc32fast::hash(covered).to_be_bytes() != *checksum {

@@ -75,7 +75,8 @@ impl Cache {
     pub(crate) fn insert(&mut self, key: Key, value: Value) {
         self.remove(key);
         let size = value.size() + ENTRY_BYTES;
-        let (mut over, mut unused) = ((self.bytes + size).saturating_sub(self.bytes_max), Vec::new());
+        let mut over = (self.bytes + size).saturating_sub(self.bytes_max);
+        let mut unused = Vec::new();
         for key in self.by_use.values() {
             match &self.entries[key] {
                 _ if over == 0 => break,
@@ -87,7 +88,8 @@ impl Cache {
             }
         }
         unused.into_iter().for_each(|key| self.remove(key));
-        (self.uses, self.bytes) = (self.uses + 1, self.bytes + size);
+        self.uses += 1;
+        self.bytes += size;
         self.entries.insert(key, (value, size, self.uses));
         self.by_use.insert(self.uses, key);
     }

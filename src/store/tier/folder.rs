@@ -28,7 +28,8 @@ impl Folder {
     }
 
     fn run<T: Send + 'static, F: Future<Output = io::Result<T>> + Send + 'static>(&self, work: F) -> BucketCall<'_, T> {
-        let (disk, root) = (Arc::clone(&self.env.disk), self.root.clone());
+        let disk = Arc::clone(&self.env.disk);
+        let root = self.root.clone();
         Box::pin(offload(&*self.env.disk, async move {
             if !disk.exists(&root) {
                 return Err(BucketError::Refused(format!("the folder {} does not exist", root.display())));
@@ -47,7 +48,8 @@ impl Folder {
 
 impl Bucket for Folder {
     fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BucketCall<'a, ()> {
-        let ((disk, path), folders) = (self.place(name), name.matches('/').count() + 1);
+        let (disk, path) = self.place(name);
+        let folders = name.matches('/').count() + 1;
         // An attempt that has timed out may still be writing.
         let unfinished = path.with_extension(format!("{:x}.{UNFINISHED}", self.env.rng.next_u64()));
         self.run(async move {
@@ -89,7 +91,8 @@ impl Bucket for Folder {
     }
 
     fn list<'a>(&'a self, prefix: &'a str, _: Option<String>) -> BucketCall<'a, (Vec<Listed>, Option<String>)> {
-        let ((disk, path), prefix) = (self.place(prefix), prefix.to_owned());
+        let (disk, path) = self.place(prefix);
+        let prefix = prefix.to_owned();
         self.run(async move {
             let mut all = Vec::new();
             walk(&*disk, &path, &prefix, &mut all)?;
@@ -104,7 +107,8 @@ fn walk(disk: &dyn Disk, folder: &Path, prefix: &str, all: &mut Vec<Listed>) -> 
         entries => entries?,
     };
     for entry in entries {
-        let (path, name) = (folder.join(&entry.name), format!("{prefix}{}", entry.name));
+        let path = folder.join(&entry.name);
+        let name = format!("{prefix}{}", entry.name);
         if entry.is_dir && prefix.matches('/').count() < DEPTH_MAX {
             walk(disk, &path, &format!("{name}/"), all)?;
         } else if let (false, Ok(file)) = (entry.is_dir, disk.metadata(&path)) {

@@ -58,12 +58,14 @@ impl Follower {
             *self = Follower { next: queue.min().0, ..Follower::default() };
             store.tier.change(|view| *view = Default::default());
         }
-        let (end, mut bytes) = (if is_master { queue.stored_end() } else { queue.max() }, Vec::new());
+        let end = if is_master { queue.stored_end() } else { queue.max() };
+        let mut bytes = Vec::new();
         while self.next < end.0 {
             let read = read(store, &queue, self.next, &mut bytes)?;
             if let Err(flaw) = read.and_then(|at| self.on_record(store, at, &bytes)) {
                 self.standing = Standing::Broken(format!("record {} of the catalog cannot be used: {flaw}", self.next));
-                (self.part_count, self.hold) = (0, 0);
+                self.part_count = 0;
+                self.hold = 0;
                 self.holds.clear();
             }
             self.next += 1;
@@ -152,7 +154,8 @@ impl Follower {
 
     fn on_record(&mut self, store: &Store, at: u64, bytes: &[u8]) -> Result<(), Flaw> {
         let Ok(Parsed::Record(record)) = parse(bytes, BodyCrc::Trust) else { return Ok(()) };
-        let (part, end) = (Part::decode(record.body())?, at + bytes.len() as u64);
+        let part = Part::decode(record.body())?;
+        let end = at + bytes.len() as u64;
         self.id = Some(part.id);
         if !self.follows_own(store, at) {
             self.own_row.start = at;
@@ -160,7 +163,9 @@ impl Follower {
         self.own_row.end = end;
         if part.number == 0 {
             // What was begun before was never finished.
-            (self.parts, self.part_count, self.parts_at) = (Vec::new(), 0, at);
+            self.parts = Vec::new();
+            self.part_count = 0;
+            self.parts_at = at;
         } else if part.number != self.part_count {
             // Its first parts have expired.
             return Ok(());

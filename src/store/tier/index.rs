@@ -83,7 +83,8 @@ impl Head {
 
     /// The head of a whole index, with the lengths of the index, and all its queues.
     pub(crate) fn decode_all(bytes: &[u8], from: u64, run: u64) -> Result<(LogRange, Vec<QueueIndex>), Flaw> {
-        let (Head { range, queue_pages, .. }, mut pages) = (Head::decode(bytes, from, run)?, bytes);
+        let Head { range, queue_pages, .. } = Head::decode(bytes, from, run)?;
+        let mut pages = bytes;
         super::block::unseal(&mut pages)?;
         let mut queues = Vec::new();
         let mut read_to = 0;
@@ -140,7 +141,8 @@ pub(super) fn encode(
     records: impl Iterator<Item = (u64, u32)>,
 ) -> Result<(Vec<u8>, u32), SnapshotError> {
     let mut head = Head { range: range.clone(), queue_pages: Vec::new(), position_pages: Vec::new() };
-    let (mut pages, mut size) = (Vec::new(), 0);
+    let mut pages = Vec::new();
+    let mut size = 0;
     let is_full = |queue: &QueueIndex| {
         size += queue.size();
         size >= PAGE_BYTES && std::mem::take(&mut size) > 0
@@ -150,7 +152,10 @@ pub(super) fn encode(
     }
     let mut records = records.peekable();
     while let Some(&(first, _)) = records.peek() {
-        let (mut page, mut known, mut last, mut size) = (PositionPage::default(), BTreeMap::new(), first, 0);
+        let mut page = PositionPage::default();
+        let mut known = BTreeMap::new();
+        let mut last = first;
+        let mut size = 0;
         while let Some((position, block)) = records.next_if(|_| size < PAGE_BYTES) {
             let number = *known.entry(block).or_insert_with(|| {
                 let (queue, entry) = &blocks[block as usize];

@@ -33,7 +33,8 @@ impl Part<'_> {
             let (id, rest) = <[u8]>::split_first_chunk(rest)?;
             let (number, rest) = rest.split_first_chunk()?;
             let (count, bytes) = rest.split_first_chunk()?;
-            let (number, count) = (u32::from_be_bytes(*number), u32::from_be_bytes(*count));
+            let number = u32::from_be_bytes(*number);
+            let count = u32::from_be_bytes(*count);
             Some(Part { id: u64::from_be_bytes(*id), number, count, bytes })
         };
         match body.split_first() {
@@ -62,7 +63,8 @@ pub(crate) fn batches(
     id: u64,
     change: &Change,
 ) -> Result<Vec<AppendBatch>, TierError> {
-    let (bytes, queue) = (snapshot::encode(CHANGE, change)?, store.queue_or_create(system::TIER_TOPIC, 0)?);
+    let bytes = snapshot::encode(CHANGE, change)?;
+    let queue = store.queue_or_create(system::TIER_TOPIC, 0)?;
     let parts: Vec<_> =
         (0u32..).zip(bytes.chunks(PART_BYTES_MAX.min(store.options.segment_size / 4) as usize)).collect();
     let count = (parts.len() as u32).to_be_bytes();

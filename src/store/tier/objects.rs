@@ -107,7 +107,8 @@ impl Objects {
     }
 
     pub(crate) async fn put(&self, name: Name, bytes: Bytes) -> Result<Object, TierError> {
-        let (key, len) = (self.key(name), bytes.len() as u64);
+        let key = self.key(name);
+        let len = bytes.len() as u64;
         self.repeat(|| self.call("write", &key, len, self.bucket.put(&key, bytes.clone()))).await?;
         self.traffic[WRITTEN].fetch_add(len, Ordering::Relaxed);
         Ok(Object { name, len })
@@ -120,7 +121,8 @@ impl Objects {
         part: Range<u64>,
         decode: impl Fn(Bytes) -> Result<T, Flaw> + Clone + Send + Sync + 'static,
     ) -> Result<T, TierError> {
-        let (key, len) = (self.key(name), part.end.saturating_sub(part.start));
+        let key = self.key(name);
+        let len = part.end.saturating_sub(part.start);
         let flawed = |flaw| TierError::Flawed { object: key.clone(), flaw };
         if !(1..=OBJECT_BYTES_MAX).contains(&len) {
             return Err(flawed(Flaw::Corrupt("its length is impossible")));
@@ -144,7 +146,9 @@ impl Objects {
 
     /// The objects below `folder`, which is empty or ends in `/`, sorted by their relative names.
     pub(crate) async fn list(&self, folder: &str) -> Result<Vec<Listed>, TierError> {
-        let (prefix, mut all, mut token) = (format!("{}{folder}", self.prefix), Vec::new(), None::<String>);
+        let prefix = format!("{}{folder}", self.prefix);
+        let mut all = Vec::new();
+        let mut token = None::<String>;
         let mut pages = 0;
         loop {
             let (page, next) =

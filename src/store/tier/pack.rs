@@ -76,23 +76,24 @@ impl Packer {
             }
         }
         queues.sort_by_key(|planned| planned.class);
-        let (blocks, records, content) = Default::default();
         Ok(Packer {
             store: Arc::clone(store),
             segment,
             range,
             queues: queues.into(),
-            blocks,
-            records,
+            blocks: Default::default(),
+            records: Default::default(),
             rest: None,
-            content,
+            content: Default::default(),
         })
     }
 
     /// `None` once all packs are made.
     pub(crate) fn next_pack(&mut self) -> Result<Option<(Name, Bytes)>, TierError> {
-        let (mapping, limit) = (self.cached_mapping(), self.size(PACK_BYTES, 4));
-        let (mut pack, number) = (Vec::with_capacity(limit + limit / 4), self.range.packs.len() as u16);
+        let mapping = self.cached_mapping();
+        let limit = self.size(PACK_BYTES, 4);
+        let mut pack = Vec::with_capacity(limit + limit / 4);
+        let number = self.range.packs.len() as u16;
         let mut class = None;
         while let Some(planned) = self.queues.front().filter(|it| class.is_none_or(|class| class == it.class)) {
             let its_class = planned.class;
@@ -144,7 +145,8 @@ impl Packer {
 
     /// The segment's mapping, unless reading the range there would go to the device, where a bad sector kills the process.
     fn cached_mapping(&self) -> Option<Arc<dyn Mapping>> {
-        let (at, len) = (self.range.from - self.segment.base(), self.range.to - self.range.from);
+        let at = self.range.from - self.segment.base();
+        let len = self.range.to - self.range.from;
         let mapping = self.segment.mapping().ok().filter(|it| it.cached_len(at as usize, len as usize) == len as usize);
         if let (None, Ok(file)) = (mapping, self.segment.file()) {
             file.prefetch(at, len);
@@ -155,8 +157,10 @@ impl Packer {
     /// Appends the next block of the first queue, if that has a record left.
     fn add_block(&mut self, mapping: Option<&dyn Mapping>, number: u16, pack: &mut Vec<u8>) -> Result<(), StoreError> {
         let Some(mut planned) = self.queues.pop_front() else { return Ok(()) };
-        let (queue, limit) = (Arc::clone(&planned.queue), self.size(BLOCK_BYTES, 16));
-        let (mut entries, mut block) = (EntryBlock::default(), None::<BlockEntry>);
+        let queue = Arc::clone(&planned.queue);
+        let limit = self.size(BLOCK_BYTES, 16);
+        let mut entries = EntryBlock::default();
+        let mut block = None::<BlockEntry>;
         self.content.clear();
         'block: while !planned.offsets.is_empty() {
             match read_entries(&self.store, &queue, planned.offsets.clone(), &mut entries) {
@@ -170,14 +174,16 @@ impl Packer {
                 let offset = planned.offsets.start;
                 planned.offsets.start += 1;
                 let Some(newest) = self.add_record(mapping, &queue, offset, &entry)? else { continue };
-                let (position, place) = (entry.physical.0, Place { at: pack.len() as u32, len: 0 });
+                let position = entry.physical.0;
+                let place = Place { at: pack.len() as u32, len: 0 };
                 let first = BlockEntry { first: offset, end: 0, position, newest, content_len: 0, pack: number, place };
                 block = Some(BlockEntry { end: offset + 1, newest, ..block.unwrap_or(first) });
             }
         }
         if let Some(mut block) = block {
             seal(&self.content, pack);
-            (block.content_len, block.place.len) = (self.content.len() as u32, pack.len() as u32 - block.place.at);
+            block.content_len = self.content.len() as u32;
+            block.place.len = pack.len() as u32 - block.place.at;
             self.blocks.push(((Arc::clone(queue.topic()), queue.id()), block));
         }
         if !planned.offsets.is_empty() {
@@ -194,7 +200,9 @@ impl Packer {
         offset: u64,
         entry: &QueueEntry,
     ) -> Result<Option<Millis>, StoreError> {
-        let (at, len, start) = (entry.physical.0, entry.size as usize, self.content.len());
+        let at = entry.physical.0;
+        let len = entry.size as usize;
+        let start = self.content.len();
         if entry.is_filler() || at < self.range.from || entry.end().0 > self.range.to {
             return Ok(None);
         }
@@ -222,7 +230,8 @@ impl Packer {
         let limit = self.size(BLOCK_BYTES, 16);
         let rest = self.rest.get_or_insert_with(|| {
             self.records.sort_unstable_by_key(|record| record.at);
-            let (from, mut covered) = (self.range.from, self.range.from);
+            let from = self.range.from;
+            let mut covered = self.range.from;
             let records = self.records.iter().map(|it| (from + u64::from(it.at), u64::from(it.size)));
             let gaps =
                 records.chain([(self.range.to, 0)]).map(|(at, size)| std::mem::replace(&mut covered, at + size)..at);
@@ -260,7 +269,8 @@ impl Added {
 pub(crate) fn tail(store: &Store, wanted: Range<u64>, run: u64) -> Result<(Name, Bytes), TierError> {
     let segment = segment_at(store, wanted.start)?;
     let to = wanted.end.min(segment.end()).min(wanted.start + PACK_BYTES);
-    let (mut bytes, mut content) = (Vec::new(), Vec::new());
+    let mut bytes = Vec::new();
+    let mut content = Vec::new();
     for at in (wanted.start..to).step_by(BLOCK_BYTES as usize) {
         let len = (to - at).min(BLOCK_BYTES) as usize;
         content.clear();

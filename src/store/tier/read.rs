@@ -29,12 +29,16 @@ impl Block {
     /// Checks that `bytes` are the block that the index has named.
     pub(crate) fn decode(mut bytes: &[u8], (topic, id): &QueueName, entry: &BlockEntry) -> Result<Block, Flaw> {
         const OTHER: Flaw = Flaw::Corrupt("a block is not the one that the index names");
-        let (bytes, mut entries, mut start) = (unseal(&mut bytes)?, Vec::new(), 0);
+        let bytes = unseal(&mut bytes)?;
+        let mut entries = Vec::new();
+        let mut start = 0;
         for record in record::iterate(&bytes, BodyCrc::Trust) {
             let is_own = |it: &RecordView<'_>| it.topic_bytes() == topic.as_bytes() && it.queue_id() as u32 == *id;
             let record = record.ok().filter(is_own).ok_or(OTHER)?;
             let [tag] = properties::find_each(record.properties_bytes(), [properties::TAGS]);
-            let (offset, physical, size) = (record.queue_offset(), record.physical_offset(), record.total_size());
+            let offset = record.queue_offset();
+            let physical = record.physical_offset();
+            let size = record.total_size();
             entries.push((EntryForFilter { offset, tags_code: tag.map_or(0, hash::tags_code), physical, size }, start));
             start += size;
         }
@@ -123,7 +127,8 @@ impl Store {
         &self,
         look: impl FnOnce(&crate::proto::tier::Catalog) -> Option<T>,
     ) -> Result<Option<T>, StoreError> {
-        let (log_min, view) = (self.log.min(), self.tier.view.read().unwrap_or_else(PoisonError::into_inner));
+        let log_min = self.log.min();
+        let view = self.tier.view.read().unwrap_or_else(PoisonError::into_inner);
         match &view.catalog {
             Some(catalog) if catalog.to >= log_min => Ok(look(catalog)),
             None if view.has_none => Ok(None),
@@ -140,7 +145,9 @@ impl Store {
         filter: &mut dyn MessageFilter,
         out: &mut Vec<u8>,
     ) -> Result<(ReadOutcome, bool), StoreError> {
-        let (local_min, max, kept) = (queue.min(), queue.max(), self.in_bucket(queue)?);
+        let local_min = queue.min();
+        let max = queue.max();
+        let kept = self.in_bucket(queue)?;
         let min = kept.map_or(local_min, |kept| local_min.min(QueueOffset(kept.lowest)));
         let mut outcome =
             ReadOutcome { status: ReadStatus::OffsetTooSmall, next: min, min, max, records: 0, cold: false };
@@ -152,12 +159,15 @@ impl Store {
             false => Arc::new(Block::hole(from.0)),
         };
         // As it stays if the block is empty.
-        (outcome.status, outcome.next) = (ReadStatus::MessageWasRemoving, local_min);
-        let (start, first) = (out.len(), block.entries.partition_point(|(entry, _)| entry.offset < from));
-        let (records_max, bytes_max) =
-            (limits.recent.records.min(limits.records), limits.recent.bytes.min(limits.bytes));
+        outcome.status = ReadStatus::MessageWasRemoving;
+        outcome.next = local_min;
+        let start = out.len();
+        let first = block.entries.partition_point(|(entry, _)| entry.offset < from);
+        let records_max = limits.recent.records.min(limits.records);
+        let bytes_max = limits.recent.bytes.min(limits.bytes);
         for found in block.entries[first..].iter().take(EXAMINED_MIN.max(limits.records.into()) as usize) {
-            let (entry, record) = (&found.0, block.record(found));
+            let entry = &found.0;
+            let record = block.record(found);
             let is_full = outcome.records >= records_max || out.len() - start + record.len() > bytes_max as usize;
             if outcome.records > 0 && is_full || entry.offset >= max {
                 break;

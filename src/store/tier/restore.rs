@@ -34,7 +34,8 @@ pub(crate) struct Restore<'a> {
 impl Restore<'_> {
     /// `restored` is the first record behind the backup's. `progress` hears how many bytes of the log are written.
     pub(crate) async fn run(&self, restored: &Change, progress: &mut (dyn FnMut(u64) + Send)) -> Result<(), TierError> {
-        let (disk, root) = (&self.env.disk, &self.options.root);
+        let disk = &self.env.disk;
+        let root = &self.options.root;
         let folders = [root.clone(), self.options.commit_log_dir.clone(), paths::config_dir(root)];
         if let Some(used) = folders.iter().find(|folder| disk.read_dir(folder).is_ok_and(|files| !files.is_empty())) {
             return Err(TierError::Other(format!("{} is not empty", used.display())));
@@ -66,9 +67,11 @@ impl Restore<'_> {
             .map(|it| (it.from..it.to, it.packs.iter().map(|pack| (it.pack(pack), pack.is_rest)).collect()));
         let stretches: Vec<(_, Vec<_>)> =
             ranges.chain(tails.iter().map(|it| (it.name.tail(), vec![(*it, true)]))).collect();
-        let (mut done, mut file) = (*start, None::<Arc<dyn File>>);
+        let mut done = *start;
+        let mut file = None::<Arc<dyn File>>;
         for (stretch, objects) in stretches {
-            let (base, to) = (done - done % segment_size, stretch.end.min(*end));
+            let base = done - done % segment_size;
+            let to = stretch.end.min(*end);
             if to <= done {
                 continue;
             }
@@ -98,7 +101,8 @@ impl Restore<'_> {
 
     /// The log's bytes, from objects that hold each of them once. The flag says that an object has pieces, not records.
     async fn assemble(&self, stretch: Range<u64>, objects: Vec<(Object, bool)>) -> Result<Vec<u8>, TierError> {
-        let (mut log, mut placed) = (vec![0; (stretch.end - stretch.start) as usize], 0);
+        let mut log = vec![0; (stretch.end - stretch.start) as usize];
+        let mut placed = 0;
         let read = |(object, has_pieces): (Object, bool)| async move {
             let verified = |bytes: Bytes| super::verify(&bytes).map(|()| bytes);
             self.objects.read(object.name, 0..object.len, verified).await.map(|bytes| (object, has_pieces, bytes))
@@ -131,7 +135,8 @@ impl Restore<'_> {
     }
 
     async fn write_tables(&self) -> Result<(), TierError> {
-        let (backup, root) = (self.backup, &self.options.root);
+        let backup = self.backup;
+        let root = &self.options.root;
         for (name, bytes) in backup.tables.iter().filter(|(name, _)| paths::is_directory_name(name)) {
             self.write(&paths::config_dir(root).join(name), bytes).await?;
         }

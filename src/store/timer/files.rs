@@ -72,7 +72,8 @@ impl TimerLog {
                 return Ok(base);
             }
             let units = self.disk.metadata(&path)?.len.min(FILE_SIZE) / UNIT_SIZE as u64;
-            let (mut at, end) = (base, base + units * UNIT_SIZE as u64);
+            let mut at = base;
+            let end = base + units * UNIT_SIZE as u64;
             self.written = end;
             while at < end {
                 if self.read_in_blocks(at, WALK_BLOCK)?.is_none() {
@@ -93,7 +94,8 @@ impl TimerLog {
     /// The disk's.
     pub async fn cut(&mut self, from: UnitPosition) -> io::Result<()> {
         let keep = from.0.clamp(self.begin, self.written);
-        (self.written, self.block.1) = (keep, Vec::new());
+        self.written = keep;
+        self.block.1 = Vec::new();
         self.tail.clear();
         let mut changed = false;
         for entry in self.disk.read_dir(&self.directory)? {

@@ -125,8 +125,12 @@ impl Unit {
         }
         let long = |at: usize| covered.get(at..)?.first_chunk().map(|bytes| u64::from_be_bytes(*bytes));
         let word = |at: usize| covered.get(at..)?.first_chunk().map(|bytes| u32::from_be_bytes(*bytes));
-        let (link, second, kind) = (long(0)?, long(8)? as i64, word(16)?);
-        let (position, size, number) = (PhysicalOffset(long(20)?), word(28)?, QueueOffset(long(32)?));
+        let link = long(0)?;
+        let second = long(8)? as i64;
+        let kind = word(16)?;
+        let position = PhysicalOffset(long(20)?);
+        let size = word(28)?;
+        let number = QueueOffset(long(32)?);
         let mark = Mark { scan_from: position, next: number };
         let pending = |kind| {
             let previous = (link != NO_LINK).then_some(UnitPosition(link));

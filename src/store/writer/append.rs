@@ -158,7 +158,8 @@ impl LogWriter {
                 return Err(StoreError::TooLarge { bytes: item.len as u64, limit: options.max_record_size() });
             }
             if item.queue.is_deleted() {
-                let (topic, queue_id) = (Arc::clone(item.queue.topic()), item.queue.id());
+                let topic = Arc::clone(item.queue.topic());
+                let queue_id = item.queue.id();
                 return Err(StoreError::QueueDeleted { topic, queue_id });
             }
             end += item.len;
@@ -188,7 +189,8 @@ impl LogWriter {
             return Err(refusal);
         }
         if let Some(Ok(last)) = results.last() {
-            (self.last_record, self.last_store_time) = (last.physical.0, last.store_time);
+            self.last_record = last.physical.0;
+            self.last_store_time = last.store_time;
         }
         self.enqueue(&items[run.first..results.len()], &results[run.first..], bytes);
         self.feed_index(&items[run.first..], &results[run.first..]);
@@ -203,7 +205,8 @@ impl LogWriter {
         let Some(index) = &self.store.index else { return };
         index.feed.put(items.iter().zip(results).filter_map(|(item, result)| {
             let (Ok(stored), Some(hashes)) = (result, &item.keys) else { return None };
-            let (at, end) = (stored.physical.0, stored.end.0);
+            let at = stored.physical.0;
+            let end = stored.end.0;
             Some(Fed { at, end, stored: stored.store_time, hashes: KeyHashes::from_slice(hashes) })
         }));
     }
@@ -254,7 +257,8 @@ impl LogWriter {
         }
         let Some(next) = self.upkeep.take_next() else { return Ok(false) };
         if let Some(active) = &self.active {
-            let (left, end) = (active.end() - self.position, active.end());
+            let left = active.end() - self.position;
+            let end = active.end();
             if left > 0 {
                 self.put("write an end-of-segment marker", &blank(left as u32))?;
             }
@@ -302,7 +306,8 @@ fn assign(item: &AppendItem, bytes: &mut [u8], position: u64, stored: Millis) ->
     } else {
         0
     };
-    let (physical, queue_offset) = (PhysicalOffset(position), QueueOffset(number));
+    let physical = PhysicalOffset(position);
+    let queue_offset = QueueOffset(number);
     patch_offsets(record, queue_offset, physical, stored);
     Stored {
         physical,

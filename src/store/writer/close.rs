@@ -33,7 +33,8 @@ impl LogWriter {
         let synced = self.close_index().await?;
         self.save_state_for_good(synced).await?;
         self.remove_segment_ahead().await?;
-        let (disk, root) = (&self.store.env.disk, &self.store.options.root);
+        let disk = &self.store.env.disk;
+        let root = &self.store.options.root;
         disk.remove_file(&paths::abort(root)).map_err(StoreError::io("remove the abort marker"))?;
         disk.sync_dir(root).await.map_err(StoreError::io("fsync the store's directory"))
     }

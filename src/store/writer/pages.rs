@@ -49,7 +49,8 @@ pub(super) struct Pages {
 impl Pages {
     /// Writes at position `at`, where the log ends. While a sync runs the device gets nothing else: it may be too slow for more.
     fn write(&mut self, segment: &Segment, at: u64, bytes: &[u8], flush: FlushMode, syncing: bool) -> io::Result<()> {
-        let (base, end) = (segment.base(), at + bytes.len() as u64);
+        let base = segment.base();
+        let end = at + bytes.len() as u64;
         if self.copy_on_write.is_none() {
             self.copy_on_write = Some(segment.file()?.is_copy_on_write());
         }

@@ -152,8 +152,10 @@ impl LogWriter {
     /// Appends whole records as far as the active segment goes.
     async fn append_in_segment(&mut self, bytes: &[u8]) -> Result<usize, ReplicateError> {
         let Some(segment) = self.active.clone() else { return Ok(0) };
-        let (base, mut len) = (self.position, 0);
-        let (mut records, mut wrong) = (Vec::new(), None);
+        let base = self.position;
+        let mut len = 0;
+        let mut records = Vec::new();
+        let mut wrong = None;
         while base + (len as u64) < segment.end() {
             let at = PhysicalOffset(base + len as u64);
             match parse(&bytes[len..], BodyCrc::Verify) {
@@ -178,7 +180,8 @@ impl LogWriter {
                     break;
                 }
                 Ok(Parsed::Blank { size }) if at.0 + u64::from(size) != segment.end() => {
-                    let (at, segment_size) = (PhysicalOffset(at.0 + u64::from(size)), segment.end() - segment.base());
+                    let at = PhysicalOffset(at.0 + u64::from(size));
+                    let segment_size = segment.end() - segment.base();
                     wrong = Some(ReplicateError::FileSize { at, segment_size });
                     break;
                 }
@@ -207,20 +210,25 @@ impl LogWriter {
         self.put("write to the commit log", bytes)?;
         // Each record's entry by itself: a master that lost something may take any of them back.
         self.joinable = usize::MAX;
-        let (mut keys, mut queue) = (Vec::with_capacity(records.len()), None);
+        let mut keys = Vec::with_capacity(records.len());
+        let mut queue = None;
         let mut topic = Cow::Borrowed("");
         for record in records {
-            let (physical, stored) = (record.physical_offset().0, record.store_timestamp());
-            (self.last_record, self.last_store_time) = (physical, stored.max(self.last_store_time));
+            let physical = record.physical_offset().0;
+            let stored = record.store_timestamp();
+            self.last_record = physical;
+            self.last_store_time = stored.max(self.last_store_time);
             if record.topic_bytes() != topic.as_bytes() {
-                (topic, queue) = (record.topic(), None);
+                topic = record.topic();
+                queue = None;
             }
             let (code, hashes) = derive::tags_code_and_keys(record, &topic, &self.store.options.delay_levels);
             keys.push(Fed { at: physical, end: physical + u64::from(record.total_size()), stored, hashes });
             let (true, Ok(id)) = (derive::has_entry(record.sys_flag()), u32::try_from(record.queue_id())) else {
                 continue;
             };
-            let (number, at) = (record.queue_offset().0, PhysicalOffset(physical));
+            let number = record.queue_offset().0;
+            let at = PhysicalOffset(physical);
             // Mostly a record is the next one of the last one's queue.
             let goes_on = |last: &Arc<ConsumeQueue>| last.id() == id && last.next() == number && !last.is_deleted();
             if !queue.as_ref().is_some_and(goes_on) {

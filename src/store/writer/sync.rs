@@ -27,7 +27,8 @@ impl LogWriter {
     ///
     /// The names and lengths of segments were synced when they were made, so only their bytes are left to do.
     pub fn start_sync(&mut self) -> Option<BoxFuture<'static, SyncDone>> {
-        let (flushed, up_to) = (self.store.log.flushed(), self.position);
+        let flushed = self.store.log.flushed();
+        let up_to = self.position;
         if self.syncing || flushed == up_to || self.store.state.poisoned().is_some() {
             return None;
         }

@@ -83,7 +83,8 @@ impl LogWriter {
         for queue in self.store.queues.all() {
             queue.forget_all(&self.store.files).map_err(StoreError::io("remove an expired consume queue"))?;
         }
-        let (disk, directory) = (Arc::clone(&self.store.env.disk), self.store.options.commit_log_dir.clone());
+        let disk = Arc::clone(&self.store.env.disk);
+        let directory = self.store.options.commit_log_dir.clone();
         // Oldest first, as they expire: a crash in between leaves no gap.
         while let Some(oldest) = self.store.log.segments().first().cloned() {
             // Readers finish in the open file. One that cannot be opened is removed all the same.
@@ -95,7 +96,8 @@ impl LogWriter {
             disk.sync_dir(&directory).await.map_err(StoreError::io("fsync the commit log's directory"))?;
             self.store.log.change_segments(|segments| segments.remove_oldest(&oldest));
         }
-        (self.active, self.pages) = (None, Pages::default());
+        self.active = None;
+        self.pages = Pages::default();
         self.remove_segment_ahead().await?;
         self.position = base.0;
         self.store.log.publish_end(base.0);
@@ -167,7 +169,8 @@ impl LogWriter {
             table.map_err(|error| StoreError::io("discard the saved queue lengths")(io::Error::other(error)))?;
         self.store.queue_table_end.store(0, Ordering::Release);
         self.store.queues_synced.store(0, Ordering::Release);
-        (self.last_record, self.last_store_time) = (last, stored);
+        self.last_record = last;
+        self.last_store_time = stored;
         self.upkeep.begin_again(table, end, stored).await.map_err(StoreError::io("save the checkpoint"))
     }
 
@@ -209,7 +212,8 @@ impl LogWriter {
     /// Number of the first unconfirmed entry of `queue` whose record ends above `limit`; what comes next if there is none.
     fn first_above(&self, queue: &ConsumeQueue, limit: u64) -> Result<u64, StoreError> {
         let failed = StoreError::io("read a consume queue");
-        let (min, mut above) = (queue.min().0, queue.next());
+        let min = queue.min().0;
+        let mut above = queue.next();
         while above > min {
             match queue.entry(&self.store.files, above - 1) {
                 Ok(Some(entry)) if entry.end().0 <= limit && !entry.is_filler() => break,
@@ -226,7 +230,8 @@ impl LogWriter {
         from: u64,
         mut visit: impl FnMut(&crate::store::QueueEntry),
     ) -> Result<(), StoreError> {
-        let (mut at, end) = (from, queue.next());
+        let mut at = from;
+        let end = queue.next();
         let mut block = EntryBlock::default();
         while at < end {
             queue.entries(&self.store.files, at, end, &mut block).map_err(StoreError::io("read a consume queue"))?;
@@ -244,7 +249,8 @@ impl LogWriter {
 
     /// Newest first, and each for good before the next: a crash in between leaves no gap.
     async fn cut_log(&mut self, end: u64) -> io::Result<()> {
-        let (disk, directory) = (Arc::clone(&self.store.env.disk), self.store.options.commit_log_dir.clone());
+        let disk = Arc::clone(&self.store.env.disk);
+        let directory = self.store.options.commit_log_dir.clone();
         self.remove_segment_ahead().await.map_err(io::Error::other)?;
         // Readers stay below the confirmed position, so nobody is in what goes.
         self.store.log.lower_end(end);

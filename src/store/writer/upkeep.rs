@@ -209,7 +209,8 @@ impl LogWriter {
     }
 
     fn is_saved(&self) -> bool {
-        let (store, state) = (&self.store, &self.upkeep.checkpoint);
+        let store = &self.store;
+        let state = &self.upkeep.checkpoint;
         store.log.flushed().min(store.queue_table_end.load(Ordering::Acquire)) >= self.position
             && self.dirty.is_empty()
             && self.upkeep.cooling.is_empty()

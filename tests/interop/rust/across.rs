@@ -36,7 +36,8 @@ fn packed_body() -> Vec<u8> {
 }
 
 async fn send(scene: Arc<Scene>) {
-    let (topic, producer) = (scene.make_topic(&names("all").0).await, scene.producer());
+    let topic = scene.make_topic(&names("all").0).await;
+    let producer = scene.producer();
     for number in 0..PLAIN {
         let message = Message::new(&topic, format!("plain{number}")).tag("plain").key(format!("k{number}"));
         sent(producer.send(message.property("colour", "blue")).await);

@@ -34,8 +34,11 @@ async fn push(scene: Arc<Scene>) {
 
 /// Each key's messages come in the order sent, although one is first refused.
 async fn orderly(scene: Arc<Scene>) {
-    let (topic, inbox, refused) = (scene.topic().await, Inbox::default(), Arc::new(AtomicBool::new(false)));
-    let (got, refuses) = (inbox.clone(), Arc::clone(&refused));
+    let topic = scene.topic().await;
+    let inbox = Inbox::default();
+    let refused = Arc::new(AtomicBool::new(false));
+    let got = inbox.clone();
+    let refuses = Arc::clone(&refused);
     let listener = move |message: Arc<Received>| {
         let action = if message.body == b"key1-7" && !refuses.swap(true, Ordering::SeqCst) {
             OrderlyAction::SuspendFor(Duration::from_millis(100))
@@ -72,7 +75,8 @@ pub fn assert_in_order(bodies: &[String]) {
 }
 
 async fn tags(scene: Arc<Scene>) {
-    let (topic, producer) = (scene.topic().await, scene.producer());
+    let topic = scene.topic().await;
+    let producer = scene.producer();
     for number in 0..30 {
         let tag = ["A", "B", "C"][number % 3];
         sent(producer.send(Message::new(&topic, format!("{tag}{number}")).tag(tag)).await);
@@ -86,7 +90,8 @@ async fn tags(scene: Arc<Scene>) {
 
 /// SQL92, evaluated at the broker; a consumer with a broken expression does not start.
 async fn sql(scene: Arc<Scene>) {
-    let (topic, producer) = (scene.topic().await, scene.producer());
+    let topic = scene.topic().await;
+    let producer = scene.producer();
     for number in 0..20 {
         let tag = if number % 2 == 0 { "A" } else { "B" };
         let message = Message::new(&topic, format!("m{number}")).tag(tag).property("n", number.to_string());
@@ -106,7 +111,9 @@ async fn sql(scene: Arc<Scene>) {
 
 /// A reader in no group: from any offset, time, or end of a queue.
 async fn pull(scene: Arc<Scene>) {
-    let (topic, producer, admin) = (scene.topic().await, scene.producer(), scene.client().admin());
+    let topic = scene.topic().await;
+    let producer = scene.producer();
+    let admin = scene.client().admin();
     let queue = producer.queues(&topic).await.unwrap()[1].clone();
     for number in 0..50 {
         sent(producer.send_to(Message::new(&topic, format!("m{number}")), &queue).await);
@@ -131,7 +138,8 @@ async fn pull(scene: Arc<Scene>) {
 
 /// A pull consumer that shares the topic's queues, and goes on where the last one stopped.
 async fn poll(scene: Arc<Scene>) {
-    let (topic, producer) = (scene.topic().await, scene.producer());
+    let topic = scene.topic().await;
+    let producer = scene.producer();
     for name in ["first", "second"] {
         let builder = scene.client().pull_consumer(scene.group()).subscribe(&topic, "*");
         let mut consumer = builder.consume_from(ConsumeFrom::First).start().await.unwrap();
@@ -167,7 +175,8 @@ async fn stream(scene: Arc<Scene>) {
 }
 
 async fn scheduled(scene: Arc<Scene>) {
-    let (topic, inbox) = (scene.topic().await, Inbox::default());
+    let topic = scene.topic().await;
+    let inbox = Inbox::default();
     let got = inbox.clone();
     let task = move |_, messages: Vec<Arc<Received>>| {
         messages.into_iter().for_each(|message| got.add(message));

@@ -28,7 +28,8 @@ async fn await_found(admin: &Admin, topic: &str, key: &str, count: usize) {
 }
 
 async fn by_key(scene: Arc<Scene>) {
-    let (topic, producer) = (scene.topic().await, scene.producer());
+    let topic = scene.topic().await;
+    let producer = scene.producer();
     for number in 0..6 {
         let message = Message::new(&topic, format!("m{number}")).key(format!("order{}", number % 3)).key("all");
         sent(producer.send(message).await);
@@ -40,7 +41,8 @@ async fn by_key(scene: Arc<Scene>) {
 
 /// By the id that the client made and by the one that says where the message lies.
 async fn by_id(scene: Arc<Scene>) {
-    let (topic, admin) = (scene.topic().await, scene.client().admin());
+    let topic = scene.topic().await;
+    let admin = scene.client().admin();
     let result = sent(scene.producer().send(Message::new(&topic, "find me")).await);
     let found = admin.message_by_id(&result.offset_message_id).await.unwrap();
     assert_eq!((&found.body[..], found.offset), (&b"find me"[..], result.offset));
@@ -52,7 +54,9 @@ async fn by_id(scene: Arc<Scene>) {
 }
 
 async fn by_time(scene: Arc<Scene>) {
-    let (topic, producer, admin) = (scene.topic().await, scene.producer(), scene.client().admin());
+    let topic = scene.topic().await;
+    let producer = scene.producer();
+    let admin = scene.client().admin();
     let queue = producer.queues(&topic).await.unwrap()[0].clone();
     for number in 0..5 {
         sent(producer.send_to(Message::new(&topic, format!("m{number}")), &queue).await);
@@ -62,7 +66,8 @@ async fn by_time(scene: Arc<Scene>) {
 }
 
 async fn send_with_keys(scene: Arc<Scene>) {
-    let (topic, producer) = (scene.topic().await, scene.producer());
+    let topic = scene.topic().await;
+    let producer = scene.producer();
     for number in 0..5 {
         sent(producer.send(Message::new(&topic, format!("m{number}")).key("kept")).await);
     }
@@ -76,7 +81,9 @@ async fn find_by_keys(scene: Arc<Scene>) {
 
 /// Topics, groups, who consumes, and how far behind.
 async fn admin(scene: Arc<Scene>) {
-    let (topic, group, admin) = (scene.topic().await, scene.group(), scene.client().admin());
+    let topic = scene.topic().await;
+    let group = scene.group();
+    let admin = scene.client().admin();
     let (consumer, inbox) = scene.consume(&topic, "*").await;
     inbox.await_exactly(&send_many(&scene.producer(), &topic, "m", 20).await).await;
     let info = admin.clusters().await.unwrap();
@@ -107,7 +114,8 @@ async fn admin(scene: Arc<Scene>) {
 
 /// A group that is set back consumes again.
 async fn reset(scene: Arc<Scene>) {
-    let (topic, admin) = (scene.topic().await, scene.client().admin());
+    let topic = scene.topic().await;
+    let admin = scene.client().admin();
     let bodies = send_many(&scene.producer(), &topic, "m", 20).await;
     let (consumer, inbox) = scene.consume(&topic, "*").await;
     inbox.await_exactly(&bodies).await;

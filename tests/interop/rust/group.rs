@@ -25,7 +25,9 @@ pub const CHECKS: [Check; 8] = [
 
 /// A refused message comes again twice, then lies in the dead-letter topic; its neighbour is done.
 async fn retry(scene: Arc<Scene>) {
-    let (topic, inbox, producer) = (scene.topic().await, Inbox::default(), scene.producer());
+    let topic = scene.topic().await;
+    let inbox = Inbox::default();
+    let producer = scene.producer();
     let got = inbox.clone();
     let listener = move |message: Arc<Received>| {
         let bad = message.body == b"bad";
@@ -56,7 +58,9 @@ async fn retry(scene: Arc<Scene>) {
 
 /// An orderly consumer retries in place, then gives the message up and goes on.
 async fn retry_in_order(scene: Arc<Scene>) {
-    let (topic, inbox, producer) = (scene.topic().await, Inbox::default(), scene.producer());
+    let topic = scene.topic().await;
+    let inbox = Inbox::default();
+    let producer = scene.producer();
     let got = inbox.clone();
     let listener = move |message: Arc<Received>| {
         let bad = message.body == b"bad";
@@ -81,7 +85,8 @@ async fn retry_in_order(scene: Arc<Scene>) {
 
 /// Waits for the dead-letter topic, then for its only message.
 async fn await_dead(scene: &Scene) -> Arc<Received> {
-    let (topic, client) = (format!("%DLQ%{}", scene.group()), scene.client());
+    let topic = format!("%DLQ%{}", scene.group());
+    let client = scene.client();
     until("dead letters", async || client.admin().route(&topic).await.is_ok()).await;
     let queues = client.admin().queues(&topic).await.unwrap();
     let mut reader = client.reader().assign(queues).consume_from(ConsumeFrom::First).start().await.unwrap();
@@ -106,7 +111,9 @@ async fn start(scene: &Scene, topic: &str, inbox: &Inbox, in_order: bool) -> Pus
 /// A second consumer takes over half of the queues and gives them back when it leaves. Messages flow all the time and none
 /// is lost.
 async fn join_and_leave(scene: Arc<Scene>, in_order: bool) {
-    let (topic, one, two) = (scene.topic().await, Inbox::default(), Inbox::default());
+    let topic = scene.topic().await;
+    let one = Inbox::default();
+    let two = Inbox::default();
     let mut sent = Vec::new();
     let _first = start(&scene, &topic, &one, in_order).await;
     send_until(&scene, "alone", &mut sent, |round| queues(&one, round) == QUEUES).await;
@@ -129,7 +136,8 @@ fn queues(inbox: &Inbox, round: &str) -> usize {
 
 /// Sends rounds of a message per queue until one round arrived where it should.
 async fn send_until(scene: &Scene, phase: &str, all: &mut Vec<String>, settled: impl Fn(&str) -> bool) {
-    let (producer, topic) = (scene.producer(), scene.topic_name());
+    let producer = scene.producer();
+    let topic = scene.topic_name();
     for round in 0..200 {
         let name = format!("{phase}{round}-");
         for queue in 0..QUEUES {
@@ -149,7 +157,8 @@ async fn send_until(scene: &Scene, phase: &str, all: &mut Vec<String>, settled: 
 
 /// Every broadcast consumer gets everything.
 async fn broadcast(scene: Arc<Scene>) {
-    let (topic, inboxes) = (scene.topic().await, [Inbox::default(), Inbox::default()]);
+    let topic = scene.topic().await;
+    let inboxes = [Inbox::default(), Inbox::default()];
     let mut consumers = Vec::new();
     for (number, inbox) in inboxes.iter().enumerate() {
         let offsets = std::env::temp_dir().join(format!("{}-{number}", scene.group()));
@@ -168,7 +177,8 @@ async fn resume_client(scene: Arc<Scene>) {
 
 /// Consumes what is there, stops the consumer, and leaves more for the next one.
 async fn consume_first_half(scene: Arc<Scene>) {
-    let (topic, producer) = (scene.topic().await, scene.producer());
+    let topic = scene.topic().await;
+    let producer = scene.producer();
     let first = send_many(&producer, &topic, "first", 40).await;
     let (consumer, inbox) = scene.consume(&topic, "*").await;
     inbox.await_exactly(&first).await;

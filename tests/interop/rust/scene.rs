@@ -127,7 +127,8 @@ impl Inbox {
             },
         )
         .await;
-        let (mut got, mut wanted) = (self.bodies(), bodies.to_vec());
+        let mut got = self.bodies();
+        let mut wanted = bodies.to_vec();
         got.sort();
         wanted.sort();
         assert!(got == wanted, "wanted {} messages {wanted:?}, got {} {got:?}", wanted.len(), got.len());

@@ -27,7 +27,8 @@ pub const CHECKS: [Check; 11] = [
 
 /// Local transactions that end at once, and some that only a question brings to light.
 async fn transactions(scene: Arc<Scene>) {
-    let (topic, client) = (scene.topic().await, scene.client());
+    let topic = scene.topic().await;
+    let client = scene.client();
     let asked: Arc<Mutex<Vec<Received>>> = Arc::default();
     let questions = Arc::clone(&asked);
     let check = move |question: Received| {
@@ -63,7 +64,8 @@ async fn transactions(scene: Arc<Scene>) {
 
 /// Nothing of a delay level arrives before its time: the levels are set to 1 s, 2 s, …
 async fn delayed(scene: Arc<Scene>) {
-    let (topic, producer) = (scene.topic().await, scene.producer());
+    let topic = scene.topic().await;
+    let producer = scene.producer();
     let (_consumer, inbox) = scene.consume(&topic, "*").await;
     sent(producer.send(Message::new(&topic, "level0")).await);
     for level in 1..=2 {
@@ -80,7 +82,8 @@ async fn delayed(scene: Arc<Scene>) {
 
 /// The first send to an unknown topic makes it.
 async fn auto_create(scene: Arc<Scene>) {
-    let (topic, admin) = (scene.topic_name(), scene.client().admin());
+    let topic = scene.topic_name();
+    let admin = scene.client().admin();
     let bodies = send_many(&scene.producer(), &topic, "m", 10).await;
     until("the topic's route", async || admin.route(&topic).await.is_ok()).await;
     scene.consume(&topic, "*").await.1.await_exactly(&bodies).await;
@@ -102,7 +105,8 @@ async fn send(scene: Arc<Scene>) {
 }
 
 async fn many_at_once(scene: Arc<Scene>) {
-    let (topic, producer) = (scene.topic().await, scene.producer());
+    let topic = scene.topic().await;
+    let producer = scene.producer();
     let bodies: Vec<String> = (0..50).map(|number| format!("m{number}")).collect();
     let sends = bodies.iter().map(|body| producer.send(Message::new(&topic, body.as_str())));
     join_all(sends).await.into_iter().for_each(|result| drop(sent(result)));
@@ -110,7 +114,8 @@ async fn many_at_once(scene: Arc<Scene>) {
 }
 
 async fn oneway(scene: Arc<Scene>) {
-    let (topic, producer) = (scene.topic().await, scene.producer());
+    let topic = scene.topic().await;
+    let producer = scene.producer();
     let bodies: Vec<String> = (0..30).map(|number| format!("m{number}")).collect();
     for body in &bodies {
         producer.send_oneway(Message::new(&topic, body.as_str())).await.unwrap();
@@ -139,7 +144,8 @@ async fn batch(scene: Arc<Scene>) {
 
 /// Batches that gather by themselves.
 async fn auto_batch(scene: Arc<Scene>) {
-    let (topic, client) = (scene.topic().await, scene.client());
+    let topic = scene.topic().await;
+    let client = scene.client();
     let producer = client.producer("P_".to_owned() + &scene.group()).auto_batch(AutoBatch::default()).start().unwrap();
     let bodies: Vec<String> = (0..100).map(|number| format!("m{number}")).collect();
     let sends = bodies.iter().map(|body| producer.send(Message::new(&topic, body.as_str())));
@@ -149,7 +155,8 @@ async fn auto_batch(scene: Arc<Scene>) {
 
 /// A selector's choice of queue is kept, and offsets in a queue follow each other.
 async fn ordered(scene: Arc<Scene>) {
-    let (topic, producer) = (scene.topic().await, scene.producer());
+    let topic = scene.topic().await;
+    let producer = scene.producer();
     for number in 0..40 {
         let message = Message::new(&topic, format!("m{number}"));
         let result = sent(producer.send_with(message, |queues, _| number % queues.len()).await);
@@ -180,7 +187,8 @@ async fn big(scene: Arc<Scene>) {
 
 /// A request finds its answer.
 async fn request(scene: Arc<Scene>) {
-    let (topic, answering) = (scene.topic().await, scene.producer());
+    let topic = scene.topic().await;
+    let answering = scene.producer();
     let listener = move |message: Arc<Received>| {
         let answering = answering.clone();
         async move {

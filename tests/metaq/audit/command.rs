@@ -22,7 +22,8 @@ fn outcome_of<'a>(verdict: &'a Value, promise: &str) -> &'a str {
 
 #[test]
 fn a_run_proves_that_nothing_is_lost_and_finds_what_is() {
-    let (server, directory) = (Server::start(), TempDir::new().unwrap());
+    let server = Server::start();
+    let directory = TempDir::new().unwrap();
     let histories = directory.path().to_str().unwrap();
     let verdict = server.json(&arguments("Shop", histories, &["--seconds", "1", "--rate", "200", "--fail", "100"]));
     assert!(verdict["ok"] == true && verdict["messages"].as_i64() > Some(10), "{verdict}");
@@ -62,7 +63,8 @@ fn a_run_proves_that_nothing_is_lost_and_finds_what_is() {
 
 #[test]
 fn what_is_no_history_is_refused() {
-    let (server, directory) = (Server::start(), TempDir::new().unwrap());
+    let server = Server::start();
+    let directory = TempDir::new().unwrap();
     let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
     server.fails(&["audit", &path("")], 1, &["no history files found", "hint: "]);
     server.fails(&["audit", &path("missing")], 1, &["missing"]);

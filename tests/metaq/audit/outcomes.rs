@@ -19,7 +19,8 @@ async fn outcome(answer: impl Fn() -> Option<Response> + Send + Sync + 'static, 
     })
     .await;
     let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &broker.address)]).await;
-    let (env, directory) = (real::env(), TempDir::new().unwrap());
+    let env = real::env();
+    let directory = TempDir::new().unwrap();
     let path = directory.path().join("x.history");
     let recorder = Recorder::create(&env, &path).unwrap();
     let client = Client::new(&env, &nameserver.address).unwrap();

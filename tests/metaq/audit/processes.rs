@@ -77,7 +77,9 @@ fn a_dropped_message_is_found(histories: &Path) {
         let found = history.entries.iter().position(|entry| matches!(entry, Entry::Event(_, Event::Found(..))));
         let Some(found) = found else { return false };
         history.entries.remove(found);
-        let (recorder, zero_us, entries) = (history.recorder, history.zero_us, history.entries);
+        let recorder = history.recorder;
+        let zero_us = history.zero_us;
+        let entries = history.entries;
         std::fs::write(&path, encode(&Block { recorder, name: history.name, zero_us, entries }).unwrap()).unwrap();
         true
     });

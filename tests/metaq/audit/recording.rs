@@ -73,7 +73,8 @@ fn events(recorded: &Recorded) -> Vec<&Event> {
 
 /// Names of the checkers that object, and of the promises that held.
 fn verdict(histories: &[Recorded]) -> (Vec<&'static str>, Vec<&'static str>) {
-    let (mut broken, mut held) = (Vec::new(), Vec::new());
+    let mut broken = Vec::new();
+    let mut held = Vec::new();
     for Judged { promise, outcome } in judge(&merge(histories), Terms::default()) {
         match outcome {
             Outcome::Broken(violation) => broken.push(violation.checker),
@@ -97,7 +98,8 @@ async fn consumed(group: &str, recorder: &Recorder, path: &Path, messages: usize
 #[tokio::test]
 async fn all_ways_to_send_and_consume_are_recorded_and_hold() {
     let case = Case::start().await;
-    let (sends, takes) = (case.recorder("sends"), case.recorder("takes"));
+    let sends = case.recorder("sends");
+    let takes = case.recorder("takes");
     let client = case.recorded(&sends);
     let producer = client.producer("pg").retries(0).auto_batch(AutoBatch::default()).start().unwrap();
     let alone = case.recorded(&sends).producer("pg").retries(0).start().unwrap();
@@ -192,7 +194,8 @@ fn planted(histories: &[Recorded; 2]) {
 #[tokio::test]
 async fn a_history_that_ends_early_accuses_nobody() {
     let case = Case::start().await;
-    let (sends, takes) = (case.recorder("sends"), case.recorder("takes"));
+    let sends = case.recorder("sends");
+    let takes = case.recorder("takes");
     let producer = case.recorded(&sends).producer("pg").start().unwrap();
     let taker = case.recorded(&takes);
     let consumer = taker.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
@@ -205,7 +208,8 @@ async fn a_history_that_ends_early_accuses_nobody() {
     consumer.stop(Duration::from_secs(5)).await;
     case.read_all(&takes, 40).await;
     // As if the sender had been killed at some moment.
-    let (bytes, takes) = (std::fs::read(case.path("sends")).unwrap(), read(&case.path("takes")));
+    let bytes = std::fs::read(case.path("sends")).unwrap();
+    let takes = read(&case.path("takes"));
     let mut untold = Vec::new();
     for cut in (bytes.len() / 3..=bytes.len()).step_by(97) {
         let killed = decode(&bytes[..cut]).unwrap();
@@ -222,7 +226,8 @@ async fn a_history_that_ends_early_accuses_nobody() {
 #[tokio::test]
 async fn a_damaged_body_and_a_reused_file_are_noticed() {
     let case = Case::start().await;
-    let (sends, takes) = (case.recorder("sends"), case.recorder("takes"));
+    let sends = case.recorder("sends");
+    let takes = case.recorder("takes");
     let producer = case.recorded(&sends).producer("pg").start().unwrap();
     producer.send(Message::new("Orders", "a book")).await.unwrap();
     let reader = case.cluster.client();

@@ -91,7 +91,8 @@ async fn owing(service: &Arc<Lavish>) -> (ConnectionHandle, TcpStream) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let session = connect(&real::env(), &address, Arc::clone(service), LIMIT).await.unwrap();
-    let (mut peer, mut request) = (listener.accept().await.unwrap().0, Vec::new());
+    let mut peer = listener.accept().await.unwrap().0;
+    let mut request = Vec::new();
     Command::request(1).encode(Serialization::Json, &mut request).unwrap();
     peer.write_all(&request.repeat(200)).await.unwrap();
     peer.read_u8().await.unwrap();

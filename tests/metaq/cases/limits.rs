@@ -13,7 +13,8 @@ use crate::support::{free_port, serve, set_flags, under_ulimit, Server};
 /// `metaq up` under a hard limit of open files, with all three ports of its broker, and `settings`, each `key=value`.
 fn start(data: &Path, open_files: u32, settings: &[&str]) -> Server {
     let port = free_port();
-    let (broker, for_slaves) = (format!("127.0.0.1:{port}"), format!("haListenPort={}", port + 1));
+    let broker = format!("127.0.0.1:{port}");
+    let for_slaves = format!("haListenPort={}", port + 1);
     let settings = set_flags(&[&[&for_slaves, "maxHashSlotNum=100"], settings].concat());
     let up = serve::up(data, &[&["--broker", &broker], &settings[..]].concat());
     Server::spawn(under_ulimit(&format!("-n {open_files}"), &up))

@@ -111,8 +111,11 @@ async fn opn_20_a_query_by_key_keeps_to_its_times() {
         broker.env.clock.sleep(Duration::from_millis(5)).await;
     }
     let found = async |key: &str, (begin, end): (Millis, Millis), max_num| {
-        let (begin_timestamp, end_timestamp, unique_key_query) = (begin.0, end.0, key == "same");
-        let (topic, key) = ("Orders".into(), key.into());
+        let begin_timestamp = begin.0;
+        let end_timestamp = end.0;
+        let unique_key_query = key == "same";
+        let topic = "Orders".into();
+        let key = key.into();
         let header = QueryMessage { topic, key, max_num, begin_timestamp, end_timestamp, unique_key_query };
         let answer = client.ask(Command::request(request::QUERY_MESSAGE).with_ext(&header)).await;
         bodies(&messages(&answer.body)).concat()

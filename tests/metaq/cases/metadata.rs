@@ -80,8 +80,8 @@ async fn cfg_4_a_nameserver_keeps_text_in_any_script() {
 #[tokio::test]
 async fn nsr_7_a_topic_is_made_again_when_its_only_broker_leaves() {
     let cluster = Cluster::without_brokers().await;
-    let (leaves, stays) =
-        (cluster.start_broker("brokerName=leaves").await, cluster.start_broker("brokerName=stays").await);
+    let leaves = cluster.start_broker("brokerName=leaves").await;
+    let stays = cluster.start_broker("brokerName=stays").await;
     cluster.wait_route("TBW102", &["leaves", "stays"]).await;
     leaves.client().await.send("Orders", "first", &[]).await;
     cluster.wait_route("Orders", &["leaves"]).await;

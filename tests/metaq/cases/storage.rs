@@ -54,7 +54,9 @@ async fn sto_8_a_stop_right_after_sends_loses_nothing() {
         let client = broker.client().await;
         client.send("Orders", "0", &[("KEYS", "k0")]).await;
         join_all((1..100).map(|n| {
-            let (body, key, client) = (n.to_string(), format!("k{n}"), &client);
+            let body = n.to_string();
+            let key = format!("k{n}");
+            let client = &client;
             async move { client.send("Orders", &body, &[("KEYS", &key)]).await }
         }))
         .await;

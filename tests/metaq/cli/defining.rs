@@ -69,7 +69,8 @@ fn og_10_a_file_is_applied_once_read_back_and_deletes_only_with_prune() {
 
 #[test]
 fn mv_2_import_reads_what_export_writes() {
-    let (server, other) = (Server::start(), Server::start());
+    let server = Server::start();
+    let other = Server::start();
     server.run_with("cluster apply - --yes", FILE);
     for kind in ["topics", "groups"] {
         let exported = server.done(&format!("cluster export {kind} -b broker-a"));

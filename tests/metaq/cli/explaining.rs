@@ -122,7 +122,8 @@ async fn og_6_failures_wait_for_a_retry_or_hold_up_an_ordered_queue() {
 async fn members_that_subscribe_differently_or_leave_queues_alone_are_found() {
     let server = Server::start();
     prepare(&server, "mixed", 2);
-    let ((_one, first), (_other, second)) = (member(&server, "mixed"), member(&server, "mixed"));
+    let (_one, first) = member(&server, "mixed");
+    let (_other, second) = member(&server, "mixed");
     let _first = first.concurrently(|_| ready(Action::Done)).await.unwrap();
     let _second = second.subscribe("Another", "paid").concurrently(|_| ready(Action::Done)).await.unwrap();
     assert!(finding(&server, "mixed", "30s", "subscriptions")["evidence"].to_string().contains("Another paid"));

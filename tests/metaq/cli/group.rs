@@ -33,7 +33,8 @@ impl Group {
     }
 
     pub fn start_member(&mut self, id: u64) {
-        let (listen, id_text) = (self.addresses.entry(id).or_insert_with(free_address), id.to_string());
+        let listen = self.addresses.entry(id).or_insert_with(free_address);
+        let id_text = id.to_string();
         let mut args = vec!["--listen", listen, "--broker-id", &id_text];
         args.extend(set_flags(&["brokerName=broker-a", "defaultTopicQueueNums=4", "inSyncReplicas=2"]));
         if id == 0 {

@@ -126,7 +126,9 @@ async fn large_frames_leave_no_memory_behind() {
     frame.resize(BYTES, b'x');
     for _ in 0..2 {
         let asking = (0..16).map(|_| {
-            let (env, frame, address) = (client.env.clone(), frame.clone(), client.address.to_string());
+            let env = client.env.clone();
+            let frame = frame.clone();
+            let address = client.address.to_string();
             async move {
                 let mut stream = env.net.connect(&address).await.unwrap();
                 let mut rest = &frame[..];

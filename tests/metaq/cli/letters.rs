@@ -9,7 +9,8 @@ use crate::support::{Ended, Server, LIMIT};
 fn messages_are_found_shown_and_sent_again() {
     let server = Server::start();
     let sent = server.json(&["send", "Orders", "a book", "-k", "order-1", "-t", "paid", "-p", "region=eu"]);
-    let (id, offset_id) = (sent["id"].as_str().unwrap(), sent["offsetId"].as_str().unwrap());
+    let id = sent["id"].as_str().unwrap();
+    let offset_id = sent["offsetId"].as_str().unwrap();
     server.until(&["message", "find", "Orders", "-k", "order-1"], |ran| ran.out.contains("a book"));
     let found = server.run(&["message", "find", "Orders", "-k", "order-1"]);
     assert!(

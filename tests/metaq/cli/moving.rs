@@ -72,7 +72,8 @@ fn a_broker_is_replaced_and_the_replacement_is_undone() {
 #[test]
 fn the_api_takes_one_step_for_each_call() {
     let (server, _second) = with_second(&[]);
-    let (mut plan, mut stages) = (Value::Null, Vec::new());
+    let mut plan = Value::Null;
+    let mut stages = Vec::new();
     eventually_blocking(|| {
         let mut state = server.http().data(
             "POST",

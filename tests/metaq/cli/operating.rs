@@ -61,7 +61,8 @@ fn op_16_a_drained_broker_serves_only_consumers_also_after_a_restart() {
 
 #[test]
 fn op_16_mqadmin_imports_inspects_and_cleans() {
-    let (server, directory) = (Server::start(), TempDir::new().unwrap());
+    let server = Server::start();
+    let directory = TempDir::new().unwrap();
     let topics = put(&directory, "topics.json", br#"[{"topicName":"T","readQueueNums":1,"writeQueueNums":1}]"#);
     server.done(&["mqadmin", "updateTopicList", "-c", "DefaultCluster", "-f", &topics]);
     let groups = put(&directory, "groups.json", br#"[{"groupName":"g","retryMaxTimes":3}]"#);

@@ -40,7 +40,8 @@ async fn a_master_is_killed_under_load_and_nothing_acknowledged_is_lost() {
     client.admin().create_topic("Orders", 4).await.unwrap();
     group.wait_in_sync(&client).await;
     let producer = Arc::new(client.producer("pg").timeout(Duration::from_secs(2)).start().unwrap());
-    let (acknowledged, stop) = (Arc::<Mutex<BTreeSet<String>>>::default(), Arc::<AtomicBool>::default());
+    let acknowledged = Arc::<Mutex<BTreeSet<String>>>::default();
+    let stop = Arc::<AtomicBool>::default();
     let count = || acknowledged.lock().unwrap().len();
     let loads: Vec<_> =
         (0..8).map(|name| tokio::spawn(load(producer.clone(), name, acknowledged.clone(), stop.clone()))).collect();
@@ -150,18 +151,21 @@ async fn promote(slaves: &[&ScriptedServer], more: &[&str]) -> Ended {
 /// chosen then, and a few changes of mind are enough.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_promotion_looks_again_when_another_slave_turns_out_to_have_more() {
-    let (one, other) = (slave(&[100], 120).await, slave(&[90, 120], 120).await);
+    let one = slave(&[100], 120).await;
+    let other = slave(&[90, 120], 120).await;
     let promoted = promote(&[&one, &other], &[]).await;
     assert_eq!(promoted.code, Some(0), "{promoted:?}");
     assert!(promoted.says("slave 1 was not promoted, and slave 2 now has a newer log"), "{promoted:?}");
     assert!(promoted.says("slave 2 at ") && promoted.says("its log ended at 120"), "{promoted:?}");
 
-    let (one, other) = (slave(&[100], 120).await, slave(&[90, 120], 120).await);
+    let one = slave(&[100], 120).await;
+    let other = slave(&[90, 120], 120).await;
     let named = promote(&[&one, &other], &["--id", "1"]).await;
     assert_eq!(named.code, Some(1), "who names a slave is told, and no other one is taken: {named:?}");
     assert!(named.says("slave 2 has a newer log than slave 1"), "{named:?}");
 
-    let (one, other) = (slave(&[10, 10, 30, 30, 50], 99).await, slave(&[9, 20, 20, 40], 99).await);
+    let one = slave(&[10, 10, 30, 30, 50], 99).await;
+    let other = slave(&[9, 20, 20, 40], 99).await;
     let given_up = promote(&[&one, &other], &[]).await;
     assert_eq!(given_up.code, Some(1), "{given_up:?}");
     assert_eq!(given_up.lines_with("was not promoted").count(), 2, "{given_up:?}");

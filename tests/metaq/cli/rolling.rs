@@ -35,7 +35,8 @@ async fn a_group_is_restarted_under_load_and_no_client_notices() {
     client.admin().create_topic("Orders", 4).await.unwrap();
     group.wait_in_sync(&client).await;
 
-    let (sent, got) = (Arc::<Mutex<BTreeSet<String>>>::default(), Arc::<Mutex<BTreeSet<String>>>::default());
+    let sent = Arc::<Mutex<BTreeSet<String>>>::default();
+    let got = Arc::<Mutex<BTreeSet<String>>>::default();
     let heard = got.clone();
     let consumer = client.push_consumer("billing").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let consumer = consumer
@@ -51,9 +52,11 @@ async fn a_group_is_restarted_under_load_and_no_client_notices() {
     let loads: Vec<_> =
         (0..4).map(|name| tokio::spawn(load(producer.clone(), name, sent.clone(), stop.clone()))).collect();
     let more = async || {
-        let (before, before_got) = (sent.lock().unwrap().len(), got.lock().unwrap().len());
+        let before = sent.lock().unwrap().len();
+        let before_got = got.lock().unwrap().len();
         let grown = async || {
-            let (now, now_got) = (sent.lock().unwrap().len(), got.lock().unwrap().len());
+            let now = sent.lock().unwrap().len();
+            let now_got = got.lock().unwrap().len();
             now >= before + 100 && now_got >= before_got + 100
         };
         eventually(grown).await;

@@ -17,10 +17,13 @@ fn a_search_pages_through_a_topic_and_finds_compressed_bodies() {
     server.run_with("send T", bodies);
     assert_eq!(server.done("tail T --from begin --contains needle --format {body}").lines().count(), 3);
     assert_eq!(server.done("tail T --last 1 --contains needle --body-max 5 --format {body}"), "order\n");
-    let (mut after, mut read, mut found) = (String::new(), 0, 0);
+    let mut after = String::new();
+    let mut read = 0;
+    let mut found = 0;
     for pages in 1.. {
         let page = server.http().data("GET", &format!("/topics/T/search?contains=needle&readMax=70{after}"), "");
-        (read, found) = (read + page["read"].as_u64().unwrap(), found + page["messages"].as_array().unwrap().len());
+        read += page["read"].as_u64().unwrap();
+        found += page["messages"].as_array().unwrap().len();
         assert_eq!(page["left"], 300 - read);
         let Some(next) = page["next"].as_str() else {
             assert_eq!((pages, found), (5, 3));
@@ -86,7 +89,8 @@ fn og_7_each_dead_letter_is_redriven_once_and_all_can_be_paged_exported_and_disc
     assert_eq!(server.json("dlq redrive g --contains 005 --yes")["redriven"], 1);
     assert_eq!(server.json("dlq discard g --contains 26 --yes")["discarded"], 13);
     assert_eq!(counts(), "270 256 13");
-    let (mut listed, mut after) = (Vec::new(), String::new());
+    let mut listed = Vec::new();
+    let mut after = String::new();
     while let Some(page) = server.json(&format!("dlq show g {after}")).as_array().filter(|page| !page.is_empty()) {
         after = format!("--after {}", page.last().unwrap()["cursor"].as_str().unwrap());
         listed.extend(page.clone());
@@ -113,7 +117,8 @@ fn og_7_each_dead_letter_is_redriven_once_and_all_can_be_paged_exported_and_disc
 #[test]
 fn og_14_the_api_stores_what_was_written_and_says_what_is_wrong() {
     let server = Server::with_http(&[]);
-    let (http, route) = (server.http(), "/topics/T/messages");
+    let http = server.http();
+    let route = "/topics/T/messages";
     server.done("topic create T -q 1");
     http.data("POST", route, "\u{feff}{\"body\":19.90,\"key\":202612271234567890123}");
     http.data("POST", route, r#"{"body":["text",{"base64":"AP8="}],"properties":{"region":"eu","UNIQ_KEY":"0"}}"#);

@@ -112,7 +112,8 @@ fn a_message_without_traces_says_so() {
 
 #[test]
 fn lines_and_files_become_messages() {
-    let (server, directory) = (Server::start(), TempDir::new().unwrap());
+    let server = Server::start();
+    let directory = TempDir::new().unwrap();
     let lines: String = (0..500).map(|n| format!("k{}:{n}\n\n", n % 7)).collect();
     let sent = server.run_with(&["send", "Lines", "--split", ":", "--ordered"], &lines);
     assert_eq!((sent.code, sent.out.lines().count()), (Some(0), 10), "{sent:?}");

@@ -46,7 +46,8 @@ fn every_strategy_answers_as_the_java_clients() {
     let mut seen = BTreeSet::new();
     for case in cases.lines() {
         let [name, argument, all, ids, shares] = case.split('\t').collect::<Vec<_>>()[..] else { panic!("{case}") };
-        let (all, ids): (_, Vec<String>) = (queues(all), ids.split(',').map(str::to_owned).collect());
+        let all = queues(all);
+        let ids: Vec<String> = ids.split(',').map(str::to_owned).collect();
         let strategy = strategy(name, argument);
         for (id, share) in ids.iter().zip(shares.split(';')) {
             assert_eq!(strategy.allocate(id, &all, &ids), Ok(queues(share)), "{id} in {case}");

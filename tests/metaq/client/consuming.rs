@@ -158,8 +158,11 @@ async fn rty_4_a_listener_that_takes_too_long_loses_its_message() {
     cluster.make_topic("Orders", 1).await;
     let client = cluster.client();
     send(&client.producer("pg").start().unwrap(), "Orders", 0..1).await;
-    let (seen, in_hand, most) = (Seen::default(), Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
-    let (heard, most_seen) = (seen.clone(), Arc::clone(&most));
+    let seen = Seen::default();
+    let in_hand = Arc::new(AtomicUsize::new(0));
+    let most = Arc::new(AtomicUsize::new(0));
+    let heard = seen.clone();
+    let most_seen = Arc::clone(&most);
     struct InHand(Arc<AtomicUsize>);
     impl Drop for InHand {
         fn drop(&mut self) {
@@ -191,10 +194,13 @@ async fn rty_4_a_listener_that_takes_too_long_loses_its_message() {
 #[tokio::test]
 async fn members_share_queues_and_take_over() {
     let cluster = Cluster::with_orders(2, 4).await;
-    let (one, two) = (cluster.client(), cluster.client());
+    let one = cluster.client();
+    let two = cluster.client();
     let producer = one.producer("pg").start().unwrap();
-    let (seen, heard) = (Seen::default(), Seen::default());
-    let (a, b) = (seen.clone(), heard.clone());
+    let seen = Seen::default();
+    let heard = Seen::default();
+    let a = seen.clone();
+    let b = heard.clone();
     let first_member = first(&one, "cg", "Orders")
         .concurrently(move |message| {
             a.add(&message);
@@ -236,7 +242,8 @@ async fn each_member_of_a_broadcasting_group_gets_all_and_keeps_its_place() {
     for (expected, more) in [(4, 4..4), (2, 4..6)] {
         send(&producer, "Orders", more).await;
         for directory in &directories {
-            let (client, seen) = (cluster.client(), Seen::default());
+            let client = cluster.client();
+            let seen = Seen::default();
             let heard = seen.clone();
             let consumer = first(&client, "cg", "Orders")
                 .broadcasting()
@@ -294,7 +301,8 @@ async fn no_more_is_held_than_flow_control_allows() {
     let batch = (0..100).map(|number| Message::new("Orders", format!("m{number}")));
     producer.send_batch(batch.collect()).await.unwrap();
     let gate = Arc::new(tokio::sync::Semaphore::new(0));
-    let (seen, opened) = (Seen::default(), Arc::clone(&gate));
+    let seen = Seen::default();
+    let opened = Arc::clone(&gate);
     let heard = seen.clone();
     let consumer = first(&client, "cg", "Orders")
         .flow_control(10, 1 << 20, 2000)
@@ -371,7 +379,8 @@ async fn rty_5_a_message_that_waits_for_its_turn_is_not_too_slow() {
     cluster.make_topic("Orders", 1).await;
     let client = cluster.client();
     send(&client.producer("pg").start().unwrap(), "Orders", 0..6).await;
-    let (seen, clock) = (Seen::default(), Arc::clone(&cluster.env.clock));
+    let seen = Seen::default();
+    let clock = Arc::clone(&cluster.env.clock);
     let heard = seen.clone();
     let consumer = first(&client, "cg", "Orders")
         .consume_timeout(Duration::from_millis(300))
@@ -402,7 +411,8 @@ async fn off_9_a_broker_that_is_away_does_not_lose_a_member_its_place() {
     let file = || std::fs::read_to_string(directory.path().join("cg/offsets.json")).unwrap();
     for round in 0..2 {
         send(&producer, "Orders", 0..6).await;
-        let (client, seen) = (cluster.client(), Seen::default());
+        let client = cluster.client();
+        let seen = Seen::default();
         let heard = seen.clone();
         let builder = first(&client, "cg", "Orders").broadcasting().local_offsets(directory.path());
         let listen = move |message| {
@@ -427,7 +437,8 @@ async fn off_10_calls_that_end_within_the_grace_count() {
     let client = cluster.client();
     send(&client.producer("pg").start().unwrap(), "Orders", 0..10).await;
     let gate = Arc::new(tokio::sync::Semaphore::new(0));
-    let (seen, opened) = (Seen::default(), Arc::clone(&gate));
+    let seen = Seen::default();
+    let opened = Arc::clone(&gate);
     let heard = seen.clone();
     let consumer = first(&client, "cg", "Orders")
         .concurrently(move |message| {

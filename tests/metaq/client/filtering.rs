@@ -97,7 +97,8 @@ async fn a_module_chooses_by_the_body_and_withholds_nothing_that_it_fails_on() {
     cluster.make_topic("Orders", 1).await;
     let client = cluster.client();
     // Two long ones use up the fuel of a pull, the endless one that of a message.
-    let (long, endless) = ("x".repeat(25_000), "x".repeat(100_000));
+    let long = "x".repeat(25_000);
+    let endless = "x".repeat(100_000);
     let bodies = [&long, &long, "a book", "a lamp", &endless, "books"];
     let producer = client.producer("pg").start().unwrap();
     // Bodies of a batch are not compressed.

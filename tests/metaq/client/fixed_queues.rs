@@ -35,7 +35,8 @@ async fn keys_stay_in_their_queues_while_a_broker_is_away() {
 
     let keys: Vec<String> = (0..20).map(|key| format!("key-{key}")).collect();
     let producer = |cluster: &Cluster| cluster.client().producer("pg").timeout(Duration::from_secs(2)).start().unwrap();
-    let (before, mut homes) = (producer(&cluster), BTreeMap::new());
+    let before = producer(&cluster);
+    let mut homes = BTreeMap::new();
     for key in &keys {
         let sent = before.send_ordered(Message::new("Orders", "1"), key).await.unwrap();
         homes.insert(key, sent.queue);

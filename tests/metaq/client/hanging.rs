@@ -14,7 +14,8 @@ use crate::support::{eventually, route, Cluster, ScriptedServer, LIMIT};
 
 #[tokio::test]
 async fn a_nameserver_that_hangs_stops_no_send() {
-    let (cluster, hangs) = (Cluster::start(1, "").await, ScriptedServer::start(|_| None).await);
+    let cluster = Cluster::start(1, "").await;
+    let hangs = ScriptedServer::start(|_| None).await;
     cluster.make_topic("Orders", 1).await;
     for (list, topic) in
         [([&hangs.address, &cluster.nameserver()], "Orders"), ([&cluster.nameserver(), &hangs.address], "New")]
@@ -27,10 +28,11 @@ async fn a_nameserver_that_hangs_stops_no_send() {
 #[tokio::test]
 async fn a_route_that_may_be_stale_counts_only_if_no_nameserver_knows_better() {
     let body = |address| to_vec(&route([("a", 0, address)].into_iter()));
-    let (old, new) = (Response::success().with_body(body("old:1")), Response::success().with_body(body("new:1")));
+    let old = Response::success().with_body(body("old:1"));
+    let new = Response::success().with_body(body("new:1"));
     let stale = ScriptedServer::start(move |_| Some(old.clone().with("mayBeStale", "true"))).await;
-    let (fresh, hangs) =
-        (ScriptedServer::start(move |_| Some(new.clone())).await, ScriptedServer::start(|_| None).await);
+    let fresh = ScriptedServer::start(move |_| Some(new.clone())).await;
+    let hangs = ScriptedServer::start(|_| None).await;
     for (others, expected) in [([&fresh, &hangs], "new:1"), ([&hangs, &stale], "old:1")] {
         let list = format!("{};{};{}", stale.address, others[0].address, others[1].address);
         let route = Client::new(&real::env(), &list).unwrap().admin().route("Orders").await.unwrap();
@@ -41,7 +43,8 @@ async fn a_route_that_may_be_stale_counts_only_if_no_nameserver_knows_better() {
 #[tokio::test]
 async fn looking_for_a_new_route_ends_with_the_send() {
     let broker = ScriptedServer::start(|_| Some(Response::error(response::TOPIC_NOT_EXIST, "deleted"))).await;
-    let (known, asked) = (to_vec(&route([("a", 0, broker.address.as_str())].into_iter())), AtomicBool::new(false));
+    let known = to_vec(&route([("a", 0, broker.address.as_str())].into_iter()));
+    let asked = AtomicBool::new(false);
     let once = move |_: &_| (!asked.swap(true, Ordering::SeqCst)).then(|| Response::success().with_body(known.clone()));
     let client = Client::new(&real::env(), &ScriptedServer::start(once).await.address).unwrap();
     let producer = client.producer("pg").timeout(Duration::from_millis(500)).start().unwrap();
@@ -69,7 +72,8 @@ async fn a_reader_goes_on_behind_what_has_expired() {
 /// RES-3: stops while a route is looked for, in the first rebalance, and by the listener itself.
 #[tokio::test]
 async fn res_3_a_stop_ends_whatever_is_under_way() {
-    let (cluster, hangs) = (Cluster::start(1, "").await, ScriptedServer::start(|_| None).await);
+    let cluster = Cluster::start(1, "").await;
+    let hangs = ScriptedServer::start(|_| None).await;
     cluster.make_topic("Orders", 4).await;
     let lost = Client::new(&cluster.env, &hangs.address).unwrap();
     let admin = lost.admin();

@@ -321,7 +321,8 @@ async fn a_queue_stands_still_so_long_as_the_consumer_is_told() {
     let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     send(&producer(&client).start().unwrap(), "Orders", 0..1).await;
-    let (calls, clock) = (Arc::new(Mutex::new(Vec::new())), Arc::clone(&cluster.env.clock));
+    let calls = Arc::new(Mutex::new(Vec::new()));
+    let clock = Arc::clone(&cluster.env.clock);
     let noted = Arc::clone(&calls);
     let consumer = push(&client).suspend(150 * MS).orderly(move |_| {
         noted.lock().unwrap().push(clock.monotonic());

@@ -99,9 +99,11 @@ async fn reb_4_a_stopped_member_leaves_no_locks() {
     let working: Arc<Mutex<BTreeMap<i32, usize>>> = Arc::default();
     let seen = Seen::default();
     let start = async |client: &Client, number: usize| {
-        let (seen, working) = (seen.clone(), Arc::clone(&working));
+        let seen = seen.clone();
+        let working = Arc::clone(&working);
         let listener = move |message: Arc<Received>| {
-            let (seen, working) = (seen.clone(), Arc::clone(&working));
+            let seen = seen.clone();
+            let working = Arc::clone(&working);
             async move {
                 let queue = message.queue.queue_id;
                 let other = working.lock().unwrap().insert(queue, number);

@@ -116,7 +116,8 @@ async fn pollers_share_queues_and_pause_them() {
     let start = async |client: &metaq::client::Client| {
         client.pull_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First).start().await.unwrap()
     };
-    let (mut one, mut two) = (start(&clients[0]).await, start(&clients[1]).await);
+    let mut one = start(&clients[0]).await;
+    let mut two = start(&clients[1]).await;
     let count = |consumer: &PullConsumer| consumer.positions().len();
     eventually(async || count(&one) == 2 && count(&two) == 2).await;
     let paused: Vec<_> = one.positions().into_iter().map(|(queue, _)| queue).collect();
@@ -132,7 +133,8 @@ async fn pollers_share_queues_and_pause_them() {
 #[tokio::test]
 async fn a_commit_is_repeated_to_a_broker_that_may_have_lost_it() {
     let cluster = Cluster::with_orders(1, 1).await;
-    let (client, broker) = (cluster.client(), cluster.broker(0));
+    let client = cluster.client();
+    let broker = cluster.broker(0);
     broker.client().await.send("Orders", "a", &[]).await;
     let consumer = client.push_consumer("billing").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let _consumer = consumer.concurrently(|_| async { metaq::client::Action::Done }).await.unwrap();

@@ -192,7 +192,8 @@ async fn a_master_that_is_being_replaced_is_waited_for() {
     let nameserver = ScriptedServer::nameserver_saying("Orders", say).await;
     let client = Client::new(&real::env(), &nameserver.address).unwrap();
     let producer = client.producer("pg").timeout(LIMIT).start().unwrap();
-    let (any, ordered) = (Message::new("Orders", "a"), Message::new("Orders", "b"));
+    let any = Message::new("Orders", "a");
+    let ordered = Message::new("Orders", "b");
     let (any, ordered) = tokio::join!(producer.send(any), producer.send_ordered(ordered, "key"));
     assert_eq!(any.unwrap().queue.broker_name, "broker-a");
     assert_eq!(ordered.unwrap().queue.broker_name, "broker-a");

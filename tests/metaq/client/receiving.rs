@@ -119,10 +119,13 @@ async fn a_receive_waits_on_all_brokers_and_topics_and_leases_only_what_it_retur
 #[tokio::test]
 async fn fifo_holds_a_queue_back_until_its_batch_is_acknowledged() {
     let cluster = Cluster::with_orders(1, 1).await;
-    let (anna, ben) = (cluster.client(), cluster.client());
+    let anna = cluster.client();
+    let ben = cluster.client();
     send(&anna, "Orders", &["a", "b", "c"]).await;
-    let (first, second) = (billing(&anna).fifo().batch_size(2), billing(&ben).fifo());
-    let (first, second) = (first.start().await.unwrap(), second.start().await.unwrap());
+    let first = billing(&anna).fifo().batch_size(2);
+    let second = billing(&ben).fifo();
+    let first = first.start().await.unwrap();
+    let second = second.start().await.unwrap();
     let batch = gather(&first, 2).await;
     first.ack(&batch[0]).await.unwrap();
     assert!(second.receive(BRIEFLY).await.unwrap().is_empty());
@@ -135,7 +138,8 @@ async fn a_cancelled_receive_gives_its_messages_back() {
     let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let consumer = billing(&client).invisible_for(Duration::from_secs(3_600)).start().await.unwrap();
-    let (receive, parked) = (Box::pin(consumer.receive(LIMIT)), Box::pin(wait_parked(&cluster, 0, "Orders")));
+    let receive = Box::pin(consumer.receive(LIMIT));
+    let parked = Box::pin(wait_parked(&cluster, 0, "Orders"));
     if let futures::future::Either::Left((early, _)) = futures::future::select(receive, parked).await {
         panic!("{early:?}");
     }

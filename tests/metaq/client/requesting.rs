@@ -30,13 +30,15 @@ async fn service(client: &Client) -> (Producer, PushConsumer) {
 async fn each_request_gets_its_own_reply() {
     let cluster = Cluster::start(2, "").await;
     cluster.make_topic("Questions", 2).await;
-    let (asking, answering) = (cluster.client(), cluster.client());
+    let asking = cluster.client();
+    let answering = cluster.client();
     let (_producer, consumer) = service(&answering).await;
     let producer = asking.producer("asker").start().unwrap();
     // Long ones travel compressed, both ways.
     let bodies: Vec<String> = (0..40).map(|n| format!("question {n} {}", "!".repeat(n * 200))).collect();
     let ask = |body: &String| {
-        let (producer, message) = (producer.clone(), Message::new("Questions", body.clone()));
+        let producer = producer.clone();
+        let message = Message::new("Questions", body.clone());
         async move { producer.request(message, LIMIT).await.unwrap() }
     };
     let replies = join_all(bodies.iter().map(ask)).await;
@@ -51,7 +53,8 @@ async fn each_request_gets_its_own_reply() {
 async fn a_request_that_nobody_answers_ends_in_time() {
     let cluster = Cluster::start(1, "").await;
     cluster.make_topic("Questions", 1).await;
-    let (asking, answering) = (cluster.client(), cluster.client());
+    let asking = cluster.client();
+    let answering = cluster.client();
     let (replier, consumer) = service(&answering).await;
     let producer = asking.producer("asker").start().unwrap();
     let limit = Duration::from_millis(300);
@@ -79,7 +82,8 @@ async fn a_request_that_nobody_answers_ends_in_time() {
 async fn a_traced_message_tells_its_story() {
     let cluster = Cluster::start(1, "traceTopicEnable=true\nmessageDelayLevel=1s 1s 1s 1s\n").await;
     cluster.make_topic("Orders", 1).await;
-    let (client, silent) = (cluster.client(), cluster.client());
+    let client = cluster.client();
+    let silent = cluster.client();
     client.trace().unwrap();
     assert!(client.trace().is_err(), "once is enough");
     let producer = client.producer("pg").start().unwrap();

@@ -35,7 +35,8 @@ async fn start(
     let builder = client.pull_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First).poll_max(2);
     let calls = calls.clone();
     let task = move |queue, messages: Vec<_>| {
-        let (calls, next) = (calls.clone(), next.clone());
+        let calls = calls.clone();
+        let next = next.clone();
         async move {
             calls.note(queue, &messages);
             let number = calls.0.lock().unwrap().len();

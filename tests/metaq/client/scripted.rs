@@ -85,7 +85,8 @@ async fn rty_1_a_message_that_nobody_takes_back_is_tried_again_here() {
     let env = real::env();
     let client = Client::new(&env, &nameserver.address).unwrap();
     let seen = Seen::default();
-    let (heard, server) = (seen.clone(), broker.clone());
+    let heard = seen.clone();
+    let server = broker.clone();
     let consumer = client.push_consumer("cg").subscribe("Orders", "*");
     let consumer = consumer
         .concurrently(move |message| {

@@ -17,7 +17,8 @@ const EAGER: &str = "transactionTimeOut=0\ntransactionCheckInterval=100\n";
 /// What a group gets of `Orders`.
 async fn seen(cluster: &Cluster) -> Arc<Mutex<Vec<String>>> {
     let seen: Arc<Mutex<Vec<String>>> = Arc::default();
-    let (heard, client) = (Arc::clone(&seen), cluster.client());
+    let heard = Arc::clone(&seen);
+    let client = cluster.client();
     let consumer = client.push_consumer("billing").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let consumer = consumer.concurrently(move |message| {
         heard.lock().unwrap().push(String::from_utf8(message.body.clone()).unwrap());
@@ -64,7 +65,8 @@ async fn a_producer_is_asked_about_what_another_one_did_not_say() {
     let cluster = Cluster::start(1, EAGER).await;
     cluster.make_topic("Orders", 1).await;
     let seen = seen(&cluster).await;
-    let (never, asked) = (Arc::default(), Arc::new(AtomicUsize::new(0)));
+    let never = Arc::default();
+    let asked = Arc::new(AtomicUsize::new(0));
     let silent = producer(&cluster, LocalTransaction::Unknown, Arc::clone(&never));
     let order = Message::new("Orders", "slow");
     let done = silent.send(order, |_| async { LocalTransaction::Unknown }).await.unwrap();
@@ -140,7 +142,8 @@ async fn txn_8_questions_are_answered_whatever_fields_they_have() {
     let sending = tokio::spawn(async move {
         let _ = producer.send(Message::new("Orders", "a"), |_| async { LocalTransaction::Unknown }).await;
     });
-    let (mut ended, mut codes) = (Vec::new(), std::collections::BTreeMap::new());
+    let mut ended = Vec::new();
+    let mut codes = std::collections::BTreeMap::new();
     while ended.len() < 3 || codes.len() < questions.len() {
         let command = tokio::time::timeout(LIMIT, answers.recv()).await.unwrap().unwrap();
         if command.code == request::END_TRANSACTION {
@@ -164,10 +167,12 @@ async fn asking(questions: Vec<Command>) -> (String, UnboundedReceiver<Command>)
     let (hear, heard) = unbounded_channel();
     tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        let (mut received, mut questions) = (Vec::new(), Some(questions));
+        let mut received = Vec::new();
+        let mut questions = Some(questions);
         while stream.read_buf(&mut received).await.is_ok_and(|read| read > 0) {
             while let Some(frame) = frame::next(&received).unwrap() {
-                let (command, len) = (Command::decode(&frame).unwrap(), frame.len);
+                let command = Command::decode(&frame).unwrap();
+                let len = frame.len;
                 received.drain(..len);
                 if command.is_response() || command.code == request::END_TRANSACTION {
                     let _ = hear.send(command);
@@ -193,7 +198,8 @@ async fn asking(questions: Vec<Command>) -> (String, UnboundedReceiver<Command>)
 async fn a_producer_is_asked_before_it_has_sent_anything() {
     let cluster = Cluster::start(1, EAGER).await;
     cluster.make_topic("Orders", 1).await;
-    let (seen, crashed) = (seen(&cluster).await, cluster.broker(0).client().await);
+    let seen = seen(&cluster).await;
+    let crashed = cluster.broker(0).client().await;
     crashed.send("Orders", "done", &[("TRAN_MSG", "true"), ("PGROUP", "order-service")]).await;
     let _producer = producer(&cluster, LocalTransaction::Commit, Arc::default());
     eventually(async || *seen.lock().unwrap() == ["done"]).await;

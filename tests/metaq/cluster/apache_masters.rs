@@ -35,7 +35,8 @@ struct Apache {
 
 impl Apache {
     async fn start() -> Apache {
-        let (held, (service, address)) = (Arc::<Mutex<Held>>::default(), ClientService::listen().await);
+        let held = Arc::<Mutex<Held>>::default();
+        let (service, address) = ClientService::listen().await;
         let slaves = TcpListener::bind(ANY).await.unwrap();
         let named = RegisterBrokerResponse {
             ha_server_addr: Some(slaves.local_addr().unwrap().to_string().into()),
@@ -63,7 +64,8 @@ impl Apache {
     }
 
     async fn slave_settings(&self) -> String {
-        let (nameserver, port) = (self.address, free_port());
+        let nameserver = self.address;
+        let port = free_port();
         format!("{SMALL_FILES}brokerRole=SLAVE\nbrokerId=1\nnamesrvAddr={nameserver}\nhaListenPort={port}\n")
     }
 }
@@ -120,7 +122,8 @@ async fn refuses(slave: &Broker, why: &str) {
 /// Its oldest files have expired, as they have on any master that has run for some days.
 #[tokio::test]
 async fn a_fresh_slave_begins_with_an_apache_masters_oldest_file() {
-    let (apache, log) = (Apache::start().await, some_log().await);
+    let apache = Apache::start().await;
+    let log = some_log().await;
     apache.holds(2 * FILE, &log);
     let slave = Broker::start(&apache.slave_settings().await).await;
     let store = &slave.handle().shared().store;
@@ -140,7 +143,8 @@ async fn a_fresh_slave_begins_with_an_apache_masters_oldest_file() {
 /// Apache's own slave waits for ever, or appends foreign bytes later.
 #[tokio::test]
 async fn a_slave_that_an_apache_master_has_nothing_for_says_so() {
-    let (apache, log) = (Apache::start().await, some_log().await);
+    let apache = Apache::start().await;
+    let log = some_log().await;
     apache.holds(0, &log[..FILE + 100]);
     let slave = Broker::start(&apache.slave_settings().await).await;
     let store = &slave.handle().shared().store;
@@ -156,7 +160,8 @@ async fn a_slave_that_an_apache_master_has_nothing_for_says_so() {
 
 #[tokio::test]
 async fn cu_3_a_store_of_another_history_copies_no_table_of_an_apache_master() {
-    let (apache, log) = (Apache::start().await, some_log().await);
+    let apache = Apache::start().await;
+    let log = some_log().await;
     apache.holds(0, &log);
     let single = Broker::start(&format!("{SMALL_FILES}haListenPort={}\n", free_port())).await;
     send_many(&single, 0, 5).await;
@@ -175,7 +180,8 @@ async fn cu_3_a_store_of_another_history_copies_no_table_of_an_apache_master() {
 #[tokio::test]
 async fn timed_messages_that_an_apache_master_has_delivered_do_not_come_again() {
     let log = log_after(async |source| {
-        let (client, at) = (source.client().await, source.env.clock.now().plus(3_000).0.to_string());
+        let client = source.client().await;
+        let at = source.env.clock.now().plus(3_000).0.to_string();
         for body in ["delivered", "waits"] {
             client.send("Orders", body, &[("TIMER_DELIVER_MS", &at)]).await;
         }

@@ -47,7 +47,8 @@ async fn assigned(client: &Client, query: Command) -> String {
 async fn a_broker_assigns_queues_by_strategy_mode_and_settings() {
     let cluster = Cluster::without_brokers().await;
     let broker = cluster.start_broker("").await;
-    let (anna, ben) = (broker.client().await, broker.client().await);
+    let anna = broker.client().await;
+    let ben = broker.client().await;
     let bens = || query("Orders", "ben", "AVG", "CLUSTERING");
     assert_eq!(assigned(&ben, bens()).await, "keep", "the topic has no route");
     create(&anna, "Orders", "cg").await;
@@ -117,8 +118,10 @@ async fn modes_are_saved_and_go_with_their_topic_or_group() {
 #[tokio::test]
 async fn a_slave_copies_modes_and_keeps_them_as_the_master() {
     let cluster = Cluster::without_brokers().await;
-    let (master, slave) = (cluster.start_broker("").await, cluster.start_broker(SLAVE).await);
-    let (at_master, at_slave) = (master.client().await, slave.client().await);
+    let master = cluster.start_broker("").await;
+    let slave = cluster.start_broker(SLAVE).await;
+    let at_master = master.client().await;
+    let at_slave = slave.client().await;
     for topic in ["A", "B"] {
         create(&at_master, topic, "cg").await;
         at_master.get(set_mode(topic, "cg", "POP")).await;

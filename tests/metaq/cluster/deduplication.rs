@@ -54,7 +54,8 @@ async fn a_repeated_send_gets_its_first_answer() {
     // What waits for a decision, or for a time of its own, which another attempt would set anew.
     let half = [("UNIQ_KEY", "half"), ("TRAN_MSG", "true"), ("PGROUP", "pg"), ("WAIT", "true")];
     let timed = [("UNIQ_KEY", "timed"), ("TIMER_DELAY_SEC", "3600")];
-    let (half_first, timed_first) = (waiting(&client, &half).await, waiting(&client, &timed).await);
+    let half_first = waiting(&client, &half).await;
+    let timed_first = waiting(&client, &timed).await;
     assert!(half_first[2].is_none() && timed_first[2].is_some(), "{half_first:?} {timed_first:?}");
     assert_eq!(waiting(&client, &half).await, half_first);
     let later = [("UNIQ_KEY", "timed"), ("TIMER_DELAY_SEC", "7200")];
@@ -93,7 +94,8 @@ async fn a_topic_without_a_window_stores_every_send() {
 #[tokio::test]
 async fn the_window_is_built_again_past_damage_and_with_what_was_passed_on() {
     let broker = Broker::start("deduplicationWindowMs=600000\n").await;
-    let (client, passed_on) = (broker.client().await, [("UNIQ_KEY", "k"), ("REAL_TOPIC", "Others")]);
+    let client = broker.client().await;
+    let passed_on = [("UNIQ_KEY", "k"), ("REAL_TOPIC", "Others")];
     client.send("Orders", "a", &passed_on).await;
     for _ in 0..3 {
         client.send("Orders", &"x".repeat(3 << 20), &[]).await;
@@ -109,7 +111,8 @@ async fn the_window_is_built_again_past_damage_and_with_what_was_passed_on() {
 #[tokio::test]
 async fn what_waited_for_a_deleted_topic_is_stored_when_it_is_sent_again() {
     let mut broker = Broker::start("deduplicationWindowMs=600000\n").await;
-    let (mut places, later) = (Vec::new(), [("UNIQ_KEY", "k"), ("DELAY", "18")]);
+    let mut places = Vec::new();
+    let later = [("UNIQ_KEY", "k"), ("DELAY", "18")];
     for restarts in [false, false, true] {
         let delete = delete_topic("Orders");
         broker.client().await.get(delete).await;

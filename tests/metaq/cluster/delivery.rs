@@ -14,7 +14,8 @@ use crate::support::{bodies, eventually, heartbeat, messages, pull_command, upda
 #[tokio::test]
 async fn a_message_is_sent_and_pulled_and_a_waiting_pull_is_woken() {
     let broker = Broker::start("").await;
-    let (producer, consumer) = (broker.client().await, broker.client().await);
+    let producer = broker.client().await;
+    let consumer = broker.client().await;
     assert_eq!(producer.send("Orders", "a", &[("TAGS", "T")]).await.queue_offset, 0);
     let first = consumer.wait_messages("cg", "Orders", 0).await;
     assert_eq!((bodies(&first), first[0].property("TAGS")), (vec!["a"], Some("T")));
@@ -163,7 +164,8 @@ async fn small_and_large_messages_in_turn_stay_whole_over_segments_and_restarts(
         }
         broker = broker.restarted().await;
     }
-    let (client, mut came) = (broker.client().await, Vec::new());
+    let client = broker.client().await;
+    let mut came = Vec::new();
     while came.len() < sent.len() {
         came.extend(client.wait_messages("cg", "Orders", came.len() as i64).await);
     }

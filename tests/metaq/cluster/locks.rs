@@ -42,7 +42,8 @@ async fn reb_2_locks_survive_a_restart() {
     assert_eq!(lock(&a, "a", 2).await, 2);
     assert_eq!(lock(&broker.client().await, "b", 3).await, 1, "one is free");
     let broker = broker.restarted().await;
-    let (a, b) = (broker.client().await, broker.client().await);
+    let a = broker.client().await;
+    let b = broker.client().await;
     assert_eq!(lock(&b, "b", 3).await, 1);
     assert_eq!(lock(&a, "a", 3).await, 2, "whoever held them goes on at once");
 }
@@ -50,7 +51,8 @@ async fn reb_2_locks_survive_a_restart() {
 #[tokio::test]
 async fn of_a_locked_queue_nobody_but_its_holder_commits() {
     let (broker, a) = with_messages().await;
-    let (b, nobody) = (broker.client().await, broker.client().await);
+    let b = broker.client().await;
+    let nobody = broker.client().await;
     b.join("b", "cg", "Orders", Language::Java).await;
     a.pull("cg", "Orders", 0, Duration::ZERO).await;
     assert_eq!((lock(&a, "a", 1).await, commit(&a, 3).await), (1, response::SUCCESS));

@@ -19,14 +19,16 @@ fn running_info(client: &str) -> Command {
 #[tokio::test]
 async fn wir_2_answers_go_back_to_who_asked() {
     let broker = Broker::start("").await;
-    let (a, b) = (broker.client().await, broker.client().await);
+    let a = broker.client().await;
+    let b = broker.client().await;
     for (client, name) in [(&a, "a"), (&b, "b")] {
         client.join(name, "cg", "Orders", Language::Java).await;
         let answer = Response { remark: Some(format!("by {name}")), ..Response::success() }.with_body(name);
         let answer = answer.with("name", name).with("odd \u{1}", "");
         client.answers(request::GET_CONSUMER_RUNNING_INFO, answer);
     }
-    let (tool, other) = (broker.client().await, broker.client().await);
+    let tool = broker.client().await;
+    let other = broker.client().await;
     for _ in 0..20 {
         let (from_a, from_b) = join(tool.ask(running_info("a")), other.ask(running_info("b"))).await;
         assert_eq!((from_a.body.as_slice(), from_a.remark.as_deref()), (b"a".as_slice(), Some("by a")));
@@ -45,7 +47,8 @@ async fn wir_2_answers_go_back_to_who_asked() {
 #[tokio::test]
 async fn a_message_is_consumed_directly() {
     let broker = Broker::start("").await;
-    let (consumer, tool) = (broker.client().await, broker.client().await);
+    let consumer = broker.client().await;
+    let tool = broker.client().await;
     consumer.join("a", "cg", "Orders", Language::Java).await;
     let sent = tool.send("Orders", "again", &[]).await;
     consumer.answers(request::CONSUME_MESSAGE_DIRECTLY, Response::success().with_body("result"));
@@ -78,7 +81,8 @@ async fn a_message_is_consumed_directly() {
 #[tokio::test]
 async fn a_reply_is_pushed_to_who_asked() {
     let broker = Broker::start("").await;
-    let (requester, replier) = (broker.client().await, broker.client().await);
+    let requester = broker.client().await;
+    let replier = broker.client().await;
     requester.produce_as("asker", "pg").await;
     let topic = "DefaultCluster_REPLY_TOPIC";
     let reply = |client: &str, body: &str| {
@@ -88,7 +92,8 @@ async fn a_reply_is_pushed_to_who_asked() {
         command
     };
     let answer = replier.get(reply("asker", "yes")).await;
-    let (id, transaction) = (answer.ext("msgId").map(str::len), answer.ext("transactionId"));
+    let id = answer.ext("msgId").map(str::len);
+    let transaction = answer.ext("transactionId");
     assert_eq!((id, answer.ext("queueOffset"), transaction), (Some(32), Some("0"), None));
     let pushed = requester.wait_asked(request::PUSH_REPLY_MESSAGE_TO_CLIENT).await;
     assert_eq!((pushed.body.as_slice(), pushed.ext("topic")), (b"yes".as_slice(), Some(topic)));

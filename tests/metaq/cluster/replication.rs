@@ -23,7 +23,8 @@ async fn master(settings: &str) -> Broker {
 }
 
 async fn slave_settings(master: &Broker, id: u64) -> String {
-    let (address, port) = (ha_address(master), free_port());
+    let address = ha_address(master);
+    let port = free_port();
     format!(
         "{SMALL_FILES}brokerRole=SLAVE\nbrokerId={id}\nhaListenPort={port}\nhaMasterAddress={address}\n\
          slaveReadEnable=true\n"
@@ -44,7 +45,8 @@ pub async fn send_many(broker: &Broker, from: usize, to: usize) {
 /// Waits until the slave has, and lets read, all that its master has.
 async fn caught_up(master: &Broker, slave: &Broker) -> HaStatus {
     eventually(async || {
-        let (there, here) = (master.handle().ha_status(), slave.handle().ha_status());
+        let there = master.handle().ha_status();
+        let here = slave.handle().ha_status();
         (here.end == there.end && here.confirmed == there.end).then_some(here)
     })
     .await
@@ -192,7 +194,8 @@ async fn a_slave_that_is_made_master_has_every_message() {
 
 /// Reads a plain master's frames until the log up to `end` has come.
 async fn follow_plainly(stream: &mut TcpStream, end: u64) -> Vec<u8> {
-    let (mut input, mut log) = (Vec::new(), Vec::new());
+    let mut input = Vec::new();
+    let mut log = Vec::new();
     while (log.len() as u64) < end {
         let mut bytes = [0; 4096];
         let read = stream.read(&mut bytes).await.unwrap();
@@ -273,7 +276,8 @@ async fn a_sync_master_waits_for_its_slave_and_no_longer_than_it_may() {
 #[tokio::test]
 async fn a_plain_slave_counts_again_when_another_one_of_its_machine_has_left() {
     let master = master("brokerRole=SYNC_MASTER\n").await;
-    let (status, report) = (|| master.handle().ha_status(), plain::report(PhysicalOffset(0)));
+    let status = || master.handle().ha_status();
+    let report = plain::report(PhysicalOffset(0));
     let mut slaves = Vec::new();
     for _ in 0..2 {
         let mut slave = TcpStream::connect(ha_address(&master)).await.unwrap();
@@ -333,7 +337,8 @@ async fn res_4_port_scans_leave_room_for_slaves() {
 
 #[tokio::test]
 async fn oth_3_a_slave_without_its_epochs_follows_only_if_its_records_are_the_masters() {
-    let (own, other) = (master("").await, master("").await);
+    let own = master("").await;
+    let other = master("").await;
     // Records of the same sizes: the other log ends where one of the master's records does.
     send_many(&own, 0, 10).await;
     send_many(&other, 0, 5).await;

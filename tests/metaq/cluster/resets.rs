@@ -161,7 +161,8 @@ async fn members_tell_where_they_are() {
 #[tokio::test]
 async fn a_waiting_pull_is_woken_by_a_reset() {
     let (broker, a) = consumed("").await;
-    let (tool, other) = (broker.client().await, broker.client().await);
+    let tool = broker.client().await;
+    let other = broker.client().await;
     let shared = broker.handle().shared();
     let parked = |count| eventually(async move || shared.parked_pulls.load(Ordering::Relaxed) == count);
     let waiting = a.pull("cg", "Orders", 10, Duration::from_secs(15));
@@ -227,7 +228,8 @@ async fn offsets_and_queues_that_do_not_exist_are_not_committed() {
 #[tokio::test]
 async fn sends_during_a_deletion_are_stored_or_told_that_the_topic_is_gone() {
     let broker = Broker::start("autoCreateTopicEnable=true\n").await;
-    let (producer, tool) = (broker.client().await, broker.client().await);
+    let producer = broker.client().await;
+    let tool = broker.client().await;
     for round in 0..20 {
         producer.send("Orders", "a", &[]).await;
         let sends = join_all((0..200).map(|_| producer.ask(send_command("Orders", "b", &[]))));
@@ -253,7 +255,8 @@ async fn a_member_that_has_fetched_everything_is_told_of_a_reset_to_the_end() {
 #[tokio::test]
 async fn a_reset_of_another_group_does_not_bring_a_former_owner_back() {
     let (broker, a) = consumed("").await;
-    let (b, shared) = (broker.client().await, broker.handle().shared());
+    let b = broker.client().await;
+    let shared = broker.handle().shared();
     b.join("b", "cg", "Orders", Language::Java).await;
     join(a.wait_messages("cg", "Orders", 10), async {
         eventually(async || shared.parked_pulls.load(Ordering::Relaxed) == 1).await;
@@ -270,12 +273,14 @@ async fn a_reset_of_another_group_does_not_bring_a_former_owner_back() {
 async fn what_a_full_table_does_not_take_is_not_called_a_success() {
     let (broker, a) = consumed("offsetsMax=1\nclientsMax=1\n").await;
     a.send("Other", "x", &[]).await;
-    let (consumer_group, topic) = ("cg".into(), "Other".into());
+    let consumer_group = "cg".into();
+    let topic = "Other".into();
     let header = UpdateConsumerOffset { consumer_group, topic, queue_id: Some(0), commit_offset: Some(1) };
     let refused = a.ask(Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&header)).await;
     assert_eq!(refused.code, response::SYSTEM_BUSY);
     assert!(refused.remark.unwrap().contains("offsetsMax is 1"));
-    let (group, topic) = ("cg".into(), "Other".into());
+    let group = "cg".into();
+    let topic = "Other".into();
     let header = ResetOffset { topic, group, timestamp: 0, is_force: true, queue_id: -1, offset: None };
     assert_eq!(
         a.ask(Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&header)).await.code,

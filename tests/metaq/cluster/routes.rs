@@ -126,7 +126,8 @@ async fn a_change_is_registered_by_itself() {
 async fn a_broker_registers_topics_that_are_more_than_a_frame() {
     let cluster = Cluster::without_brokers().await;
     let broker = cluster.start_broker("").await;
-    let (shared, name) = (broker.handle().shared(), |number: u32| format!("%RETRY%{number:0240}"));
+    let shared = broker.handle().shared();
+    let name = |number: u32| format!("%RETRY%{number:0240}");
     for number in 0..28_000 {
         shared.topics().ensure(&name(number), 1, false, 0, shared.wall(), &mut Vec::new()).unwrap();
     }

@@ -27,7 +27,8 @@ async fn topics_made_at_once_share_a_save_and_each_is_saved_when_it_is_answered(
     let (faults, broker, client) = start().await;
     let before = faults.topics_saved.load(Ordering::Relaxed);
     let made = (0..50).map(|n| {
-        let (client, directory) = (&client, broker.directory());
+        let client = &client;
+        let directory = broker.directory();
         async move {
             let topic = format!("Topic{n:02}");
             client.get(create_topic(&topic, 4, "")).await;

@@ -63,7 +63,8 @@ async fn a_setting_that_cannot_be_saved_is_refused() {
 async fn a_settings_file_behind_a_link_keeps_its_place_and_its_permissions() {
     use std::os::unix::fs::{symlink, PermissionsExt};
     let directory = TempDir::new().unwrap();
-    let (link, real) = (directory.path().join("broker.conf"), directory.path().join("kept/real.conf"));
+    let link = directory.path().join("broker.conf");
+    let real = directory.path().join("kept/real.conf");
     std::fs::create_dir(directory.path().join("kept")).unwrap();
     std::fs::write(&real, "# ours\nmaxMessageSize=7\n").unwrap();
     std::fs::set_permissions(&real, std::fs::Permissions::from_mode(0o640)).unwrap();
@@ -76,7 +77,8 @@ async fn a_settings_file_behind_a_link_keeps_its_place_and_its_permissions() {
     assert_eq!(std::fs::read_dir(directory.path().join("kept")).unwrap().count(), 1, "nothing is left beside it");
 
     // A link to a file that is not there yet makes that file.
-    let (link, real) = (directory.path().join("new.conf"), directory.path().join("kept/new.conf"));
+    let link = directory.path().join("new.conf");
+    let real = directory.path().join("kept/new.conf");
     symlink(&real, &link).unwrap();
     let broker = Broker::start(&format!("brokerConfigPath={}\n", link.display())).await;
     assert_eq!(update(&broker.client().await, "maxMessageSize=100").await.code, 0);
@@ -101,7 +103,8 @@ async fn a_slave_without_an_id_does_not_start_and_a_master_has_id_0() {
 #[tokio::test]
 async fn replies_are_pushed_without_being_kept_if_the_settings_say_so() {
     let broker = Broker::start("storeReplyMessageEnable=false\n").await;
-    let (requester, replier) = (broker.client().await, broker.client().await);
+    let requester = broker.client().await;
+    let replier = broker.client().await;
     requester.produce_as("asker", "pg").await;
     let topic = "DefaultCluster_REPLY_TOPIC";
     let mut command = send_command(topic, "yes", &[("CORRELATION_ID", "c-1"), ("REPLY_TO_CLIENT", "asker")]);
@@ -125,7 +128,8 @@ async fn members_are_told_of_changes_as_the_settings_say() {
         ("", r#"{"groupName":"cg","notifyConsumerIdsChangedEnable":false}"#, false),
     ] {
         let broker = Broker::start(settings).await;
-        let (a, b) = (broker.client().await, broker.client().await);
+        let a = broker.client().await;
+        let b = broker.client().await;
         a.get(create_group(group)).await;
         a.join("a", "cg", "Orders", Language::Java).await;
         b.join("b", "cg", "Orders", Language::Java).await;
@@ -146,7 +150,8 @@ async fn members_are_told_of_changes_as_the_settings_say() {
 #[tokio::test]
 async fn a_group_that_is_not_to_be_told_any_more_is_not() {
     let broker = Broker::start("").await;
-    let (a, b) = (broker.client().await, broker.client().await);
+    let a = broker.client().await;
+    let b = broker.client().await;
     a.join("a", "cg", "Orders", Language::Java).await;
     a.wait_asked(request::NOTIFY_CONSUMER_IDS_CHANGED).await;
     let quiet = r#"{"groupName":"cg","notifyConsumerIdsChangedEnable":false}"#;
@@ -161,7 +166,9 @@ async fn a_group_that_is_not_to_be_told_any_more_is_not() {
 #[tokio::test]
 async fn requests_on_their_way_are_bounded() {
     let broker = Broker::start("inFlightRequestBytesPerBroker=100000\n").await;
-    let (slow, tool, client) = (broker.client().await, broker.client().await, broker.client().await);
+    let slow = broker.client().await;
+    let tool = broker.client().await;
+    let client = broker.client().await;
     slow.join("slow", "cg", "Orders", Language::Java).await;
     slow.never_answers(request::GET_CONSUMER_RUNNING_INFO);
     let mut ask = Command::request(request::GET_CONSUMER_RUNNING_INFO).with_body(vec![0; 60_000]);

@@ -102,7 +102,8 @@ async fn rep_6_a_slave_follows_each_change_of_its_masters_tables() {
     let master = cluster.start_broker("messageDelayLevel=1s\n").await;
     cluster.wait_members(&[0]).await;
     let slave = cluster.start_broker(SLAVE).await;
-    let (at_master, at_slave) = (master.client().await, slave.client().await);
+    let at_master = master.client().await;
+    let at_slave = slave.client().await;
     let fifo = TopicConfig {
         attributes: BTreeMap::from([("+message.type".to_owned(), "FIFO".to_owned())]),
         ..TopicConfig::new("Fifo", 4, 6)
@@ -137,7 +138,8 @@ async fn rol_8_a_topic_is_at_the_slave_within_a_moment() {
     let master = cluster.start_broker("").await;
     cluster.wait_members(&[0]).await;
     let slave = cluster.start_broker(SLAVE).await;
-    let (at_master, at_slave) = (master.client().await, slave.client().await);
+    let at_master = master.client().await;
+    let at_slave = slave.client().await;
     let has = async |topic: &str| topics(&at_slave).await.topic_config_table.contains_key(topic);
     at_master.send("First", "a", &[]).await;
     eventually(async || has("First").await).await;
@@ -153,13 +155,15 @@ async fn a_slave_serves_pulls_by_rocketmqs_rules() {
     let cluster = Cluster::without_brokers().await;
     let master = cluster.start_broker("").await;
     cluster.wait_members(&[0]).await;
-    let (closed, open) = (cluster.start_broker(SLAVE).await, format!("{SLAVE}slaveReadEnable=true\n"));
+    let closed = cluster.start_broker(SLAVE).await;
+    let open = format!("{SLAVE}slaveReadEnable=true\n");
     let open = cluster.start_broker(&open.replace("brokerId=1", "brokerId=2")).await;
     cluster.wait_members(&[0, 1, 2]).await;
     let at_master = master.client().await;
     at_master.join("c1", "cg", "Orders", Language::Java).await;
     at_master.send("Orders", "a", &[]).await;
-    let (at_closed, at_open) = (closed.client().await, open.client().await);
+    let at_closed = closed.client().await;
+    let at_open = open.client().await;
     for (slave, client) in [(&closed, &at_closed), (&open, &at_open)] {
         wait_master_registered(slave, true).await;
         eventually(async || topics(client).await.topic_config_table.contains_key("Orders")).await;
@@ -199,7 +203,8 @@ async fn a_master_suggests_a_slave_for_what_is_not_in_memory() {
 #[tokio::test]
 async fn offsets_committed_at_a_slave_are_not_lost_when_the_master_returns() {
     let (_cluster, master, slave) = master_and_slave("").await;
-    let (at_master, at_slave) = (master.client().await, slave.client().await);
+    let at_master = master.client().await;
+    let at_slave = slave.client().await;
     at_master.join("c1", "cg", "Orders", Language::Java).await;
     for body in ["a", "b", "c"] {
         at_master.send("Orders", body, &[]).await;
@@ -270,7 +275,8 @@ async fn a_table_of_offsets_larger_than_a_frame_is_copied() {
     let cluster = Cluster::without_brokers().await;
     let master = cluster.start_broker("").await;
     cluster.wait_members(&[0]).await;
-    let (topic, long) = ("t".repeat(100), "g".repeat(240));
+    let topic = "t".repeat(100);
+    let long = "g".repeat(240);
     {
         let mut offsets = master.handle().shared().offsets();
         for number in 0..GROUPS {
@@ -314,7 +320,8 @@ async fn rol_9_a_promoted_slave_goes_on_where_its_master_was() {
     cluster.wait_members(&[0]).await;
     let slave = cluster.start_broker(&format!("{SLAVE}messageDelayLevel=1s 1h\n")).await;
     cluster.wait_members(&[0, 1]).await;
-    let (at_master, at_slave) = (master.client().await, slave.client().await);
+    let at_master = master.client().await;
+    let at_slave = slave.client().await;
     for n in 0..100 {
         at_master.send("Orders", &n.to_string(), &[]).await;
     }
@@ -352,7 +359,8 @@ async fn rol_9_a_promoted_slave_goes_on_where_its_master_was() {
 #[tokio::test]
 async fn what_waits_is_decided_and_delivered_after_a_promotion() {
     let (_cluster, master, slave) = master_and_slave("").await;
-    let (at_master, at_slave) = (master.client().await, slave.client().await);
+    let at_master = master.client().await;
+    let at_slave = slave.client().await;
     let halves = [send_half(&at_master, "kept", "K1").await, send_half(&at_master, "dropped", "K2").await];
     let ended = send_half(&at_master, "ended", "K3").await;
     assert_eq!(end(&at_master, &ended, COMMIT).await.0, response::SUCCESS);
@@ -405,7 +413,8 @@ async fn an_old_master_comes_back_as_a_slave() {
 #[tokio::test]
 async fn an_old_master_that_comes_back_as_one_is_fenced() {
     let (cluster, master, slave) = master_and_slave("").await;
-    let (at_master, at_slave) = (master.client().await, slave.client().await);
+    let at_master = master.client().await;
+    let at_slave = slave.client().await;
     at_master.send("Orders", "a", &[]).await;
     wait_copied(&master, &slave).await;
     drop(at_master);

@@ -21,7 +21,8 @@ async fn long_polls_on_one_thread_get_all_that_is_sent_on_others_in_order() {
         }
     };
     let consume = async |group: &str| {
-        let (client, mut all) = (broker.client().await, Vec::new());
+        let client = broker.client().await;
+        let mut all = Vec::new();
         while all.len() < 4 * EACH {
             // A lost wake-up lets the pull end without a message.
             let answer = client.pull(group, "T", 1 + all.len() as i64, Duration::from_secs(15)).await;
@@ -54,20 +55,23 @@ fn session_threads_is_a_count_or_auto() {
 async fn mm_8_evicted_messages_are_pulled_and_found() {
     for ratio in [40, 0] {
         let broker = Broker::start(&format!("accessMessageInMemoryMaxRatio={ratio}")).await;
-        let (client, body) = (broker.client().await, |number: usize| format!("{number:>20000}"));
+        let client = broker.client().await;
+        let body = |number: usize| format!("{number:>20000}");
         for number in 0..60 {
             client.send(["T", "U"][number % 2], &body(number), &[("KEYS", &format!("k{number}"))]).await;
         }
         let broker = broker.restarted().await;
         evict(broker.directory()).unwrap();
-        let (client, mut all) = (broker.client().await, Vec::new());
+        let client = broker.client().await;
+        let mut all = Vec::new();
         while all.len() < 30 {
             all.extend(client.wait_messages("g", "T", all.len() as i64).await);
         }
         assert!(bodies(&all).into_iter().eq((0..60).step_by(2).map(body)));
 
         evict(broker.directory()).unwrap();
-        let (mut query, never) = (Command::request(request::QUERY_MESSAGE), i64::MAX.to_string());
+        let mut query = Command::request(request::QUERY_MESSAGE);
+        let never = i64::MAX.to_string();
         let fields =
             [("topic", "U"), ("key", "k7"), ("maxNum", "8"), ("beginTimestamp", "0"), ("endTimestamp", &never)];
         fields.iter().for_each(|(name, value)| query.ext.set(name, value));

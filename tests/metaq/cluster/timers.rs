@@ -133,7 +133,8 @@ async fn no_client_can_say_that_a_timed_message_was_delivered() {
 #[tokio::test]
 async fn what_waits_needs_room_for_the_properties_of_its_copy() {
     let broker = Broker::start("").await;
-    let (client, long) = (broker.client().await, "x".repeat(32_560));
+    let client = broker.client().await;
+    let long = "x".repeat(32_560);
     let half = [("TRAN_MSG", "true"), ("PGROUP", "pg"), ("UNIQ_KEY", "k"), ("P", &long)];
     for properties in [&[("TIMER_DELAY_MS", "1"), ("P", &long)][..], &half] {
         assert_eq!(client.ask(send_command("Orders", "a", properties)).await.code, response::MESSAGE_ILLEGAL);
@@ -145,7 +146,8 @@ async fn what_waits_needs_room_for_the_properties_of_its_copy() {
 #[tokio::test]
 async fn seconds_that_are_overdue_come_at_once_though_each_has_a_recall() {
     let broker = Broker::start("recallMessageEnable=true\ncleanResourceInterval=600000\n").await;
-    let (client, now) = (broker.client().await, broker.env.clock.now());
+    let client = broker.client().await;
+    let now = broker.env.clock.now();
     for due in [now.plus(2_000), now.plus(3_000)] {
         let timed = [("TIMER_DELIVER_MS", &*due.0.to_string())];
         client.send("Orders", "comes", &timed).await;

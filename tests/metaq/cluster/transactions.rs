@@ -88,7 +88,8 @@ async fn a_committed_half_message_is_seen_once_whatever_its_producer_says_later(
 async fn a_rolled_back_half_message_is_never_seen() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
-    let (first, second) = (send_half(&client, "a", "K1").await, send_half(&client, "b", "K2").await);
+    let first = send_half(&client, "a", "K1").await;
+    let second = send_half(&client, "b", "K2").await;
     assert_eq!(end(&client, &first, ROLLBACK).await.0, 0);
     assert_eq!(end(&client, &first, COMMIT).await.0, 604);
     assert_eq!(end(&client, &second, COMMIT).await.0, 0);
@@ -129,7 +130,9 @@ async fn half_op_and_committed_records_are_apaches() {
         names.sort();
         (sys_flag::transaction_type(record.sys_flag()), names)
     };
-    let (half_at, committed_at, op_at) = (3317, 3683, 4034);
+    let half_at = 3317;
+    let committed_at = 3683;
+    let op_at = 4034;
     let (queue, kind, prepared, names) = of(HALF, 0).await;
     assert_eq!((queue, prepared), (0, 0));
     assert_eq!((kind, names), captured(half_at));
@@ -147,7 +150,8 @@ async fn ends_that_name_no_half_message_of_theirs_are_refused() {
     let client = broker.client().await;
     let half = send_half(&client, "a", "K1").await;
     let other = client.send("Orders", "other", &[]).await;
-    let (offset, at) = (half.queue_offset, position(&half));
+    let offset = half.queue_offset;
+    let at = position(&half);
     for (place, group, id, remark) in [
         ((offset, at + 1), "pg", None, "Find prepared transaction message failed"),
         ((offset, -1), "pg", None, "Find prepared transaction message failed"),
@@ -169,7 +173,8 @@ async fn ends_that_name_no_half_message_of_theirs_are_refused() {
 #[tokio::test]
 async fn a_producer_that_does_not_decide_is_asked_and_its_answer_counts() {
     let broker = Broker::start(EAGER).await;
-    let (client, producer) = (broker.client().await, broker.client().await);
+    let client = broker.client().await;
+    let producer = broker.client().await;
     producer.produce_as("p", "pg").await;
     send_half(&client, "a", "K1").await;
     let ((first, _), message) = question(&producer, 1).await;

@@ -29,14 +29,16 @@ impl Raw {
 
     /// Reads answers until the one numbered `last` has come: by number, all that came.
     async fn answers_until(&mut self, last: i32) -> BTreeMap<i32, Vec<Command>> {
-        let (mut bytes, mut buffer) = (Vec::new(), vec![0; 1 << 16]);
+        let mut bytes = Vec::new();
+        let mut buffer = vec![0; 1 << 16];
         let mut answers: BTreeMap<i32, Vec<Command>> = BTreeMap::new();
         while !answers.contains_key(&last) {
             let read = poll_fn(|cx| self.0.poll_read(cx, &mut buffer)).await.unwrap();
             assert_ne!(read, 0, "the broker closed the connection");
             bytes.extend_from_slice(&buffer[..read]);
             while let Some(frame) = frame::next(&bytes).unwrap() {
-                let (answer, used) = (Command::decode(&frame).unwrap(), frame.len);
+                let answer = Command::decode(&frame).unwrap();
+                let used = frame.len;
                 answers.entry(answer.opaque).or_default().push(answer);
                 bytes.drain(..used);
             }
@@ -104,7 +106,8 @@ async fn wir_3_every_request_has_one_answer_and_a_oneway_none() {
     let codes = || (1..=420).chain(900..=1010).chain(200_049..=200_060).chain([-7, 3_000, 999_999]);
     for serialization in [Serialization::Json, Serialization::RocketMq] {
         let mut raw = Raw::connect(&broker).await;
-        let (mut requests, mut number) = (Vec::new(), 1);
+        let mut requests = Vec::new();
+        let mut number = 1;
         for code in codes().filter(|code| serialization == Serialization::Json || i16::try_from(*code).is_ok()) {
             requests.extend(encoded(Command::request(code).oneway(), number, serialization));
             requests.extend(encoded(Command::request(code), number + 1, serialization));
@@ -258,7 +261,8 @@ fn batch_of(items: usize, shared: &str) -> Command {
 #[tokio::test]
 async fn a_batch_counts_for_what_it_becomes() {
     let broker = Broker::start("inFlightBytesPerSession=1000000\n").await;
-    let (client, shared) = (broker.client().await, "v".repeat(30_000));
+    let client = broker.client().await;
+    let shared = "v".repeat(30_000);
     client.send("Orders", "first", &[]).await;
     let refused = client.ask(batch_of(1_000, &shared)).await;
     assert!(refused.code == 13 && refused.remark.as_ref().unwrap().contains("grows by"), "{refused:?}");
@@ -272,7 +276,8 @@ async fn a_batch_counts_for_what_it_becomes() {
 #[tokio::test]
 async fn the_largest_message_that_is_taken_can_be_pulled() {
     let broker = Broker::start("maxMessageSize=16777216\nmappedFileSizeCommitLog=33554432\n").await;
-    let (client, most) = (broker.client().await, (16 << 20) - (64 << 10));
+    let client = broker.client().await;
+    let most = (16 << 20) - (64 << 10);
     assert_eq!(client.ask(send_command("Orders", &"x".repeat(most + 1), &[])).await.code, 13);
     client.send("Orders", &"x".repeat(most), &[("long", &"v".repeat(32_500))]).await;
     assert_eq!(client.wait_messages("cg", "Orders", 0).await[0].body.len(), most);

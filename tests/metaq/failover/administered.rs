@@ -53,7 +53,8 @@ fn cu_10_cu_1_health_names_a_thin_margin_a_peer_without_a_vote_and_a_member_that
     let mut trio = Trio::start(&[]);
     let moved = (trio.master() + 1) % 3;
     trio.stop(moved);
-    let (old, [first, second]) = (trio.nodes[moved].nameserver.clone(), [1, 2].map(|n| (moved + n) % 3));
+    let old = trio.nodes[moved].nameserver.clone();
+    let [first, second] = [1, 2].map(|n| (moved + n) % 3);
     trio.until(&["cluster", "controllers", "--remove", &old, "--yes"], |ran| {
         ran.code == Some(0) || ran.err.contains("there is no controller at")
     });
@@ -66,7 +67,8 @@ fn cu_10_cu_1_health_names_a_thin_margin_a_peer_without_a_vote_and_a_member_that
     warns(&trio, &[&thin[..], &["is down or out of reach"]].concat());
 
     // To the controllers, a member whose NameServers lead nowhere is cut off.
-    let (node, nowhere) = (&trio.nodes[moved], free_address());
+    let node = &trio.nodes[moved];
+    let nowhere = free_address();
     let flags = ["--failover", "-n", &nowhere, "--listen", &node.broker, "--set", "brokerName=broker-a"];
     let _running = Process::spawn(serve::broker(&node.data, &flags));
     warns(&trio, &[&thin[..], &["runs, but its heartbeats do not reach the controller"]].concat());

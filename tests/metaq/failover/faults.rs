@@ -17,7 +17,8 @@ use crate::support::{eventually_blocking, run, LIMIT};
 fn a_killed_master_is_replaced_and_rejoins_with_the_same_line() {
     let mut trio = Trio::start(&[]);
     trio.send("before");
-    let (first, old) = (trio.whole(), trio.master());
+    let first = trio.whole();
+    let old = trio.master();
     trio.kill(old);
     trio.send("without it");
     trio.start_node(old);
@@ -44,7 +45,8 @@ fn a_member_that_lost_its_oldest_segments_fetches_them_and_serves_them_as_the_ma
     trio.done(&["send", "Orders", "first", "--key", "k"]);
     let lines: Vec<String> = (0..30).map(|n| format!("{n:01000}")).collect();
     assert_eq!(trio.run_with(&["send", "Orders"], lines.join("\n")).code, Some(0));
-    let (sent, n) = (trio.bodies(), (trio.master() + 1) % 3);
+    let sent = trio.bodies();
+    let n = (trio.master() + 1) % 3;
     assert_eq!(sent.len(), 31);
     trio.stop(n);
     for base in [0, 8192] {
@@ -65,7 +67,8 @@ fn a_member_that_lost_its_oldest_segments_fetches_them_and_serves_them_as_the_ma
 #[tokio::main(flavor = "current_thread")]
 async fn load(nameservers: &str, count: &AtomicUsize, stop: &AtomicBool) -> BTreeSet<String> {
     let client = Client::new(&real::env(), nameservers).unwrap();
-    let (producer, mut sent) = (client.producer("pg").start().unwrap(), BTreeSet::new());
+    let producer = client.producer("pg").start().unwrap();
+    let mut sent = BTreeSet::new();
     while !stop.load(Ordering::Acquire) {
         let body = sent.len().to_string();
         let answer = producer.send(Message::new("Orders", body.clone())).await.unwrap();

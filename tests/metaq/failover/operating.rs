@@ -33,7 +33,8 @@ fn an_operator_sees_and_steers_the_group() {
         assert!(metrics.lines().any(|line| line.starts_with(series) && line.ends_with(value)), "{series}\n{metrics}");
     }
 
-    let (old, id) = (group.master.unwrap(), group.trusted().find(|id| Some(*id) != group.master).unwrap());
+    let old = group.master.unwrap();
+    let id = group.trusted().find(|id| Some(*id) != group.master).unwrap();
     trio.exits(&["broker", "promote", NAME, "--id", &old.to_string(), "--yes"], 1, "is the master");
     trio.exits(&["broker", "forget", NAME, "--id", &id.to_string(), "--yes"], 1, "is running");
     trio.exits(&["broker", "manual", "broker-b", "--yes"], 1, "did you mean `broker-a`");

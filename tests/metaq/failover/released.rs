@@ -7,15 +7,18 @@ use crate::support::trio::{overview, Trio, NAME};
 
 #[test]
 fn a_cluster_of_version_5_keeps_its_voters_members_and_messages() {
-    let (folder, mut trio) = (unpack("5/failover.tar.gz"), Trio::new(&[]));
+    let folder = unpack("5/failover.tar.gz");
+    let mut trio = Trio::new(&[]);
     trio.settings = SETTINGS.map(str::to_owned).to_vec();
     for (n, node) in (1..).zip(&mut trio.nodes) {
-        (node.nameserver, node.data) = (format!("127.0.5.{n}:11876"), folder.path().join(format!("m{n}")));
+        node.nameserver = format!("127.0.5.{n}:11876");
+        node.data = folder.path().join(format!("m{n}"));
     }
     trio.tools.nameservers = trio.nodes.each_ref().map(|node| node.nameserver.as_str()).join(";");
     let then: Overview = serde_json::from_slice(&std::fs::read(folder.path().join("overview.json")).unwrap()).unwrap();
     trio.start_all();
-    let (group, old) = (trio.whole(), then.groups[NAME].group.as_ref().unwrap());
+    let group = trio.whole();
+    let old = then.groups[NAME].group.as_ref().unwrap();
 
     // A file that was not understood would have made a new voter or a new member.
     let voters = |of: &Overview| of.controllers.iter().map(|it| (it.id, it.address.clone())).collect::<Vec<_>>();

@@ -23,7 +23,8 @@ fn a_cluster_with_tls_and_credentials_fails_over_and_keeps_its_users() {
     let folder = trio.directory.path().to_owned();
     let put = |name: &str, content: &str| put(&folder, name, content);
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
-    let (certificate, key) = (put("cert.pem", &made.cert.pem()), put("key.pem", &made.signing_key.serialize_pem()));
+    let certificate = put("cert.pem", &made.cert.pem());
+    let key = put("key.pem", &made.signing_key.serialize_pem());
     trio.settings.extend([
         format!("tls.server.certPath={certificate}"),
         format!("tls.server.keyPath={key}"),

@@ -24,8 +24,8 @@ fn arguments(line: &str) -> Vec<String> {
 /// Starts a node with `arguments`, but with ports that no other test has and with small files.
 fn start(folder: &Path, arguments: &[String], broker_port: u16) -> Process {
     let mut arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    let (at, broker) =
-        (arguments.iter().position(|word| *word == "--broker").unwrap(), format!("127.0.0.1:{broker_port}"));
+    let at = arguments.iter().position(|word| *word == "--broker").unwrap();
+    let broker = format!("127.0.0.1:{broker_port}");
     arguments[at + 1] = &broker;
     arguments.extend(["--grpc", "off", "--http", "off"]);
     arguments.extend(set_flags(&SMALL_FILES));
@@ -109,7 +109,8 @@ fn init_keeps_secrets_private_and_overwrites_nothing() {
     let certificate = base64::Engine::decode(&base64::prelude::BASE64_STANDARD, body).unwrap();
     assert!(["mq.test", "old.test"].iter().all(|name| String::from_utf8_lossy(&certificate).contains(name)));
 
-    let (key, dir) = (read("ca.key"), made.to_str().unwrap());
+    let key = read("ca.key");
+    let dir = made.to_str().unwrap();
     for (hosts, code, says) in [
         ("a,b,c", 1, "is not empty"),
         ("a,b,a:9876", 2, "listed twice"),

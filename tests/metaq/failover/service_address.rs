@@ -42,7 +42,8 @@ fn cu_7_routes_keep_the_service_address_and_only_the_master_passes_the_probe() {
     trio.whole();
     trio.send("a");
     let passes = |n: usize| ports[n].get("/masterz").status == 200;
-    let (first, expected) = (trio.master(), BTreeMap::from([(0, service.clone())]));
+    let first = trio.master();
+    let expected = BTreeMap::from([(0, service.clone())]);
     eventually_blocking(|| (0..3).all(|n| passes(n) == (n == first)));
     for node in &trio.nodes {
         trio.until(&["cluster", "list"], |ran| ran.out.contains(&node.broker) && !ran.out.contains(&service));

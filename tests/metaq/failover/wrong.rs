@@ -30,7 +30,8 @@ fn differing_peer_lists_a_missing_flag_and_a_wiped_disk_are_named() {
     trio.send("kept");
 
     let n = (trio.master() + 1) % 3;
-    let (address, data) = (trio.nodes[n].broker.clone(), trio.nodes[n].data.clone());
+    let address = trio.nodes[n].broker.clone();
+    let data = trio.nodes[n].data.clone();
     let id = *before.members.iter().find(|(_, member)| member.address == address).unwrap().0;
     let voter = |trio: &Trio| {
         let mut controllers = overview(&trio.nodes[(n + 1) % 3].nameserver)?.controllers.into_iter();
@@ -54,7 +55,8 @@ fn differing_peer_lists_a_missing_flag_and_a_wiped_disk_are_named() {
 
 #[test]
 fn a_folder_of_another_cluster_is_refused() {
-    let (mut ours, mut theirs) = (Trio::new(&[]), Trio::new(&[]));
+    let mut ours = Trio::new(&[]);
+    let mut theirs = Trio::new(&[]);
     ours.start_all();
     theirs.start_all();
     let before = ours.whole();

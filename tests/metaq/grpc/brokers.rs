@@ -87,7 +87,8 @@ async fn fld_4_sends_avoid_a_master_that_refuses_them() {
 
 #[tokio::test]
 async fn a_slave_forwards_everything_to_its_master() {
-    let (mut scene, port) = (Scene::start(Topics::Local, "").await, free_port());
+    let mut scene = Scene::start(Topics::Local, "").await;
+    let port = free_port();
     let own =
         format!("namesrvAddr={}\nbrokerRole=SLAVE\nbrokerId=1\ngrpcServerPort={port}", scene.cluster.nameserver());
     let slave = Broker::start(&own).await;

@@ -93,8 +93,9 @@ async fn a_fifo_group_gets_one_batch_of_a_queue_until_it_is_acknowledged_or_dead
         let again = scene.receive(&attempt("1")).await;
         assert_eq!(bodies(&again), ["a"]);
 
-        let (group, topic, receipt_handle) =
-            (Resource::named(GROUP), Resource::named(TOPIC), system(&again[0]).receipt_handle().into());
+        let group = Resource::named(GROUP);
+        let topic = Resource::named(TOPIC);
+        let receipt_handle = system(&again[0]).receipt_handle().into();
         let give_up = ForwardToDeadLetterQueueRequest { group, topic, receipt_handle, ..Default::default() };
         // Dead letter and ack are one step, also at another broker, so it can be repeated.
         assert_eq!([scene.code(&give_up).await, scene.code(&give_up).await], [code::OK; 2]);
@@ -116,10 +117,8 @@ async fn a_push_consumer_is_a_member_and_holds_its_messages_until_it_terminates(
         let (_telemetry, reply) = introduce(&push, consumer()).await;
         assert_eq!(reply.settings.unwrap().backoff_policy.unwrap().customized_backoff.unwrap().next.len(), 18);
         assert_eq!(push.call(&HeartbeatRequest::default(), LIMIT).await.unwrap().status, Some(Status::ok()));
-        let (at_holder, members) = (
-            scene.remoting().await,
-            Command::request(request::GET_CONSUMER_LIST_BY_GROUP).with("consumerGroup", GROUP),
-        );
+        let at_holder = scene.remoting().await;
+        let members = Command::request(request::GET_CONSUMER_LIST_BY_GROUP).with("consumerGroup", GROUP);
         let is_member = async || String::from_utf8(at_holder.ask(members.clone()).await.body).unwrap().contains("push");
         eventually(async || is_member().await).await;
 
@@ -146,7 +145,8 @@ async fn a_stop_ends_waiting_calls_and_keeps_what_was_acknowledged() {
     let got = scene.receive(&scene.receiving()).await;
     assert_eq!(scene.code(&acking(&got[..1])).await, code::OK);
     let (mut telemetry, _) = introduce(&scene.grpc, consumer()).await;
-    let (grpc, request) = (scene.grpc.clone(), scene.waiting());
+    let grpc = scene.grpc.clone();
+    let request = scene.waiting();
     let restart = async {
         scene.wait_for_polls(1).await;
         let restarted = scene.cluster.brokers[0].take().unwrap().restarted().await;
@@ -165,7 +165,8 @@ async fn a_tool_reads_a_consumers_subscriptions_and_has_it_consume_one_message()
     for topics in BOTH_WAYS {
         let scene = Scene::start(topics, "").await;
         let (mut telemetry, _) = introduce(&scene.grpc, consumer()).await;
-        let (tool, admin) = (scene.remoting().await, scene.cluster.client().admin());
+        let tool = scene.remoting().await;
+        let admin = scene.cluster.client().admin();
         let about =
             Command::request(request::GET_CONSUMER_RUNNING_INFO).with("consumerGroup", GROUP).with("clientId", "c1");
         let info = eventually(async || Some(tool.ask(about.clone()).await).filter(|info| info.code == 0)).await;
@@ -183,7 +184,8 @@ async fn a_tool_reads_a_consumers_subscriptions_and_has_it_consume_one_message()
             let VerifyMessage { nonce, message } =
                 telemetry.next(LIMIT).await.unwrap().unwrap().verify_message.unwrap();
             assert_eq!(message.unwrap().body, "a");
-            let (status, verify_message_result) = (Some(Status::new(60000, "no")), Some(Nonce { nonce }));
+            let status = Some(Status::new(60000, "no"));
+            let verify_message_result = Some(Nonce { nonce });
             telemetry.send(&TelemetryCommand { status, verify_message_result, ..TelemetryCommand::default() }).unwrap();
         };
         assert_eq!(

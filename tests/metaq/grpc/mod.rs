@@ -49,7 +49,8 @@ struct Scene {
 impl Scene {
     /// With the topic `Orders` of one queue.
     async fn start(topics: Topics, settings: &str) -> Scene {
-        let (mut cluster, port) = (Cluster::without_brokers().await, free_port());
+        let mut cluster = Cluster::without_brokers().await;
+        let port = free_port();
         let own = [format!("grpcServerPort={port}"), "brokerName=broker-b".to_owned()];
         for own in &own[..if topics == Topics::Local { 1 } else { 2 }] {
             let broker = cluster.start_broker(&format!("{own}\n{settings}")).await;
@@ -94,7 +95,8 @@ impl Scene {
     }
 
     async fn wait_for_route(&self, topic: &str) {
-        let (admin, brokers) = (self.cluster.client().admin(), self.holders().count());
+        let admin = self.cluster.client().admin();
+        let brokers = self.holders().count();
         eventually(async || admin.route(topic).await.ok().filter(|it| it.queue_datas.len() == brokers)).await;
     }
 
@@ -211,7 +213,8 @@ fn changing(message: &Message, ms: i64) -> ChangeInvisibleDurationRequest {
 }
 
 fn committing(transaction_id: &str) -> EndTransactionRequest {
-    let (topic, transaction_id) = (Resource::named(TOPIC), transaction_id.to_owned());
+    let topic = Resource::named(TOPIC);
+    let transaction_id = transaction_id.to_owned();
     EndTransactionRequest { topic, transaction_id, resolution: resolution::COMMIT, ..Default::default() }
 }
 

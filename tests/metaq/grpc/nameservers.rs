@@ -41,7 +41,9 @@ async fn a_broker_serves_its_own_queues_whatever_nameservers_say() {
 
 #[tokio::test]
 async fn a_restart_of_the_nameserver_fails_no_send_and_its_routes_return_at_once() {
-    let (env, folder, address) = (real::env(), TempDir::new().unwrap(), ([127, 0, 0, 1], free_port()).into());
+    let env = real::env();
+    let folder = TempDir::new().unwrap();
+    let address = ([127, 0, 0, 1], free_port()).into();
     let start = async || NameServerHandle::start(&env, Default::default(), address, folder.path()).await.unwrap();
     let nameserver = start().await;
     // Within the limit of this test, no periodic registration comes.

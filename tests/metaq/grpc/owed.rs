@@ -30,9 +30,11 @@ async fn as_1_a_message_that_its_consumer_cannot_read_becomes_a_dead_letter_alon
         let scene = Scene::start(topics, "").await;
         scene.group(|group| (group.consume_message_orderly, group.retry_max_times) = (is_ordered, 0)).await;
         scene.call(&SendMessageRequest { messages: ["a", "unreadable", "b"].map(plain).into() }).await;
-        let (mut consumed, mut failures) = (Vec::new(), 0);
+        let mut consumed = Vec::new();
+        let mut failures = 0;
         while scene.lag().await > 0 || consumed.is_empty() {
-            let (attempt_id, long_polling_timeout) = (Some(consumed.len().to_string()), Some(Time::of_ms(500)));
+            let attempt_id = Some(consumed.len().to_string());
+            let long_polling_timeout = Some(Time::of_ms(500));
             let request =
                 ReceiveMessageRequest { auto_renew: true, attempt_id, long_polling_timeout, ..scene.receiving() };
             let batch = scene.receive(&request).await;

@@ -10,7 +10,8 @@ use crate::support::{serve, Process, ANY};
 #[tokio::test]
 async fn up_names_its_port_before_it_is_ready_and_a_taken_one_stops_the_start() {
     let data = tempfile::tempdir().unwrap();
-    let (first, second) = (data.path().join("1"), data.path().join("2"));
+    let first = data.path().join("1");
+    let second = data.path().join("2");
     let mut process = Process::spawn(serve::up(&first, &["--grpc", ANY]));
     let address = process.line("grpc        ");
     process.line("ready");
@@ -59,7 +60,8 @@ async fn a_call_behind_a_proxy_header_with_a_list_as_its_authority_is_served() {
         http2(1, 4, 1, &block),
         http2(0, 1, 1, &frame::encode(&heartbeat)),
     ];
-    let (mut stream, mut read) = (TcpStream::connect(&scene.address).await.unwrap(), Vec::new());
+    let mut stream = TcpStream::connect(&scene.address).await.unwrap();
+    let mut read = Vec::new();
     stream.write_all(&bytes.concat()).await.unwrap();
     let ok = frame::encode(&StatusResponse { status: Some(Status::ok()) });
     while !read.windows(ok.len()).any(|window| window == ok) {

@@ -12,9 +12,12 @@ async fn a_message_reaches_consumers_of_both_protocols_whole() {
     for topics in BOTH_WAYS {
         let scene = Scene::start(topics, "").await;
         let mut sent = message("abc", |system| {
-            (system.tag, system.keys) = (Some("paid".into()), vec!["k1".into(), "k2".into()]);
-            (system.born_host, system.born_timestamp) = ("shop-1".into(), Some(Time::of_ms(1234)));
-            (system.message_group, system.trace_context) = (Some("order-1".into()), Some("00-0af7-01".into()));
+            system.tag = Some("paid".into());
+            system.keys = vec!["k1".into(), "k2".into()];
+            system.born_host = "shop-1".into();
+            system.born_timestamp = Some(Time::of_ms(1234));
+            system.message_group = Some("order-1".into());
+            system.trace_context = Some("00-0af7-01".into());
         });
         sent.user_properties =
             [("colour", "grün \"x\""), ("empty", "")].map(|(name, value)| (name.into(), value.into())).into();
@@ -48,7 +51,8 @@ async fn a_message_reaches_consumers_of_both_protocols_whole() {
 
 #[tokio::test]
 async fn compressed_bodies_cross_between_the_protocols_unpacked() {
-    let (scene, body) = (Scene::start(Topics::Local, "").await, "a book ".repeat(50_000));
+    let scene = Scene::start(Topics::Local, "").await;
+    let body = "a book ".repeat(50_000);
     let mut zlib = flate2::write::ZlibEncoder::new(Vec::new(), flate2::Compression::fast());
     zlib.write_all(body.as_bytes()).unwrap();
     let mut command = send_command(TOPIC, "", &[("TAGS", "t"), ("own", "1")]).with_body(zlib.finish().unwrap());

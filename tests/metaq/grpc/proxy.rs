@@ -41,7 +41,9 @@ async fn cl_1_an_answer_to_a_back_check_needs_no_source() {
 async fn cl_2_a_consume_mode_creates_its_group_if_groups_are_created() {
     for (creates, expected) in [(true, response::SUCCESS), (false, response::SUBSCRIPTION_GROUP_NOT_EXIST)] {
         let scene = Scene::start(Topics::Local, &format!("autoCreateSubscriptionGroup={creates}")).await;
-        let (consumer_group, topic, mode) = ("fresh".into(), TOPIC.into(), MessageRequestMode::Pop);
+        let consumer_group = "fresh".into();
+        let topic = TOPIC.into();
+        let mode = MessageRequestMode::Pop;
         let set = SetMessageRequestModeRequestBody { consumer_group, mode, pop_share_queue_num: 8, topic };
         let client = scene.remoting().await;
         assert_eq!(
@@ -82,7 +84,8 @@ async fn cl_4_only_properties_tag_and_keys_count_against_their_limit() {
         let scene = Scene::start(topics, "mappedFileSizeCommitLog=8388608").await;
         let filled = |change: &dyn Fn(&mut SystemProperties)| {
             message("a", |system| {
-                (system.born_host, system.message_group) = ("h".repeat(255), Some("g".repeat(63)));
+                system.born_host = "h".repeat(255);
+                system.message_group = Some("g".repeat(63));
                 system.trace_context = Some("t".repeat(55));
                 change(system);
             })

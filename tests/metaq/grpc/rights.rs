@@ -43,7 +43,8 @@ async fn each_call_needs_a_signature_and_its_rights() {
             status_of(&scene.grpc.signed_by(credentials.as_ref()), "QueryRoute", frame::encode(&routing(TOPIC))).await;
         assert!(status.code == UNAUTHORIZED && status.message.contains(why), "{status:?}");
     }
-    let (topic, group) = (Resource::named(TOPIC), Resource::named(GROUP));
+    let topic = Resource::named(TOPIC);
+    let group = Resource::named(GROUP);
     let handled = message("a", |system| system.receipt_handle = Some("0 1 1 1000 0 broker-a 0 0 0".into()));
     let refused = async || {
         let heartbeat = HeartbeatRequest { group: group.clone(), client_type: client_type::SIMPLE_CONSUMER };

@@ -14,7 +14,8 @@ use crate::support::{eventually_blocking, put, set_flags, HttpPort, Process, Ser
 
 #[tokio::test]
 async fn og_3_the_address_in_an_id_is_used_only_if_it_is_a_brokers() {
-    let (up, stranger) = (Server::with_http(&[]), TcpListener::bind(ANY).unwrap());
+    let up = Server::with_http(&[]);
+    let stranger = TcpListener::bind(ANY).unwrap();
     up.done("topic create %DLQ%g -q 1");
     up.done("send %DLQ%g letter");
     let id = format!("7F000001{:08X}{:016X}", stranger.local_addr().unwrap().port(), 0);
@@ -30,10 +31,12 @@ async fn og_3_the_address_in_an_id_is_used_only_if_it_is_a_brokers() {
 
 #[test]
 fn as_7_the_host_name_is_checked_at_a_containers_address() {
-    let (up, own) = (Server::with_http(&[]), SocketAddr::new(real::env().net.own_address(), 0));
+    let up = Server::with_http(&[]);
+    let own = SocketAddr::new(real::env().net.own_address(), 0);
     // A machine without a network has only loopback, where every request is checked.
     let unchecked = if own.ip().is_loopback() { 403 } else { 200 };
-    let (own, rebound) = (own.to_string(), ["Host: other.test:8082", "Origin: http://other.test:8082"]);
+    let own = own.to_string();
+    let rebound = ["Host: other.test:8082", "Origin: http://other.test:8082"];
     for (flags, others) in [(&[][..], unchecked), (&["--http-check-host"], 403)] {
         let args = ["console", "-n", up.nameserver(), "--http", &own, "--http-allow-changes"];
         let console = Process::start(&[&args, flags].concat());
@@ -49,7 +52,8 @@ fn as_7_the_host_name_is_checked_at_a_containers_address() {
 
 #[test]
 fn fld_6_probes_pass_while_client_certificates_are_required() {
-    let (folder, ca) = (TempDir::new().unwrap(), rcgen::generate_simple_self_signed(["ca".to_owned()]).unwrap());
+    let folder = TempDir::new().unwrap();
+    let ca = rcgen::generate_simple_self_signed(["ca".to_owned()]).unwrap();
     let trusted = format!("tls.server.trustCertPath={}", put(&folder, "ca.pem", ca.cert.pem().as_bytes()));
     let tls =
         ["tls.server.mode=enforcing", "tls.server.need.client.auth=require", "tls.server.authClient=true", &trusted];

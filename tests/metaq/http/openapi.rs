@@ -32,7 +32,8 @@ impl Description {
 #[test]
 fn the_description_has_the_type_of_each_field() {
     let server = Server::with_http(&[]);
-    let (port, request) = (server.http(), "GET /api/v1/groups/billing/lag");
+    let port = server.http();
+    let request = "GET /api/v1/groups/billing/lag";
     for command in ["topic create Orders", "group create billing", "group reset billing Orders --to begin --yes"] {
         server.done(command);
     }
@@ -40,7 +41,8 @@ fn the_description_has_the_type_of_each_field() {
     let real: Value = serde_json::from_str(&port.ask(request, &[], "").body).unwrap();
     assert_eq!(description.faults(request, 200, &real), [""; 0]);
     for (key, _) in real["data"][0].as_object().unwrap() {
-        let (mut mistyped, mut lacking) = (real.clone(), real.clone());
+        let mut mistyped = real.clone();
+        let mut lacking = real.clone();
         mistyped["data"][0][key] = json!([]);
         lacking["data"][0].as_object_mut().unwrap().remove(key);
         assert_eq!([mistyped, lacking].map(|wrong| description.faults(request, 200, &wrong).len()), [1, 1], "{key}");

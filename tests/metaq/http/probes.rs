@@ -22,7 +22,9 @@ fn metrics_have_the_known_counts() {
     up.done("tail Orders -g billing --from begin");
     up.done("send Orders f g");
     up.done("send Later h --delay 3h");
-    let (orders, billing, master) = (r#"topic="Orders""#, r#"consumer_group="billing""#, r#"broker_id="0""#);
+    let orders = r#"topic="Orders""#;
+    let billing = r#"consumer_group="billing""#;
+    let master = r#"broker_id="0""#;
     eventually_blocking(|| sum(&up.http().get("/metrics").body, "rocketmq_timing_messages", &[]) == 1.0);
     let text = up.http().get("/metrics").body;
     for (name, labels, expected) in [
@@ -75,7 +77,8 @@ fn apaches_exporter_setting_serves_no_console() {
 
 #[test]
 fn a_chosen_port_that_is_taken_stops_the_start() {
-    let (data, taken) = (TempDir::new().unwrap(), TcpListener::bind(ANY).unwrap());
+    let data = TempDir::new().unwrap();
+    let taken = TcpListener::bind(ANY).unwrap();
     let address = taken.local_addr().unwrap().to_string();
     let refused = Process::spawn(serve::up(data.path(), &["--http", &address])).ended();
     assert!(refused.code == Some(1) && refused.says(&address), "{refused:?}");

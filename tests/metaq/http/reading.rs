@@ -27,7 +27,8 @@ fn capped(mib: libc::rlim_t, queues: usize) -> Server {
 async fn send(up: &Server, message: Message, count: usize, compress_above: Option<usize>) -> Vec<String> {
     let client = Client::new(&real::env(), up.nameserver()).unwrap();
     let producer = client.producer("p").compress_above(compress_above).timeout(std::time::Duration::from_secs(30));
-    let (producer, mut ids) = (producer.start().unwrap(), Vec::new());
+    let producer = producer.start().unwrap();
+    let mut ids = Vec::new();
     for _ in 0..count {
         ids.push(producer.send(message.clone()).await.unwrap().offset_message_id);
     }
@@ -48,7 +49,8 @@ fn column(rows: &Value, key: &str) -> Vec<Value> {
 
 #[tokio::test]
 async fn og_1_lists_of_compressed_bodies_stay_within_memory() {
-    let (up, body) = (capped(512, 1), "a".repeat(3_000_000));
+    let up = capped(512, 1);
+    let body = "a".repeat(3_000_000);
     let ids = send(&up, Message::new(LETTERS, &*body).key("k"), 100, Some(4096)).await;
     wait_for_letters(&up, 100);
     for (method, path, rows) in
@@ -67,7 +69,8 @@ async fn og_1_lists_of_compressed_bodies_stay_within_memory() {
 
 #[tokio::test]
 async fn og_1_many_queues_and_half_messages_stay_within_memory() {
-    let (up, message) = (capped(192, 40), Message::new(LETTERS, vec![b'a'; 3_000_000]).key("k"));
+    let up = capped(192, 40);
+    let message = Message::new(LETTERS, vec![b'a'; 3_000_000]).key("k");
     let ids = send(&up, message.clone(), 45, None).await;
     send(&up, message.property("TRAN_MSG", "true").property("PGROUP", "p"), 45, None).await;
     wait_for_letters(&up, 45);
@@ -78,7 +81,8 @@ async fn og_1_many_queues_and_half_messages_stay_within_memory() {
 
 #[test]
 fn og_1_the_start_of_a_text_is_a_text() {
-    let (up, folder) = (capped(512, 1), TempDir::new().unwrap());
+    let up = capped(512, 1);
+    let folder = TempDir::new().unwrap();
     let long = put(&folder, "long", "é".repeat(5000).as_bytes());
     for kind in ["zlib", "lz4", "zstd", "none"] {
         up.done(&format!("send {LETTERS} --file {long} --compress {kind}"));
@@ -124,7 +128,8 @@ async fn og_5_commands_read_100_000_messages_in_order() {
             .filter(|line| line.starts_with("rocketmq_rpc_latency_count") && line.contains("pull_message"));
         counters.map(|line| line.rsplit(' ').next().unwrap().parse::<usize>().unwrap()).sum::<usize>()
     };
-    let (before, one) = (pulls(), json!({ "id": found[0]["offsetId"] }).to_string());
+    let before = pulls();
+    let one = json!({ "id": found[0]["offsetId"] }).to_string();
     assert_eq!(up.http().data("POST", "/dead-letters/g/redrive", &one)["redriven"], 1);
     assert_eq!(pulls() - before, 2, "fetched once for the plan and once to be sent");
 

@@ -108,7 +108,8 @@ impl Tour<'_> {
         let mut written = String::new();
         for block in released(release, file).split("\n\n") {
             let mut lines = block.lines();
-            let (step, promised): (_, Vec<&str>) = (lines.next().unwrap(), lines.map(str::trim).collect());
+            let step = lines.next().unwrap();
+            let promised: Vec<&str> = lines.map(str::trim).collect();
             let (expected, step) = step.split_once(' ').unwrap();
             // The index, the slaves and traces follow a change a little later.
             let present = eventually_blocking(|| {

@@ -50,7 +50,8 @@ enum Step {
 
 fn step() -> impl proptest::strategy::Strategy<Value = Step> {
     use proptest::prelude::*;
-    let (connection, broker) = (1..4u64, 0..6usize);
+    let connection = 1..4u64;
+    let broker = 0..6usize;
     prop_oneof![
         4 => (connection.clone(), broker.clone()).prop_map(|(at, broker)| Step::Register(at, broker)),
         1 => (connection.clone(), broker.clone()).prop_map(|(at, broker)| Step::Unregister(at, broker)),

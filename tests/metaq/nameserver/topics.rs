@@ -90,7 +90,8 @@ fn n6_a_slave_before_its_master() {
 #[test]
 fn n5_of_two_masters_the_later_epoch_wins() {
     let mut world = world();
-    let (first, second) = (Broker::new("a", 0, "a:1").in_epoch(5), Broker::new("a", 0, "a:2").with("T", 8));
+    let first = Broker::new("a", 0, "a:1").in_epoch(5);
+    let second = Broker::new("a", 0, "a:2").with("T", 8);
     world.register(1, &first);
     let answer = world.register(2, &second.clone().in_epoch(4));
     assert_eq!(answer, Response::success().with(OUTRANKED_BY, "a:1"), "RocketMQ's loser is not told");
@@ -129,7 +130,8 @@ fn a_single_topic_does_not_come_first() {
 #[test]
 fn n8_a_broker_brings_a_topic_back_that_was_deleted_here() {
     let mut world = world();
-    let (a, b) = (Broker::new("a", 0, "a:1"), Broker::new("b", 0, "b:1"));
+    let a = Broker::new("a", 0, "a:1");
+    let b = Broker::new("b", 0, "b:1");
     world.register(1, &a);
     world.register(2, &b);
     world.ask(request::DELETE_TOPIC_IN_NAMESRV, &[("topic", "T"), ("clusterName", "other")]);

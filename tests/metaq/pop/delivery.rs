@@ -133,7 +133,8 @@ async fn batch_ack_peek_and_notification() {
     );
     assert_eq!(has_messages().await, "false");
     assert_eq!(client.ask(of_queue(request::PEEK_MESSAGE, -1)).await.code, response::PULL_NOT_FOUND);
-    let (time, queue) = (field(&answer, "popTime"), field(&answer, "reviveQid"));
+    let time = field(&answer, "popTime");
+    let queue = field(&answer, "reviveQid");
     let body =
         format!(r#"{{"acks":[{{"b":"CQI=","c":"cg","pt":{time},"q":0,"r":"0","rq":{queue},"so":0,"t":"Orders"}}]}}"#);
     client.get(Command::request(request::BATCH_ACK_MESSAGE).with_body(body)).await;

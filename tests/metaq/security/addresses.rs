@@ -18,16 +18,19 @@ use crate::support::{eventually, free_port, put, send_command, Broker, Client, C
 
 /// An address that leads one connection to `server`, which sees it come from 127.0.0.`host`.
 async fn from(host: u8, server: SocketAddr) -> SocketAddr {
-    let (listener, socket) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), TcpSocket::new_v4().unwrap());
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let socket = TcpSocket::new_v4().unwrap();
     socket.bind(([127, 0, 0, host], 0).into()).unwrap();
-    let (address, mut onward) = (listener.local_addr().unwrap(), socket.connect(server).await.unwrap());
+    let address = listener.local_addr().unwrap();
+    let mut onward = socket.connect(server).await.unwrap();
     tokio::spawn(async move { tokio::io::copy_bidirectional(&mut listener.accept().await?.0, &mut onward).await });
     address
 }
 
 /// The code of a gRPC send to `Orders`.
 async fn send(host: u8, port: SocketAddr, user: Option<&Credentials>) -> i32 {
-    let (address, id) = (from(host, port).await.to_string(), format!("client-{host}"));
+    let address = from(host, port).await.to_string();
+    let id = format!("client-{host}");
     let channel = Channel::connect(&real::env(), &address, &id).await.unwrap().signed_by(user);
     channel.call(&sending(plain("book")), LONG).await.unwrap().status.unwrap().code
 }
@@ -39,7 +42,8 @@ async fn two_masters(settings: &str) -> (Cluster, [Broker; 2], SocketAddr) {
     let entrance = Broker::start(&format!("{settings}\ngrpcServerPort={}", free_port())).await;
     let owner = Broker::start(&format!("{settings}\nbrokerName=broker-b")).await;
     User::of(&owner, "admin").await.get(send_command("Orders", "the first", &[])).await;
-    let (admin, port) = (cluster.client().admin(), entrance.handle().grpc_address().unwrap());
+    let admin = cluster.client().admin();
+    let port = entrance.handle().grpc_address().unwrap();
     eventually(async || admin.route("Orders").await.ok()).await;
     (cluster, [entrance, owner], port)
 }
@@ -62,7 +66,8 @@ async fn fld_5_another_master_judges_a_grpc_call_by_the_clients_address() {
 
 #[tokio::test]
 async fn fld_5_whitelists_hold_for_a_forwarded_call_and_not_for_a_claim() {
-    let (folder, accounts) = (TempDir::new().unwrap(), "globalWhiteRemoteAddresses: [127.0.0.9]\naccounts:\n");
+    let folder = TempDir::new().unwrap();
+    let accounts = "globalWhiteRemoteAddresses: [127.0.0.9]\naccounts:\n";
     let admin = "- {accessKey: admin, secretKey: secret of admin, admin: true}\n";
     let shop = "- {accessKey: shop, secretKey: secret of shop, whiteRemoteAddress: 127.0.0.8, defaultTopicPerm: PUB}\n";
     let file = put(folder.path(), "plain_acl.yml", [accounts, admin, shop].concat());

@@ -20,7 +20,8 @@ impl Shell {
 
 #[test]
 fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
-    let (data, shell) = (TempDir::new().unwrap(), Shell(TempDir::new().unwrap()));
+    let data = TempDir::new().unwrap();
+    let shell = Shell(TempDir::new().unwrap());
     let mut server = Process::spawn(serve::up(data.path(), &["--secure", "--slaves", "1"]));
     let nameserver = server.line("nameserver ");
     let connect = server.line("connect ");

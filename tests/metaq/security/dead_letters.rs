@@ -36,7 +36,8 @@ async fn rights(broker: &Broker, user: &User, position: i64) -> [bool; 2] {
     ] {
         assert_eq!(user.ask(read.clone()).await.code != response::NO_PERMISSION, reads, "{}", read.code);
     }
-    let (port, name) = (broker.handle().grpc_address().unwrap().to_string(), user.credentials.user());
+    let port = broker.handle().grpc_address().unwrap().to_string();
+    let name = user.credentials.user();
     let grpc = Channel::connect(&broker.env, &port, name).await.unwrap().signed_by(Some(&user.credentials));
     let assign =
         QueryAssignmentRequest { topic: Resource::named(DEAD), group: Resource::named("watch"), endpoints: None };
@@ -79,7 +80,8 @@ async fn fld_1_the_default_for_groups_opens_no_dead_letters() {
         ("member", "groupPerms: [payroll=SUB]", [true, true]),
         ("barred", "groupPerms: [payroll=SUB], topicPerms: ['%DLQ%payroll=DENY']", [false, false]),
     ];
-    let (folder, defaults) = (TempDir::new().unwrap(), "defaultTopicPerm: DENY, defaultGroupPerm: SUB");
+    let folder = TempDir::new().unwrap();
+    let defaults = "defaultTopicPerm: DENY, defaultGroupPerm: SUB";
     let accounts = cases
         .map(|(name, own, _)| format!("- {{accessKey: {name}, secretKey: secret of {name}, {defaults}, {own}}}\n"));
     let file = put(folder.path(), "plain_acl.yml", format!("accounts:\n{}", accounts.concat()));

@@ -75,7 +75,8 @@ async fn a_nameserver_takes_changes_only_from_members_and_users_with_the_right()
 
 #[tokio::test]
 async fn a_slave_has_each_change_of_users_when_it_is_acknowledged() {
-    let (data, secrets) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let data = TempDir::new().unwrap();
+    let secrets = TempDir::new().unwrap();
     let pair = |secret| json!({ "accessKey": "inner", "secretKey": secret });
     let inner = format!("innerCredentialsFile={}\n", put(secrets.path(), "inner.json", pair("old").to_string()));
     let (_nameserver, found) = nameserver(&data, &inner).await;
@@ -123,7 +124,8 @@ async fn a_slave_has_each_change_of_users_when_it_is_acknowledged() {
 #[tokio::test]
 async fn the_replication_port_serves_only_members() {
     let folder = TempDir::new().unwrap();
-    let (members, clients) = (Authority::new(folder.path(), "members"), Authority::new(folder.path(), "clients"));
+    let members = Authority::new(folder.path(), "members");
+    let clients = Authority::new(folder.path(), "clients");
     let asks = format!(
         "haTrustCertPath={}\ntls.server.trustCertPath={}\ntls.server.need.client.auth=optional\n",
         members.file, clients.file

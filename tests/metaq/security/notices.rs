@@ -70,7 +70,8 @@ async fn og_4_a_denial_has_its_effect_or_is_refused() {
 
 /// Writes a certificate that ends in so many days, with its key. Returns the file, and that end in seconds since 1970.
 fn ending_in(folder: &TempDir, days: i64) -> (String, i64) {
-    let (key, mut parameters) = (KeyPair::generate().unwrap(), CertificateParams::default());
+    let key = KeyPair::generate().unwrap();
+    let mut parameters = CertificateParams::default();
     parameters.not_after = OffsetDateTime::now_utc() + Duration::days(days);
     let pem = parameters.self_signed(&key).unwrap().pem() + &key.serialize_pem();
     (put(folder.path(), "server.pem", pem), parameters.not_after.unix_timestamp())
@@ -118,7 +119,8 @@ fn og_9_a_start_names_an_expired_certificate_and_a_new_one_ends_the_warning() {
 
 #[tokio::test]
 async fn og_9_every_refusal_is_counted() {
-    let (up, name) = (start(PROTECTED), "metaq_refused_requests_total");
+    let up = start(PROTECTED);
+    let name = "metaq_refused_requests_total";
     let guesser = user(up.broker(), "admin", "a guess").await;
     for _ in 0..200 {
         guesser.refused(send_command("Orders", "x", &[]), "secret is wrong").await;

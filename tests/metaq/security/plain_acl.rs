@@ -30,7 +30,8 @@ async fn the_file_gives_rights_and_is_reloaded() {
     put(folder.path(), "acl/more.yml", "accounts:\n- {accessKey: root, secretKey: secret of root, admin: true}\n");
     let file = put(folder.path(), "plain_acl.yml", FILE);
     let broker = Broker::start(&format!("aclEnable=true\naclFile={file}")).await;
-    let (shop, root) = (User::of(&broker, "shop").await, User::of(&broker, "root").await);
+    let shop = User::of(&broker, "shop").await;
+    let root = User::of(&broker, "root").await;
     let pull = || pull_command("g", "Orders", 0, Duration::ZERO);
     shop.get(send_command("Orders", "a book", &[])).await;
     shop.refused(pull(), "Sub on Topic:Orders").await;

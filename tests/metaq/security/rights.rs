@@ -33,8 +33,8 @@ fn full(code: i32) -> Command {
 async fn sec_1_no_request_is_served_without_a_signature_or_a_right() {
     let (broker, admin) = protected("").await;
     admin.get(send_command("Orders", "a book", &[])).await;
-    let (nobody, guesser) =
-        (admin.creates(&broker, "nobody", &[]).await, User::with(&broker, "admin", "a guess").await);
+    let nobody = admin.creates(&broker, "nobody", &[]).await;
+    let guesser = User::with(&broker, "admin", "a guess").await;
     for code in (0..300_000).filter(|code| request::name(*code).or(own_request::name(*code)).is_some()) {
         assert_eq!(nobody.client.ask(full(code)).await.code, response::NO_PERMISSION, "{code}");
         guesser.refused(full(code), "does not exist, or the secret is wrong").await;
@@ -85,7 +85,8 @@ async fn a_revocation_ends_waiting_pulls_and_membership() {
     let (broker, admin) = protected("").await;
     admin.get(send_command("Orders", "a book", &[])).await;
     let rights = ["Allow Sub Topic:Orders", "Allow Sub Group:billing"];
-    let (puller, member) = (admin.creates(&broker, "billing", &rights).await, User::of(&broker, "billing").await);
+    let puller = admin.creates(&broker, "billing", &rights).await;
+    let member = User::of(&broker, "billing").await;
     member.get(heartbeat("c", "billing", "Orders", ("*", 0))).await;
     let revoke = async {
         eventually(async || (broker.handle().shared().store.queue("Orders", 0)?.waiting() == 1).then_some(())).await;

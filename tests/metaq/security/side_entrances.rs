@@ -59,7 +59,8 @@ async fn a_record_forged_in_a_body_reveals_nothing_behind_it() {
     // A copy of that record, at the position where the next body will lie, whose properties reach into the following record.
     const BODY_AT: u64 = 88;
     const REACH: usize = 300;
-    let (at, len) = (position(&sent) + forged.len() as u64 + BODY_AT, forged.len());
+    let at = position(&sent) + forged.len() as u64 + BODY_AT;
+    let len = forged.len();
     let properties_len_at = BODY_AT as usize + "x".len() + 1 + "Own".len();
     forged[..4].copy_from_slice(&((len + REACH) as u32).to_be_bytes());
     forged[28..36].copy_from_slice(&at.to_be_bytes());

@@ -101,7 +101,8 @@ async fn large_messages_cross_whole_and_the_certificate_outlasts_a_restart() {
     let mut consumer =
         client.pull_consumer("g").subscribe("Orders", "*").consume_from(ConsumeFrom::First).start().await.unwrap();
     while !bodies.is_empty() {
-        let (messages, before) = (consumer.poll(LONG).await.unwrap(), bodies.len());
+        let messages = consumer.poll(LONG).await.unwrap();
+        let before = bodies.len();
         bodies.retain(|body| messages.iter().all(|message| message.body != *body));
         assert_eq!(before - bodies.len(), messages.len().max(1));
     }
@@ -134,8 +135,10 @@ async fn keys_are_read_in_each_form_or_refused_by_name() {
 #[tokio::test]
 async fn both_sides_verify_and_a_new_certificate_needs_no_restart() {
     let folder = TempDir::new().unwrap();
-    let (ours, other) = (Authority::new(folder.path(), "ours"), Authority::new(folder.path(), "other"));
-    let (server, client) = (ours.issue("server", "127.0.0.1"), ours.issue("client", "client"));
+    let ours = Authority::new(folder.path(), "ours");
+    let other = Authority::new(folder.path(), "other");
+    let server = ours.issue("server", "127.0.0.1");
+    let client = ours.issue("client", "client");
     let tls_file = format!(
         "{}tls.server.mode=enforcing\ntls.server.need.client.auth=require\ntls.server.authClient=true\ntls.server.trustCertPath={ca}\n\
          tls.client.certPath={client}\ntls.client.keyPath={client}\ntls.client.trustCertPath={ca}\n",
@@ -164,7 +167,8 @@ async fn behind(address: SocketAddr, prefix: &[u8]) -> Option<i32> {
     let send = send_command("Orders", "x", &[]).signed(&Credentials::new("shop", "secret of shop"));
     send.encode(Serialization::Json, &mut bytes).unwrap();
     let exchange = move || {
-        let (mut stream, mut answer) = (TcpStream::connect(address).unwrap(), [0; 4096]);
+        let mut stream = TcpStream::connect(address).unwrap();
+        let mut answer = [0; 4096];
         stream.set_read_timeout(Some(LONG)).unwrap();
         stream.write_all(&bytes[..7]).unwrap();
         std::thread::sleep(Duration::from_millis(5));

@@ -79,7 +79,8 @@ async fn both_secrets_work_until_a_rotation_is_finished() {
     admin.creates(&broker, "shop", &["Allow Pub Topic:Orders"]).await;
     admin.get(about_user(own_request::ROTATE_SECRET, "shop", json!({ "password": "new" }))).await;
     let broker = broker.restarted().await;
-    let (old, new) = (User::of(&broker, "shop").await, User::with(&broker, "shop", "new").await);
+    let old = User::of(&broker, "shop").await;
+    let new = User::with(&broker, "shop", "new").await;
     old.get(send_command("Orders", "x", &[])).await;
     new.get(send_command("Orders", "x", &[])).await;
     User::of(&broker, "admin").await.get(about_user(own_request::ROTATE_SECRET, "shop", json!({}))).await;

@@ -332,7 +332,8 @@ async fn a_deleted_topic_starts_anew() {
 async fn at_full_speed_the_next_segment_and_the_sync_do_not_wait_for_their_time() {
     let mut world = World::new(FlushMode::Async);
     world.options.segment_size = 128 << 20;
-    let (mut running, body) = (world.open().await, vec![7; 1 << 20]);
+    let mut running = world.open().await;
+    let body = vec![7; 1 << 20];
     let next = world.path(&format!("commitlog/{:020}", 128 << 20));
     for mebibytes in 1..=64 {
         running.send("T", 0, &body).await.unwrap();

@@ -33,7 +33,8 @@ fn rot(world: &World, at: u64) -> u8 {
 }
 
 fn try_read(running: &Running, from: u64) -> Result<usize, StoreError> {
-    let (queue, mut out) = (running.store.queue("T", 0).unwrap(), Vec::new());
+    let queue = running.store.queue("T", 0).unwrap();
+    let mut out = Vec::new();
     let limits = ReadLimits::new(32, 1 << 20);
     running.store.read(&queue, QueueOffset(from), &limits, &mut |_: &_| true, &mut out)?;
     Ok(metaq::proto::message::record::iterate(&out, metaq::proto::message::record::BodyCrc::Verify).count())
@@ -128,7 +129,8 @@ async fn the_log_is_looked_through() {
     rot(&world, places[3] + 100);
     let running = world.open().await;
     running.store.on_damage(|| {});
-    let (end, mut at) = (running.store.end(), PhysicalOffset(0));
+    let end = running.store.end();
+    let mut at = PhysicalOffset(0);
     while at < end {
         at = running.store.scrub(at, 1).unwrap();
     }

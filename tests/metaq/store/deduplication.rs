@@ -84,10 +84,14 @@ impl Random {
 
 #[tokio::test]
 async fn sends_get_what_the_model_says() {
-    let (mut repeated, mut evicted, mut over) = (0, 0, 0);
+    let mut repeated = 0;
+    let mut evicted = 0;
+    let mut over = 0;
     for seed in 0..40 {
-        let (mut random, world) = (Random(seed), World::new(FlushMode::Async));
-        let (mut model, mut running) = (Model::default(), open(&world).await);
+        let mut random = Random(seed);
+        let world = World::new(FlushMode::Async);
+        let mut model = Model::default();
+        let mut running = open(&world).await;
         for step in 0..60 {
             let now = Millis(world.clock.0.load(std::sync::atomic::Ordering::SeqCst));
             match random.below(12) {
@@ -99,12 +103,14 @@ async fn sends_get_what_the_model_says() {
                 1 | 2 => drop(world.clock.0.fetch_add(random.below(6_000) as i64, std::sync::atomic::Ordering::SeqCst)),
                 what => {
                     let topic = TOPICS[random.below(2) as usize];
-                    let (key, queue_id) = (random.below(7), random.below(2) as i32);
+                    let key = random.below(7);
+                    let queue_id = random.below(2) as i32;
                     let count = if what == 3 { 2 } else { 1 };
                     let unit: Vec<_> = (0..count).map(|at| Attempt { topic, key: key + at, queue_id }).collect();
                     let firsts: Vec<_> = unit.iter().filter_map(|one| model.known(one, now)).collect();
                     let in_a_row = firsts.windows(2).all(|pair| {
-                        let ((a, a_queue), (b, b_queue)) = (pair[0], pair[1]);
+                        let (a, a_queue) = pair[0];
+                        let (b, b_queue) = pair[1];
                         a_queue == b_queue && b.queue_offset.0 == a.queue_offset.0 + 1
                     });
                     let results = send(&mut running, &unit).await;

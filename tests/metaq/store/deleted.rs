@@ -67,7 +67,8 @@ async fn the_old_topic_s_files_are_not_the_new_one_s() {
         send(&mut running, "T", 1, 10..15).await;
         running.sync().await.unwrap();
         running.maintain(START + 20_000).await;
-        let (old, table) = (world.files("consumequeue/T"), std::fs::read(world.path("queueTable")).unwrap());
+        let old = world.files("consumequeue/T");
+        let table = std::fs::read(world.path("queueTable")).unwrap();
         running.store.delete_topic("T").await.unwrap();
         send(&mut running, "T", 0, 30..33).await;
         running.maintain(START + 20_010).await;

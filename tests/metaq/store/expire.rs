@@ -152,7 +152,8 @@ async fn a_segment_that_an_operator_has_removed_does_not_stop_retention() {
 /// A slave's queue whose records have expired on the master, or belong to a topic that was made again since.
 #[tokio::test]
 async fn a_queue_that_is_only_a_number_costs_no_scan_and_takes_any_first_record() {
-    let (there, here) = (World::new(FlushMode::Async), World::new(FlushMode::Async));
+    let there = World::new(FlushMode::Async);
+    let here = World::new(FlushMode::Async);
     let master = filled(&there, 200).await;
     let min = master.store.delete_oldest_segments(2).await.unwrap();
     let mut expired = master.store.expired_queues();

@@ -12,7 +12,8 @@ async fn oth_5_a_log_that_is_cut_at_any_record_agrees_with_its_queues() {
     const ROLLED_BACK: i32 = 0b1100;
     for kept in 0..RECORDS {
         let world = World::new(FlushMode::Async);
-        let (mut running, mut places) = (world.open().await, Vec::new());
+        let mut running = world.open().await;
+        let mut places = Vec::new();
         for number in 0..RECORDS {
             let body = [number; 800];
             let mut record = message("T", i32::from(number % 3 == 1), &body, "KEYS\u{1}k\u{2}");

@@ -13,7 +13,8 @@ use super::support::{message, World};
 #[tokio::test]
 async fn old_records_are_loaded_ahead_of_their_reader_and_still_verified() {
     let mut world = World::new(FlushMode::Async);
-    (world.options.segment_size, world.options.memory_window) = (16 << 20, 0);
+    world.options.segment_size = 16 << 20;
+    world.options.memory_window = 0;
     let mut running = world.open().await;
     let mut places = Vec::new();
     for n in 0..100 {
@@ -21,7 +22,8 @@ async fn old_records_are_loaded_ahead_of_their_reader_and_still_verified() {
     }
     let log = std::fs::File::options().write(true).open(world.path("commitlog/00000000000000000000")).unwrap();
     log.write_all_at(&[0], places[61] + 500).unwrap();
-    let (store, queue) = (&running.store, running.store.queue("T", 0).unwrap());
+    let store = &running.store;
+    let queue = running.store.queue("T", 0).unwrap();
     let read = |from: u64| {
         let mut out = Vec::new();
         store.read(&queue, QueueOffset(from), &ReadLimits::new(2, 1 << 20), &mut |_: &_| true, &mut out).ok()?;
@@ -43,8 +45,10 @@ async fn old_records_are_loaded_ahead_of_their_reader_and_still_verified() {
 async fn entries_are_loaded_at_each_step_but_not_from_the_file_in_work() {
     const STEP: u64 = 1 << 15;
     let mut world = World::new(FlushMode::Async);
-    (world.options.segment_size, world.options.queue_file_size) = (16 << 20, 20 * 70_000);
-    let (mut running, mut batch) = (world.open().await, AppendBatch::default());
+    world.options.segment_size = 16 << 20;
+    world.options.queue_file_size = 20 * 70_000;
+    let mut running = world.open().await;
+    let mut batch = AppendBatch::default();
     (0..70_001).for_each(|_| running.add(&mut batch, &message("T", 0, b"x", "")));
     running.append(&mut batch).await;
     let queue = running.store.queue("T", 0).unwrap();

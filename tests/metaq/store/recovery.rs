@@ -340,7 +340,8 @@ async fn recovery_is_idempotent() {
     send(&mut running, 0, 0..70).await;
     kill(running);
     let first = world.open().await;
-    let (end, queues) = (first.report.log_end, world.files("consumequeue"));
+    let end = first.report.log_end;
+    let queues = world.files("consumequeue");
     kill(first);
     let second = world.open().await;
     assert_eq!((second.report.log_end, world.files("consumequeue")), (end, queues));

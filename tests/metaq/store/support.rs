@@ -46,8 +46,11 @@ impl World {
     /// The same on another disk.
     pub fn on(disk: Arc<dyn Disk>, directory: tempfile::TempDir, flush: FlushMode) -> World {
         let mut options = StoreOptions::new(directory.path());
-        (options.segment_size, options.queue_file_size, options.flush) = (SEGMENT, QUEUE_FILE, flush);
-        (options.index_slots, options.index_entries) = (16, 64);
+        options.segment_size = SEGMENT;
+        options.queue_file_size = QUEUE_FILE;
+        options.flush = flush;
+        options.index_slots = 16;
+        options.index_entries = 64;
         let clock = Arc::new(TestClock(AtomicI64::new(START)));
         let disk = Arc::new(TestDisk::new(disk));
         World { directory, clock, disk, options }
@@ -216,7 +219,8 @@ impl Running {
 
     pub fn records<T>(&self, topic: &str, queue_id: u32, mut each: impl FnMut(&RecordView<'_>) -> T) -> Vec<T> {
         let Some(queue) = self.store.queue(topic, queue_id) else { return Vec::new() };
-        let (mut next, mut found) = (queue.min(), Vec::new());
+        let mut next = queue.min();
+        let mut found = Vec::new();
         while next < queue.max() {
             let mut out = Vec::new();
             let outcome = self.read(topic, queue_id, next.0, &mut out);
@@ -325,7 +329,8 @@ impl Disk for TestDisk {
         }
         let [is_queue, is_log] =
             ["consumequeue", "commitlog"].map(|name| path.components().any(|part| part.as_os_str() == name));
-        let (inner, faults) = (self.inner.open(path, mode)?, Arc::clone(&self.faults));
+        let inner = self.inner.open(path, mode)?;
+        let faults = Arc::clone(&self.faults);
         Ok(Arc::new(TestFile { is_queue, is_log, inner, faults }))
     }
 

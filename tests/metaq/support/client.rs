@@ -207,7 +207,8 @@ pub struct ClientService {
 impl ClientService {
     /// Plays a server, such as a NameServer that only listens.
     pub async fn listen() -> (Arc<ClientService>, SocketAddr) {
-        let (env, service) = (real::env(), Arc::<ClientService>::default());
+        let env = real::env();
+        let service = Arc::<ClientService>::default();
         let listener = ListenerHandle::start(&env, any_port(), Arc::clone(&service), ListenerOptions::default());
         (service, listener.await.unwrap().address())
     }

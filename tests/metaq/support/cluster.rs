@@ -39,7 +39,8 @@ impl Cluster {
     }
 
     pub async fn without_brokers() -> Cluster {
-        let (env, directory) = (real::env(), TempDir::new().unwrap());
+        let env = real::env();
+        let directory = TempDir::new().unwrap();
         let nameserver =
             NameServerHandle::start(&env, NameServerSettings::default(), any_port(), directory.path()).await.unwrap();
         let asker = Client::connect(nameserver.address()).await;

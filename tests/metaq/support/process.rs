@@ -142,7 +142,8 @@ impl Process {
     /// Waits for its end.
     pub fn ended(mut self) -> Ended {
         while self.receive("its end") {}
-        let (out, err) = (self.text_of(|line| !line.is_stderr), self.text_of(|line| line.is_stderr));
+        let out = self.text_of(|line| !line.is_stderr);
+        let err = self.text_of(|line| line.is_stderr);
         Ended { code: self.child.wait().unwrap().code(), out, err }
     }
 

@@ -27,16 +27,19 @@ impl ScriptedServer {
     pub async fn start(script: impl Fn(&Command) -> Option<Response> + Send + Sync + 'static) -> ScriptedServer {
         let listener = TcpListener::bind(ANY).await.unwrap();
         let server = ScriptedServer { address: listener.local_addr().unwrap().to_string(), asked: Arc::default() };
-        let (asked, script) = (Arc::clone(&server.asked), Arc::new(script) as Arc<Script>);
+        let asked = Arc::clone(&server.asked);
+        let script = Arc::new(script) as Arc<Script>;
         tokio::spawn(async move {
             while let Ok((mut stream, _)) = listener.accept().await {
-                let (asked, script) = (Arc::clone(&asked), Arc::clone(&script));
+                let asked = Arc::clone(&asked);
+                let script = Arc::clone(&script);
                 tokio::spawn(async move {
                     let mut received = Vec::new();
                     while stream.read_buf(&mut received).await.is_ok_and(|read| read > 0) {
                         let mut out = Vec::new();
                         while let Some(frame) = frame::next(&received).unwrap() {
-                            let (command, len) = (Command::decode(&frame).unwrap(), frame.len);
+                            let command = Command::decode(&frame).unwrap();
+                            let len = frame.len;
                             received.drain(..len);
                             let answer = script(&command).filter(|_| !command.is_oneway());
                             if let Some(answer) = answer {
@@ -63,7 +66,8 @@ impl ScriptedServer {
         topic: &str,
         say: impl Fn(usize) -> TopicRouteData + Send + Sync + 'static,
     ) -> ScriptedServer {
-        let (topic, asked) = (topic.to_owned(), AtomicUsize::new(0));
+        let topic = topic.to_owned();
+        let asked = AtomicUsize::new(0);
         ScriptedServer::start(move |command| {
             let known = command.code == request::GET_ROUTEINFO_BY_TOPIC && command.ext("topic") == Some(&topic);
             Some(if known {

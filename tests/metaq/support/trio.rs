@@ -184,7 +184,8 @@ impl Trio {
 /// What the controller of this NameServer knows; `None` if it does not respond.
 pub fn overview(nameserver: &str) -> Option<Overview> {
     let header = json!({ "code": own_request::GET_CONTROLLERS, "language": "RUST", "opaque": 1 }).to_string();
-    let (len, mut stream) = (header.len() as u32, TcpStream::connect(nameserver).ok()?);
+    let len = header.len() as u32;
+    let mut stream = TcpStream::connect(nameserver).ok()?;
     stream.set_read_timeout(Some(Duration::from_secs(2))).unwrap();
     stream.write_all(&[&(len + 4).to_be_bytes(), &len.to_be_bytes(), header.as_bytes()].concat()).ok()?;
     let mut lengths = [0; 8];

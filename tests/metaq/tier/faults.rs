@@ -21,7 +21,8 @@ use crate::support::{
 const SECRETS: [&str; 3] = ["KEYOFTHETEST", "secret-of-the-test", "token-of-the-test"];
 
 fn with_server() -> (Site, S3) {
-    let (mut site, s3) = (Site::with_folder(), S3::start());
+    let mut site = Site::with_folder();
+    let s3 = S3::start();
     let key = put(&site.directory, "s3.key", SECRETS.join("\n"));
     site.bucket = vec![
         format!("tieredStoreUrl=http://{}/bucket/prefix", s3.address),
@@ -106,7 +107,8 @@ async fn no_segment_goes_before_the_bucket_has_it() {
 
 #[tokio::test]
 async fn an_outage_on_a_full_disk_ends_in_refused_sends_and_not_in_loss() {
-    let ((site, s3), (env, faults)) = (with_server(), failing_world());
+    let (site, s3) = with_server();
+    let (env, faults) = failing_world();
     s3.state().failure = Some((503, "SlowDown"));
     let settings = [&FILES.join("\n"), &site.bucket.join("\n"), "diskSpaceEnoughBytes=0", "cleanResourceInterval=100"];
     let leave_percent =
@@ -133,7 +135,8 @@ async fn an_outage_on_a_full_disk_ends_in_refused_sends_and_not_in_loss() {
 
 #[tokio::test]
 async fn a_disk_without_room_for_another_segment_recovers_after_an_outage() {
-    let ((site, s3), (env, faults)) = (with_server(), failing_world());
+    let (site, s3) = with_server();
+    let (env, faults) = failing_world();
     s3.state().failure = Some((403, "AccessDenied"));
     let settings = [&site.bucket.join("\n"), "mappedFileSizeCommitLog=65536", &EXPIRED.join("\n")];
     let cluster = Embedded::start(&env, &site.path("data"), &settings.join("\n")).await.unwrap();
@@ -196,7 +199,8 @@ async fn a_silent_server_gets_4_reads_for_a_connection_and_16_in_all() {
         let view = Command::request(request::VIEW_MESSAGE_BY_ID).with("topic", "Orders");
         client.ask(view.with("offset", &(segment * 16_384).to_string())).await.code
     };
-    let (first, others) = (server.client().await, join_all((6..24).map(|_| server.client())).await);
+    let first = server.client().await;
+    let others = join_all((6..24).map(|_| server.client())).await;
     assert_eq!(join_all((0..6).map(|segment| view(&first, segment))).await, [response::SYSTEM_BUSY; 6]);
     assert_eq!(reads(), 4);
     let codes = join_all(others.iter().zip(6..).map(|(client, segment)| view(client, segment))).await;
@@ -207,8 +211,10 @@ async fn a_silent_server_gets_4_reads_for_a_connection_and_16_in_all() {
 async fn a_missing_or_corrupt_object_fails_only_its_own_reads() {
     let site = Site::with_folder();
     let server = site.aged(site.filled(&[]).await, &[]);
-    let (client, pack) = (server.client().await, site.objects("pack").remove(0));
-    let (name, bytes) = (pack.file_name().unwrap().to_str().unwrap(), fs::read(&pack).unwrap());
+    let client = server.client().await;
+    let pack = site.objects("pack").remove(0);
+    let name = pack.file_name().unwrap().to_str().unwrap();
+    let bytes = fs::read(&pack).unwrap();
     server.done("group create late");
     for (content, says) in [(None, "it is missing"), (Some(vec![7; bytes.len()]), "it is corrupt")] {
         content.map_or_else(|| fs::remove_file(&pack), |content| fs::write(&pack, content)).unwrap();
@@ -272,7 +278,8 @@ async fn a_store_with_a_catalog_needs_its_bucket_until_it_forgets_it() {
 
 #[tokio::test]
 async fn a_slave_without_the_url_stops_following_and_says_why() {
-    let (site, nameserver) = (Site::with_folder(), Server::start_nameserver(&[]));
+    let site = Site::with_folder();
+    let nameserver = Server::start_nameserver(&[]);
     let name = "brokerName=broker-a";
     let master = nameserver.start_broker("master", &site.flags(&[name]));
     fill(&master.client().await, "Orders").await;

@@ -50,7 +50,8 @@ async fn every_kind_of_read_sees_the_whole_queue() {
 
 #[tokio::test]
 async fn a_grpc_consumer_gets_each_message_as_a_first_delivery() {
-    let (site, port) = (Site::with_folder(), free_port());
+    let site = Site::with_folder();
+    let port = free_port();
     let server = site.aged(site.filled(&[]).await, &[&format!("grpcServerPort={port}")]);
     server.done("group create cg");
     server.done("group reset cg Orders --to begin --yes");
@@ -105,7 +106,8 @@ async fn each_topic_expires_by_its_own_retention() {
     fill(&client, "Logs").await;
     fill(&client, "Orders").await;
     let server = site.aged(server, &settings);
-    let (client, oldest) = (server.client().await, site.objects("pack").remove(0));
+    let client = server.client().await;
+    let oldest = site.objects("pack").remove(0);
     assert_filled(&read_all(&client, "Logs").await);
 
     client.get(update_settings("tieredStoreFileReservedTime=0")).await;

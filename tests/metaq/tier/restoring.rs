@@ -78,7 +78,8 @@ async fn a_store_and_a_bucket_of_version_6_open_whole() {
 
 #[tokio::test]
 async fn several_stores_need_a_choice_and_a_corrupt_object_leaves_no_store() {
-    let (site, mut ids) = (Site::with_folder(), Vec::new());
+    let site = Site::with_folder();
+    let mut ids = Vec::new();
     for _ in 0..2 {
         let server = site.filled(&[]).await;
         server.until("tier flush", |ran| ran.code == Some(0));

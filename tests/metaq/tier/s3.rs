@@ -30,7 +30,8 @@ impl S3 {
         let own = server.clone();
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                let (server, mut stream) = (own.clone(), BufReader::new(stream));
+                let server = own.clone();
+                let mut stream = BufReader::new(stream);
                 std::thread::spawn(move || while server.serve(&mut stream).is_some() {});
             }
         });
@@ -52,7 +53,8 @@ impl S3 {
         if status == 0 {
             return Some(());
         }
-        let (len, address) = (body.len(), &self.address);
+        let len = body.len();
+        let address = &self.address;
         let head =
             format!("HTTP/1.1 {status} X\r\nlocation: http://{address}/elsewhere\r\ncontent-length: {len}\r\n\r\n");
         stream.get_mut().write_all(&[head.as_bytes(), &body].concat()).ok()
@@ -96,12 +98,13 @@ impl State {
     fn list(&self, query: &str) -> String {
         let value =
             |name| query.split('&').find_map(|pair: &str| pair.strip_prefix(name)).map(|it| it.replace("%2F", "/"));
-        let (prefix, from) =
-            (value("prefix=").unwrap(), value("continuation-token=").map_or(0, |it| it.parse().unwrap()));
+        let prefix = value("prefix=").unwrap();
+        let from = value("continuation-token=").map_or(0, |it| it.parse().unwrap());
         let all: Vec<_> = self.objects.iter().rev().filter(|(key, _)| key.starts_with(&prefix)).collect();
         let mut page = format!("<IsTruncated>{}</IsTruncated>", from + 3 < all.len());
         for (key, bytes) in all.iter().skip(from).take(3) {
-            let (len, time) = (bytes.len(), "2020-01-01T00:00:00.000Z");
+            let len = bytes.len();
+            let time = "2020-01-01T00:00:00.000Z";
             page +=
                 &format!("<Contents><Key>{key}</Key><Size>{len}</Size><LastModified>{time}</LastModified></Contents>");
         }

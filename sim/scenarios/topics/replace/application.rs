@@ -96,7 +96,8 @@ pub fn connection(stage: &Stage) -> (String, ClientOptions) {
 
 impl App {
     pub fn start(stage: &Stage) -> App {
-        let (app, node) = (App { stage: stage.clone(), book: Arc::default() }, stage.world.add_node("application"));
+        let app = App { stage: stage.clone(), book: Arc::default() };
+        let node = stage.world.add_node("application");
         let own = app.clone();
         stage.world.spawn_local(node, move || async move {
             let (nameservers, options) = connection(&own.stage);
@@ -126,18 +127,21 @@ impl App {
     }
 
     async fn produce(&self, client: &Client) {
-        let (world, mut random) = (&self.stage.world, self.stage.world.random("sends"));
+        let world = &self.stage.world;
+        let mut random = self.stage.world.random("sends");
         let producer = client.producer("shop").start().expect("the only one");
         let seller =
             client.producer("seller").transactional(|_| ready(LocalTransaction::Commit)).expect("the only one");
         while !self.book().is_ending {
-            let (number, kind) = (world.next_message(), random.below(8));
+            let number = world.next_message();
+            let kind = random.below(8);
             let topic = match kind {
                 0 | 1 => FIFO,
                 2 if self.book().has_late => LATE,
                 _ => PLAIN,
             };
-            let (message, is_drained) = (Message::new(topic, number.to_string()), self.book().drained_at.is_some());
+            let message = Message::new(topic, number.to_string());
+            let is_drained = self.book().drained_at.is_some();
             let decision = *random.pick(&[LocalTransaction::Commit, LocalTransaction::Unknown]);
             let sent = match kind {
                 0 | 1 => producer.send_ordered(message, &(number % KEYS).to_string()).await,
@@ -159,7 +163,8 @@ impl App {
 
     /// Whether the group is done with it. Two of the groups fail every fifth message once.
     fn deliver(&self, group: &'static str, message: &Received) -> bool {
-        let (number, mut book) = (String::from_utf8_lossy(&message.body).parse().expect("it is a number"), self.book());
+        let number = String::from_utf8_lossy(&message.body).parse().expect("it is a number");
+        let mut book = self.book();
         let is_first = book.delivered.insert((group, number));
         book.sequence.extend((is_first && group == ORDERLY).then_some(number));
         let is_done = !(is_first && number % 5 == 0 && [LIVE, POPPING].contains(&group));
@@ -168,7 +173,8 @@ impl App {
     }
 
     async fn push(&self, client: &Client, group: &'static str) {
-        let (world, topic) = (&self.stage.world, GROUPS.iter().find(|(own, _)| *own == group).expect("it is listed").1);
+        let world = &self.stage.world;
+        let topic = GROUPS.iter().find(|(own, _)| *own == group).expect("it is listed").1;
         let is_due = |book: &Book| match group {
             AWAY => book.drained_at.is_some() || book.is_ending,
             ORDERLY => book.paused_at.is_some_and(|at| world.now() > at + Duration::from_secs(55)) || book.is_ending,
@@ -180,8 +186,8 @@ impl App {
             if !is_due(&self.book()) {
                 continue;
             }
-            let (builder, app) =
-                (client.push_consumer(group).subscribe(topic, "*").consume_from(ConsumeFrom::Last), self.clone());
+            let builder = client.push_consumer(group).subscribe(topic, "*").consume_from(ConsumeFrom::Last);
+            let app = self.clone();
             let started = match group {
                 ORDERLY => {
                     builder

@@ -61,7 +61,8 @@ pub fn queues(cluster: &Cluster) -> impl Iterator<Item = (usize, u32)> {
 
 /// Sends one message to a queue.
 pub async fn send(cluster: &Cluster, broker: usize, queue: u32) -> Verdict {
-    let (history, message) = (cluster.world.history(), cluster.world.next_message());
+    let history = cluster.world.history();
+    let message = cluster.world.next_message();
     history.add(cluster.admin, Event::Sending(message));
     let sent = admin_at(cluster, broker).send(queue, message, "a").await;
     let queue = Queue::new(&cluster.broker_name(broker), TOPIC, queue);
@@ -113,7 +114,8 @@ pub async fn are_committed(cluster: &Cluster) -> Verdict {
     for broker in 0..cluster.brokers.len() {
         let mut admin = admin_at(cluster, broker);
         for queue in cluster.queues_of(broker) {
-            let (end, offset) = (admin.max_offset(queue.id).await?, admin.offset(GROUP, queue.id).await?);
+            let end = admin.max_offset(queue.id).await?;
+            let offset = admin.offset(GROUP, queue.id).await?;
             if offset.unwrap_or(0) != end {
                 return Err(Violation::new(COMMITTED, format!("{queue} ends at {end}, and {GROUP} is at {offset:?}")));
             }

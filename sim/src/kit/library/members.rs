@@ -89,7 +89,9 @@ impl Member {
 
     /// Makes the member the program of its machine, and starts it.
     pub fn run(&mut self, world: &World, cluster: &Cluster, listening: &Listening) {
-        let (node, nameservers, listening) = (self.node, cluster.nameserver_addresses().join(";"), listening.clone());
+        let node = self.node;
+        let nameservers = cluster.nameserver_addresses().join(";");
+        let listening = listening.clone();
         world.set_program(node, move |world| {
             let (stop, asked_to_stop) = oneshot::channel();
             world.can_be_stopped(node, stop);
@@ -100,7 +102,8 @@ impl Member {
 
     /// Stops the member in order. It must end in time, whatever the brokers do. It gets 60 s.
     pub async fn stop(&mut self, world: &World) {
-        let (deadline, is_asked) = (world.now() + STOP_LIMIT, world.ask_to_stop(self.node));
+        let deadline = world.now() + STOP_LIMIT;
+        let is_asked = world.ask_to_stop(self.node);
         while is_asked && !world.has_stopped(self.node) {
             if world.now() > deadline {
                 let finding = format!("{} still runs after {STOP_LIMIT:?}", world.name(self.node));

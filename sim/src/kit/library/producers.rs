@@ -53,7 +53,9 @@ fn produce_partly_in_order(
     (count, in_order): (u64, u64),
     pace: Duration,
 ) -> madsim::task::JoinHandle<u64> {
-    let (world, node, nameservers) = (world.clone(), world.add_node(name), cluster.nameserver_addresses().join(";"));
+    let node = world.add_node(name);
+    let world = world.clone();
+    let nameservers = cluster.nameserver_addresses().join(";");
     let mut random = world.random(name);
     world.clone().spawn(node, async move {
         let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
@@ -63,7 +65,8 @@ fn produce_partly_in_order(
             let number = world.next_message();
             let body = body_of(number, random.below(500) as usize);
             world.history().add(node, Event::Sending(number));
-            let (began, message) = (world.now(), Message::new(TOPIC, body).key(number.to_string()));
+            let began = world.now();
+            let message = Message::new(TOPIC, body).key(number.to_string());
             let result = if random.chance(in_order) {
                 producer.send_ordered(message, &key_of(number).to_string()).await
             } else {
@@ -90,7 +93,9 @@ pub fn produce_gathered(
     count: u64,
     pace: Duration,
 ) -> madsim::task::JoinHandle<u64> {
-    let (world, node, nameservers) = (world.clone(), world.add_node(name), cluster.nameserver_addresses().join(";"));
+    let node = world.add_node(name);
+    let world = world.clone();
+    let nameservers = cluster.nameserver_addresses().join(";");
     let mut random = world.random(name);
     world.clone().spawn(node, async move {
         let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
@@ -105,7 +110,8 @@ pub fn produce_gathered(
             world.history().add(node, outcome(number, result));
             stored
         };
-        let (mut left, mut stored) = (count, 0);
+        let mut left = count;
+        let mut stored = 0;
         while left > 0 {
             let now = random.between(1, left.min(8));
             stored += join_all((0..now).map(|_| send(random.below(500)))).await.into_iter().sum::<u64>();

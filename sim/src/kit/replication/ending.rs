@@ -43,7 +43,8 @@ pub(crate) async fn deliveries(cluster: &Cluster, plan: &Plan) {
 
 fn is_all_consumed(cluster: &Cluster, plan: &Plan, history: &[Timed]) -> bool {
     let world = &cluster.world;
-    let (mut sent, mut consumed) = (BTreeSet::new(), BTreeSet::new());
+    let mut sent = BTreeSet::new();
+    let mut consumed = BTreeSet::new();
     for (at, event) in history {
         match event {
             // TCP may still deliver a send that got no response.
@@ -55,7 +56,8 @@ fn is_all_consumed(cluster: &Cluster, plan: &Plan, history: &[Timed]) -> bool {
     }
     let groups = plan.groups();
     cluster.brokers.iter().all(|master| {
-        let (mut log, disk) = (LogIndex::default(), world.disk(*master));
+        let mut log = LogIndex::default();
+        let disk = world.disk(*master);
         let log = log.update(&disk);
         let is_done = |message: &Message| groups.iter().all(|group| consumed.contains(&(*group, *message)));
         // The index stops at a corrupt record, so it does not know what lies behind one.
@@ -83,14 +85,16 @@ pub(crate) async fn slaves_are_copies(cluster: &Cluster, limit: Duration) -> Ver
 }
 
 async fn compare_epochs(cluster: &Cluster, slave: &Slave) -> Result<(), String> {
-    let (mut lists, nodes) = (Vec::new(), [slave.node, cluster.brokers[slave.broker]]);
+    let mut lists = Vec::new();
+    let nodes = [slave.node, cluster.brokers[slave.broker]];
     for node in nodes {
         let status = replication_at(cluster, node).await.ok_or("or its master does not respond")?;
         let epochs = Epochs::decode(status.epochs.unwrap_or_default().as_bytes()).map_err(|error| error.to_string())?;
         lists.push((epochs, status.master_commit_log_max_offset as u64));
     }
     let oldest = nodes.iter().filter_map(|node| segments(&cluster.world.disk(*node)).first().copied()).max();
-    let (min, end) = (oldest.unwrap_or(0), lists[0].1);
+    let min = oldest.unwrap_or(0);
+    let end = lists[0].1;
     let [own, masters] = [&lists[0].0, &lists[1].0].map(|epochs| covering(epochs, min, end));
     sometimes!(own.len() > 1, "a slave has copied a log of several epochs");
     match own == masters {

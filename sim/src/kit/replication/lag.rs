@@ -27,11 +27,13 @@ pub(crate) async fn mark_lag(cluster: Cluster) {
 
 /// Looks at the disk of each slave that goes down.
 pub(crate) fn mark_unsynced(cluster: &Cluster) {
-    let (world, slaves) = (cluster.world.clone(), cluster.slaves.clone());
+    let world = cluster.world.clone();
+    let slaves = cluster.slaves.clone();
     cluster.world.history().watch(move |event| {
         let Event::Down(name) = event else { return };
         for slave in slaves.iter().filter(|slave| world.name(slave.node) == **name) {
-            let (disk, mut log) = (world.disk(slave.node), LogIndex::default());
+            let disk = world.disk(slave.node);
+            let mut log = LogIndex::default();
             let is_unsynced = log.update(&disk).last().is_some_and(|record| !record.is_durable_on(&disk));
             sometimes!(is_unsynced, "a slave went down with records that it had not synced");
         }

@@ -209,8 +209,8 @@ pub(crate) async fn in_sync(cluster: &Cluster) -> Verdict {
     let deadline = world.now() + COPIED;
     for slave in &cluster.slaves {
         loop {
-            let (master, copy) =
-                (tables(cluster, cluster.brokers[slave.broker]).await, tables(cluster, slave.node).await);
+            let master = tables(cluster, cluster.brokers[slave.broker]).await;
+            let copy = tables(cluster, slave.node).await;
             let both = copy.zip(master).ok_or_else(|| "or its master does not answer".to_owned());
             let Err(finding) = both.and_then(|(copy, master)| copy.are_those_of(&master)) else { break };
             if world.now() > deadline {
@@ -261,7 +261,9 @@ pub(crate) async fn call(cluster: &Cluster, node: NodeId, command: Command) -> O
 /// when it comes to follow a promoted master.
 pub(crate) async fn watch_offsets(cluster: Cluster, node: NodeId) {
     let world = cluster.world.clone();
-    let (mut life, mut state_version, mut seen) = (0, 0, SlaveOffsets::default());
+    let mut life = 0;
+    let mut state_version = 0;
+    let mut seen = SlaveOffsets::default();
     loop {
         world.sleep(Duration::from_secs(1)).await;
         let before = world.incarnation(node);

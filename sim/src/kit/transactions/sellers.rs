@@ -64,7 +64,8 @@ impl Database {
     fn note(&self, message: u64, is_asked: bool, told_at: Option<Duration>) {
         let mut talks = self.talks.lock().expect("no holder panics");
         let (asked, told) = talks.entry(message).or_default();
-        (*asked, *told) = (*asked + usize::from(is_asked), told.or(told_at));
+        *asked += usize::from(is_asked);
+        *told = told.or(told_at);
     }
 
     /// What a producer that is asked finds. What died before it was done is rolled back, for good.
@@ -192,7 +193,8 @@ impl Seller {
         let brokers = self.brokers.lock().expect("no holder panics").len();
         let connections: Vec<Connection> = (0..brokers).map(|_| Connection::default()).collect();
         for (broker, connection) in connections.iter().enumerate() {
-            let (seller, connection) = (self.clone(), connection.clone());
+            let seller = self.clone();
+            let connection = connection.clone();
             self.world.spawn(self.node, async move { seller.stay_connected(broker, connection).await });
         }
         let seller = self.clone();
@@ -240,8 +242,9 @@ impl Seller {
                 continue;
             };
             self.world.history().add(self.node, Event::Prepared(message));
-            let (seller, connection, random) =
-                (self.clone(), connections[broker].clone(), Stream::new(random.below(u64::MAX), "local"));
+            let seller = self.clone();
+            let connection = connections[broker].clone();
+            let random = Stream::new(random.below(u64::MAX), "local");
             let local =
                 async move { seller.local_transaction(prepared, immunity_s.is_some(), connection, random).await };
             self.world.spawn(self.node, local);
@@ -274,7 +277,8 @@ impl Seller {
     }
 
     async fn local_transaction(&self, prepared: Prepared, is_immune: bool, connection: Connection, mut random: Stream) {
-        let (message, habits) = (prepared.message, self.habits);
+        let message = prepared.message;
+        let habits = self.habits;
         if random.chance(habits.never) {
             self.database.set(message, Local::Never);
             return;
@@ -342,13 +346,15 @@ impl Answers {
         let header = CheckTransactionState::decode(&ext).ok()?;
         let half = iterate(&question.body, BodyCrc::Verify).next()?.ok()?;
         let message = message_of(&half).ok()?;
-        let (topic, ids) = (half.topic(), [header.msg_id.as_deref(), header.transaction_id.as_deref()]);
+        let topic = half.topic();
+        let ids = [header.msg_id.as_deref(), header.transaction_id.as_deref()];
         if topic != TOPIC || ids != [Some(key(message).as_str()); 2] {
             let finding = format!("the back-check of {message} has topic {topic} and the ids {ids:?}");
             self.seller.world.violated(Violation::new("a back-check shows the message as it was sent", finding));
         }
         let decision = self.seller.answer(message);
-        let (offset, position) = (header.tran_state_table_offset, header.commit_log_offset);
+        let offset = header.tran_state_table_offset;
+        let position = header.commit_log_offset;
         Some(Prepared { message, offset, position }.answer(decision))
     }
 }

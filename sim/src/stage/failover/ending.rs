@@ -35,7 +35,8 @@ const READINGS_MAX: u32 = 3;
 impl Stage {
     /// Waits for the end of the plan's faults and sends, and heals the world. Then all groups must take sends and become whole.
     pub(in crate::stage) async fn heal_with_failover(&self, workload: &Workload, lasting: &[faults::Fault]) -> Verdict {
-        let (world, plan) = (&self.world, &self.plan);
+        let world = &self.world;
+        let plan = &self.plan;
         let faults_end = world.began() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));
         world.sleep(faults_end.saturating_sub(world.now())).await;
         triggers::end(world).await;
@@ -77,7 +78,8 @@ impl Stage {
 
     /// Returns the deadline, which begins anew if an operator had to step in.
     async fn takes_sends(&self, broker: usize, mut deadline: Duration) -> Result<Duration, Violation> {
-        let (world, name) = (&self.world, broker_name(broker));
+        let world = &self.world;
+        let name = broker_name(broker);
         let mut producer = Producer::new(world.clone(), self.clients.admin, &self.nameservers(), TOPIC).only_to(&name);
         loop {
             let message = world.next_message();
@@ -107,7 +109,8 @@ impl Stage {
 
     /// Lets consumers catch up, reads all queues, and runs the checkers of histories and logs.
     pub(in crate::stage) async fn judge_with_failover(&self, workload: &Workload) -> Verdict {
-        let (world, plan) = (&self.world, &self.plan);
+        let world = &self.world;
+        let plan = &self.plan;
         self.routes_name_masters().await?;
         // What is missing after that is for the checkers to name.
         let _ = self.wait(DELIVERY, LIVELY, || self.all_is_consumed()).await;
@@ -171,7 +174,8 @@ impl Stage {
         let master = self.master(broker).unwrap_or(self.members[broker][0]);
         let theirs = files(world, master)?;
         for node in self.members[broker].iter().copied().filter(|node| *node != master) {
-            let (own, name) = (files(world, node)?, world.name(node));
+            let own = files(world, node)?;
+            let name = world.name(node);
             same_log(&theirs, &own, world.disk(node).has_lied()).map_err(|at| format!("{name} differs at {at}"))?;
             if own.keys().next() > theirs.keys().next() && !self.has_expired_before(broker, node) {
                 return Err(format!("{name} lacks its master's oldest segment"));
@@ -182,7 +186,8 @@ impl Stage {
 
     /// Whether the record before a member's oldest segment has expired. A later master may still have it.
     fn has_expired_before(&self, broker: usize, node: NodeId) -> bool {
-        let (world, begin) = (&self.world, segments(&self.world.disk(node)).first().copied().unwrap_or(0));
+        let world = &self.world;
+        let begin = segments(&self.world.disk(node)).first().copied().unwrap_or(0);
         let now = world.env(node).clock.now();
         let last_at =
             |member: &NodeId| world.disk(*member).ledger().records.iter().rfind(|it| it.position < begin).cloned();
@@ -191,7 +196,8 @@ impl Stage {
 
     /// Every NameServer comes to name each broker's master, and no other member in its place.
     pub(crate) async fn routes_name_masters(&self) -> Verdict {
-        let (world, deadline) = (&self.world, self.world.now() + RECOVERY);
+        let world = &self.world;
+        let deadline = self.world.now() + RECOVERY;
         for address in self.nameservers() {
             let mut routes = Routes::new(world.env(self.clients.admin), std::slice::from_ref(&address)).of_members();
             for broker in 0..self.members.len() {

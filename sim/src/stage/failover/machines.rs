@@ -50,7 +50,8 @@ impl Stage {
     }
 
     fn run(&self, node: NodeId) {
-        let (stage, world) = (self.clone(), &self.world);
+        let stage = self.clone();
+        let world = &self.world;
         let config = self.config_of(node);
         let member = config.map(|config| {
             // Any member may truncate its log, which the tap allows a slave only.
@@ -95,10 +96,12 @@ impl Stage {
         let mut env = self.world.env(node);
         let purpose = format!("controller {} {}", node.0, self.world.incarnation(node));
         env.rng = Arc::new(crate::random::SimRng::new(self.world.random(&purpose)));
-        let (settings, stage) = (self.plan.nameserver_config()?, self.clone());
+        let settings = self.plan.nameserver_config()?;
+        let stage = self.clone();
         let address = SocketAddr::new(self.world.ip(node).into(), NAMESERVER_PORT);
         let observer = Arc::new(move |observation| stage.observe(node, observation));
-        let (mut secured, data) = (BrokerSettings::default(), Path::new(NAMESERVER_DATA));
+        let mut secured = BrokerSettings::default();
+        let data = Path::new(NAMESERVER_DATA);
         security::apply(&self.world, node, &mut secured)?;
         let running =
             NameServerHandle::start_observed(&env, settings, &secured.security, &controller, address, data, observer)

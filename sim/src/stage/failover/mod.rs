@@ -164,9 +164,11 @@ impl Stage {
             let machine = self.machine_of(group, id).map_or("?".to_owned(), |node| self.world.name(node));
             format!("{id} ({machine}{})", if group.doubted.contains(&id) { ", doubted" } else { "" })
         };
-        let (master, set): (_, Vec<_>) =
-            (group.master.map_or("none".to_owned(), name), group.set.iter().copied().map(name).collect());
-        let (version, epoch, manual) = (group.version, group.epoch, if group.manual { ", by hand" } else { "" });
+        let master = group.master.map_or("none".to_owned(), name);
+        let set: Vec<_> = group.set.iter().copied().map(name).collect();
+        let version = group.version;
+        let epoch = group.epoch;
+        let manual = if group.manual { ", by hand" } else { "" };
         format!("version {version} has epoch {epoch}, master {master}, set [{}]{manual}", set.join(", "))
     }
 

@@ -43,7 +43,8 @@ impl Operator for Stage {
     }
 
     fn begin(&self, fault: &GroupFault) -> bool {
-        let (stage, us) = (self.clone(), Duration::from_micros);
+        let stage = self.clone();
+        let us = Duration::from_micros;
         let find = |machine: &str| self.world.find(machine).filter(|node| self.world.is_alive(*node));
         match *fault {
             _ if self.plan.failover.is_none() => false,
@@ -76,7 +77,8 @@ impl Operator for Stage {
 impl Stage {
     /// Sends an order to one controller after the other until one carries it out, for `limit` at most.
     pub async fn order(&self, order: &Order, limit: Duration) -> bool {
-        let (world, deadline) = (&self.world, self.world.now() + limit);
+        let world = &self.world;
+        let deadline = self.world.now() + limit;
         loop {
             for address in self.nameservers() {
                 let request = Command::request(own_request::ORDER_GROUP)
@@ -104,7 +106,8 @@ impl Stage {
 
     /// SIGTERM, and a power cut once the process has ended. `false` if another fault has overtaken it.
     pub(crate) async fn switch_off(&self, node: NodeId) -> Result<bool, Violation> {
-        let (world, life) = (&self.world, self.world.incarnation(node));
+        let world = &self.world;
+        let life = self.world.incarnation(node);
         if !world.ask_to_stop(node) {
             return Ok(false);
         }
@@ -155,7 +158,8 @@ impl Stage {
     fn slaves(&self, broker: usize) -> Option<Vec<NodeId>> {
         let master = self.holder(role::MASTER, broker);
         let others = self.members.get(broker)?.iter().filter(|node| Some(**node) != master && !self.is_learner(**node));
-        let (mut slaves, group) = (others.copied().collect::<Vec<_>>(), self.group(broker).unwrap_or_default());
+        let mut slaves = others.copied().collect::<Vec<_>>();
+        let group = self.group(broker).unwrap_or_default();
         slaves.sort_by_key(|node| {
             let id = group.set.iter().find(|id| self.machine_of(&group, **id) == Some(*node));
             id.map_or(2, |id| u8::from(!group.trusts(*id)))
@@ -176,7 +180,8 @@ impl Stage {
     }
 
     fn damage(&self, node: NodeId, fault: &GroupFault, down: Duration) -> bool {
-        let (world, disk) = (&self.world, self.world.disk(node));
+        let world = &self.world;
+        let disk = self.world.disk(node);
         let oldest = disk.peek_names(Path::new(LOG)).first().map(|name| Path::new(LOG).join(name));
         let is_possible = match fault {
             GroupFault::FirstRecordRots { .. } => self.watch().has_confirmed(),
@@ -228,7 +233,8 @@ impl Stage {
     }
 
     async fn wipe_controllers(&self, down: Duration) -> Verdict {
-        let (_turn, world) = (self.failover.turn.lock().await, &self.world);
+        let _turn = self.failover.turn.lock().await;
+        let world = &self.world;
         self.become_whole().await?;
         for node in &self.controllers {
             world.kill(*node);

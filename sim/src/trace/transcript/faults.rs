@@ -166,7 +166,8 @@ pub(crate) struct Strike {
 pub(crate) fn strikes(recording: &Recording) -> Vec<Strike> {
     let mut strikes: Vec<Strike> = Vec::new();
     for (index, event) in recording.events.iter().enumerate().filter(|(index, _)| begins_harm(recording, *index)) {
-        let (at, what) = (event.at, event.what);
+        let at = event.at;
+        let what = event.what;
         let machine = recording.names.get(event.node.0 as usize).cloned().unwrap_or_default();
         let kills = matches!(what, "killed" | "power cut" | "os crash" | "asked to stop" | "ended");
         let loses_data = LOSES_DATA.contains(&what);
@@ -186,7 +187,8 @@ pub(crate) fn strikes(recording: &Recording) -> Vec<Strike> {
         };
         if let Some(last) = strikes.last_mut().filter(is_part_of) {
             last.machines.append(&mut strike.machines);
-            (last.kills, last.loses_data) = (last.kills || kills, last.loses_data || loses_data);
+            last.kills = last.kills || kills;
+            last.loses_data = last.loses_data || loses_data;
             continue;
         }
         let cause = strikes.iter().rev().find(|earlier| earlier.goes_on_with(event, &strike.machines[0]));

@@ -73,13 +73,15 @@ impl Connections {
 
     /// The frames that these bytes complete.
     pub(super) fn arrived(&mut self, id: u64, way: u64, bytes: &[u8], storage: &Storage) -> Vec<Phrase> {
-        let (connection, way) = (self.by_id.entry(id).or_default(), way as usize % 2);
+        let connection = self.by_id.entry(id).or_default();
+        let way = way as usize % 2;
         if connection.ways[way].is_garbled {
             return vec![Phrase::of(format!("data bytes={}", bytes.len()))];
         }
         let mut pending = std::mem::take(&mut connection.ways[way].pending);
         pending.extend_from_slice(bytes);
-        let (mut phrases, mut done) = (Vec::new(), 0);
+        let mut phrases = Vec::new();
+        let mut done = 0;
         while done < pending.len() {
             match connection.cut(way, &pending[done..], storage, &mut self.message_ids) {
                 Ok(Some((phrase, len))) => {
@@ -150,7 +152,9 @@ impl Connection {
         let (text, len) = match (way, bytes[0]) {
             (0, b'M') => ("HA_PROOF".to_owned(), 44),
             (0, _) => {
-                let (epoch, id, lost_before) = (number(4..8)?, number(8..16)?, number(24..32)?);
+                let epoch = number(4..8)?;
+                let id = number(8..16)?;
+                let lost_before = number(24..32)?;
                 (format!("HA_HELLO epoch={epoch} id={id} lostBefore={lost_before}"), 32)
             }
             (_, b'M') => ("HA_CHALLENGE".to_owned(), 28),
@@ -198,7 +202,8 @@ impl Connection {
                 )
             }),
             _ => whole(DataHeader::decode(bytes)?).and_then(|(header, len)| {
-                let (at, size) = (header.at.0, header.size);
+                let at = header.at.0;
+                let size = header.size;
                 let rest = format!("epoch={} confirmOffset={}", header.epoch.number, header.confirmed.0);
                 let phrase = match size {
                     0 => Phrase::of(format!("HA_HEARTBEAT offset={at} {rest}")),

@@ -87,7 +87,9 @@ fn string(bytes: &mut &[u8]) -> Option<String> {
 
 fn huffman(bytes: &[u8]) -> String {
     // `rank` is the code so far, less the first code of its length.
-    let (mut text, mut rank, mut bits) = (String::new(), 0, 0);
+    let mut text = String::new();
+    let mut rank = 0;
+    let mut bits = 0;
     for bit in bytes.iter().flat_map(|byte| (0..8).rev().map(move |at| usize::from((byte >> at) & 1))) {
         let Some(symbols) = SYMBOLS.get(bits) else { return text + "…" };
         rank = rank * 2 + bit;

@@ -54,8 +54,10 @@ impl Http2 {
             self.has_preface = bytes.len() >= PREFACE.len();
             return self.has_preface.then(|| (Phrase::of("HTTP/2 preface"), PREFACE.len()));
         }
-        let (len, stream) = (HEAD_LEN + (number(bytes, 0)? >> 8) as usize, number(bytes, 5)?);
-        let (kind, flags) = (TYPES.get(usize::from(bytes[3])).copied().unwrap_or("frame"), bytes[4]);
+        let len = HEAD_LEN + (number(bytes, 0)? >> 8) as usize;
+        let stream = number(bytes, 5)?;
+        let kind = TYPES.get(usize::from(bytes[3])).copied().unwrap_or("frame");
+        let flags = bytes[4];
         let payload = bytes.get(HEAD_LEN..len)?;
         let phrase = self.describe(way, (kind, flags, stream), payload, ids);
         let mut phrase = phrase.unwrap_or_else(|| Phrase::of(format!("HTTP/2 {kind} bytes={}", payload.len())));

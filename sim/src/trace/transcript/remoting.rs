@@ -87,7 +87,8 @@ impl Exchange {
     fn request(&mut self, way: usize, head: &Head<'_>, body: &[u8], stored_at: impl Fn(u64) -> Vec<Message>) -> Phrase {
         let number = |name: &str| head.ext.str(name).and_then(|value| value.parse::<u64>().ok());
         let stored = |name: &str| number(name).map_or(Vec::new(), &stored_at);
-        let (mut name, mut fields) = (request_name(head.code), fields(head));
+        let mut name = request_name(head.code);
+        let mut fields = fields(head);
         let messages = match head.code {
             request::SEND_MESSAGE | request::SEND_MESSAGE_V2 | request::SEND_BATCH_MESSAGE => {
                 fields = send_fields(head);
@@ -143,7 +144,8 @@ impl Exchange {
 
 fn fields(head: &Head<'_>) -> Vec<String> {
     let shown = head.ext.iter().filter_map(|field| {
-        let (name, value) = (field.name.str(), excerpt(field.value?.str().as_bytes())?);
+        let name = field.name.str();
+        let value = excerpt(field.value?.str().as_bytes())?;
         let is_default = matches!(
             (&*name, value.as_str()),
             (_, "" | "false") | ("suggestWhichBrokerId", "0") | ("subscription", "*")

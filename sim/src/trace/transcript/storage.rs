@@ -97,7 +97,8 @@ impl Storage {
             let disks = [(other, self.0.remove(&event.node)), (event.node, self.0.remove(&other))];
             self.0.extend(disks.map(|(node, disk)| (node, disk.unwrap_or_default())));
         }
-        let (disk, words) = (self.0.entry(event.node).or_default(), &*event.words);
+        let disk = self.0.entry(event.node).or_default();
+        let words = &*event.words;
         match (event.what, &event.numbers[..]) {
             ("disk create", &[file]) => {
                 drop(disk.files.insert(file, File { path: words.to_owned(), unsynced: Vec::new() }))
@@ -228,9 +229,12 @@ impl Disk {
 
     /// Notes the records of a write to the commit log, and gives their messages and topics.
     fn append(&mut self, segment: u64, offset: u64, bytes: &[u8]) -> (Vec<Message>, BTreeSet<String>) {
-        let (mut all, mut topics, mut position) = (Vec::new(), BTreeSet::new(), segment + offset);
+        let mut all = Vec::new();
+        let mut topics = BTreeSet::new();
+        let mut position = segment + offset;
         for record in record::iterate(bytes, BodyCrc::Trust).map_while(Result::ok) {
-            let (messages, end) = (self.messages_of(&record), position + u64::from(record.total_size()));
+            let messages = self.messages_of(&record);
+            let end = position + u64::from(record.total_size());
             all.extend(&messages);
             topics.insert(record.topic().into_owned());
             self.records.insert(position, Record { segment, end, messages });

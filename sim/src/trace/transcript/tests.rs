@@ -103,9 +103,11 @@ fn a_decision_and_its_op_record_name_their_half_message() {
 
 #[test]
 fn replication_frames_name_the_messages_of_the_masters_log() {
-    let (mut run, stored) = (Run::new(), record("orders", &body_of(10_017, 8)));
+    let mut run = Run::new();
+    let stored = record("orders", &body_of(10_017, 8));
     run.write(0, &stored, 1);
-    let (start, end) = (PhysicalOffset(32_768), PhysicalOffset(32_768 + 105));
+    let start = PhysicalOffset(32_768);
+    let end = PhysicalOffset(32_768 + 105);
     let epoch = Epoch { number: 3, start: PhysicalOffset(0) };
     let hello = SlaveHandshake { sync_from_last_file: false, async_learner: false, broker_id: 1 };
     assert_eq!(run.arrives(BROKER, 2, &hello.encode()), "slave -> broker-0 HA_HANDSHAKE brokerId=1");
@@ -211,7 +213,8 @@ fn filters_choose_by_node_message_and_time() {
     let passing = |filter: Filter| {
         Vec::from_iter(lines.iter().filter(|line| filter.passes(line)).map(|line| line.at.as_millis()))
     };
-    let (all, ms) = (Filter::default, |ms| Some(Duration::from_millis(ms)));
+    let all = Filter::default;
+    let ms = |ms| Some(Duration::from_millis(ms));
     assert_eq!(passing(all()), [1, 2, 3, 4, 5]);
     assert_eq!(passing(Filter { nodes: vec!["broker-0".into()], ..all() }), [3, 4, 5]);
     assert_eq!(passing(Filter { without: vec!["producer-1".into()], ..all() }), [3, 4, 5]);
@@ -293,7 +296,8 @@ fn sim_6_lost_writes_of_the_timer_log_name_their_messages() {
     let mut run = Run::new();
     run.write(0, &record("rmq_sys_wheel_timer", &body_of(10_017, 8)), 1);
     run.event("disk create", &[9], PATH);
-    let (record, number) = (PhysicalOffset(32_768), QueueOffset(0));
+    let record = PhysicalOffset(32_768);
+    let number = QueueOffset(0);
     let pending = Pending { kind: PendingKind::Deliver, second: 5, previous: None, record, size: 118, number };
     let written = run.write(0, &Unit::Pending(pending).encode(), 2);
     assert!(written.starts_with("broker-0 write timer/000…0 #10017"), "{written}");

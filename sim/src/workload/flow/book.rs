@@ -115,7 +115,8 @@ impl Book {
 
     /// Numbers grow in the order of the sends.
     fn keys_keep_their_order(&self, keys_stay: bool) -> Verdict {
-        let (mut last, mut keys) = (BTreeMap::new(), BTreeSet::new());
+        let mut last = BTreeMap::new();
+        let mut keys = BTreeSet::new();
         for ((broker, queue, _), message) in &self.stored {
             let Some(Life { key: Some(key), fate: Fate::Owed, .. }) = self.lives.get(message) else { continue };
             let finding = match last.insert((broker, queue, key), message) {
@@ -159,7 +160,8 @@ mod tests {
     fn book(change: Change) -> Book {
         let mut book = Book::default();
         for message in [0, 1] {
-            let (queued_at, at) = (Some(SECOND), Some(3 * SECOND));
+            let queued_at = Some(SECOND);
+            let at = Some(3 * SECOND);
             let life = Life { fate: Fate::Owed, key: Some(7), queued_at, is_consumed: true, ..Life::default() };
             book.lives.insert(message, Life { delivered_at: at, finishing_at: at, ..life });
             book.stored.insert((0, 0, message), message);

@@ -64,14 +64,16 @@ impl Content {
     }
 
     pub fn of_record(record: &RecordView<'_>) -> Content {
-        let (text, body) = (record.properties(), record.body().to_vec());
+        let text = record.properties();
+        let body = record.body().to_vec();
         let number = body.first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
         Content { number, body, values: NAMES.map(|name| properties::find(&text, name).unwrap_or_default().to_owned()) }
     }
 
     pub fn of_grpc(message: &grpc::Message) -> Content {
         let system = message.system_properties.clone().unwrap_or_default();
-        let (tag, key) = (system.tag.unwrap_or_default(), system.message_group.unwrap_or_default());
+        let tag = system.tag.unwrap_or_default();
+        let key = system.message_group.unwrap_or_default();
         let kind = message.user_properties.get(KIND).cloned().unwrap_or_default();
         let values = [system.message_id, tag, system.keys.join(" "), key, kind];
         Content { number: calls::number_of(message), body: message.body.to_vec(), values }
@@ -86,7 +88,8 @@ impl Content {
     pub fn to_grpc(&self, topic: &str, change: impl FnOnce(&mut grpc::SystemProperties)) -> grpc::Message {
         let [_, tag, keys, key, kind] = self.values.clone();
         let message = calls::message(topic, self.number, |system| {
-            (system.tag, system.keys) = (Some(tag), keys.split(' ').map(str::to_owned).collect());
+            system.tag = Some(tag);
+            system.keys = keys.split(' ').map(str::to_owned).collect();
             system.message_group = Some(key).filter(|key| !key.is_empty());
             change(system);
         });

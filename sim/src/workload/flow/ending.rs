@@ -45,7 +45,8 @@ fn finds_master_within(via: Via, plan: &Plan) -> Duration {
 }
 
 pub(super) async fn judge(app: &App) -> Verdict {
-    let (stage, flow) = (&app.stage, &*app.flow);
+    let stage = &app.stage;
+    let flow = &*app.flow;
     stage.reach(Phase::Settled).await;
     let (struck_at, settled_at) = {
         let course = stage.course();
@@ -58,7 +59,8 @@ pub(super) async fn judge(app: &App) -> Verdict {
 
     while !stage.may_have_lost() {
         app.sleep(LOOK_EVERY).await;
-        let (lag, after) = (lag(app).await?, app.now() - struck_at);
+        let lag = lag(app).await?;
+        let after = app.now() - struck_at;
         let (checker, finding) = if after > sends_limit && app.shared().late_messages == 0 {
             (SENDS, "the producer has no send acknowledged".to_owned())
         } else if lag == 0 && is_finished(app).await? {
@@ -83,7 +85,8 @@ pub(super) async fn judge(app: &App) -> Verdict {
 }
 
 async fn lag(app: &App) -> Result<i64, Violation> {
-    let (asked, mut messages) = (app.now(), 0);
+    let asked = app.now();
+    let mut messages = 0;
     for broker in 0..app.stage.members.len() {
         let request = Command::request(request::GET_CONSUME_STATS).with("consumerGroup", &app.flow.topic);
         let answer = app.stage.insist(broker, request).await?;
@@ -132,10 +135,12 @@ async fn read_dead_letters(app: &App) -> Verdict {
 }
 
 async fn read(app: &App, topic: &str, queues: u32) -> Result<BTreeMap<Place, Message>, Violation> {
-    let (stage, mut found) = (&app.stage, BTreeMap::new());
+    let stage = &app.stage;
+    let mut found = BTreeMap::new();
     for (broker, queue) in (0..stage.members.len()).flat_map(|broker| (0..queues).map(move |queue| (broker, queue))) {
         let end = stage.insist(broker, requests::max_offset(topic, queue)).await?;
-        let (mut next, end) = (0, end.ext("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0));
+        let mut next = 0;
+        let end = end.ext("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0);
         while next < end {
             let answer = stage.insist(broker, Pull::new(AUDITORS, topic, queue, next).command()).await?;
             next += 1;
@@ -149,7 +154,9 @@ async fn read(app: &App, topic: &str, queues: u32) -> Result<BTreeMap<Place, Mes
 }
 
 fn check(app: &App) -> Verdict {
-    let (plan, flow, shared) = (&app.stage.plan, &*app.flow, &mut *app.shared());
+    let plan = &app.stage.plan;
+    let flow = &*app.flow;
+    let shared = &mut *app.shared();
     // A broker that is down leaves the route, and keys move to the other one.
     let keys_stay = !flow.resized && (plan.brokers == 1 || plan.faults.is_empty() && plan.lasting.is_empty());
     shared.book.judge(keys_stay)?;

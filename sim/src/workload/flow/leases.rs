@@ -67,7 +67,9 @@ pub(super) struct Leases<'a> {
 impl Leases<'_> {
     /// `None` after an error.
     pub async fn receive(&mut self, poll_ms: u64) -> Option<Vec<Lease>> {
-        let (app, broker, (call, process)) = (self.app, self.broker, self.begin());
+        let app = self.app;
+        let broker = self.broker;
+        let (call, process) = self.begin();
         let receive = app.shared().seen[broker].receives.len();
         app.shared().seen[broker].receives.push(call);
         let is_repeated = self.failed_attempt.is_some();
@@ -91,8 +93,8 @@ impl Leases<'_> {
             let Lease { message, attempts, queue, offset, .. } = *lease;
             sometimes!(attempts > 1, "a POP message came again");
             app.got(content, &format!("{}/{}/{queue}", broker_name(broker), app.flow.topic), offset);
-            let (invisible, token) =
-                (self.invisible_ms.map_or(UNRENEWED, Duration::from_millis), (false, attempts.into(), 0));
+            let invisible = self.invisible_ms.map_or(UNRENEWED, Duration::from_millis);
+            let token = (false, attempts.into(), 0);
             // A renewed lease has no known end.
             let call = Call { life: call.life.filter(|_| self.invisible_ms.is_some()), ..call };
             let deliveries = &mut app.shared().seen[broker].deliveries;
@@ -117,7 +119,9 @@ impl Leases<'_> {
 
     /// `false` without a clear response.
     pub async fn apply(&mut self, lease: &Lease, deed: Deed) -> bool {
-        let (app, message, (call, process)) = (self.app, lease.message, self.begin());
+        let app = self.app;
+        let message = lease.message;
+        let (call, process) = self.begin();
         let hide = if let Deed::Hide { ms } = deed { Some(Duration::from_millis(ms)) } else { None };
         if hide.is_none() {
             app.finishing(message, deed == Deed::Ack);
@@ -128,7 +132,8 @@ impl Leases<'_> {
         app.tell(&format!("{deed:?} for attempt {} of #{message}: {words}", lease.attempts));
         let Some(is_accepted) = outcome else { return false };
 
-        let (call, mut shared) = (self.answered(call, process), app.shared());
+        let call = self.answered(call, process);
+        let mut shared = app.shared();
         let seen = &mut shared.seen[self.broker];
         let delivery = &seen.deliveries[lease.delivery];
         let is_valid =
@@ -146,11 +151,14 @@ impl Leases<'_> {
     }
 
     async fn fetch(&mut self, poll_ms: u64, attempt_id: Option<&str>) -> Option<Vec<(Lease, Content)>> {
-        let (flow, broker) = (&*self.app.flow, broker_name(self.broker));
-        let (topic, (kind, text)) = (&flow.topic, flow.expression());
+        let flow = &*self.app.flow;
+        let broker = broker_name(self.broker);
+        let topic = &flow.topic;
+        let (kind, text) = flow.expression();
         match &mut self.link {
             Link::Remoting(client) => {
-                let (most, is_ordered) = (self.batch_size, flow.consumes == Consumes::Fifo);
+                let most = self.batch_size;
+                let is_ordered = flow.consumes == Consumes::Fifo;
                 let pop = Pop {
                     tags: text,
                     most,
@@ -164,10 +172,11 @@ impl Leases<'_> {
                 let terms =
                     ["popTime", "invisibleTime", "reviveQid"].map(|name| answer.ext(name).unwrap_or("0")).join(" ");
                 let batch = record::iterate(&answer.body, BodyCrc::Verify).flatten().map(|record| {
-                    let (content, queue, offset) =
-                        (Content::of_record(&record), record.queue_id() as u32, record.queue_offset().0);
-                    let (handle, attempts) =
-                        (format!("{offset} {terms} 0 {broker} {queue} {offset}"), record.reconsume_times() as u32 + 1);
+                    let content = Content::of_record(&record);
+                    let queue = record.queue_id() as u32;
+                    let offset = record.queue_offset().0;
+                    let handle = format!("{offset} {terms} 0 {broker} {queue} {offset}");
+                    let attempts = record.reconsume_times() as u32 + 1;
                     (Lease { message: content.number, attempts, delivery: 0, queue, offset, handle }, content)
                 });
                 [response::SUCCESS, response::POLLING_TIMEOUT].contains(&answer.code).then(|| batch.collect())
@@ -187,7 +196,8 @@ impl Leases<'_> {
 
     /// Whether the broker has accepted the handle.
     async fn send(&mut self, lease: &Lease, deed: Deed) -> Option<bool> {
-        let (topic, Lease { queue, offset, handle, .. }) = (&self.app.flow.topic, lease);
+        let topic = &self.app.flow.topic;
+        let Lease { queue, offset, handle, .. } = lease;
         let (code, accepted, refused) = match &mut self.link {
             Link::Remoting(client) => {
                 let request = match deed {
@@ -211,7 +221,8 @@ impl Leases<'_> {
 
     /// A call without a response, and the process that is the master now.
     fn begin(&self) -> (Call, u64) {
-        let (broker, asked) = (self.app.stage.members[self.broker][0], self.app.now());
+        let broker = self.app.stage.members[self.broker][0];
+        let asked = self.app.now();
         (Call { broker, asked, answered: None, life: None, is_replicated: false }, self.process())
     }
 

@@ -75,9 +75,11 @@ pub(super) async fn prepare(stage: &Stage, flow: &Flow) -> Verdict {
     for name in flow.machines() {
         stage.world.add_node(&name);
     }
-    let (topic, is_ordered) = (flow.topic.as_str(), flow.consumes == Consumes::Fifo);
+    let topic = flow.topic.as_str();
+    let is_ordered = flow.consumes == Consumes::Fifo;
     let mut group = SubscriptionGroupConfig::new(topic);
-    (group.retry_max_times, group.consume_message_orderly) = (ATTEMPTS as i32 - 1, is_ordered);
+    group.retry_max_times = ATTEMPTS as i32 - 1;
+    group.consume_message_orderly = is_ordered;
     let mut steps = vec![requests::make_topic(topic, QUEUES), requests::put_group(&group)];
     // The group has consumed before, so it has a lag from the start.
     match flow.consumes.is_pop() {
@@ -85,7 +87,8 @@ pub(super) async fn prepare(stage: &Stage, flow: &Flow) -> Verdict {
         false => steps.extend((0..QUEUES).map(|queue| requests::reset(topic, topic, queue as i32, Some(0), 0))),
     }
     if stage.plan.security != Security::Open {
-        let ([producer, consumer], resources) = (users_of(flow), [format!("Topic:{topic}"), format!("Group:{topic}")]);
+        let [producer, consumer] = users_of(flow);
+        let resources = [format!("Topic:{topic}"), format!("Group:{topic}")];
         steps.extend([users::create(&producer), users::decide(&producer, "Allow", &["Pub"], &resources[..1])]);
         steps.extend([users::create(&consumer), users::decide(&consumer, "Allow", &["Sub"], &resources)]);
     }
@@ -100,11 +103,14 @@ fn users_of(flow: &Flow) -> [String; 2] {
 }
 
 pub(super) async fn run(stage: &Stage, flow: Flow) -> Verdict {
-    let (is_ordered, has_failover) = (flow.consumes == Consumes::Fifo, stage.plan.failover.is_some());
+    let is_ordered = flow.consumes == Consumes::Fifo;
+    let has_failover = stage.plan.failover.is_some();
     let terms = Terms { is_ordered, attempts_max: ATTEMPTS, has_failover, ..Terms::default() };
     let seen = stage.members.iter().map(|_| Seen { terms, ..Seen::default() }).collect();
-    let ([producing, consuming @ ..], [producer, consumer]) = (flow.machines(), users_of(&flow));
-    let (flow, shared) = (Arc::new(flow), Arc::new(Mutex::new(Shared { seen, ..Shared::default() })));
+    let [producing, consuming @ ..] = flow.machines();
+    let [producer, consumer] = users_of(&flow);
+    let flow = Arc::new(flow);
+    let shared = Arc::new(Mutex::new(Shared { seen, ..Shared::default() }));
     let app = App { stage: stage.clone(), flow, node: stage.clients.admin, user: "admin".to_owned(), shared };
 
     app.launch(&producing, &producer, async |app| {
@@ -205,7 +211,8 @@ impl App {
         if !self.flow.resized {
             return Ok(());
         }
-        let (stage, topic) = (&self.stage, &self.flow.topic);
+        let stage = &self.stage;
+        let topic = &self.flow.topic;
         for (pause, queues) in [(1, QUEUES_MAX), (6, 1)] {
             self.sleep(Duration::from_secs(pause)).await;
             for broker in 0..stage.members.len() {

@@ -38,7 +38,8 @@ pub(super) struct Receipt {
 }
 
 pub(super) async fn produce(app: &App) {
-    let (mut link, mut random) = (app.link(app.flow.sends_via), app.random("sends"));
+    let mut link = app.link(app.flow.sends_via);
+    let mut random = app.random("sends");
     for phase in [Phase::Faults, Phase::Struck] {
         app.stage.reach(phase).await;
         for _ in 0..app.flow.messages {
@@ -61,13 +62,16 @@ pub(super) async fn produce(app: &App) {
 
 /// One request, and what follows it. Returns how many more messages the group is owed for certain.
 async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
-    let (world, flow, asked) = (&app.stage.world, &*app.flow, app.now());
+    let world = &app.stage.world;
+    let flow = &*app.flow;
+    let asked = app.now();
     let count = if flow.sends == Sends::Plain { *random.pick(&[1, 1, 1, 3]) } else { 1 };
     let contents: Vec<Content> = (0..count).map(|_| Content::new(flow, world.next_message())).collect();
     let delay = (flow.sends == Sends::Timed).then(|| Duration::from_millis(random.between(1_500, 5_000)));
     for &Content { number, .. } in &contents {
         world.note(app.node, "sending", &[number], "");
-        let (is_filtered_out, key) = (!flow.matches(number), flow.key_of(number));
+        let is_filtered_out = !flow.matches(number);
+        let key = flow.key_of(number);
         let not_before = asked + delay.map_or(Duration::ZERO, |delay| delay - CLOCKS_DIFFER);
         *app.shared().book.life(number) = Life { sent_at: asked, is_filtered_out, key, not_before, ..Life::default() };
     }
@@ -97,7 +101,9 @@ async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
                 world.note(app.node, "acknowledged", &[number, receipt.offset], &flow.topic);
                 let mut shared = app.shared();
                 let life = shared.book.life(number);
-                (life.fate, life.offset, life.queued_at) = (Fate::Owed, Some(receipt.offset), Some(app.now()));
+                life.fate = Fate::Owed;
+                life.offset = Some(receipt.offset);
+                life.queued_at = Some(app.now());
             }
         }
     }
@@ -111,19 +117,24 @@ async fn send_remoting(
     due_ms: Option<i64>,
     any: u64,
 ) -> Option<Vec<Receipt>> {
-    let (flow, masters) = (&*app.flow, client.masters().await);
+    let flow = &*app.flow;
+    let masters = client.masters().await;
     let queues: Vec<(&String, i32)> =
         masters.iter().flat_map(|(name, master)| (0..master.write_queues).map(move |id| (name, id))).collect();
     let choice = flow.key_of(contents[0].number).unwrap_or(any).checked_rem(queues.len() as u64)?;
     let (broker, queue) = queues[choice as usize];
-    let (broker, mut send, mut body) = (broker.clone(), SendMessage::new(&flow.topic, queue), Vec::new());
-    (send.group, send.is_batch) = (&flow.topic, contents.len() > 1);
+    let broker = broker.clone();
+    let mut send = SendMessage::new(&flow.topic, queue);
+    let mut body = Vec::new();
+    send.group = &flow.topic;
+    send.is_batch = contents.len() > 1;
     for content in contents {
         if send.is_batch {
             let item = batch::Item { flag: 0, body: &content.body, properties: &content.properties() };
             batch::push_item(&mut body, &item).expect("it is small");
         } else {
-            (send.properties, body) = (content.properties(), content.body.clone());
+            send.properties = content.properties();
+            body = content.body.clone();
         }
     }
     if let Some(due_ms) = due_ms {
@@ -133,8 +144,8 @@ async fn send_remoting(
         send = send.with(properties::TRANSACTION_PREPARED, "true").with(properties::PRODUCER_GROUP, &flow.topic);
     }
     let answer = client.ask(&broker, send.command(body)).await?;
-    let (first, handle): (u64, _) =
-        (answer.ext("queueOffset")?.parse().ok()?, answer.ext("recallHandle").unwrap_or_default());
+    let first: u64 = answer.ext("queueOffset")?.parse().ok()?;
+    let handle = answer.ext("recallHandle").unwrap_or_default();
     let position = ids::parse_offset_message_id(answer.ext("msgId")?).map_or(0, |(_, at)| at.0);
     let all = Receipt { handle: handle.to_owned(), broker, position, ..Receipt::default() };
     Some(
@@ -166,7 +177,9 @@ async fn send_grpc(app: &App, sdk: &mut Sdk, contents: &[Content], due_ms: Optio
 }
 
 async fn recall(app: &App, link: &mut Link, receipt: &Receipt) {
-    let (topic, message, asked) = (&app.flow.topic, receipt.message, app.now());
+    let topic = &app.flow.topic;
+    let message = receipt.message;
+    let asked = app.now();
     app.tell(&format!("recalling #{message}"));
     app.shared().book.life(message).fate = Fate::Open;
     let is_recalled = match link {

@@ -23,7 +23,9 @@ const HOLD: Duration = Duration::from_secs(5);
 
 /// Consumes as the member of this `index`, until the flow ends or changes to POP.
 pub(super) async fn pull(app: &App, index: usize) {
-    let (topic, consumes, mut queues) = (&app.flow.topic, app.flow.consumes, Vec::new());
+    let topic = &app.flow.topic;
+    let consumes = app.flow.consumes;
+    let mut queues = Vec::new();
     for broker in (0..app.stage.members.len()).map(broker_name) {
         let own = (0..QUEUES).filter(|id| consumes == Consumes::Orderly || *id as usize % 2 == index);
         queues.extend(own.map(|id| Queue::new(&broker, topic, id)));
@@ -44,7 +46,8 @@ struct Puller<'a> {
 
 impl Puller<'_> {
     async fn run(mut self) {
-        let (app, consumes) = (self.app, self.app.flow.consumes);
+        let app = self.app;
+        let consumes = self.app.flow.consumes;
         let mut random = app.random(&self.queue.to_string());
         while !app.is_over() && (consumes != Consumes::PullThenPop || app.stage.phase() == Phase::Faults) {
             let may_pull = consumes != Consumes::Orderly || self.lock().await.is_some();
@@ -57,7 +60,8 @@ impl Puller<'_> {
     }
 
     async fn step(&mut self) -> Option<()> {
-        let (group, Queue { broker, topic, id }) = (&self.app.flow.topic, self.queue.clone());
+        let group = &self.app.flow.topic;
+        let Queue { broker, topic, id } = self.queue.clone();
         if self.next.is_none() {
             let told = self.client.ask(&broker, requests::query_offset(group, &topic, id, true)).await?;
             self.next = told.ext("offset")?.parse().ok();
@@ -79,8 +83,11 @@ impl Puller<'_> {
 
     /// `None` if the message has failed, and could not be handed back.
     async fn consume(&mut self, record: &RecordView<'_>) -> Option<()> {
-        let (app, content, retries) = (self.app, Content::of_record(record), record.reconsume_times() as u32);
-        let (message, group) = (content.number, &app.flow.topic);
+        let app = self.app;
+        let content = Content::of_record(record);
+        let retries = record.reconsume_times() as u32;
+        let message = content.number;
+        let group = &app.flow.topic;
         app.got(&content, &self.queue.to_string(), record.queue_offset().0);
         if retries >= ATTEMPTS {
             app.stage.object(Err(Violation::new(COUNTED, format!("{message} came after {retries} retries"))));
@@ -100,7 +107,9 @@ impl Puller<'_> {
 
     /// Takes or renews the queue's lock. After a refusal another member may move the offset.
     async fn lock(&mut self) -> Option<()> {
-        let (app, Queue { broker, topic, id }, until) = (self.app, &self.queue, self.app.now() + LOCK_TRUST);
+        let app = self.app;
+        let Queue { broker, topic, id } = &self.queue;
+        let until = self.app.now() + LOCK_TRUST;
         let next = self.next.take();
         let request = requests::lock(topic, &app.client_id(), [requests::queue(broker, topic, *id)]);
         let answer = self.client.ask(broker, request).await?;
@@ -113,7 +122,8 @@ impl Puller<'_> {
 
     /// Commits, unlocks, and gives the other member time to take the queue.
     async fn hand_over(&mut self) {
-        let (app, Queue { broker, topic, id }) = (self.app, &self.queue);
+        let app = self.app;
+        let Queue { broker, topic, id } = &self.queue;
         let Some(next) = self.next.take() else { return };
         self.client.ask(broker, requests::commit(topic, topic, *id, next)).await;
         let unlocking = Event::Unlocking(topic.clone(), app.client_id().into(), self.queue.clone());

@@ -24,7 +24,8 @@ const LONG_BACKOFF_MS: u64 = 30_000;
 /// Consumes from all brokers until the flow ends.
 pub(super) async fn receive(app: &App) {
     let receiver = |broker| {
-        let (mut random, link) = (app.random(&format!("habits {broker}")), app.link(app.flow.consumes_via));
+        let mut random = app.random(&format!("habits {broker}"));
+        let link = app.link(app.flow.consumes_via);
         let batch_size = *random.pick(&[1, 4, 32]);
         let invisible_ms = (!app.flow.consumes.is_push()).then(|| *random.pick(&[3_000, 5_000]));
         let leases = Leases { app, link, broker, batch_size, invisible_ms, failed_attempt: None };
@@ -73,7 +74,8 @@ impl Receiver<'_> {
 
     /// What a push consumer does beside receiving.
     async fn show_life(&mut self) {
-        let (app, group) = (self.leases.app, &self.leases.app.flow.topic);
+        let app = self.leases.app;
+        let group = &self.leases.app.flow.topic;
         let (Link::Grpc(sdk), true) = (&mut self.leases.link, app.flow.consumes.is_push()) else { return };
         if !self.is_settled && app.stage.phase() == Phase::Settled && self.agenda.is_empty() {
             // No broker sees a response get lost behind a proxy. Those messages wait for 3 h, or until their consumer
@@ -82,7 +84,8 @@ impl Receiver<'_> {
                 if !sdk.is_ok(&NotifyClientTerminationRequest { group: Resource::named(group) }).await {
                     return;
                 }
-                (sdk.name, self.leases.failed_attempt) = (format!("{}/again", sdk.name), None);
+                sdk.name = format!("{}/again", sdk.name);
+                self.leases.failed_attempt = None;
                 self.next_heartbeat = Duration::ZERO;
             }
             self.is_settled = true;
@@ -103,7 +106,8 @@ impl Receiver<'_> {
 
     /// Each with the milliseconds until it.
     fn deeds(&mut self, lease: &Lease) -> Vec<(u64, Deed)> {
-        let (app, random) = (self.leases.app, &mut self.random);
+        let app = self.leases.app;
+        let random = &mut self.random;
         let fail = Deed::Hide { ms: random.between(100, 2_000) };
         if is_hopeless(lease.message) {
             let gives_up = app.flow.consumes == Consumes::Fifo && app.flow.consumes_via != Via::Remoting;

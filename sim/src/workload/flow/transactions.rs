@@ -35,7 +35,8 @@ pub(super) async fn decide(app: &App, link: &mut Link, half: &Receipt, random: &
     let message = half.message;
     app.stage.world.note(app.node, "prepared", &[message], "");
     app.sleep(Duration::from_millis(random.below(50))).await;
-    let (commits, asked) = (random.chance(700), app.now());
+    let commits = random.chance(700);
+    let asked = app.now();
     app.shared().book.life(message).not_before = asked;
     app.shared().book.life(message).fate = if commits { Fate::Owed } else { Fate::Withdrawn };
     if random.chance(750) && end(app, link, half, commits, false).await && !app.shared().book.life(message).was_checked
@@ -45,12 +46,14 @@ pub(super) async fn decide(app: &App, link: &mut Link, half: &Receipt, random: &
 }
 
 async fn end(app: &App, link: &mut Link, half: &Receipt, commits: bool, is_checked: bool) -> bool {
-    let (world, topic, message) = (&app.stage.world, &app.flow.topic, half.message);
+    let world = &app.stage.world;
+    let topic = &app.flow.topic;
+    let message = half.message;
     world.note(app.node, "deciding", &[message, commits.into()], "");
     let is_done = match link {
         Link::Remoting(client) => {
-            let (id, decision) =
-                (calls::id_of(message), if commits { TRANSACTION_COMMIT } else { TRANSACTION_ROLLBACK });
+            let id = calls::id_of(message);
+            let decision = if commits { TRANSACTION_COMMIT } else { TRANSACTION_ROLLBACK };
             let request =
                 requests::end_transaction(topic, &id, half.offset as i64, half.position as i64, decision, is_checked);
             client.ask(&half.broker, request).await.is_some()

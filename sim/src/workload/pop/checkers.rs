@@ -114,7 +114,8 @@ fn leased_are_invisible(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
 fn handles_are_their_own(seen: &Seen) -> Verdict {
     for delivery in &seen.deliveries {
         for change in delivery.uses.iter().filter(|it| it.hide.is_some() && it.call.answered.is_some()) {
-            let (call, at) = (&change.call, change.call.asked);
+            let call = &change.call;
+            let at = change.call.asked;
             let replaces = |other: &&Delivery| {
                 (other.queue, other.offset) == (delivery.queue, delivery.offset)
                     && other.token > delivery.token
@@ -182,7 +183,8 @@ fn one_batch_out(seen: &Seen) -> Verdict {
 
 fn batches_in_order(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
     for batch in seen.batches().filter(|batch| batch.iter().all(|it| seen.is_stored(it))) {
-        let (first, last) = (&batch[0], &batch[batch.len() - 1]);
+        let first = &batch[0];
+        let last = &batch[batch.len() - 1];
         let wanted = seen.stored.range((first.queue, 0)..=(first.queue, first.offset.max(last.offset)));
         let wanted = wanted.filter(|(place, message)| seen.is_wanted(**place, **message)).map(|(_, message)| *message);
         let wanted: Vec<Message> = wanted.collect();

@@ -91,8 +91,15 @@ pub(crate) struct Terms {
 
 impl Default for Terms {
     fn default() -> Terms {
-        let (is_ordered, is_filtered, is_sync_master, is_calm, has_failover) = Default::default();
-        Terms { is_ordered, is_filtered, attempts_max: 17, keeps_journal: true, is_sync_master, is_calm, has_failover }
+        Terms {
+            is_ordered: false,
+            is_filtered: false,
+            attempts_max: 17,
+            keeps_journal: true,
+            is_sync_master: false,
+            is_calm: false,
+            has_failover: false,
+        }
     }
 }
 
@@ -132,7 +139,8 @@ impl Seen {
 
     /// The time before which a delivery's lease cannot have run out, for the broker that `observer` reached.
     pub fn leased_until(&self, delivery: &Delivery, observer: &Call) -> Duration {
-        let (mut end, mut latest) = (delivery.call.asked + delivery.invisible, Duration::MAX);
+        let mut end = delivery.call.asked + delivery.invisible;
+        let mut latest = Duration::MAX;
         for Use { call, hide, is_accepted } in delivery.uses.iter().filter(|it| it.call.asked < observer.end()) {
             match *hide {
                 Some(hide) if *is_accepted && call.end() < observer.end() && self.binds(call, observer) => {

@@ -19,18 +19,23 @@ struct Story {
 
 impl Story {
     fn call(&self, at_ms: u64) -> Call {
-        let (asked, answered) = (Duration::from_millis(at_ms), Some(Duration::from_millis(at_ms + 1)));
+        let asked = Duration::from_millis(at_ms);
+        let answered = Some(Duration::from_millis(at_ms + 1));
         let is_replicated = self.seen.terms.is_sync_master;
         Call { broker: self.broker, asked, answered, life: Some(self.life), is_replicated }
     }
 
     /// Deliveries are numbered in the order of these calls.
     fn receive(&mut self, at_ms: u64, offsets: &[u64], attempts: u32) -> &mut Story {
-        let (call, receive) = (self.call(at_ms), self.seen.receives.len());
-        let (token, invisible) = ((self.broker == NEW, 0, at_ms as i64), Duration::from_millis(INVISIBLE_MS));
+        let call = self.call(at_ms);
+        let receive = self.seen.receives.len();
+        let token = (self.broker == NEW, 0, at_ms as i64);
+        let invisible = Duration::from_millis(INVISIBLE_MS);
         self.seen.receives.push(call);
         for &offset in offsets {
-            let (message, queue, uses) = (offset, 0, Vec::new());
+            let message = offset;
+            let queue = 0;
+            let uses = Vec::new();
             self.seen.deliveries.push(Delivery {
                 call,
                 receive,
@@ -48,7 +53,8 @@ impl Story {
     }
 
     fn uses(&mut self, at_ms: u64, delivery: usize, hide_ms: Option<u64>, is_accepted: bool) -> &mut Story {
-        let (call, hide) = (self.call(at_ms), hide_ms.map(Duration::from_millis));
+        let call = self.call(at_ms);
+        let hide = hide_ms.map(Duration::from_millis);
         self.seen.deliveries[delivery].uses.push(Use { call, hide, is_accepted });
         self
     }
@@ -72,7 +78,8 @@ impl Story {
     }
 
     fn promote(&mut self) -> &mut Story {
-        (self.broker, self.seen.replaced) = (NEW, Some(OLD));
+        self.broker = NEW;
+        self.seen.replaced = Some(OLD);
         self
     }
 
@@ -101,7 +108,8 @@ fn sync_master(seen: &mut Seen) {
 
 fn lose_first_use(seen: &mut Seen) {
     let first = &mut seen.deliveries[0].uses[0];
-    (first.call.answered, first.is_accepted) = (None, false);
+    first.call.answered = None;
+    first.is_accepted = false;
 }
 
 #[test]

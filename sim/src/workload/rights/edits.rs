@@ -24,7 +24,8 @@ const ACTIONS: &[&[&str]] =
 
 /// The user's requests come from the address `client`.
 pub(super) fn edit(user: &mut User, client: Ipv4Addr, random: &mut Stream) -> Command {
-    let (name, new_secret) = (user.name.clone(), format!("secret {}", random.below(1 << 30)));
+    let name = user.name.clone();
+    let new_secret = format!("secret {}", random.below(1 << 30));
     let about = |code, body: Value| users::about(&name, code, &body);
     if user.secrets.is_empty() {
         *user =
@@ -81,8 +82,11 @@ fn put_entries(user: &mut User, client: Ipv4Addr, random: &mut Stream) -> Value 
     ];
     let mut new: Vec<Entry> = Vec::new();
     for _ in 0..random.between(3, 6) {
-        let (is_custom, allows, from) = (random.chance(750), random.chance(750), random.pick(&sources).clone());
-        let (resource, actions) = (*random.pick(RESOURCES), *random.pick(ACTIONS));
+        let is_custom = random.chance(750);
+        let allows = random.chance(750);
+        let from = random.pick(&sources).clone();
+        let resource = *random.pick(RESOURCES);
+        let actions = *random.pick(ACTIONS);
         let entry = Entry { is_custom, resource, actions, allows, from: random.chance(300).then_some(from) };
         // A tie.
         new.extend(random.chance(150).then(|| Entry { allows: !allows, ..entry.clone() }));

@@ -52,7 +52,8 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
     let disk = stage.world.disk(stage.present_master(0));
     let [plain, half] =
         STORED.map(|number| disk.ledger().records.iter().rfind(|it| it.message == number).map_or(0, |it| it.position));
-    let (stored, random) = (Stored { plain, half }, stage.world.random("rights"));
+    let stored = Stored { plain, half };
+    let random = stage.world.random("rights");
     let mut trial =
         Trial { stage, stored, probes: probes::remoting(stored), random, user: None, connections: BTreeMap::new() };
     for phase in [Phase::Faults, Phase::Settled] {
@@ -82,7 +83,8 @@ struct Trial<'a> {
 
 impl Trial<'_> {
     async fn change(&mut self) {
-        let (stage, world) = (self.stage, &self.stage.world);
+        let stage = self.stage;
+        let world = &self.stage.world;
         let new = || User { name: format!("user-{}", world.next_message() % 10_000), ..User::default() };
         let mut user = self.user.take().map_or_else(new, |(user, _)| user);
         let request = edits::edit(&mut user, world.ip(stage.clients.admin), &mut self.random);
@@ -99,7 +101,9 @@ impl Trial<'_> {
         let Trial { stage, stored, probes, random, user: Some((user, is_copied)), connections } = self else {
             return Ok(());
         };
-        let (world, elections, admin) = (&stage.world, stage.elections(), stage.clients.admin);
+        let world = &stage.world;
+        let elections = stage.elections();
+        let admin = stage.clients.admin;
         let member = if random.chance(400) { stage.present_master(0) } else { *random.pick(&stage.members.concat()) };
         let has_change = stage.plan.failover.is_some() || *is_copied || stage.clients.brokers.contains(&member);
         let is_current =
@@ -114,7 +118,8 @@ impl Trial<'_> {
             let secret = if is_wrong { &user.wrong_secret } else { random.pick(&user.secrets) };
             let signer = (!is_wrong || random.chance(800)).then(|| Credentials::new(&user.name, secret));
             let (what, needs, is_served) = if turn % 4 == 0 {
-                (sdk.user, sdk.name) = (signer, format!("prober-{}", random.draw()));
+                sdk.user = signer;
+                sdk.name = format!("prober-{}", random.draw());
                 let (name, needs, code) = probes::grpc(sdk, random.below(GRPC_CALLS), *stored).await;
                 (format!("{name} got {code:?}"), needs, code.and_then(probes::is_served))
             } else if stage.members[0].contains(&member) {

@@ -40,8 +40,8 @@ impl Entry {
     }
 
     pub fn to_policy(&self) -> Value {
-        let (decision, from) =
-            (if self.allows { "Allow" } else { "Deny" }, Vec::from_iter(self.from.iter().map(|it| &it.0)));
+        let decision = if self.allows { "Allow" } else { "Deny" };
+        let from = Vec::from_iter(self.from.iter().map(|it| &it.0));
         let entry =
             json!({ "resource": self.resource, "actions": self.actions, "decision": decision, "sourceIps": from });
         json!({ "policyType": self.policy_type(), "entries": [entry] })
@@ -78,7 +78,8 @@ impl User {
             return Some(true);
         }
         let each: Vec<bool> = actions.iter().filter_map(|action| self.decide(action, resource)).collect();
-        let (is_allowed, is_denied) = (each.contains(&true), each.contains(&false));
+        let is_allowed = each.contains(&true);
+        let is_denied = each.contains(&false);
         (!(is_allowed && is_denied)).then_some(is_allowed)
     }
 

@@ -27,7 +27,8 @@ const NOBODY: &str = "nobody";
 const HOLD_MS: u64 = 4_000;
 
 pub(super) async fn gets_nothing_without_the_right(stage: &Stage, random: &mut Stream) -> Verdict {
-    let (world, hold) = (&stage.world, Duration::from_millis(HOLD_MS));
+    let world = &stage.world;
+    let hold = Duration::from_millis(HOLD_MS);
     let resources = [format!("Topic:{TOPIC}"), "Group:waiting-*".to_owned()];
     for request in [users::create(NOBODY), users::create(WAITER), users::decide(WAITER, "Allow", &["Sub"], &resources)]
     {
@@ -38,8 +39,8 @@ pub(super) async fn gets_nothing_without_the_right(stage: &Stage, random: &mut S
         remote.user = security::credentials(user);
         remote
     };
-    let (mut producer, heartbeat) =
-        (connect(stage.address(stage.present_master(0)), NOBODY), requests::producer_heartbeat(probes::TOPIC, NOBODY));
+    let mut producer = connect(stage.address(stage.present_master(0)), NOBODY);
+    let heartbeat = requests::producer_heartbeat(probes::TOPIC, NOBODY);
     let _ = producer.call(heartbeat.clone(), CALL_LIMIT).await;
 
     let member = if stage.plan.failover.is_some() { *random.pick(&stage.members[0]) } else { stage.present_master(0) };

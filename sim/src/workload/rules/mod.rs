@@ -41,9 +41,11 @@ const TOPICS: [(&str, u32, Option<&str>); 7] = [
 
 pub(super) async fn prepare(stage: &Stage) -> Verdict {
     for (name, queues, kind) in TOPICS {
-        let (mut topic, mut group) = (requests::topic_header(name, queues), SubscriptionGroupConfig::new(name));
+        let mut topic = requests::topic_header(name, queues);
+        let mut group = SubscriptionGroupConfig::new(name);
         topic.attributes = kind.map(|kind| format!("+message.type={kind}").into());
-        (group.retry_max_times, group.consume_message_orderly) = (RETRIES, name == "fifo");
+        group.retry_max_times = RETRIES;
+        group.consume_message_orderly = name == "fifo";
         stage.insist(0, requests::put_topic(&topic)).await?;
         stage.insist_everywhere(requests::put_group(&group)).await?;
     }
@@ -83,11 +85,13 @@ struct Client<'a> {
 impl<'a> Client<'a> {
     /// Returns once its endpoint has found the master, and reaches a NameServer. A cut may have healed just now.
     async fn start(stage: &'a Stage, topic: &'static str) -> Result<Client<'a>, Violation> {
-        let (world, mut members) = (&stage.world, stage.members.concat());
+        let world = &stage.world;
+        let mut members = stage.members.concat();
         members.retain(|member| stage.is_well(*member));
         members.push(stage.present_master(0));
         let sdk = Sdk::new(world, stage.clients.admin, topic, &[*world.random(topic).pick(&members)]);
-        let (mut client, deadline) = (Client { stage, topic, sdk }, world.now() + 2 * RECOVERY);
+        let mut client = Client { stage, topic, sdk };
+        let deadline = world.now() + 2 * RECOVERY;
         // Another group asks, so that this topic's own is new when the story begins.
         while client.sdk.receive(&calls::receive("scouts", topic, BROKER, Some(1_000), 0)).await.is_none()
             || client.sdk.code(&calls::route("missing")).await == Some(code::INTERNAL_SERVER_ERROR)
@@ -123,8 +127,8 @@ impl<'a> Client<'a> {
     /// The number of the message, and its result.
     async fn send(&mut self, change: impl FnOnce(&mut SystemProperties)) -> Result<(u64, SendResultEntry), Violation> {
         let message = self.message(change);
-        let (number, mut response) =
-            (calls::number_of(&message), self.sdk.call(&calls::send([message])).await.unwrap_or_default());
+        let number = calls::number_of(&message);
+        let mut response = self.sdk.call(&calls::send([message])).await.unwrap_or_default();
         self.expect(
             "a send",
             response.status.map(|status| (status.code, status.message)),

@@ -61,7 +61,8 @@ impl Client<'_> {
 }
 
 pub(super) async fn handles(c: &mut Client<'_>) -> Verdict {
-    let (topic, [a, b, d, e]) = (c.topic, c.send_several(|_| {}).await?);
+    let topic = c.topic;
+    let [a, b, d, e] = c.send_several(|_| {}).await?;
     for ms in [999, 13 * 3_600_000] {
         c.gets_code("an invisible time out of range", c.receive(ms), code::ILLEGAL_INVISIBLE_TIME).await?;
     }
@@ -89,7 +90,9 @@ pub(super) async fn handles(c: &mut Client<'_>) -> Verdict {
 }
 
 pub(super) async fn polls(c: &mut Client<'_>) -> Verdict {
-    let (stage, topic, world) = (c.stage, c.topic, &c.stage.world);
+    let stage = c.stage;
+    let topic = c.topic;
+    let world = &c.stage.world;
     let waits = |poll_ms| calls::receive(topic, topic, BROKER, Some(1_000), poll_ms);
     let seconds_since = |began: Duration| (world.now() - began).as_secs_f64().round() as u64;
 
@@ -97,7 +100,8 @@ pub(super) async fn polls(c: &mut Client<'_>) -> Verdict {
     let ended = c.sdk.with_channel(async |it: &Channel| it.receive(&waits(20_000), Duration::from_secs(2)).await).await;
     c.expect("a receive that asks for more than its deadline", (ended.is_ok(), seconds_since(began)), (true, 1))?;
 
-    let (began, number) = (world.now(), world.next_message());
+    let began = world.now();
+    let number = world.next_message();
     let send = async {
         world.sleep(Duration::from_secs(1)).await;
         stage.insist(0, SendMessage::new(topic, 0).command(body_of(number, 8))).await
@@ -111,7 +115,8 @@ pub(super) async fn polls(c: &mut Client<'_>) -> Verdict {
 }
 
 pub(super) async fn repeats(c: &mut Client<'_>) -> Verdict {
-    let (topic, [a, b]) = (c.topic, c.send_several(|_| {}).await?);
+    let topic = c.topic;
+    let [a, b] = c.send_several(|_| {}).await?;
     let pushed = |id: &str| ReceiveMessageRequest {
         attempt_id: Some(id.to_owned()),
         ..calls::receive(topic, topic, BROKER, None, 0)

@@ -18,7 +18,9 @@ impl Client<'_> {
 }
 
 pub(super) async fn sends(c: &mut Client<'_>) -> Verdict {
-    let (plain, topic, bytes_max) = (c.message(|_| {}), c.topic, c.stage.clients.config.max_message_size as usize);
+    let plain = c.message(|_| {});
+    let topic = c.topic;
+    let bytes_max = c.stage.clients.config.max_message_size as usize;
     let reserved = [("DELAY".to_owned(), "1".to_owned())].into();
     let refused = [
         (Message { topic: Resource::named("missing"), ..plain.clone() }, code::TOPIC_NOT_FOUND),
@@ -52,7 +54,8 @@ pub(super) async fn sends(c: &mut Client<'_>) -> Verdict {
 }
 
 pub(super) async fn decisions(c: &mut Client<'_>) -> Verdict {
-    let (topic, mut committed) = (c.topic, 0);
+    let topic = c.topic;
+    let mut committed = 0;
     for commits in [false, true] {
         let (number, half) = c.send(|it| it.message_type = message_type::TRANSACTION).await?;
         c.gets("before a commit", c.receive(10_000), []).await?;

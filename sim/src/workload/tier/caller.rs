@@ -34,7 +34,8 @@ impl Caller {
 
     /// The response, whatever its code. Without one, it pauses.
     pub(super) async fn call(&mut self, request: Command) -> Option<Command> {
-        let (stage, node) = (&self.stage, self.fixed.unwrap_or_else(|| self.stage.present_master(0)));
+        let stage = &self.stage;
+        let node = self.fixed.unwrap_or_else(|| self.stage.present_master(0));
         self.remote.take_if(|(connected, _)| *connected != node);
         let connect = || (node, Remote::new(stage.world.env(stage.clients.admin), stage.address(node)));
         let answer = self.remote.get_or_insert_with(connect).1.call(request, CALL_LIMIT).await.ok();
@@ -51,7 +52,9 @@ impl Caller {
 
     /// All that a queue has, from offset 0 on.
     pub(super) async fn read_all(&mut self, (topic, id): Queue) -> Result<Records, String> {
-        let (mut all, mut from, deadline) = (Records::new(), 0, self.stage.world.now() + PATIENCE);
+        let mut all = Records::new();
+        let mut from = 0;
+        let deadline = self.stage.world.now() + PATIENCE;
         loop {
             let answer = self.call(Pull::new("readers", topic, id, from).command()).await;
             match &answer {

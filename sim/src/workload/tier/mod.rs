@@ -46,7 +46,8 @@ pub(crate) fn settings(plan: &Plan) -> String {
         return String::new();
     }
     let mut random = Stream::new(plan.seed, "tier settings");
-    let (interval, hours) = (*random.pick(&[300, 1_000, 5_000]), *random.pick(&[0, 3, 24]));
+    let interval = *random.pick(&[300, 1_000, 5_000]);
+    let hours = *random.pick(&[0, 3, 24]);
     let cache = *random.pick(&[1, 1, 20_000, 64 << 20]);
     format!(
         "tieredStoreUrl=http://bucket/metaq\ntieredStoreFileReservedTime=1\ntieredBackupInterval={interval}\n\
@@ -74,7 +75,8 @@ pub(super) async fn prepare(stage: &Stage) -> Verdict {
 }
 
 pub(super) async fn run(stage: &Stage, tiering: Tiering) -> Verdict {
-    let (world, book) = (&stage.world, RefCell::<Book>::default());
+    let world = &stage.world;
+    let book = RefCell::<Book>::default();
     let until = world.began() + Duration::from_millis(stage.plan.rest_ms);
     let age = async {
         while tiering == Tiering::Aging && world.now() + AGE_EVERY < until {
@@ -84,7 +86,8 @@ pub(super) async fn run(stage: &Stage, tiering: Tiering) -> Verdict {
     };
     let ((), read, ()) = join3(produce(stage, &book, until), consume(stage, &book), age).await;
     read?;
-    let (mut book, mut caller) = (book.into_inner(), Caller::of_master(stage));
+    let mut book = book.into_inner();
+    let mut caller = Caller::of_master(stage);
     for queue in YEARLY.into_iter().chain(book.knows_renewed.then_some(RENEWED)) {
         let records = caller.read_all(queue).await.map_err(|finding| Violation::new(KEPT, finding))?;
         book.on_last_reading(queue, records)?;
@@ -104,15 +107,17 @@ pub(super) async fn run(stage: &Stage, tiering: Tiering) -> Verdict {
 }
 
 async fn produce(stage: &Stage, book: &RefCell<Book>, until: Duration) {
-    let (world, mut caller, mut random) = (&stage.world, Caller::of_master(stage), stage.world.random("tier sends"));
+    let world = &stage.world;
+    let mut caller = Caller::of_master(stage);
+    let mut random = stage.world.random("tier sends");
     let mut renews_at = Some(until.mul_f64(random.between(300, 900) as f64 / 1e3));
     while world.now() < until {
         world.sleep(Duration::from_millis(random.between(20, 200))).await;
         if renews_at.take_if(|at| world.now() > *at).is_some() {
             renew(&mut caller, book).await;
         }
-        let (queue, message) =
-            (*random.pick(&[YEARLY[0], YEARLY[0], YEARLY[1], RENEWED, HOURLY]), world.next_message());
+        let queue = *random.pick(&[YEARLY[0], YEARLY[0], YEARLY[1], RENEWED, HOURLY]);
+        let message = world.next_message();
         let body = body_of(message, random.between(20, 2_000) as usize);
         let Some(answer) = caller.get(SendMessage::new(queue.0, queue.1 as i32).command(body)).await else { continue };
         let id = answer.ext("msgId").unwrap_or_default();
@@ -136,11 +141,14 @@ async fn renew(caller: &mut Caller, book: &RefCell<Book>) {
 }
 
 async fn consume(stage: &Stage, book: &RefCell<Book>) -> Verdict {
-    let (mut caller, mut random, mut next) = (Caller::of_master(stage), stage.world.random("tier reads"), [0; 2]);
+    let mut caller = Caller::of_master(stage);
+    let mut random = stage.world.random("tier reads");
+    let mut next = [0; 2];
     while stage.phase() < Phase::Settled {
         stage.world.sleep(Duration::from_millis(random.between(50, 400))).await;
         let which = random.below(2) as usize;
-        let (queue, from) = (YEARLY[which], next[which]);
+        let queue = YEARLY[which];
+        let from = next[which];
         let pull = Pull { most: random.between(1, 32) as u32, ..Pull::new("readers", queue.0, queue.1, from) };
         let Some(answer) = caller.call(pull.command()).await else { continue };
         next[which] = match answer.code {
@@ -162,7 +170,8 @@ async fn consume(stage: &Stage, book: &RefCell<Book>) -> Verdict {
 /// A new POP group begins in the bucket.
 async fn pop_all(stage: &Stage, caller: &mut Caller, book: &Book) -> Verdict {
     let owed = book.sent.iter().filter(|((queue, _), _)| YEARLY.contains(queue)).map(|(_, sent)| sent.message);
-    let (mut owed, deadline) = (owed.collect::<BTreeSet<_>>(), stage.world.now() + caller::PATIENCE);
+    let mut owed = owed.collect::<BTreeSet<_>>();
+    let deadline = stage.world.now() + caller::PATIENCE;
     while let Some(message) = owed.first() {
         if stage.world.now() > deadline {
             return Err(Violation::new(KEPT, format!("a new POP group does not get #{message}")));

@@ -31,9 +31,11 @@ pub(crate) const RESTORED: &str = "a backup restores all up to its end, and no o
 /// Takes the bucket as it was right after some deletions, and as it is after a last flush.
 pub(super) async fn judge(stage: &Stage, master: &mut Caller, book: &Book) -> Verdict {
     flush(stage, master).await?;
-    let (seen, mut machines) = (stage.world.bucket().seen(), 0);
+    let seen = stage.world.bucket().seen();
+    let mut machines = 0;
     for (content, is_last) in seen.samples.iter().map(|it| (it, false)).chain([(&seen.content, true)]) {
-        let (env, settings) = (env_with(stage, stage.clients.admin, content), settings(stage));
+        let env = env_with(stage, stage.clients.admin, content);
+        let settings = settings(stage);
         let backups = Backups::find(&env, &settings).await.map_err(failed(COMPLETE))?;
         // The second broker may have deleted something before the first had a backup.
         if backups.all.is_empty() && !is_last {
@@ -59,8 +61,10 @@ fn is_deleted_later(seen: &Seen, content: &Content, backup: &FoundBackup) -> boo
 }
 
 async fn flush(stage: &Stage, master: &mut Caller) -> Verdict {
-    let (world, deadline) = (&stage.world, stage.world.now() + PATIENCE);
-    let (mut asked, mut status) = (Value::Null, Value::Null);
+    let world = &stage.world;
+    let deadline = stage.world.now() + PATIENCE;
+    let mut asked = Value::Null;
+    let mut status = Value::Null;
     while world.now() < deadline {
         let is_asked = !asked.is_null() && asked["run"] == status["run"];
         if is_asked && status["flushesDone"].as_u64() >= asked["flushesAsked"].as_u64() {
@@ -87,7 +91,8 @@ fn env_with(stage: &Stage, node: NodeId, content: &Content) -> Env {
 /// Those of a single broker that registers nowhere.
 fn settings(stage: &Stage) -> BrokerSettings {
     let mut settings = stage.clients.settings_of(0);
-    (settings.config.namesrv_addr, settings.config.broker_role) = (String::new(), BrokerRole::AsyncMaster);
+    settings.config.namesrv_addr = String::new();
+    settings.config.broker_role = BrokerRole::AsyncMaster;
     settings
 }
 
@@ -99,7 +104,9 @@ async fn restore(
     book: &Book,
     end: u64,
 ) -> Verdict {
-    let (world, env, mut settings) = (&stage.world, env_with(stage, node, content), settings(stage));
+    let world = &stage.world;
+    let env = env_with(stage, node, content);
+    let mut settings = settings(stage);
     world.disk(node).make_steady();
     world.shift_clock(node, world.oscillator(stage.clients.admin).now().0 - world.oscillator(node).now().0);
     let backups = Backups::find(&env, &settings).await.map_err(failed(COMPLETE))?;
@@ -109,7 +116,8 @@ async fn restore(
     let committed = committed(&offsets.unwrap_or_default());
 
     security::apply(world, node, &mut settings).map_err(failed(RESTORED))?;
-    let ((started, serves), (stop, asked_to_stop)) = (oneshot::channel(), oneshot::channel::<()>());
+    let (started, serves) = oneshot::channel();
+    let (stop, asked_to_stop) = oneshot::channel::<()>();
     let address = SocketAddr::new(world.ip(node).into(), BROKER_PORT);
     let process = world.spawn(node, async move {
         let running = BrokerHandle::start_with(&env, settings, address).await?;
@@ -133,7 +141,8 @@ async fn restore(
 
 /// The group's one offset in `consumerOffset.json`.
 fn committed(file: &[u8]) -> u64 {
-    let (file, (topic, id)) = (serde_json::from_slice::<Value>(file).expect("a store has this file"), YEARLY[0]);
+    let file = serde_json::from_slice::<Value>(file).expect("a store has this file");
+    let (topic, id) = YEARLY[0];
     file["offsetTable"][format!("{topic}@{GROUP}")][id.to_string()].as_u64().unwrap_or(0)
 }
 

@@ -320,7 +320,9 @@ impl State {
         let queue_id = DelayLevels::queue_id(level) as u32;
         let queue = self.queues.handles(&self.log, system::SCHEDULE_TOPIC, queue_id)?.queue;
         // The writer goes on meanwhile. An entry that is newer than `now` would look like one from before a clock was set back.
-        let (visible, range, now) = (queue.max(), range(&queue), self.now());
+        let visible = queue.max();
+        let range = range(&queue);
+        let now = self.now();
         let from = from.max(range.min).min(range.max);
         let mut entries = Vec::new();
         self.log.store.entries(&queue, from, BATCH_MAX.min(visible.0.saturating_sub(from.0) as usize), &mut entries)?;

@@ -110,7 +110,8 @@ impl Agent {
 
     fn begin_promotion(&self, epoch: i32) {
         tracing::info!(epoch, "the controllers have elected this broker");
-        let (role, myself) = (self.parts.role.clone(), self.myself.clone());
+        let role = self.parts.role.clone();
+        let myself = self.myself.clone();
         spawn(async move {
             let outcome = role.take_over().await;
             if let Err(why) = &outcome {
@@ -121,7 +122,8 @@ impl Agent {
     }
 
     fn begin_alter(&self, alter: Alter) {
-        let (failover, myself) = (self.parts.failover.clone(), self.myself.clone());
+        let failover = self.parts.failover.clone();
+        let myself = self.myself.clone();
         let Some(request) = failover.request(Wish::Alter(alter)) else { return myself.tell(AgentMessage::Altered) };
         spawn(async move {
             match failover.links.ask_leader(&request, ALTER_LIMIT).await {

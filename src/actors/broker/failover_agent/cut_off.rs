@@ -16,20 +16,23 @@ pub(super) async fn watch(parts: Parts) {
     if parts.node.member().is_none() || parts.node.env.canary(Canary::CutOffMemberKeepsClients) {
         return;
     }
-    let (mut standing, start) = (parts.failover.watch(), parts.failover.standing().start);
+    let mut standing = parts.failover.watch();
+    let start = parts.failover.standing().start;
     let has_ended = |it: &Standing| (it.start != start || it.phase == Phase::Reopening).then_some(());
     select(pin!(standing.wait_for(has_ended)), pin!(look_for_ever(&parts))).await;
 }
 
 async fn look_for_ever(parts: &Parts) {
     let Parts { failover, node, .. } = parts;
-    let (began, timeout) = (node.now(), node.settings().extra.controller_heart_beat_timeout_mills);
+    let began = node.now();
+    let timeout = node.settings().extra.controller_heart_beat_timeout_mills;
     let mut worked = began;
     loop {
         node.env.clock.sleep(Duration::from_millis(node.settings().extra.broker_heartbeat_interval)).await;
         let standing = failover.standing();
         worked = last_worked(parts, &standing, worked, timeout).await;
-        let (now, led) = (node.now(), failover.links.leader_heard().map_or(began, |heard| heard.max(began)));
+        let now = node.now();
+        let led = failover.links.leader_heard().map_or(began, |heard| heard.max(began));
         let has_other_master = standing.other_master().is_some();
         let reach = Reach { timeout, blocked: now.since(worked), leaderless: now.since(led), has_other_master };
         let is_cut_off = reach.is_cut_off();
@@ -45,7 +48,8 @@ async fn look_for_ever(parts: &Parts) {
 
 /// When it could last serve or forward. That was at `known` or later.
 async fn last_worked(parts: &Parts, standing: &Standing, known: Millis, timeout_ms: u64) -> Millis {
-    let (node, ha) = (&parts.node, &parts.replication.ha);
+    let node = &parts.node;
+    let ha = &parts.replication.ha;
     if standing.is_elected() {
         return known.max(node.now().plus(-(ha.quorum().stuck_ms() as i64)));
     }

@@ -31,7 +31,8 @@ impl MemberFile {
     /// Makes the file of a store that has none.
     pub(crate) async fn create(env: &Env, root: &Path, stage: Stage) -> Result<MemberFile> {
         let (saved, record) = Saved::open::<MemberRecord>(env, root)?;
-        let (mut file, store) = (MemberFile { saved, record }, env.rng.next_u64() >> 11);
+        let mut file = MemberFile { saved, record };
+        let store = env.rng.next_u64() >> 11;
         let new = MemberRecord { format: FORMAT, store, stage, ..MemberRecord::default() };
         file.change(|record| *record = new).await.map_err(anyhow::Error::msg)?;
         Ok(file)

@@ -101,7 +101,8 @@ impl Actor for FailoverAgent {
         let myself = AgentHandle::from(myself);
         spawn(wake(parts.clone(), myself.clone()));
         spawn(cut_off::watch(parts.clone()));
-        let (member, wait_log) = (parts.new_member(&file), WaitLog::new(parts.node.now()));
+        let member = parts.new_member(&file);
+        let wait_log = WaitLog::new(parts.node.now());
         Ok(Some(Agent { member, parts, myself, file, wait_log, returns: 0, stop_waiters: Vec::new() }))
     }
 
@@ -146,11 +147,13 @@ impl Actor for FailoverAgent {
 
 /// Has the agent reconcile at once when something changes, and else twice between two heartbeats.
 async fn wake(parts: Parts, agent: AgentHandle) {
-    let (mut view, quorum) = (parts.failover.links.view.subscribe(), parts.replication.ha.quorum());
+    let mut view = parts.failover.links.view.subscribe();
+    let quorum = parts.replication.ha.quorum();
     let tick = Duration::from_millis(parts.node.settings().extra.broker_heartbeat_interval / 2);
     while agent.ask(|done| AgentMessage::Reconcile { done }).await.is_ok() {
-        let (changed, wished, left) =
-            (pin!(view.changed()), pin!(quorum.wished()), pin!(parts.replication.ha.turned()));
+        let changed = pin!(view.changed());
+        let wished = pin!(quorum.wished());
+        let left = pin!(parts.replication.ha.turned());
         select(changed, select(select(wished, left), parts.node.env.clock.sleep(tick))).await;
     }
 }
@@ -181,7 +184,8 @@ impl Agent {
 
     /// Returns when the commands of `event` are carried out, and those of the events that they cause.
     async fn on(&mut self, event: Event) {
-        let (mut events, mut commands) = (VecDeque::from([event]), Vec::new());
+        let mut events = VecDeque::from([event]);
+        let mut commands = Vec::new();
         while let Some(event) = events.pop_front() {
             self.member.on(event, self.parts.node.now(), &mut commands);
             for command in commands.drain(..) {
@@ -221,7 +225,8 @@ impl Parts {
     fn facts(&self) -> Facts {
         let Parts { node, log, tables, replication, .. } = self;
         let state_version = tables.topics().version().state_version;
-        let (ha, has_tables) = (&replication.ha, replication.has_copied_tables.load(Ordering::Acquire));
+        let ha = &replication.ha;
+        let has_tables = replication.has_copied_tables.load(Ordering::Acquire);
         Facts {
             log_min: log.store.min().0,
             log_end: log.store.end().0,

@@ -42,7 +42,8 @@ impl Confirmation {
         }
         let topics = tables.topics().saved_changes();
         let locks = tables.locks().saved_changes();
-        let (stamped, tables) = (stamp(replication), Arc::clone(tables));
+        let stamped = stamp(replication);
+        let tables = Arc::clone(tables);
         let is_awaited = !node.env.canary(Canary::TablesNotAwaited);
         let confirmed = async move {
             if is_awaited {

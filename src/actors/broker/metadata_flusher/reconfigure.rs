@@ -25,7 +25,8 @@ const RESOLVE_LIMIT: Duration = Duration::from_secs(2);
 /// All changes of `text` or none. They are saved first, so that none is lost which was answered.
 pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Update, SettingsError> {
     let FlusherArguments { node, tables, replication, settings: file, .. } = parts;
-    let (before, addresses_before) = (node.settings(), addresses(node));
+    let before = node.settings();
+    let addresses_before = addresses(node);
     let mut stored = before.stored.clone();
     let mut update = stored.update(text)?;
     check_hosts(node, &before, &update).await?;
@@ -78,7 +79,8 @@ async fn check_hosts(node: &Node, before: &Settings, update: &Update) -> Result<
 
 /// `role` is the one for the next start.
 async fn save(node: &Node, file: &SettingsFile, text: &str, update: &Update, role: BrokerRole) -> Result<(), String> {
-    let (config, changes) = (&node.settings().config, &update.changes);
+    let config = &node.settings().config;
+    let changes = &update.changes;
     let overrides = Overrides::of_broker(&node.env.disk, Path::new(&config.store_path_root_dir));
     let record = PromotionRecord::of(&node.env, config);
     let promoted = record.read();
@@ -117,7 +119,9 @@ fn hand_out(parts: &FlusherArguments, settings: &Settings) {
 
 /// Registers at once if routes change, or the NameServers that hold them.
 fn register_changes(node: &Node, tables: &Tables, before: &Settings, after: &Settings) {
-    let (before, after, mut effects) = (&before.config, &after.config, Vec::new());
+    let before = &before.config;
+    let after = &after.config;
+    let mut effects = Vec::new();
     let switches_template = after.auto_create_topic_enable != before.auto_create_topic_enable;
     if switches_template {
         tables.topics().add_boot_topics(&boot_options(after));

@@ -40,7 +40,8 @@ pub(super) async fn book(parts: &JournalArguments, is_promoted: bool) -> Result<
     };
     let mut replay = Replay::new(epoch, is_promoted, node.now(), node.env.canaries());
     let offsets = replay_from(log, &journal)?..journal.stored_end().0;
-    let (records, wall) = (offsets.end.saturating_sub(offsets.start), node.wall());
+    let records = offsets.end.saturating_sub(offsets.start);
+    let wall = node.wall();
     let mut last_written = Millis(0);
     each_record(log, &journal, offsets, |view| {
         last_written = view.store_timestamp();
@@ -51,8 +52,10 @@ pub(super) async fn book(parts: &JournalArguments, is_promoted: bool) -> Result<
                 ops.clear();
             }
         }
-        let (offset, position) = (view.queue_offset().0, view.physical_offset());
-        let (bytes, age_ms) = (u64::from(view.total_size()), wall.since(view.store_timestamp()));
+        let offset = view.queue_offset().0;
+        let position = view.physical_offset();
+        let bytes = u64::from(view.total_size());
+        let age_ms = wall.since(view.store_timestamp());
         replay.on_record(&Stored { offset, position, bytes, age_ms, replay_from }, ops);
         Ok(())
     })?;
@@ -92,7 +95,8 @@ fn drop_outdated(
 
 /// What the last record says; the journal's start if that record is damaged.
 fn replay_from(log: &Log, journal: &ConsumeQueue) -> Result<u64, LoadError> {
-    let (mut from, end) = (0, journal.stored_end().0);
+    let mut from = 0;
+    let end = journal.stored_end().0;
     each_record(log, journal, end - 1..end, |view| {
         from = decoded(view)?.map_or(0, |(from, _)| from);
         Ok(())
@@ -130,7 +134,8 @@ fn each_record(
     Range { start: mut next, end }: Range<u64>,
     mut take: impl FnMut(&RecordView<'_>) -> Result<(), LoadError>,
 ) -> Result<(), LoadError> {
-    let (mut entries, mut record) = (Vec::new(), Vec::new());
+    let mut entries = Vec::new();
+    let mut record = Vec::new();
     next = next.max(queue.min().0);
     while next < end {
         let count = READ_MAX.min(end - next);
@@ -153,7 +158,8 @@ fn each_record(
 fn take_over(parts: &JournalArguments, book: &mut Book) -> Result<(), LoadError> {
     let JournalArguments { node, log, tables, .. } = parts;
     let in_flight = apache_records(parts)?;
-    let (now, wall) = (node.now(), node.wall());
+    let now = node.now();
+    let wall = node.wall();
     for ((group, queue), open) in in_flight.into_open() {
         // Apache saves offsets every few seconds. Above the saved one, everything is delivered again anyway.
         let Some(next) = tables.offsets().committed_offset(&group, &queue.topic, queue.queue_id) else { continue };
@@ -173,7 +179,8 @@ fn take_over(parts: &JournalArguments, book: &mut Book) -> Result<(), LoadError>
 /// The check points and acks that Apache has not worked through: in the revive topic, and still in the timer.
 fn apache_records(JournalArguments { node, log, tables, .. }: &JournalArguments) -> Result<InFlight, LoadError> {
     let topic = system::revive_topic(&node.settings().config.broker_cluster_name);
-    let (mut in_flight, mut delivered_to) = (InFlight::default(), Millis(0));
+    let mut in_flight = InFlight::default();
+    let mut delivered_to = Millis(0);
     let mut take = |view: &RecordView<'_>| {
         in_flight.on_record(properties::find(&view.properties(), properties::TAGS).unwrap_or_default(), view.body());
     };

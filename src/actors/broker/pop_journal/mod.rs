@@ -98,7 +98,8 @@ impl Actor for PopJournal {
                 state.tick().await;
             }
             JournalMessage::Load { done } => {
-                let (parts, disk) = (state.parts.clone(), Arc::clone(&state.parts.node.env.disk));
+                let parts = state.parts.clone();
+                let disk = Arc::clone(&state.parts.node.env.disk);
                 let book = offload(&*disk, async move { load::book(&parts, true).await }).await;
                 let _ = done.send(book.map(|book| state.on_loaded(book)).map_err(|error| error.to_string()));
             }
@@ -116,7 +117,8 @@ impl State {
     fn on_loaded(&mut self, mut book: crate::broker::pop::Book) {
         book.fit_to_segments(self.parts.log.store.options().segment_size);
         self.pin(book.needed_from());
-        (self.is_safe, self.published) = (false, FlushedProgress::new());
+        self.is_safe = false;
+        self.published = FlushedProgress::new();
         self.published.on_written(self.parts.log.store.end());
         self.parts.tables.ledgers.set_book(book);
     }
@@ -153,7 +155,8 @@ impl State {
     async fn write(&mut self) {
         let Gathered { waiting, mut dead_letters } = self.parts.tables.ledgers.take_gathered();
         let result = self.store(!waiting.is_empty(), &mut dead_letters).await;
-        let (ledgers, now) = (&self.parts.tables.ledgers, self.parts.node.now());
+        let ledgers = &self.parts.tables.ledgers;
+        let now = self.parts.node.now();
         // Those that are left were not stored.
         for DeadLetter { burial, saved, .. } in dead_letters {
             ledgers.settle(|book| book.end_burial(&burial, false, now));
@@ -251,7 +254,8 @@ impl State {
     }
 
     fn push(&self, batch: &mut AppendBatch, queue: &Arc<ConsumeQueue>, body: &[u8]) -> Result<GroupId, BrokerError> {
-        let (node, start) = (&self.parts.node, batch.bytes.len());
+        let node = &self.parts.node;
+        let start = batch.bytes.len();
         let record = NewRecord {
             topic: system::POP_JOURNAL_TOPIC,
             queue_id: 0,
@@ -297,7 +301,8 @@ impl State {
     /// Hands the oldest open offsets to the offset table, and lets retention follow the States.
     fn publish(&mut self) {
         let JournalArguments { log, tables, .. } = self.parts.clone();
-        let (mut effects, mut needed_from) = (Vec::new(), None);
+        let mut effects = Vec::new();
+        let mut needed_from = None;
         tables.ledgers.settle(|book| {
             if !book.is_ahead() || self.is_safe {
                 self.published

@@ -104,7 +104,8 @@ impl RegistrarHandle {
     }
 
     fn retry_at(&self, clock: &Arc<dyn Clock>, at: Millis) {
-        let (registrar, clock) = (self.clone(), Arc::clone(clock));
+        let registrar = self.clone();
+        let clock = Arc::clone(clock);
         spawn(async move {
             while clock.monotonic_ms() < at {
                 clock.sleep(Duration::from_millis(at.since(clock.monotonic_ms()))).await;
@@ -114,7 +115,8 @@ impl RegistrarHandle {
     }
 
     fn tick_after(&self, clock: &dyn Clock, pause: Duration) {
-        let (registrar, pause) = (self.clone(), clock.sleep(pause));
+        let registrar = self.clone();
+        let pause = clock.sleep(pause);
         spawn(async move {
             pause.await;
             registrar.tell(RegistrarMessage::Tick);
@@ -339,7 +341,8 @@ impl State {
     /// Unregisters over a connection and closes it. Nobody waits for that.
     fn leave(&self, myself: &ActorRef<RegistrarMessage>, connection: Option<ConnectionHandle>) {
         let Some(connection) = connection.map(OwnedConnection) else { return };
-        let (clock, goodbye) = (Arc::clone(&self.node.env.clock), self.goodbye());
+        let clock = Arc::clone(&self.node.env.clock);
+        let goodbye = self.goodbye();
         let myself = myself.clone();
         spawn(async move {
             let _ = connection.call(&*clock, goodbye, UNREGISTER_LIMIT).await;
@@ -375,10 +378,13 @@ impl State {
             nameserver.again = true;
             return;
         }
-        let (node, tables) = (Arc::clone(&self.node), Arc::clone(&self.tables));
+        let node = Arc::clone(&self.node);
+        let tables = Arc::clone(&self.tables);
         let address = nameserver.address.clone();
-        (nameserver.tried, nameserver.retry_at) = (node.now(), None);
-        let (known, whole) = (nameserver.accepted.take(), std::mem::take(&mut nameserver.whole));
+        nameserver.tried = node.now();
+        nameserver.retry_at = None;
+        let known = nameserver.accepted.take();
+        let whole = std::mem::take(&mut nameserver.whole);
         let myself = myself.clone();
         let change = self.change;
         spawn(async move {
@@ -423,7 +429,8 @@ impl State {
             self.nameservers.values().map(|it| NameServerView { master: it.master.clone(), failing: it.failing });
         let _ = self.role.report(Event::Registered(views.collect())).await;
         let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
-        (nameserver.busy, nameserver.told) = (false, change);
+        nameserver.busy = false;
+        nameserver.told = change;
         if std::mem::take(&mut nameserver.again) {
             self.register(myself, index);
         } else if failing {
@@ -446,7 +453,8 @@ impl State {
                 Some(by) => Event::Superseded { by },
                 None => Event::RoleAccepted { since: accepted.began },
             });
-            let (ordered, mut effects) = (accepted.ordered.table.keys().map(String::as_str), Vec::new());
+            let ordered = accepted.ordered.table.keys().map(String::as_str);
+            let mut effects = Vec::new();
             self.tables.topics().set_ordered(ordered, self.node.wall(), &mut effects);
             self.tables.submit(effects);
         }
@@ -482,7 +490,8 @@ impl State {
     }
 
     async fn unregister(&self) {
-        let (clock, goodbye) = (&*self.node.env.clock, self.goodbye());
+        let clock = &*self.node.env.clock;
+        let goodbye = self.goodbye();
         let calls = self.nameservers.values().filter_map(|nameserver| nameserver.accepted.as_ref()).map(|accepted| {
             // A NameServer that does not hear it notices the closed connection.
             accepted.connection.call(clock, goodbye.clone(), UNREGISTER_LIMIT)

@@ -86,7 +86,8 @@ pub(super) async fn register_on(
     limit: Duration,
 ) -> anyhow::Result<Accepted> {
     // Taken now, not when the registration was asked for: what arrives last is then the newest.
-    let (began, address) = (node.now(), node.route_address());
+    let began = node.now();
+    let address = node.route_address();
     let (command, topics) = registration(node, tables, &address, told);
     let answer = connection.call(&*node.env.clock, command, limit).await?;
     anyhow::ensure!(
@@ -117,8 +118,10 @@ fn master_of(answer: &Command) -> anyhow::Result<Option<Master>> {
 /// broker id and settings, if a registration can say that much, else all.
 fn registration(node: &Node, tables: &Tables, address: &str, told: Option<ToldTopics>) -> (Command, ToldTopics) {
     let settings = node.settings();
-    let (config, broker_id) = (&settings.config, node.role.broker_id());
-    let (permission, auto_create) = (config.route_permission(), config.auto_create_topic_enable);
+    let config = &settings.config;
+    let broker_id = node.role.broker_id();
+    let permission = config.route_permission();
+    let auto_create = config.auto_create_topic_enable;
     let (mut topics, complete, changes) = {
         let table = tables.topics();
         let told = told
@@ -133,7 +136,8 @@ fn registration(node: &Node, tables: &Tables, address: &str, told: Option<ToldTo
     let body = RegisterBrokerBody::new(topics, version);
     // Some 80,000 topics are more than a frame unless they are compressed, and no route would lead here any more.
     let plain = (!config.compressed_register).then(|| body.encode()).filter(|plain| plain.len() < MAX_FRAME_LEN - 4096);
-    let (compressed, body) = (plain.is_none(), plain.unwrap_or_else(|| body.encode_compressed()));
+    let compressed = plain.is_none();
+    let body = plain.unwrap_or_else(|| body.encode_compressed());
     let command = Command::request(request::REGISTER_BROKER)
         .with_ext(&RegisterBroker {
             broker_name: config.broker_name.as_str().into(),

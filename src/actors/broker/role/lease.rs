@@ -41,7 +41,8 @@ pub(crate) async fn is_still_master(node: &Node, tables: &Tables, replication: &
         return node.role.takes_writes();
     }
     let asked = node.now();
-    let (told, late) = (tables.apply(vec![Effect::Register]), node.env.clock.sleep(ASK_LIMIT));
+    let told = tables.apply(vec![Effect::Register]);
+    let late = node.env.clock.sleep(ASK_LIMIT);
     pin_mut!(told);
     select(told, late).await;
     let confirmed = replication.named_master.load(Ordering::Acquire) >= asked.0;

@@ -75,7 +75,8 @@ impl RoleOwner {
 
     /// Decides and acts, then notifies `done`. Returns the outcome of a promotion that has ended with this event.
     pub(crate) fn on(&self, event: Event, mut done: Option<oneshot::Sender<()>>) -> Option<Result<Promoted, String>> {
-        let (mut commands, mut promotion) = (Vec::new(), None);
+        let mut commands = Vec::new();
+        let mut promotion = None;
         self.leadership().on(event, self.node.now(), &mut commands);
         for command in commands {
             match command {
@@ -118,7 +119,8 @@ impl RoleOwner {
         if let Some(master) = master {
             tracing::info!(master = master.address, "leaving the master: another slave is being promoted");
         }
-        let (stopped, tables) = (self.replication.replica.begin_stop(), Arc::clone(&self.tables));
+        let stopped = self.replication.replica.begin_stop();
+        let tables = Arc::clone(&self.tables);
         spawn(async move {
             stopped.await;
             tables.submit(vec![Effect::Register]);
@@ -129,7 +131,8 @@ impl RoleOwner {
     }
 
     fn ask_shunned(&self, master: Master) {
-        let (env, myself) = (self.node.env.clone(), self.myself.clone());
+        let env = self.node.env.clone();
+        let myself = self.myself.clone();
         spawn(async move {
             if let Some(standing) = standing_of(&env, &master.address).await.filter(|standing| standing.is_master) {
                 myself.notify(Event::ShunnedIsMaster { master, state_version: standing.state_version });

@@ -169,7 +169,8 @@ impl PromotionArguments {
         let logs = join_all(others.keys().map(|other| leave_master(node, replication, other))).await;
         let asked: Vec<_> =
             others.into_iter().zip(logs).map(|((address, id), log)| Asked { address, id, log }).collect();
-        let (own_id, own) = (node.role.broker_id(), replication.ha.epochs().up_to(log.store.end()));
+        let own_id = node.role.broker_id();
+        let own = replication.ha.epochs().up_to(log.store.end());
         let mut group = replication.group.get();
         if node.env.canary(Canary::AbsentSlaveIgnored) {
             group.slaves.clear();
@@ -213,7 +214,10 @@ impl PromotionArguments {
         let lowered = self.tables.offsets().lower_to_ends(|topic, id| store.stored_end(topic, id));
         for lowered in &lowered {
             crate::sometimes!("a promoted slave lowered an offset");
-            let (key, queue, was, is) = (&lowered.key, lowered.queue_id, lowered.was, lowered.is);
+            let key = &lowered.key;
+            let queue = lowered.queue_id;
+            let was = lowered.was;
+            let is = lowered.is;
             tracing::warn!(
                 key,
                 queue,
@@ -282,7 +286,8 @@ impl PromotionArguments {
         self.tables.apply(vec![Effect::PersistLocks]).await?;
         let Self { node, tables, replication, .. } = self;
         let nodes_needed = nodes_needed(node, replication);
-        let (promoted_id, state_version) = (node.role.broker_id(), tables.topics().version().state_version);
+        let promoted_id = node.role.broker_id();
+        let state_version = tables.topics().version().state_version;
         let record = PromotionRecord::of(&node.env, &node.settings().config);
         // A fenced master has id 0 already; its settings may still name the id that it had before.
         let former_id = record.read().filter(|_| promoted_id == MASTER_ID).map_or(promoted_id, |was| was.former_id);

@@ -93,7 +93,8 @@ async fn take_offsets(node: &Node, log: &Log, tables: &Tables, kept: &[Kept]) {
         return;
     }
     let end_of = |topic: &str, id| log.store.stored_end(topic, id);
-    let (mut effects, mut moved) = (Vec::new(), 0);
+    let mut effects = Vec::new();
+    let mut moved = 0;
     for Kept { offsets, .. } in kept {
         moved += tables.offsets().catch_up(offsets, end_of, &mut effects);
     }
@@ -137,7 +138,8 @@ fn slave_ahead<'a>(node: &Node, log: &Log, replication: &Replication, kept: &'a 
 /// What one slave has kept. An Apache slave keeps nothing and does not know the question.
 async fn kept_at(env: &Env, slave: &str) -> Option<Kept> {
     let mut pages = Pages::new(own_request::GET_KEPT_OFFSETS, PAGE_BYTES);
-    let (mut next, mut state) = (Some(pages.first()), None);
+    let mut next = Some(pages.first());
+    let mut state = None;
     while let Some(command) = next {
         let answer = ask(env, slave, command, LIMIT).await?;
         state = Some(KeptOffsetsResponse::decode(&answer.ext_fields().ok()?).ok()?);

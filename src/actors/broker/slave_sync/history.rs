@@ -57,12 +57,14 @@ impl MasterConnection {
 }
 
 async fn check_history(ha: &HaState, connection: &ConnectionHandle) -> Result<()> {
-    let (env, store) = (ha.env(), ha.store());
+    let env = ha.env();
+    let store = ha.store();
     let until = env.clock.monotonic() + COMPARISON_LIMIT;
     // An empty log fits any master.
     while store.end() > store.min() && !env.canary(Canary::TablesBeforeHistory) {
         let theirs = epochs_of_master(ha, connection).await?;
-        let (own, following) = (ha.epochs(), ha.following());
+        let own = ha.epochs();
+        let following = ha.following();
         let is_known = match theirs.filter(|_| own.last().is_some()) {
             Some(theirs) => own.shares_one_with(&theirs),
             // Without epochs, the `Replica` compares records before it follows.

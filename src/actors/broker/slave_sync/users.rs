@@ -135,7 +135,8 @@ impl Copying {
     /// Apache's list of users has their secrets. A master without ACL 2.0 refuses both requests, and nothing is copied.
     async fn copy_apaches(&self, connection: &ConnectionHandle) -> Result<()> {
         let ask = |code| connection.call(&*self.node.env.clock, Command::request(code), RESPONSE_LIMIT);
-        let (users, acls) = (ask(request::AUTH_LIST_USER).await?, ask(request::AUTH_LIST_ACL).await?);
+        let users = ask(request::AUTH_LIST_USER).await?;
+        let acls = ask(request::AUTH_LIST_ACL).await?;
         if users.code != response::SUCCESS || acls.code != response::SUCCESS || users.body.is_empty() {
             return Ok(());
         }
@@ -145,7 +146,8 @@ impl Copying {
     }
 
     async fn take(&self, new: Table, has_revision: bool) -> Result<()> {
-        let (access, round) = (Arc::clone(&self.node.access), self.round);
+        let access = Arc::clone(&self.node.access);
+        let round = self.round;
         let replace = move |table: &mut Table| {
             match access.copying.count() == round {
                 true if has_revision => overwrite(table, new),

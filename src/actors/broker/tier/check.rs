@@ -71,11 +71,12 @@ impl Check {
             async move { BTreeMap::from_iter(listed.into_iter().filter_map(|it| Some((Name::parse(&it.name)?, it)))) };
         let listed = offload(&*self.parts.node.env.disk, by_name).await;
         let examine = |object: Object| {
-            let (objects, len) = (&objects, listed.get(&object.name).map(|it| it.len));
+            let objects = &objects;
+            let len = listed.get(&object.name).map(|it| it.len);
             async move { (object.name, self.examine(objects, object, len).await) }
         };
-        let (mut results, mut damaged) =
-            (stream::iter(wanted).map(examine).buffer_unordered(READS_MAX), BTreeMap::new());
+        let mut results = stream::iter(wanted).map(examine).buffer_unordered(READS_MAX);
+        let mut damaged = BTreeMap::new();
         while let Some((name, result)) = results.next().await {
             match result {
                 Err(error) if error.is_damage() => drop(damaged.insert(name, error)),
@@ -140,7 +141,8 @@ impl Check {
     }
 
     async fn rebuild(&self) -> Result<(), TierError> {
-        let (node, store) = (&self.parts.node, Arc::clone(&self.parts.log.store));
+        let node = &self.parts.node;
+        let store = Arc::clone(&self.parts.log.store);
         let id = offload(&*node.env.disk, async move { Follower::last_id(&store) }).await?;
         let id = id
             .ok_or_else(|| TierError::Other("no record of the catalog can be read, so its id is unknown".to_owned()))?;

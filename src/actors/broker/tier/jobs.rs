@@ -36,13 +36,16 @@ impl Job {
     }
 
     pub(super) async fn pack(&self, cut: Range<u64>) -> Result<Change, TierError> {
-        let (env, store, job) = (&self.parts.node.env, Arc::clone(&self.parts.log.store), self.clone());
+        let env = &self.parts.node.env;
+        let store = Arc::clone(&self.parts.log.store);
+        let job = self.clone();
         if store.tier.catalog(|catalog| catalog.ranges.len()) >= Some(RANGES_MAX) {
             return Err(TierError::Other(format!(
                 "the catalog is full at {RANGES_MAX} ranges; shorten the longest retention"
             )));
         }
-        let (run, now) = (env.rng.next_u64(), env.clock.now());
+        let run = env.rng.next_u64();
+        let now = env.clock.now();
         let class_of = move |topic: &str| (job.retention_ms(topic) / HOUR_MS).max(1).ilog2();
         let packer = offload(&*env.disk, async move { Packer::plan(&store, cut, run, class_of) }).await?;
         let mut names = Vec::new();
@@ -126,7 +129,8 @@ impl Job {
     }
 
     pub(super) async fn back_up(&self, mut backup: Backup, changes: &mut Vec<Change>) -> Result<(), TierError> {
-        let (env, store) = (&self.parts.node.env, &self.parts.log.store);
+        let env = &self.parts.node.env;
+        let store = &self.parts.log.store;
         let known = store.tier.catalog(|catalog| {
             backup.ranges =
                 catalog.ranges_from(backup.start).filter(|range| range.from < backup.end).cloned().collect();
@@ -136,7 +140,8 @@ impl Job {
         let (mut uploaded_to, serial) = known.unwrap_or_default();
         let run = env.rng.next_u64();
         while uploaded_to < backup.end {
-            let (store, wanted) = (Arc::clone(store), uploaded_to..backup.end);
+            let store = Arc::clone(store);
+            let wanted = uploaded_to..backup.end;
             let (name, bytes) = offload(&*env.disk, async move { tail(&store, wanted, run) }).await?;
             let object = self.objects.put(name, bytes).await?;
             uploaded_to = name.tail().end;
@@ -144,7 +149,9 @@ impl Job {
             changes.push(Change::Tail(object));
         }
         let epoch = self.parts.replication.ha.epochs().last().map_or(0, |epoch| epoch.number);
-        let (name, time, end) = (Name::Backup { epoch, serial, run }, backup.time, backup.end);
+        let name = Name::Backup { epoch, serial, run };
+        let time = backup.time;
+        let end = backup.end;
         let bytes = offload(&*env.disk, async move { backup.encode() }).await?;
         let object = self.objects.put(name, bytes).await?;
         self.objects.read(name, 0..object.len.min(64), |_| Ok(())).await?;
@@ -155,8 +162,10 @@ impl Job {
     /// Without its index a range expires too, but its queues' minimum stays too low. So that needs `is_overdue`.
     pub(super) async fn expire(&self, mut expiry: Expiry, is_overdue: bool) -> Result<Change, TierError> {
         for range in std::mem::take(&mut expiry.ranges) {
-            let (LogRange { from, run, .. }, index) = (&range, range.index());
-            let (from, run) = (*from, *run);
+            let LogRange { from, run, .. } = &range;
+            let index = range.index();
+            let from = *from;
+            let run = *run;
             let decode = move |bytes: Bytes| {
                 let entry = |it: QueueIndex| (it.queue, (it.next, it.blocks.iter().map(|block| block.pack).collect()));
                 Ok(Head::decode_all(&bytes, from, run)?.1.into_iter().map(entry).collect::<RangeContent>())

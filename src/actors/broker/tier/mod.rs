@@ -61,11 +61,13 @@ impl Actor for TierActor {
         myself: ActorRef<TierMessage>,
         (parts, follower, maintenance): Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        let (env, tier) = (parts.node.env.clone(), parts.log.tier.get().cloned());
+        let env = parts.node.env.clone();
+        let tier = parts.log.tier.get().cloned();
         if let Some(tier) = tier.as_ref().filter(|_| env.canary(Canary::StartWaitsForBucket)) {
             while tier.objects.list("none/").await.is_err() {}
         }
-        let (worker, read_at) = (tier.map(|tier| Worker::new(&parts, tier, myself.clone())), parts.node.now());
+        let worker = tier.map(|tier| Worker::new(&parts, tier, myself.clone()));
+        let read_at = parts.node.now();
         myself.cast(TierMessage::Tick)?;
         let state =
             State { parts, maintenance, follower, read_at, worker, unwritten: VecDeque::new(), is_stopped: false };
@@ -93,7 +95,8 @@ impl Actor for TierActor {
                 let _ = done.send(state.run(|state| Box::pin(state.adopt(catalog))).await);
             }
             TierMessage::Stop { done } => {
-                (state.here().is_stopped, state.here().worker) = (true, None);
+                state.here().is_stopped = true;
+                state.here().worker = None;
                 let _ = done.send(());
                 return Ok(());
             }
@@ -111,17 +114,20 @@ impl State {
     async fn step(&mut self) -> u64 {
         let TierParts { node, log, .. } = self.parts.clone();
         if self.follower.flaw().is_some() && node.now().since(self.read_at) >= REREAD_MS {
-            (self.follower, self.read_at) = (Follower::default(), node.now());
+            self.follower = Follower::default();
+            self.read_at = node.now();
         }
         let result = self.advance().await;
-        let (held, is_master) = (log.store.tier.hold(), node.role.takes_writes());
+        let held = log.store.tier.hold();
+        let is_master = node.role.takes_writes();
         self.follower.publish(&log.store, is_master, is_master && self.writes());
         // Retention has tried in vain, and its next pass is seconds away.
         let free = |hold: u64| hold.min(log.store.unwanted().0) / log.store.options().segment_size;
         if free(log.store.tier.hold()) > free(held) {
             self.maintenance.clean(false);
         }
-        let (facts, writes) = (self.facts(), is_master && self.writes());
+        let facts = self.facts();
+        let writes = is_master && self.writes();
         let Some(worker) = &mut self.worker else { return TICK_MS };
         worker.tier.note(Concern::Journal, result.err().map(|error| format!("cannot update the catalog: {error}")));
         let flaw = self.follower.flaw();
@@ -158,7 +164,8 @@ impl State {
             self.write(catalog.id, &Change::State(Box::new(catalog))).await?;
         }
         let Some((id, state_at)) = self.follower.id().zip(self.follower.state_at()) else { return Ok(()) };
-        let (facts, unwanted) = (self.facts(), log.store.unwanted().0);
+        let facts = self.facts();
+        let unwanted = log.store.unwanted().0;
         let state = |it: &Catalog| must_rewrite_state(it, &facts, state_at, unwanted).then(|| Box::new(it.clone()));
         if let Some(state) = log.store.tier.catalog(state).flatten() {
             crate::sometimes!("the catalog's State was written again");
@@ -168,7 +175,8 @@ impl State {
             while let Some(change) = self.unwritten.pop_front() {
                 self.write(id, &change).await.inspect_err(|_| self.unwritten.push_front(change))?;
             }
-            let (facts, writes) = (self.facts(), self.writes());
+            let facts = self.facts();
+            let writes = self.writes();
             let Some(worker) = self.worker.as_mut().filter(|_| writes) else { return Ok(()) };
             let Some(change) = worker.next(id, &facts).await else { return Ok(()) };
             self.unwritten.push_back(change);
@@ -187,7 +195,8 @@ impl State {
             true => store.end().0,
             false => store.confirmed().min(store.flushed()).0,
         };
-        let (news_end, segment_size) = (self.follower.news_end(store.end().0), store.options().segment_size);
+        let news_end = self.follower.news_end(store.end().0);
+        let segment_size = store.options().segment_size;
         LogFacts { min: store.min().0, safe, news_end, segment_size }
     }
 

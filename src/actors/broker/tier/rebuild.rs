@@ -20,7 +20,9 @@ pub(super) async fn rebuild(
         listed.iter().filter_map(|it| Some(Object { name: Name::parse(&it.name)?, len: it.len })).collect();
     let names: BTreeSet<_> = listed.iter().map(|object| object.name).collect();
     let indexes: Vec<_> = listed.iter().filter(|object| matches!(object.name, Name::Index { .. })).collect();
-    let (log_min, safe, total) = (store.min().0, store.confirmed().min(store.flushed()).0, 2 * indexes.len() as u64);
+    let log_min = store.min().0;
+    let safe = store.confirmed().min(store.flushed()).0;
+    let total = 2 * indexes.len() as u64;
 
     // Each range by its end, with where the longest chain that leads to it begins. Orphans are chains that end early.
     let mut chains = BTreeMap::<u64, (u64, LogRange)>::new();
@@ -51,12 +53,12 @@ pub(super) async fn rebuild(
     let mut catalog = Catalog::new(id, start, now);
     for (done, (_, range)) in (total / 2..).zip(chain.into_iter().rev()) {
         let (mut range, queues) = read_index(objects, range.index()).await?;
-        let (gone, count) = (
-            Vec::from_iter(range.packs.iter().filter(|it| !names.contains(&range.pack_name(it.number))).copied()),
-            range.packs.len(),
-        );
+        let gone =
+            Vec::from_iter(range.packs.iter().filter(|it| !names.contains(&range.pack_name(it.number))).copied());
+        let count = range.packs.len();
         range.packs.retain(|pack| !gone.contains(pack));
-        let (left_to, to) = (if range.packs.len() < count { range.to } else { 0 }, range.to);
+        let left_to = if range.packs.len() < count { range.to } else { 0 };
+        let to = range.to;
         let is_gone =
             |index: &&QueueIndex| index.blocks.iter().any(|block| gone.iter().any(|pack| pack.number == block.pack));
         let raised = queues

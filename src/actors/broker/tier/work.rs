@@ -54,24 +54,25 @@ impl Drop for Worker {
 
 impl Worker {
     pub(super) fn new(parts: &TierParts, tier: Arc<Tier>, actor: ActorRef<TierMessage>) -> Worker {
-        let (running, staged, making, made, complete_at) = Default::default();
         Worker {
             parts: parts.clone(),
             tier,
             actor,
             turns: Turns::default(),
-            running,
+            running: Default::default(),
             knows_bucket: false,
-            staged,
-            making,
-            made,
-            complete_at,
+            staged: Default::default(),
+            making: Default::default(),
+            made: Default::default(),
+            complete_at: Default::default(),
         }
     }
 
     pub(super) fn give_up(&mut self) {
         self.running.take().inspect(|job| job.abort());
-        (self.staged, self.making, self.knows_bucket) = (None, None, false);
+        self.staged = None;
+        self.making = None;
+        self.knows_bucket = false;
     }
 
     /// Whether a backup waits for the log.
@@ -86,7 +87,8 @@ impl Worker {
         self.tier.note(Concern::Job(work), result.as_ref().err());
         if let Some(made) = self.making.take_if(|_| work == Work::Backup).filter(|_| result.is_ok()) {
             self.tier.report().flushes_done = made.flushes;
-            (self.made, self.complete_at) = (Some(made), Some(made.wall));
+            self.made = Some(made);
+            self.complete_at = Some(made.wall);
         }
     }
 
@@ -96,7 +98,9 @@ impl Worker {
             return None;
         }
         let TierParts { node, log: local, .. } = self.parts.clone();
-        let (tier, wall, settings) = (&local.store.tier, node.wall(), node.settings());
+        let tier = &local.store.tier;
+        let wall = node.wall();
+        let settings = node.settings();
         let backups = tier.catalog(|it| rules::outdated_backups(it, settings.extra.tiered_backup_hours, wall))?;
         if !backups.is_empty() {
             return Some(Change::Drop(Dropped { backups, ..Dropped::default() }));
@@ -170,14 +174,16 @@ impl Worker {
         job: &Job,
         run: impl FnOnce(Job) -> F,
     ) {
-        let (first, run) = ((!self.knows_bucket).then(|| job.clone()), Box::pin(run(job.clone())));
+        let first = (!self.knows_bucket).then(|| job.clone());
+        let run = Box::pin(run(job.clone()));
         let job = async move {
             match OptionFuture::from(first.as_ref().map(Job::recognize_bucket)).await {
                 Some(Err(error)) => (Vec::new(), Err(error)),
                 _ => run.await,
             }
         };
-        let ((abort, registration), actor) = (AbortHandle::new_pair(), self.actor.clone());
+        let (abort, registration) = AbortHandle::new_pair();
+        let actor = self.actor.clone();
         self.running = Some(abort);
         spawn(async move {
             if let Ok((changes, result)) = Abortable::new(Box::pin(job), registration).await {
@@ -193,18 +199,21 @@ impl Worker {
     /// INV-TIER-5: offsets and progress come before the log's end, and topics and groups after it.
     async fn stage(&mut self, log: &LogFacts) {
         let TierParts { node, log: local, tables, replication } = &self.parts;
-        let (flushes, interval) = (self.tier.report().flushes_asked, node.settings().extra.tiered_backup_interval);
+        let flushes = self.tier.report().flushes_asked;
+        let interval = node.settings().extra.tiered_backup_interval;
         let is_due =
             |made: Moment| flushes > made.flushes || node.now().since(made.now) >= interval && !self.is_backed_up(log);
         if self.making.is_some() || !self.made.is_none_or(is_due) {
             return;
         }
         let start = local.store.tier.catalog(|catalog| rules::backup_start(catalog, log)).unwrap_or(log.min);
-        let (marks, wall) = (tables.marks(), node.wall());
+        let marks = tables.marks();
+        let wall = node.wall();
         let mut backup = Backup { time: wall, segment_size: log.segment_size, start, ..Backup::default() };
         self.take_progress(&mut backup);
         backup.end = local.store.end().0;
-        let (topics, groups) = (tables.topics().snapshot(), tables.groups().snapshot());
+        let topics = tables.topics().snapshot();
+        let groups = tables.groups().snapshot();
         let modes = tables.modes().snapshot();
         backup.tables.extend([file(&topics), file(&groups), file(&modes)]);
         backup.epochs = replication.ha.epochs().encode();
@@ -222,7 +231,8 @@ impl Worker {
 
     /// Updates the status. Only a master that `writes` has a backup's age.
     pub(super) fn report(&mut self, log: &LogFacts, writes: bool) {
-        let (wall, tier) = (self.parts.node.wall(), &self.parts.log.store.tier);
+        let wall = self.parts.node.wall();
+        let tier = &self.parts.log.store.tier;
         let newest = tier.catalog(|catalog| catalog.backups.last().copied()).flatten();
         self.complete_at = match self.complete_at {
             _ if !writes => None,
@@ -232,12 +242,14 @@ impl Worker {
             known => known,
         };
         let mut status = self.tier.report();
-        (status.newest_backup, status.backup_age_ms) =
-            (newest.map(|it| it.time), self.complete_at.map(|at| wall.since(at)));
+        status.newest_backup = newest.map(|it| it.time);
+        status.backup_age_ms = self.complete_at.map(|at| wall.since(at));
         status.is_read_only = self.parts.node.settings().extra.tiered_store_read_only;
         tier.catalog(|catalog| {
-            (status.id, status.bytes) = (Some(format!("{:016x}", catalog.id)), catalog.bytes);
-            (status.ranges, status.backups) = (catalog.ranges.len() as u64, catalog.backups.len() as u64);
+            status.id = Some(format!("{:016x}", catalog.id));
+            status.bytes = catalog.bytes;
+            status.ranges = catalog.ranges.len() as u64;
+            status.backups = catalog.backups.len() as u64;
             status.lag_bytes = log.news_end.saturating_sub(catalog.to);
             status.is_read_only |= catalog.is_read_only;
         });

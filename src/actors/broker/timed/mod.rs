@@ -270,7 +270,8 @@ impl State {
     }
 
     async fn try_settle(&mut self) -> std::io::Result<Settled> {
-        let (mut flushed, end) = (safe_end(&self.node, &self.log), self.log.store.confirmed());
+        let mut flushed = safe_end(&self.node, &self.log);
+        let end = self.log.store.confirmed();
         if self.node.env.canary(Canary::TimerDoneUnsynced) {
             flushed = end;
         }

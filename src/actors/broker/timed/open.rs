@@ -63,7 +63,8 @@ fn first_foreign(
     recovered: Recovered,
     mut matches: impl FnMut(&Pending) -> io::Result<bool>,
 ) -> io::Result<Option<UnitPosition>> {
-    let (mut last, mut ahead) = (None, None);
+    let mut last = None;
+    let mut ahead = None;
     log.walk(&mut |at, unit| {
         if unit.is_ahead_of(recovered.end, recovered.next) {
             ahead = Some(at);

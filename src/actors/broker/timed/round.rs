@@ -110,7 +110,8 @@ impl State {
             return Ok(());
         }
         // What the timer has handed out before an error it does not hand out again.
-        let (mut due, mut again) = (Vec::new(), Vec::new());
+        let mut due = Vec::new();
+        let mut again = Vec::new();
         let found = self.due(now, &mut due).and_then(|()| self.for_retention(now, &mut again));
         let is_full = due.len() >= DELIVER_MAX;
         let is_busy = !due.is_empty() || !again.is_empty();
@@ -149,7 +150,8 @@ impl State {
         let max = queue.max();
         let mut entries = Vec::new();
         self.log.store.entries(queue, timer.next(), TAKE_IN_MAX, &mut entries).map_err(io::Error::other)?;
-        let (mut bytes, mut effects) = (Vec::new(), Vec::new());
+        let mut bytes = Vec::new();
+        let mut effects = Vec::new();
         let mut result = Ok(());
         for (number, entry) in &entries {
             timer.leave_out(*number);
@@ -252,7 +254,8 @@ impl State {
             true => self.deliveries.make_room(due).await,
             false => self.deliveries.deliver(due).await,
         };
-        let (mut effects, mut delivered) = (Vec::new(), 0);
+        let mut effects = Vec::new();
+        let mut delivered = 0;
         let now = Now { monotonic: self.node.now(), ..now };
         for (TimedDue { due, .. }, outcome) in outcomes {
             match outcome {
@@ -265,7 +268,8 @@ impl State {
                 Outcome::Never(error) => {
                     timer.on_done(&due, None);
                     if error != DueError::Recalled {
-                        let (number, why) = (due.pending.number, error.why());
+                        let number = due.pending.number;
+                        let why = error.why();
                         effects.push(Effect::Report(Report::TimedLost { number, why }));
                     }
                 }

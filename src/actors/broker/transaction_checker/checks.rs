@@ -75,7 +75,8 @@ impl State {
         if due.iter().any(|due| due.kind == DueKind::GiveUp) && !self.ensure_topic().await {
             return Ok(());
         }
-        let (mut batch, mut steps) = (AppendBatch::default(), Vec::new());
+        let mut batch = AppendBatch::default();
+        let mut steps = Vec::new();
         for due in due {
             if batch.bytes.len() >= STEP_BYTES {
                 break;
@@ -173,7 +174,9 @@ impl State {
         let text = record.properties();
         let copy = NewRecord { queue_id: 0, ..NewRecord::copy_of(record, system::TRANS_CHECK_MAX_TIME_TOPIC, &text) };
         let tags_code = properties::find(&text, properties::TAGS).map_or(0, hash::tags_code);
-        let (group, bytes, items) = (batch.next_group(), batch.bytes.len(), batch.items.len());
+        let group = batch.next_group();
+        let bytes = batch.bytes.len();
+        let items = batch.items.len();
         if !self.node.env.canary(Canary::NoGivenUpTopic) {
             restore::push((&self.node, &self.log), &mut self.queues, batch, group, &copy, tags_code)?;
         }
@@ -241,7 +244,8 @@ impl State {
         if !self.node.access.is_on() {
             return true;
         }
-        let (rules, need) = (self.node.access.snapshot().rules, Need::topic(topic, Actions::PUB));
+        let rules = self.node.access.snapshot().rules;
+        let need = Need::topic(topic, Actions::PUB);
         let caller = self.peers.caller(connection).and_then(|caller| rules.renew(&caller).ok());
         caller.is_some_and(|caller| rules.permit(&caller, request::END_TRANSACTION, &need).is_ok())
     }

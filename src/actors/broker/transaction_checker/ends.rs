@@ -63,7 +63,9 @@ impl State {
                 return;
             }
             self.follow();
-            let (mut writes, mut written, mut later) = (Writes::default(), Vec::new(), Vec::new());
+            let mut writes = Writes::default();
+            let mut written = Vec::new();
+            let mut later = Vec::new();
             for (request, done) in waiting {
                 let full = writes.batch.bytes.len() >= APPEND_BYTES || writes.ends.len() >= REQUESTS_MAX;
                 let prepared = if full { Ok(Prepared::Later) } else { self.prepare(&request, &mut writes) };
@@ -136,7 +138,8 @@ impl State {
         if op.is_empty() {
             op.push(half);
         }
-        let (bytes, items) = (writes.batch.bytes.len(), writes.batch.items.len());
+        let bytes = writes.batch.bytes.len();
+        let items = writes.batch.items.len();
         let group = writes.batch.next_group();
         // One unit: stored together or not at all, and neighbours in the log.
         let unit = match decision {
@@ -239,7 +242,8 @@ impl State {
         ];
         let half =
             NewRecord { queue_id: 0, edits: &edits, ..NewRecord::copy_of(&record, system::TRANS_HALF_TOPIC, &text) };
-        let (group, batch) = (writes.batch.next_group(), &mut writes.batch);
+        let group = writes.batch.next_group();
+        let batch = &mut writes.batch;
         for record in [&mark(&half, position), &half] {
             restore::push((&self.node, &self.log), &mut self.queues, batch, group, record, tags_code)
                 .map_err(not_written)?;

@@ -156,7 +156,8 @@ fn each_half(
     skipped: &mut Vec<Effect>,
     take: &mut dyn FnMut(Read),
 ) -> Result<QueueOffset, StoreError> {
-    let (mut next, mut record) = (start, Vec::new());
+    let mut next = start;
+    let mut record = Vec::new();
     let mut lost = |from, to, why| skipped.push(Effect::Report(Report::HalfMessagesLost { from, to, why }));
     while next < end {
         let mut entries = Vec::new();
@@ -201,8 +202,10 @@ fn count(entries: Range<QueueOffset>) -> usize {
 }
 
 fn read_ops(log: &Log, queue: &ConsumeQueue, from: QueueOffset) -> Result<VecDeque<Op>, StoreError> {
-    let (mut ops, mut record) = (VecDeque::new(), Vec::new());
-    let (mut next, end) = (from, queue.stored_end());
+    let mut ops = VecDeque::new();
+    let mut record = Vec::new();
+    let mut next = from;
+    let end = queue.stored_end();
     while next < end {
         let mut entries = Vec::new();
         log.store.entries_unconfirmed_too(queue, next, count(next..end), &mut entries)?;
@@ -254,7 +257,8 @@ fn find_committed(log: &Log, ledger: &mut HalfLedger) -> Result<(), StoreError> 
             if sys_flag::transaction_type(view.sys_flag()) != sys_flag::TRANSACTION_COMMIT {
                 continue;
             }
-            let (id, prepared) = (transaction_of(&view.properties()), view.prepared_transaction_offset() as u64);
+            let id = transaction_of(&view.properties());
+            let prepared = view.prepared_transaction_offset() as u64;
             if ledger.on_committed_before(id.as_ref(), PhysicalOffset(prepared), entry.physical) {
                 crate::sometimes!("a crash took the op of a committed message");
                 tracing::info!(topic, queue_id, "recovered a commit whose op record was lost in a crash");

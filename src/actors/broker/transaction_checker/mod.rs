@@ -320,7 +320,8 @@ impl State {
         let mut effects = Vec::new();
         let mut offsets = self.tables.offsets();
         for (topic, offset) in [(system::TRANS_HALF_TOPIC, progress.half), (system::TRANS_OP_HALF_TOPIC, progress.op)] {
-            let (offset, now) = (offset.0 as i64, self.node.now());
+            let offset = offset.0 as i64;
+            let now = self.node.now();
             let group = system::TRANS_CONSUMER_GROUP;
             offsets.commit(group, (topic, 0), offset, (Who::Other, None), now, &mut effects);
         }

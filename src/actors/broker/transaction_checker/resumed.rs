@@ -14,7 +14,8 @@ use crate::store::StoreError;
 
 /// The mark before `half`, which comes of the given-up message at `given_up`.
 pub(super) fn mark<'a>(half: &NewRecord<'a>, given_up: PhysicalOffset) -> NewRecord<'a> {
-    let (topic, prepared_transaction_offset) = (system::TRANS_RESUMED_TOPIC, given_up.0 as i64);
+    let topic = system::TRANS_RESUMED_TOPIC;
+    let prepared_transaction_offset = given_up.0 as i64;
     NewRecord { topic, prepared_transaction_offset, sys_flag: 0, body: b"resumed", ..*half }
 }
 
@@ -23,11 +24,13 @@ pub(super) fn mark<'a>(half: &NewRecord<'a>, given_up: PhysicalOffset) -> NewRec
 /// # Errors
 /// If the disk cannot be read.
 pub(crate) fn resumed(log: &Log) -> Result<BTreeSet<i64>, StoreError> {
-    let (mut marks, mut positions) = (Vec::new(), BTreeSet::new());
+    let mut marks = Vec::new();
+    let mut positions = BTreeSet::new();
     if let Some(queue) = log.store.queue(system::TRANS_RESUMED_TOPIC, 0) {
         log.store.entries_unconfirmed_too(&queue, queue.min(), usize::MAX, &mut marks)?;
     }
-    let (mut first, mut second) = (Vec::new(), Vec::new());
+    let mut first = Vec::new();
+    let mut second = Vec::new();
     for (_, entry) in marks {
         match (restore::read(log, entry.physical, &mut first), restore::read(log, entry.end(), &mut second)) {
             (Err(Unmoved::Now(error)), _) | (_, Err(Unmoved::Now(error))) => return Err(error),

@@ -72,7 +72,8 @@ impl Files {
             }
             lock => Some(lock?),
         };
-        let (reader, of) = (Arc::clone(disk), folder.to_owned());
+        let reader = Arc::clone(disk);
+        let of = folder.to_owned();
         let saved = offload(&**disk, async move { load(&*reader, &of) }).await?;
         let files = Files {
             disk: Arc::clone(disk),
@@ -96,7 +97,8 @@ impl Files {
         let mut slot = self.writer.lock().await;
         let writer = slot.take().ok_or_else(|| io::Error::other("the controller's files are closed"))?;
         let bytes = encode(KIND, &self.state())?;
-        let (disk, folder) = (Arc::clone(&self.disk), self.folder.clone());
+        let disk = Arc::clone(&self.disk);
+        let folder = self.folder.clone();
         offload(&*self.disk, async move {
             let file = disk.open(&folder.join(NEXT), OpenMode::Truncate)?;
             file.write_at(0, &bytes)?;

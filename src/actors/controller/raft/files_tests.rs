@@ -6,7 +6,8 @@ const BALLOT: Ballot = Ballot { term: 3, candidate: 9, won: true };
 
 /// A folder in which voter 1 has saved a vote and an entry, and the bytes of its file.
 async fn used_folder() -> (Arc<dyn Disk>, tempfile::TempDir, Vec<u8>) {
-    let (disk, folder) = (real::env().disk, tempfile::tempdir().unwrap());
+    let disk = real::env().disk;
+    let folder = tempfile::tempdir().unwrap();
     let files = Files::open(&disk, folder.path(), 1).await.unwrap();
     let record = Record { place: Place { term: 3, leader: 9, index: 0 }, content: Content::Blank };
     *files.state() = Saved { voter: 1, cluster: 7, ballot: Some(BALLOT), records: vec![record], ..Saved::default() };

@@ -114,7 +114,8 @@ impl Consensus {
             Err(error) if lasts.contains(&error.kind()) => return Err(error),
             files => files,
         };
-        let (stopping, stopped) = (Notify::new(), Notify::new());
+        let stopping = Notify::new();
+        let stopped = Notify::new();
         let consensus = Arc::new(Consensus { site, voter: Mutex::default(), stopping, stopped });
         let running = Arc::clone(&consensus);
         spawn(scoped(&consensus.site.env, async move { running.run(files).await }.boxed()));
@@ -187,7 +188,8 @@ impl Consensus {
         let Some(voter) = self.voter() else {
             return read(View { groups: &Groups::default(), leads: false, is_informed: false });
         };
-        let (leads, is_informed) = (voter.leads(), voter.is_informed());
+        let leads = voter.leads();
+        let is_informed = voter.is_informed();
         let image = voter.machine.image();
         read(View { groups: &image.groups, leads, is_informed })
     }
@@ -195,7 +197,8 @@ impl Consensus {
     pub(super) fn status(&self) -> Status {
         let trouble = self.site.trouble();
         let Some(voter) = self.voter() else { return Status { trouble, ..Status::default() } };
-        let (roster, leader) = (voter.roster(), voter.leader());
+        let roster = voter.roster();
+        let leader = voter.leader();
         Status {
             leader: leader.and_then(|id| roster.addresses.get(&id).cloned()),
             is_leader: leader == Some(voter.id),

@@ -49,7 +49,8 @@ impl Peer {
     }
 
     async fn ask_vote(&self, request: VoteRequest<Types>, trial: bool) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        let (ballot, last) = (request.vote.into(), request.last_log_id.map(Into::into));
+        let ballot = request.vote.into();
+        let last = request.last_log_id.map(Into::into);
         let invited = request.leadership_transfer_from.is_some();
         match self.send(Message::Vote { ballot, last, trial, invited }, CALL_LIMIT).await? {
             Reply::Vote { ballot, last, granted } => {
@@ -124,7 +125,8 @@ impl RaftNetworkV2<Types> for Peer {
         request: TransferLeaderRequest<Types>,
         _: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
-        let (ballot, last) = ((*request.from_leader()).into(), request.last_log_id().copied().map(Into::into));
+        let ballot = (*request.from_leader()).into();
+        let last = request.last_log_id().copied().map(Into::into);
         self.send(Message::HandOver { ballot, successor: *request.to_node_id(), last }, CALL_LIMIT).await?;
         Ok(Ok(()))
     }

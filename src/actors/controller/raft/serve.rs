@@ -29,7 +29,8 @@ impl Voter {
 
     pub(super) fn hello(&self) -> Hello {
         let cluster = self.files.state().bound();
-        let (peers, led) = (self.site.peers.clone(), self.leader().is_some());
+        let peers = self.site.peers.clone();
+        let led = self.leader().is_some();
         Hello { voter: self.id, run: self.site.run, cluster, peers, roster: self.roster(), led }
     }
 
@@ -82,7 +83,9 @@ impl Voter {
                     last_log_id: last.map(Into::into),
                     leadership_transfer_from: inviter.map(Into::into),
                 };
-                let (voter, term, candidate) = (self.id, ballot.term, ballot.candidate);
+                let voter = self.id;
+                let term = ballot.term;
+                let candidate = ballot.candidate;
                 if !trial {
                     self.site.observe(|| Observation::Asked { voter, term, candidate });
                 }

@@ -36,7 +36,9 @@ impl Site {
     pub(super) fn new(setup: Setup, on_applied: Box<dyn Fn() + Send + Sync>) -> Site {
         let Setup { env, folder, peers, listens_on, observer } = setup;
         let env = Arc::new(env);
-        let (run, links, trouble) = (draw_id(&env), Arc::new(Links::new(&env)), Mutex::default());
+        let run = draw_id(&env);
+        let links = Arc::new(Links::new(&env));
+        let trouble = Mutex::default();
         Site { env, folder, peers, run, links, on_applied, listens_on, observer, trouble }
     }
 
@@ -67,7 +69,8 @@ impl Site {
 
     /// Notes what keeps the controller from working. `is_wrong`: it lasts until the operator acts.
     pub(super) fn report(&self, text: String, is_wrong: bool) {
-        let (mut trouble, now) = (self.troubles(), self.env.clock.monotonic());
+        let mut trouble = self.troubles();
+        let now = self.env.clock.monotonic();
         let pause = |logged: &String| if *logged == text { SAME_TROUBLE_EVERY } else { OTHER_TROUBLE_EVERY };
         if trouble.logged.as_ref().is_none_or(|(logged, at)| now >= *at + pause(logged)) {
             if is_wrong {

@@ -28,10 +28,12 @@ struct Said {
 impl Voter {
     /// Never returns.
     pub(super) async fn keep_up(&self) {
-        let (clock, mut said) = (&self.site.env.clock, Said::default());
+        let clock = &self.site.env.clock;
+        let mut said = Said::default();
         let mut surveyed: Option<Duration> = None;
         loop {
-            let (roster, leads) = (self.roster(), self.leads());
+            let roster = self.roster();
+            let leads = self.leads();
             let leader = self.leader().and_then(|id| roster.addresses.get(&id));
             if let Some(leader) = leader.filter(|leader| said.leader.as_ref() != Some(leader)) {
                 tracing::info!(leader, term = self.term(), "the controllers have a leader");
@@ -103,7 +105,8 @@ impl Voter {
 
     /// At the leader: takes in whoever answers at a controller's address with another id. The text is why one is refused.
     async fn look_after(&self, responses: &Responses, absent: &mut BTreeSet<String>) -> Option<String> {
-        let (_changing, mut refusal) = (self.changing.try_lock().ok()?, None);
+        let _changing = self.changing.try_lock().ok()?;
+        let mut refusal = None;
         let listed = self.roster().listed();
         absent.retain(|address| listed.contains(address));
         for (address, response) in responses.iter().filter(|(address, _)| listed.contains(address)) {

@@ -87,8 +87,8 @@ impl Voter {
             voted_for: ballot.map(|ballot| ballot.candidate),
             last_index: last.map(|last| last.index),
         });
-        let (network, machine) =
-            (Network { links: Arc::clone(&site.links), files: Arc::clone(files) }, Machine::new(site, files));
+        let network = Network { links: Arc::clone(&site.links), files: Arc::clone(files) };
+        let machine = Machine::new(site, files);
         let config = Arc::new(config.validate().map_err(text)?);
         let raft = Raft::new(id, config, network, Log(Arc::clone(files)), machine.clone()).await.map_err(text)?;
         Ok(Voter {
@@ -154,7 +154,8 @@ impl Voter {
 
     /// Whether it has caught up with its cluster since it started. Before that, its groups may be old or another cluster's.
     pub(super) fn is_informed(&self) -> bool {
-        let (applied, leads) = (self.machine.image().applied, self.notes().has_led);
+        let applied = self.machine.image().applied;
+        let leads = self.notes().has_led;
         leads || self.notes().first_committed.is_some_and(|committed| Some(committed) <= applied)
     }
 
@@ -203,7 +204,8 @@ impl Voter {
         let roster = self.roster();
         let others = roster.voters.iter().flatten().copied().filter(|id| *id != self.id && self.is_alive(*id));
         let Some(successor) = others.max_by_key(|id| self.matched(*id)).filter(|_| self.leads()) else { return };
-        let (clock, term) = (&self.site.env.clock, self.term());
+        let clock = &self.site.env.clock;
+        let term = self.term();
         let until = clock.monotonic() + HAND_OVER_LIMIT;
         if self.raft.trigger().transfer_leader(successor).await.is_ok() {
             // Its vote may be needed, and its acknowledgement of the successor's first entry.

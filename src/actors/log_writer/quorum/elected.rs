@@ -57,8 +57,13 @@ impl Elected {
 impl Quorum {
     /// From now on nothing is confirmed but by an in-sync set. Before the log writer starts.
     pub(crate) fn set_for_member(&self, lag_ms_max: u64) {
-        let (set, tables, wished, tail_is_void) = Default::default();
-        self.0.elected.get_or_init(|| Elected { lag_ms_max, set, tables, wished, tail_is_void });
+        self.0.elected.get_or_init(|| Elected {
+            lag_ms_max,
+            set: Default::default(),
+            tables: Default::default(),
+            wished: Default::default(),
+            tail_is_void: Default::default(),
+        });
         self.0.waits.store(true, Ordering::Relaxed);
     }
 
@@ -81,7 +86,8 @@ impl Quorum {
     }
 
     fn own(&self) -> MasterLog {
-        let (store, min_in_sync) = (&self.0.store, self.0.in_sync_min.load(Ordering::Relaxed));
+        let store = &self.0.store;
+        let min_in_sync = self.0.in_sync_min.load(Ordering::Relaxed);
         MasterLog { min: store.min().0, confirmed: store.confirmed().0, end: store.end().0, min_in_sync }
     }
 
@@ -113,7 +119,8 @@ impl Quorum {
 
     /// Notes the time, and returns the change of the set that is to be asked for.
     pub(crate) fn wish(&self) -> Option<Alter> {
-        let (own, now) = (self.own(), self.now());
+        let own = self.own();
+        let now = self.now();
         self.with_set(|set| {
             set.on_tick(own, now);
             set.wish(own, now).cloned()

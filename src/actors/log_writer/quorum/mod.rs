@@ -142,9 +142,10 @@ impl Quorum {
         if !self.waits() {
             return None;
         }
-        let (end, confirmed) = (self.0.store.end().0, self.0.store.confirmed().0);
-        let (gap_max, in_sync_min) =
-            (self.0.gap_max.load(Ordering::Relaxed), self.0.in_sync_min.load(Ordering::Relaxed));
+        let end = self.0.store.end().0;
+        let confirmed = self.0.store.confirmed().0;
+        let gap_max = self.0.gap_max.load(Ordering::Relaxed);
+        let in_sync_min = self.0.in_sync_min.load(Ordering::Relaxed);
         let reason = match self.in_sync() {
             _ if self.is_stuck() => {
                 "the in-sync set confirms nothing at present: too few of its members are in reach".to_owned()

@@ -118,7 +118,8 @@ impl Saved {
         };
         self.save(&content).await?;
         if let Some(journal) = &mut self.journal {
-            (journal.saved, journal.ticks) = (count, 0);
+            journal.saved = count;
+            journal.ticks = 0;
             if !journal.file.is_empty() {
                 journal.file.forget();
             }

@@ -84,12 +84,15 @@ impl Tier {
     pub(crate) fn new(env: &Env, store: &Arc<Store>, objects: Objects, url: &str) -> Arc<Tier> {
         let status =
             TierStatus { url: url.to_owned(), run: format!("{:x}", env.rng.next_u64()), ..TierStatus::default() };
-        let (status, failures, reads) = (Mutex::new(status), Mutex::default(), reader::Reads::default());
+        let status = Mutex::new(status);
+        let failures = Mutex::default();
+        let reads = reader::Reads::default();
         Arc::new(Tier { env: env.clone(), store: Arc::clone(store), objects, status, failures, reads })
     }
 
     pub(crate) fn status(&self) -> TierStatus {
-        let ([requests, bytes_read, bytes_written], errors) = (self.objects.traffic(), self.errors());
+        let [requests, bytes_read, bytes_written] = self.objects.traffic();
+        let errors = self.errors();
         TierStatus { requests, bytes_read, bytes_written, errors, ..self.report().clone() }
     }
 
@@ -99,7 +102,8 @@ impl Tier {
     }
 
     pub(crate) fn errors(&self) -> Vec<String> {
-        let (mut failures, now) = (lock(&self.failures), self.env.clock.monotonic_ms());
+        let mut failures = lock(&self.failures);
+        let now = self.env.clock.monotonic_ms();
         failures.retain(|concern, (_, at)| *concern < Concern::Reads || now.since(*at) < READ_FAILURE_MS);
         let mut errors = Vec::from_iter(failures.values().map(|(what, _)| what.clone()));
         errors.dedup();
@@ -107,7 +111,8 @@ impl Tier {
     }
 
     pub(crate) fn read_failure(&self) -> Option<String> {
-        let (failures, now) = (lock(&self.failures), self.env.clock.monotonic_ms());
+        let failures = lock(&self.failures);
+        let now = self.env.clock.monotonic_ms();
         let mut recent = failures.range(Concern::Reads..).filter(|(_, (_, at))| now.since(*at) < READ_FAILURE_MS);
         recent.next().map(|(_, (what, _))| what.clone())
     }

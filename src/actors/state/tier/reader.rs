@@ -52,20 +52,29 @@ pub(super) struct Reads {
 
 impl Default for Reads {
     fn default() -> Reads {
-        let (loads, fetching, readers, reading_ahead) = Default::default();
         let [ahead_gets, tasks] = [AHEAD_GETS_MAX, TASKS_MAX].map(|permits| Arc::new(Semaphore::new(permits)));
-        Reads { gets: Semaphore::new(GETS_MAX), ahead_gets, tasks, loads, fetching, readers, reading_ahead }
+        Reads {
+            gets: Semaphore::new(GETS_MAX),
+            ahead_gets,
+            tasks,
+            loads: Default::default(),
+            fetching: Default::default(),
+            readers: Default::default(),
+            reading_ahead: Default::default(),
+        }
     }
 }
 
 impl Tier {
     /// Begins to load the block that a read from `offset` on needs.
     pub(crate) fn load(self: &Arc<Self>, lane: &Lane, queue: &Arc<ConsumeQueue>, offset: u64) -> Load {
-        let (key, mut loads) = ((queue.serial(), offset), lock(&self.reads.loads));
+        let key = (queue.serial(), offset);
+        let mut loads = lock(&self.reads.loads);
         if let Some(load) = loads.get(&key) {
             return load.clone();
         }
-        let (tier, queue) = (Arc::clone(self), Arc::clone(queue));
+        let tier = Arc::clone(self);
+        let queue = Arc::clone(queue);
         let loaded = async move {
             let block = tier.block_at(&queue, offset).await;
             lock(&tier.reads.loads).remove(&key);
@@ -97,13 +106,16 @@ impl Tier {
         lane: &Lane,
         work: impl Future<Output = Result<T, TierError>> + Send + 'static,
     ) -> Result<Outcome<T>, Outcome<T>> {
-        let ((done, outcome), tier, turns) = (oneshot::channel(), Arc::clone(self), Arc::clone(&lane.fetches));
+        let (done, outcome) = oneshot::channel();
+        let tier = Arc::clone(self);
+        let turns = Arc::clone(&lane.fetches);
         let Ok(task) = Arc::clone(&self.reads.tasks).try_acquire_owned() else {
             let _ = done.send(Err(TierError::Other("too many reads wait for it".to_owned())));
             return Err(outcome);
         };
         spawn(async move {
-            let (_task, _turn) = (task, turns.acquire().await);
+            let _task = task;
+            let _turn = turns.acquire().await;
             let result = work.await;
             if !matches!(result, Err(TierError::Store(_))) {
                 tier.note_read(&result);
@@ -120,8 +132,9 @@ impl Tier {
             return;
         }
         let readers = lock(&self.reads.readers).len().max(1);
-        let (tier, queue, mut room) =
-            (Arc::clone(self), Arc::clone(queue), self.store.tier.cache().bytes_max() / 2 / readers);
+        let tier = Arc::clone(self);
+        let queue = Arc::clone(queue);
+        let mut room = self.store.tier.cache().bytes_max() / 2 / readers;
         spawn(async move {
             let mut found = tier.find(&queue, offset).await;
             for _ in 0..=AHEAD_BLOCKS {
@@ -136,7 +149,8 @@ impl Tier {
                 let key = Key::Block(queue.serial(), entry.end);
                 if tier.store.tier.cache().get(key).is_none() && !lock(&tier.reads.fetching).contains_key(&key) {
                     let permit = Arc::clone(&tier.reads.ahead_gets).acquire_owned().await;
-                    let (tier, queue) = (Arc::clone(&tier), Arc::clone(&queue));
+                    let tier = Arc::clone(&tier);
+                    let queue = Arc::clone(&queue);
                     spawn(async move { drop((tier.block(&queue, &range, entry).await, permit)) });
                 }
                 found = tier.locate(&queue, entry.end, near).await;
@@ -167,7 +181,8 @@ impl Tier {
         range: &LogRange,
         entry: BlockEntry,
     ) -> Result<Arc<Block>, TierError> {
-        let (key, name) = (Key::Block(queue.serial(), entry.end), name_of(queue));
+        let key = Key::Block(queue.serial(), entry.end);
+        let name = name_of(queue);
         let decode = move |bytes: Bytes| Ok(Value::Block(Arc::new(Block::decode(&bytes, &name, &entry)?)));
         let last = entry.end.saturating_sub(1);
         let holds = || format!("offsets {} to {last} of queue {} of {}", entry.first, queue.id(), queue.topic());
@@ -191,7 +206,9 @@ impl Tier {
         let Some(kept) = self.store.in_bucket(queue)? else { return Ok(None) };
         let mut from = kept.since.max(near.unwrap_or(0));
         while offset < kept.next {
-            let (mut to, mut found, mut step) = (u64::MAX, None, 0);
+            let mut to = u64::MAX;
+            let mut found = None;
+            let mut step = 0;
             while let Some(range) = self.range_between(from..to, step) {
                 match self.queue_index(&range, &name_of(queue)).await?.filter(|index| index.next > offset) {
                     Some(index) => (to, found, step) = (range.from, Some((range, index)), usize::MAX),
@@ -204,7 +221,8 @@ impl Tier {
                 return Ok(Some((range, *entry)));
             }
             // They expired with an index that was missing.
-            (offset, from) = (index.next, range.to);
+            offset = index.next;
+            from = range.to;
         }
         Ok(None)
     }
@@ -212,7 +230,8 @@ impl Tier {
     /// Of the ranges within `positions`, the one `step` places behind the first; the middle one at most.
     fn range_between(&self, positions: Range<u64>, step: usize) -> Option<LogRange> {
         let pick = self.store.tier.catalog(|catalog| {
-            let (low, high) = (catalog.range_after(positions.start), catalog.range_after(positions.end));
+            let low = catalog.range_after(positions.start);
+            let high = catalog.range_after(positions.end);
             (low < high).then(|| catalog.ranges[low + step.min((high - low) / 2)].clone())
         });
         pick.flatten()
@@ -222,7 +241,8 @@ impl Tier {
     async fn find(&self, queue: &ConsumeQueue, offset: u64) -> Result<Option<(LogRange, BlockEntry)>, TierError> {
         let last = lock(&self.reads.readers).get(&queue.serial()).copied().filter(|(at, ..)| *at <= offset);
         let found = self.locate(queue, offset, last.map(|(_, position, _)| position)).await?;
-        let (mut readers, now) = (lock(&self.reads.readers), self.env.clock.monotonic_ms());
+        let mut readers = lock(&self.reads.readers);
+        let now = self.env.clock.monotonic_ms();
         readers.retain(|_, (.., at)| now.since(*at) < READER_MS);
         readers.extend(found.iter().map(|(range, _)| (queue.serial(), (offset, range.from, now))));
         Ok(found)
@@ -285,7 +305,8 @@ impl Tier {
             if let Some(value) = cached() {
                 return Ok(value);
             }
-            let (_get, id) = (self.reads.gets.acquire().await, self.store.tier.catalog(|catalog| catalog.id));
+            let _get = self.reads.gets.acquire().await;
+            let id = self.store.tier.catalog(|catalog| catalog.id);
             let value = self.objects.of(id.unwrap_or_default()).read(name, part, decode).await?;
             self.store.tier.cache().insert(key, value.clone());
             Ok(value)

@@ -59,13 +59,15 @@ impl Log {
         time: Millis,
         boundary: Boundary,
     ) -> Result<QueueOffset, StoreError> {
-        let (store, own) = (Arc::clone(&self.store), Arc::clone(queue));
+        let store = Arc::clone(&self.store);
+        let own = Arc::clone(queue);
         let local = lane.run(move || store.offset_by_time(&own, time, boundary)).await?;
         let oldest = self.store.oldest(queue);
         let Some(tier) = self.tier.get().filter(|_| local <= queue.min() && oldest < queue.min()) else {
             return Ok(local);
         };
-        let (after, own) = (u64::from(boundary == Boundary::Upper), Arc::clone(queue));
+        let after = u64::from(boundary == Boundary::Upper);
+        let own = Arc::clone(queue);
         let found = tier.run(lane, |tier| async move { tier.first_from(&own, time.plus(after as i64)).await }).await?;
         let found = found.map_or(u64::MAX, |(offset, _)| offset.saturating_sub(after));
         Ok(QueueOffset(found).max(oldest).min(local))
@@ -77,7 +79,9 @@ impl Log {
         lane: &Lane,
         queue: &Arc<ConsumeQueue>,
     ) -> Result<Option<Millis>, StoreError> {
-        let (store, own, oldest) = (Arc::clone(&self.store), Arc::clone(queue), self.store.oldest(queue));
+        let store = Arc::clone(&self.store);
+        let own = Arc::clone(queue);
+        let oldest = self.store.oldest(queue);
         let Some(tier) = self.tier.get().filter(|_| oldest < queue.min()) else {
             return lane.run(move || store.earliest_store_time(&own)).await;
         };

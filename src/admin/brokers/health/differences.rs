@@ -43,7 +43,8 @@ pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
     let asked = stream::iter(comparable).map(|broker| Known::ask(cluster, broker)).buffered(PROBES_MAX);
     let known: Vec<Known<'_>> = asked.collect::<Vec<_>>().await.into_iter().flatten().collect();
 
-    let (mut rows, mut clusters) = (Vec::new(), BTreeMap::<&str, Vec<&Known<'_>>>::new());
+    let mut rows = Vec::new();
+    let mut clusters = BTreeMap::<&str, Vec<&Known<'_>>>::new();
     for master in known.iter().filter(|it| it.broker.id == 0) {
         let slaves: Vec<_> =
             known.iter().filter(|it| it.broker.name == master.broker.name && it.broker.id != 0).collect();
@@ -141,9 +142,11 @@ impl Subject {
         if suspects.is_empty() {
             return Vec::new();
         }
-        let (ours, mut found) = (self.read(cluster, first).await, Vec::new());
+        let ours = self.read(cluster, first).await;
+        let mut found = Vec::new();
         for at in suspects {
-            let (other, theirs) = (others[at], self.read(cluster, others[at]).await);
+            let other = others[at];
+            let theirs = self.read(cluster, others[at]).await;
             let labels = match first.broker.name == other.broker.name {
                 true => ["the master", "this slave"],
                 false => [first.broker.name.as_str(), other.broker.name.as_str()],

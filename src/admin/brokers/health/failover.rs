@@ -40,7 +40,9 @@ pub fn of_controllers<'a>(all: &'a Controllers, reach: &'a Reach) -> Vec<(&'a st
 fn without_majority(all: &Controllers, reach: &Reach) -> String {
     let runs = |address: &&str| *address != all.asked && reach.responding.contains(*address);
     let running: Vec<&str> = all.voters().map(|voter| voter.address.as_str()).filter(runs).collect();
-    let (what, asked, others) = (no_majority(all), &all.asked, running.join(" and "));
+    let what = no_majority(all);
+    let asked = &all.asked;
+    let others = running.join(" and ");
     if 2 * (running.len() + 1) <= all.voters().count() || running.is_empty() || all.overview.trouble.is_some() {
         return what;
     }

@@ -116,7 +116,8 @@ pub fn of_unrouted(broker: &Broker, lost: bool, all: &[Broker]) -> Option<Findin
 /// What is not well about a master's slaves, or about a slave.
 fn replication(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Option<Finding> {
     if broker.id == 0 {
-        let (needed, in_sync) = (broker.number("haNodesNeeded")?, broker.number("haNodesInSync")?);
+        let needed = broker.number("haNodesNeeded")?;
+        let in_sync = broker.number("haNodesInSync")?;
         let what = format!("sends need {needed:.0} replicas, but only {in_sync:.0} in sync");
         return (needed > in_sync).then_some((State::Failed, what));
     }

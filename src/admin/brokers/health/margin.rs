@@ -59,7 +59,8 @@ pub fn of_set(group: &Group, report: &GroupReport) -> Option<String> {
 
 /// Of a master without failover whose sends wait for slaves.
 pub fn of_sync_master(master: &Broker) -> Option<String> {
-    let (needed, in_sync) = (master.number("haNodesNeeded")?, master.number("haNodesInSync")?);
+    let needed = master.number("haNodesNeeded")?;
+    let in_sync = master.number("haNodesInSync")?;
     (master.seat.is_none() && needed > 1.0 && in_sync == needed).then(|| {
         format!(
             "sends need {needed:.0} replicas, and {in_sync:.0} are in sync: after one more loss they get no SEND_OK; \

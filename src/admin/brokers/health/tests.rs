@@ -14,7 +14,8 @@ const NAME: &str = "broker-a";
 /// A whole cluster with one node on each of these hosts. The first leads the controllers and is the master.
 fn nodes(hosts: &[&str]) -> Controllers {
     let mut group = Group { master: Some(1), min_in_sync: 2, ..Group::default() };
-    let (mut overview, mut living) = (Overview { leads: true, ..Overview::default() }, BTreeMap::new());
+    let mut overview = Overview { leads: true, ..Overview::default() };
+    let mut living = BTreeMap::new();
     for (id, host) in (1..).zip(hosts) {
         let address = format!("{host}:987{id}");
         overview.controllers.push(ControllerReport { id, address, votes: true, reached: Some(true) });
@@ -45,7 +46,9 @@ fn lose(all: &mut Controllers, id: u64) {
 
 fn broker(id: i64, address: &str, state: &[(&str, &str)]) -> Broker {
     let state = Ok(state.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect());
-    let (cluster, name, address) = (String::new(), NAME.to_owned(), address.to_owned());
+    let cluster = String::new();
+    let name = NAME.to_owned();
+    let address = address.to_owned();
     Broker { cluster, name, id, address, state, replication: None, seat: None }
 }
 
@@ -148,7 +151,8 @@ fn a_node_that_is_cut_off_is_not_called_down() {
 fn a_node_that_is_cut_off_says_whom_it_misses_and_advises_no_force() {
     let mut all = nodes(&["a", "b", "c"]);
     [2, 3].into_iter().for_each(|id| lose(&mut all, id));
-    (group(&mut all).master, report(&mut all).awaited) = (Some(2), Some("member 2".to_owned()));
+    group(&mut all).master = Some(2);
+    report(&mut all).awaited = Some("member 2".to_owned());
     let rows = complaints(all, &all_respond());
     let first = "Failed controller … as far as a:9871 knows … cannot reach b:9872 and c:9873";
     assert_says(&rows, &[first, "has no master, as far as a:9871 knows", "member 2 runs", "member 3 runs"]);
@@ -176,7 +180,8 @@ fn settings(text: &str) -> Settings {
 fn settings_differ_unless_they_are_each_members_own() {
     let own = "brokerId=2\nbrokerRole=SLAVE\nbrokerIP1=b\nlistenPort=7\nstorePathRootDir=b\ntls.server.keyPath=b\n\
                initAuthenticationUser={\"username\":\"admin\",\"password\":\"secret\"}\n";
-    let (master, mut slave) = (settings(""), settings(own));
+    let master = settings("");
+    let mut slave = settings(own);
     slave.remove("traceOn");
     assert_eq!(compare::settings([&master, &slave], compare::is_group_key), None);
     let slave = settings("fileReservedTime=48\nslaveReadEnable=true");
@@ -213,7 +218,8 @@ fn a_group_differs_unless_its_first_heartbeat_makes_it_equal() {
 
 #[test]
 fn what_was_not_read_is_judged_by_the_digests() {
-    let (whole, page) = (groups(&[("a", 1), ("z", 1)], None, true), groups(&[("a", 1)], Some("a"), true));
+    let whole = groups(&[("a", 1), ("z", 1)], None, true);
+    let page = groups(&[("a", 1)], Some("a"), true);
     let unequal = [Some("1"), Some("2")];
     assert_eq!(differing(unequal, [Some(&whole), Some(&page)]).unwrap(), "names after `a`");
     assert_eq!(differing(unequal, [Some(&whole), None]).unwrap(), "their lists cannot be read");

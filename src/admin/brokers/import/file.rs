@@ -26,8 +26,10 @@ pub fn read<T: Entry>(cluster: &Cluster, file: &Path) -> Result<Vec<T>> {
 }
 
 fn parse<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
-    let (mut entries, written): (Vec<T>, Vec<Value>) = (from_slice(bytes)?, from_slice(bytes)?);
-    let (noun, mut names) = (T::NOUN, BTreeSet::new());
+    let mut entries: Vec<T> = from_slice(bytes)?;
+    let written: Vec<Value> = from_slice(bytes)?;
+    let noun = T::NOUN;
+    let mut names = BTreeSet::new();
     let has_names = !entries.is_empty() && entries.iter().all(|entry| !entry.name().is_empty());
     anyhow::ensure!(has_names, "it needs at least one object, each with a `{noun}Name`");
     for (entry, written) in entries.iter_mut().zip(&written) {

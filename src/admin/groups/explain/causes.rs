@@ -44,8 +44,9 @@ impl Queue<'_> {
     }
 
     fn waiting(&self) -> String {
-        let (queue, messages, age) =
-            (self.name(), count(self.at.lag(), "message"), span(self.at.oldest_ms.unwrap_or(0)));
+        let queue = self.name();
+        let messages = count(self.at.lag(), "message");
+        let age = span(self.at.oldest_ms.unwrap_or(0));
         format!("{queue}: a lag of {messages}; the oldest is {age} old.")
     }
 
@@ -85,7 +86,9 @@ fn expiry(queues: &[Queue<'_>], ageing: f64) -> Option<String> {
 
 impl<'a> Case<'a> {
     pub(super) fn explain(&self) -> Explanation {
-        let (group, queues, findings) = (self.group, self.queues(), self.findings());
+        let group = self.group;
+        let queues = self.queues();
+        let findings = self.findings();
         let state = match findings.iter().filter(|finding| finding.cause != UNKNOWN).count() {
             _ if findings.is_empty() => "ok",
             0 => UNKNOWN,
@@ -130,7 +133,8 @@ impl<'a> Case<'a> {
             });
             return found;
         }
-        let (queues, has_members) = (self.queues(), !self.members().is_empty());
+        let queues = self.queues();
+        let has_members = !self.members().is_empty();
         let open: Vec<_> = queues
             .iter()
             .filter(|it| it.topic.barrier.is_none() && it.topic.bucket_failure.is_none())
@@ -161,7 +165,10 @@ impl<'a> Case<'a> {
     fn missing_right(&self, queues: &[Queue<'_>]) -> Option<Finding> {
         let refusals = self.reports.iter().filter_map(|(broker, report)| Some((broker, report.refusal.as_ref()?)));
         let (broker, refusal) = refusals.min_by_key(|(_, refusal)| refusal.age_ms)?;
-        let (user, resource, address, age) = (&refusal.user, &refusal.resource, &refusal.address, span(refusal.age_ms));
+        let user = &refusal.user;
+        let resource = &refusal.resource;
+        let address = &refusal.address;
+        let age = span(refusal.age_ms);
         // Without the reader's own flags: it is for somebody else.
         let command = words!("`metaq acl grant {} Sub {}`", user, resource);
         let refused = format!("{broker} refused its request from {address}, {age} ago.");
@@ -208,7 +215,8 @@ impl<'a> Case<'a> {
                 words!("cluster config set {} brokerPermission=6", broker),
             ),
         };
-        let (command, closed) = ((self.command)(&command), queues.iter().filter(|queue| queue.topic.barrier.is_some()));
+        let command = (self.command)(&command);
+        let closed = queues.iter().filter(|queue| queue.topic.barrier.is_some());
         let evidence = waiting_in(&closed.copied().collect::<Vec<_>>());
         Some(Finding {
             cause: "switchedOff",
@@ -220,8 +228,8 @@ impl<'a> Case<'a> {
     }
 
     fn no_member(&self, queues: &[Queue<'_>]) -> Finding {
-        let (messages, command) =
-            (count(lag_of(queues), "message"), (self.command)(&words!("group delete {}", self.group)));
+        let messages = count(lag_of(queues), "message");
+        let command = (self.command)(&words!("group delete {}", self.group));
         Finding {
             cause: "noMember",
             what: format!("No consumer is connected, and the lag is {messages}."),
@@ -268,7 +276,8 @@ impl<'a> Case<'a> {
         for topic in moving.iter().map(|queue| &queue.topic.topic).collect::<BTreeSet<_>>() {
             let of_topic =
                 |queues: &[Queue<'a>]| queues.iter().filter(|it| it.topic.topic == *topic).copied().collect::<Vec<_>>();
-            let (all, moving) = (of_topic(all), of_topic(&moving));
+            let all = of_topic(all);
+            let moving = of_topic(&moving);
             match moving.iter().find_map(|queue| hot_queue(queue, &all)) {
                 Some(hot) => found.push(hot),
                 None => {
@@ -285,7 +294,9 @@ impl<'a> Case<'a> {
     /// `queues` have one owner, and the first has stood still longest.
     fn stuck(&self, queues: &[Queue<'_>]) -> Finding {
         let first = &queues[0];
-        let (queue, offset, time) = (first.name(), first.at.oldest, span(first.stalled_ms()));
+        let queue = first.name();
+        let offset = first.at.oldest;
+        let time = span(first.stalled_ms());
         let show = words!("tail {} --queue {} --from offset:{} --max 1", first.topic.topic, first.place(), offset);
         let command = (self.command)(&show);
         let (cause, what, next) = match (first.at.is_ordered, &first.at.owner) {
@@ -324,7 +335,8 @@ impl<'a> Case<'a> {
     }
 
     fn unowned(&self, unowned: &[Queue<'_>]) -> Finding {
-        let (queues, members) = (count(unowned.len() as i64, "queue"), count(self.members().len() as i64, "member"));
+        let queues = count(unowned.len() as i64, "queue");
+        let members = count(self.members().len() as i64, "member");
         Finding {
             cause: "unownedQueues",
             what: format!("No member reads {queues}, although the group has {members}."),
@@ -336,14 +348,16 @@ impl<'a> Case<'a> {
 
     /// `all` are the queues of one topic.
     fn idle_members(&self, all: &[Queue<'_>]) -> Option<Finding> {
-        let (members, topic) = (self.members(), &all[0].topic.topic);
+        let members = self.members();
+        let topic = &all[0].topic.topic;
         if members.len() <= all.len() || all.iter().any(|queue| queue.at.is_shared) {
             return None;
         }
         let command = (self.command)(&words!("topic update {} --queues {}", topic, members.len()));
         let idle = members.iter().filter(|member| all.iter().all(|queue| queue.at.owner.as_deref() != Some(**member)));
         let evidence = idle.take(NAMED_MAX).map(|member| format!("Member {member} has no queue of it.")).collect();
-        let (members, queues) = (count(members.len() as i64, "member"), count(all.len() as i64, "queue"));
+        let members = count(members.len() as i64, "member");
+        let queues = count(all.len() as i64, "queue");
         Some(Finding {
             cause: "idleMembers",
             what: format!("The group has {members}, but topic {topic} has only {queues}."),
@@ -387,7 +401,8 @@ impl<'a> Case<'a> {
     }
 
     fn unwatched(&self, queues: &[Queue<'_>]) -> Finding {
-        let (broker, command) = (queues[0].broker, (self.command)(&words!("group lag {} --watch", self.group)));
+        let broker = queues[0].broker;
+        let command = (self.command)(&words!("group lag {} --watch", self.group));
         let owners: BTreeSet<_> =
             queues.iter().filter_map(|queue| Some((queue.at.owner.as_ref()?, queue.name()))).collect();
         let owners = owners.iter().take(NAMED_MAX).map(|(member, queue)| format!("Member {member} has {queue}."));
@@ -403,9 +418,11 @@ impl<'a> Case<'a> {
     fn retries(&self) -> Option<Finding> {
         let sum =
             |of: fn(&GroupReport) -> Option<i64>| self.reports.iter().filter_map(|(_, report)| of(report)).sum::<i64>();
-        let (waiting, failures) = (sum(|report| report.retries_waiting), sum(|report| report.failures));
+        let waiting = sum(|report| report.retries_waiting);
+        let failures = sum(|report| report.failures);
         let retries = self.reports.iter().find_map(|(_, report)| report.config.as_ref()).map(|it| it.retry_max_times);
-        let (messages, command) = (count(waiting, "message"), (self.command)(&words!("dlq show {}", self.group)));
+        let messages = count(waiting, "message");
+        let command = (self.command)(&words!("dlq show {}", self.group));
         let counted = (failures > 0).then(|| format!("Failed deliveries since the masters started: {failures}."));
         let limit = retries.map(|retries| {
             format!("Retries before a message becomes a dead letter, unless the client sets others: {retries}.")
@@ -427,12 +444,15 @@ fn hot_queue(hot: &Queue<'_>, all: &[Queue<'_>]) -> Option<Finding> {
         true => queue.at.in_per_second.unwrap_or(0.0),
         false => (queue.at.end - queue.at.begin) as f64,
     };
-    let (total, others) = (all.iter().map(load).sum::<f64>(), all.len() as f64 - 1.0);
+    let total = all.iter().map(load).sum::<f64>();
+    let others = all.len() as f64 - 1.0;
     let has_most = hot.at.lag() as f64 >= HOT_SHARE * lag_of(all) as f64;
     if others < 1.0 || !has_most || load(hot) < HOT_FACTOR * (total - load(hot)) / others {
         return None;
     }
-    let (queue, percent, one) = (hot.name(), (100.0 * load(hot) / total).round(), std::slice::from_ref(hot));
+    let queue = hot.name();
+    let percent = (100.0 * load(hot) / total).round();
+    let one = std::slice::from_ref(hot);
     Some(Finding {
         cause: "hotQueue",
         what: format!(

@@ -55,7 +55,8 @@ record! {
 }
 
 pub async fn explain(cluster: Cluster, ExplainArgs { group, patience }: ExplainArgs) -> Result<Explanation> {
-    let (mut reports, mut silent) = (Vec::new(), Vec::new());
+    let mut reports = Vec::new();
+    let mut silent = Vec::new();
     let brokers = cluster.admin.brokers().await?;
     for (broker, answer) in cluster.ask(&brokers, |broker| cluster.admin.group_report(broker, &group, None)).await {
         match answer {

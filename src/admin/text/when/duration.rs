@@ -7,7 +7,8 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 /// The milliseconds of one or more numbers with units. Months and years have no fixed length and are no units.
 pub fn duration_of(text: &str) -> Option<i64> {
-    let (mut rest, mut total) = (text.trim(), None);
+    let mut rest = text.trim();
+    let mut total = None;
     while !rest.is_empty() {
         let (number, after) = rest.split_at(rest.find(|letter: char| !letter.is_ascii_digit() && letter != '.')?);
         let after = after.trim_start();

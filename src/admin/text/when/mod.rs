@@ -114,7 +114,8 @@ mod tests {
 
     #[test]
     fn op_7_times_are_read_as_people_write_them() {
-        let (now, zone) = (Millis(1_764_000_000_000), Zone(|_| 3600));
+        let now = Millis(1_764_000_000_000);
+        let zone = Zone(|_| 3600);
         let at = |written: &str| text(written.parse::<When>().unwrap().resolve(now, zone).unwrap(), zone);
         let forms: [(&str, &[&str]); 9] = [
             ("17:00:00.000", &["now", "1764000000000", "@1764000000", "@1764000000000ms", "20251124170000"]),

@@ -122,7 +122,8 @@ impl History {
 
     /// What was recorded since the oldest sample.
     pub(super) fn recent(&self, histogram: &Histogram) -> Latencies {
-        let (now, before) = (histogram.counts(), self.0[0]);
+        let now = histogram.counts();
+        let before = self.0[0];
         Latencies { counts: std::array::from_fn(|at| now[at] - before[at]), longest: histogram.longest.get() }
     }
 }
@@ -144,7 +145,8 @@ impl Latencies {
                 let width = bound.min(self.longest.as_micros() as u64).saturating_sub(lower);
                 return (lower as f64 + width as f64 * rank / count as f64) / 1000.0;
             }
-            (rank, lower) = (rank - count as f64, bound);
+            rank -= count as f64;
+            lower = bound;
         }
         0.0
     }
@@ -166,7 +168,8 @@ mod tests {
 
     #[test]
     fn mm_17_quantiles_and_classes_of_known_latencies() {
-        let (histogram, mut history) = (Histogram::default(), History::default());
+        let histogram = Histogram::default();
+        let mut history = History::default();
         histogram.record(Duration::from_micros(70), 980);
         histogram.record(Duration::from_millis(40), 18);
         histogram.record(Duration::from_secs(12), 2);

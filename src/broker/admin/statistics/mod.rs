@@ -173,16 +173,15 @@ impl Statistics {
             put_latency: History::default(),
             next_sample: now.plus(MINUTE_STEP_MS),
         };
-        let (put_latency, get_latency, sizes, commits, rollbacks, trace_topic) = Default::default();
         Statistics {
             broker,
-            put_latency,
-            get_latency,
+            put_latency: Default::default(),
+            get_latency: Default::default(),
             requests: Requests::default(),
-            sizes,
-            commits,
-            rollbacks,
-            trace_topic,
+            sizes: Default::default(),
+            commits: Default::default(),
+            rollbacks: Default::default(),
+            trace_topic: Default::default(),
             tables: Mutex::new(tables),
         }
     }
@@ -199,7 +198,8 @@ impl Statistics {
     /// The counters of a topic, to be kept by whoever counts.
     pub fn topic(&self, topic: &str) -> Arc<TopicCounters> {
         let mut tables = self.tables();
-        let (now, full) = (tables.now, tables.topics.len() >= tables.limit);
+        let now = tables.now;
+        let full = tables.topics.len() >= tables.limit;
         if let Some(tracked) = tables.topics.get(topic) {
             return tracked.counters.clone();
         }
@@ -217,7 +217,8 @@ impl Statistics {
     /// The counters of a group in a topic, to be kept by whoever counts.
     pub fn group(&self, topic: &str, group: &str) -> Arc<GroupCounters> {
         let mut tables = self.tables();
-        let (now, full) = (tables.now, tables.groups.len() >= tables.limit);
+        let now = tables.now;
+        let full = tables.groups.len() >= tables.limit;
         let key = (Arc::from(topic), Arc::from(group));
         if let Some(tracked) = tables.groups.get(&key) {
             return tracked.counters.clone();
@@ -363,7 +364,8 @@ impl Tables {
     fn without_system_topics(&self, broker: &BrokerCounters) -> [u64; 2] {
         let puts = self.topics.values().filter(|topic| topic.is_system).map(|topic| topic.counters.puts.sum());
         let gets = self.groups.values().filter(|group| group.is_system).map(|group| group.counters.gets.sum());
-        let (puts, gets) = (puts.sum::<u64>(), gets.sum::<u64>() + self.deleted_system_gets);
+        let puts = puts.sum::<u64>();
+        let gets = gets.sum::<u64>() + self.deleted_system_gets;
         [broker.puts.sum().saturating_sub(puts), broker.gets.sum().saturating_sub(gets)]
     }
 

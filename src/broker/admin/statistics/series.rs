@@ -130,7 +130,8 @@ impl Series {
     /// The hour and the day end now, so they include what was counted since their last sample.
     pub fn data(&self, now: Millis, counter: &Counter) -> BrokerStatsData {
         let now = sample(now, counter);
-        let (stats_day, stats_hour) = (self.day.item_until(now), self.hour.item_until(now));
+        let stats_day = self.day.item_until(now);
+        let stats_hour = self.hour.item_until(now);
         BrokerStatsData { stats_day, stats_hour, stats_minute: self.minute.item() }
     }
 
@@ -166,7 +167,8 @@ mod tests {
 
     #[test]
     fn a_steady_rate() {
-        let (counter, mut now) = (Counter::default(), 0);
+        let counter = Counter::default();
+        let mut now = 0;
         let mut series = Series::new(Millis(0), &counter);
         assert_eq!(series.rate(), 0.0);
         run(&mut series, &counter, &mut now, 3, 100);
@@ -183,7 +185,8 @@ mod tests {
 
     #[test]
     fn what_is_over_is_forgotten() {
-        let (counter, mut now) = (Counter::default(), 0);
+        let counter = Counter::default();
+        let mut now = 0;
         let mut series = Series::new(Millis(0), &counter);
         run(&mut series, &counter, &mut now, 10, 5);
         run(&mut series, &counter, &mut now, 6, 0);
@@ -198,7 +201,8 @@ mod tests {
 
     #[test]
     fn opn_26_the_day_includes_the_current_hour() {
-        let (counter, mut now) = (Counter::default(), 0);
+        let counter = Counter::default();
+        let mut now = 0;
         let mut series = Series::new(Millis(0), &counter);
         for _ in 0..2 {
             counter.add(12);
@@ -213,7 +217,8 @@ mod tests {
 
     #[test]
     fn samples_are_bounded() {
-        let (counter, mut now) = (Counter::default(), 0);
+        let counter = Counter::default();
+        let mut now = 0;
         let mut series = Series::new(Millis(0), &counter);
         run(&mut series, &counter, &mut now, 20_000, 1);
         assert!(series.samples() <= 7 + 7 + 25, "{}", series.samples());

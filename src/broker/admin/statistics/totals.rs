@@ -107,10 +107,12 @@ impl Statistics {
 
     /// The rates and the day's counts of a topic, over all its groups.
     pub(crate) fn traffic(&self, topic: &str) -> TopicFigures {
-        let (tables, mut figures) = (self.tables(), TopicFigures::default());
+        let tables = self.tables();
+        let mut figures = TopicFigures::default();
         if let Some(tracked) = tables.topics.get(topic) {
             let stored = tracked.series[0].data(tables.now, &tracked.counters.puts);
-            (figures.in_per_second, figures.in_day) = (stored.stats_minute.tps, stored.stats_day.sum);
+            figures.in_per_second = stored.stats_minute.tps;
+            figures.in_day = stored.stats_day.sum;
         }
         let groups = tables.groups.range((topic.into(), "".into())..).take_while(|((of, _), _)| &**of == topic);
         for (_, tracked) in groups.filter(|((_, group), _)| &**group != TOOLS_GROUP) {

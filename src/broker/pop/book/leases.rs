@@ -116,12 +116,14 @@ impl Book {
     }
 
     fn lease_one(&mut self, pick: &Pick, terms: &Terms, token: Token, now: Millis) -> Option<Vec<u32>> {
-        let (number, is_ordered) = (pick.number, terms.is_ordered);
+        let number = pick.number;
+        let is_ordered = terms.is_ordered;
         let ledger = self.numbered(number).filter(|ledger| pick.holds(ledger, terms, now))?;
         let offsets: Vec<u64> = pick.due.iter().chain(&pick.new).copied().collect();
         let attempts: Vec<u32> =
             offsets.iter().map(|offset| ledger.get(*offset).map_or(1, |open| open.attempts + 1)).collect();
-        let (from, runs) = (ledger.next(), Run::of(offsets.iter().copied().zip(attempts.iter().copied())));
+        let from = ledger.next();
+        let runs = Run::of(offsets.iter().copied().zip(attempts.iter().copied()));
         let (hidden, moment) = terms.hide.hidden(now);
         self.record(Op::Lease { number, from, to: from.max(pick.to), is_ordered, token, hidden, runs }, moment);
         if !offsets.is_empty() {
@@ -202,7 +204,9 @@ impl Book {
         let attempts =
             |offset: &u64| Some((*offset, ledger.get(*offset).filter(is_out)?.attempts.saturating_sub(fewer)));
         let messages: Vec<(u64, u32)> = offsets.iter().filter_map(attempts).collect();
-        let (next, runs, (hidden, moment)) = (ledger.next(), Run::of(messages.iter().copied()), hide.hidden(now));
+        let next = ledger.next();
+        let runs = Run::of(messages.iter().copied());
+        let (hidden, moment) = hide.hidden(now);
         self.record(
             Op::Lease { number, from: next, to: next, is_ordered: ledger.is_ordered(), token, hidden, runs },
             moment,

@@ -26,7 +26,8 @@ pub struct PopSnapshot {
 impl Book {
     /// `end` is the journal's next offset.
     pub(crate) fn snapshot(&self, end: u64) -> PopSnapshot {
-        let (mut ops, mut lines) = (Vec::new(), Vec::new());
+        let mut ops = Vec::new();
+        let mut lines = Vec::new();
         self.iter().for_each(|ledger| ledger.state(Millis(0), &mut ops));
         for op in ops {
             let Op::Open { number, messages } = op else {
@@ -35,7 +36,9 @@ impl Book {
             };
             lines.extend(messages.iter().map(|listed| {
                 let stand = if listed.hidden == Hidden::Acked { "acknowledged" } else { "open" };
-                let (offset, attempts, token) = (listed.offset, listed.attempts, listed.token);
+                let offset = listed.offset;
+                let attempts = listed.attempts;
+                let token = listed.token;
                 format!("ledger {number}: offset {offset} is {stand} after {attempts} attempts, {token:?}")
             }));
         }

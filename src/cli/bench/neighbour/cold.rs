@@ -62,7 +62,8 @@ impl ColdStore {
                 Neighbour::Query => self.query(scene, &backlog)?,
                 _ => consume(scene, &backlog)?,
             };
-            let (read, name) = (reads()? - before, neighbour.name());
+            let read = reads()? - before;
+            let name = neighbour.name();
             ensure!(count > 0, "the neighbour `{name}` received no message in {:.1} s", elapsed.as_secs_f64());
             ensure!(read > 0, "the data was not cold: the broker read nothing from the disk for `{name}`");
             let per_second = |amount: u64| amount as f64 / elapsed.as_secs_f64();
@@ -73,7 +74,8 @@ impl ColdStore {
     fn check_cold(&self, scene: &Scene<'_>, broker: &PrivateBroker) -> Result<()> {
         // Records are longer than their bodies, so this much of the log is backlog for certain.
         let bytes = self.messages * scene.size as u64;
-        let (mut left, mut cached) = (bytes, 0);
+        let mut left = bytes;
+        let mut cached = 0;
         for (path, len) in broker.segments()? {
             let len = len.min(left);
             if len > 0 {

@@ -48,11 +48,13 @@ impl FullSegment {
     /// Has the segment deleted beside the producer.
     pub(super) fn turn(&self, scene: &Scene<'_>, control: Option<&PrivateBroker>) -> Result<Turn> {
         let producer = scene.warm_up(control.unwrap_or(&self.broker))?;
-        let (clock, disk) = (&scene.bench.clock, &scene.ground.env.disk);
+        let clock = &scene.bench.clock;
+        let disk = &scene.ground.env.disk;
         let reads = || files::device_reads(self.broker.process()).context("cannot read the broker's I/O counters");
         scene.beside(&producer, || {
             files::backdate(&self.path, AGE).context("the segment was deleted too early; is the disk nearly full?")?;
-            let (start, before) = (clock.monotonic(), reads()?);
+            let start = clock.monotonic();
+            let before = reads()?;
             let answer = call(
                 clock,
                 &Wire::default(),
@@ -66,7 +68,8 @@ impl FullSegment {
                 wait(POLL)?;
             }
             wait(AFTERMATH.mul_f64(self.bytes as f64 / f64::from(1 << 30)))?;
-            let (seconds, read) = ((clock.monotonic() - start).as_secs_f64(), reads()? - before);
+            let seconds = (clock.monotonic() - start).as_secs_f64();
+            let read = reads()? - before;
             Ok(Done { rate: self.bytes as f64 / 1e6 / seconds, read_bytes_per_second: read as f64 / seconds })
         })
     }

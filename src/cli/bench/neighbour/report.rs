@@ -90,7 +90,8 @@ impl Report {
     }
 
     pub(super) fn print(&self) {
-        let ([p99, control], [rate, control_rate]) = (self.p99_micros.map(span), self.rates());
+        let [p99, control] = self.p99_micros.map(span);
+        let [rate, control_rate] = self.rates();
         say!(
             "{:<8} {:>10} {p99:>10} {control:>10} {:>7.2}  {:<7} {rate:>21} {control_rate:>21} {:>6.0} MB/s",
             self.neighbour.name(),
@@ -102,7 +103,8 @@ impl Report {
     }
 
     pub(super) fn to_table_row(&self) -> TableRow {
-        let ([p99, control], [rate, control_rate]) = (self.p99_micros.map(span), self.rates());
+        let [p99, control] = self.p99_micros.map(span);
+        let [rate, control_rate] = self.rates();
         TableRow {
             workload: format!("p99 beside {}; its rate", self.neighbour.description()),
             result: format!("{p99}; {rate}"),

@@ -37,10 +37,13 @@ impl Grpc {
             let channel = Channel::connect_with(env, address, &id, options.clone()).await;
             channel.with_context(|| format!("cannot connect to {address} by gRPC"))
         };
-        let (producer, consumer) = (connect().await?, connect().await?);
-        let (topic, group) = (Resource::named(&args.common.topic), Resource::named(GROUP));
+        let producer = connect().await?;
+        let consumer = connect().await?;
+        let topic = Resource::named(&args.common.topic);
+        let group = Resource::named(GROUP);
         let all = Some(FilterExpression { kind: filter_type::TAG, expression: "*".to_owned() });
-        let (poll, endpoints) = (Some(Time::of_ms(POLL.as_millis() as i64)), endpoints(address)?);
+        let poll = Some(Time::of_ms(POLL.as_millis() as i64));
+        let endpoints = endpoints(address)?;
 
         let query = QueryRouteRequest { topic: topic.clone(), endpoints: endpoints.clone() };
         let route = consumer.call(&query, RESPONSE_LIMIT).await?;

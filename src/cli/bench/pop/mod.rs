@@ -86,7 +86,8 @@ pub(super) fn run(bench: &Bench, args: &PopArgs) -> Result<()> {
         Some(broker) => (broker.nameserver(), broker.grpc.clone()),
         None => (common.login.resolve()?.nameservers().to_owned(), args.grpc.clone()),
     };
-    let (env, options) = (&ground.env, &target.wire.options);
+    let env = &ground.env;
+    let options = &target.wire.options;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let results = runtime.block_on(async {
         let client = Client::with_options(env, &nameservers, options.clone())?;
@@ -132,7 +133,8 @@ struct Load<'a, P> {
 
 impl<'a, P: Protocol> Load<'a, P> {
     fn new(env: &'a Env, args: &'a PopArgs, protocol: &'a P) -> Self {
-        let (run, window) = (env.rng.next_u64().to_be_bytes(), Semaphore::new(WINDOW));
+        let run = env.rng.next_u64().to_be_bytes();
+        let window = Semaphore::new(WINDOW);
         Load { env, args, protocol, run, window, is_sending: Cell::new(true), measured: RefCell::default() }
     }
 
@@ -151,10 +153,13 @@ impl<'a, P: Protocol> Load<'a, P> {
 
     /// Lets the warm-up pass, counts, and waits for the last messages.
     async fn watch(&self, servers: &BTreeSet<u32>, extent: Extent) -> Result<Measured> {
-        let (clock, own) = (&self.env.clock, BTreeSet::from([std::process::id()]));
+        let clock = &self.env.clock;
+        let own = BTreeSet::from([std::process::id()]);
         self.wait(extent.warmup, || false).await?;
         self.measured.take();
-        let (began, server_cpu, client_cpu) = (clock.monotonic(), cpu_time(servers), cpu_time(&own));
+        let began = clock.monotonic();
+        let server_cpu = cpu_time(servers);
+        let client_cpu = cpu_time(&own);
         self.wait(extent.span, || extent.messages.is_some_and(|max| self.measured.borrow().messages >= max)).await?;
         let used = |before: Option<Duration>, processes| Some(cpu_time(processes)?.saturating_sub(before?));
         let measured = Measured {
@@ -196,7 +201,8 @@ impl<'a, P: Protocol> Load<'a, P> {
             let messages = self.protocol.receive().await?;
             let together = if self.args.batch_ack { self.args.batch.into() } else { 1 };
             try_join_all(messages.chunks(together).map(|messages| self.protocol.ack(messages))).await?;
-            let (now, mut measured) = (self.nanos(), self.measured.borrow_mut());
+            let now = self.nanos();
+            let mut measured = self.measured.borrow_mut();
             for body in messages.iter().map(P::body) {
                 let Some(sent) = body.strip_prefix(&self.run).and_then(|rest| rest.first_chunk()) else { continue };
                 measured.messages += 1;

@@ -72,7 +72,8 @@ impl Log {
 
     /// From now on another thread fsyncs the file. A failure ends the process: a probe that loses bytes is no reference.
     pub(crate) fn keep_synced(&self) -> Result<()> {
-        let (file, runtime) = (Arc::clone(&self.file), tokio::runtime::Builder::new_current_thread().build()?);
+        let file = Arc::clone(&self.file);
+        let runtime = tokio::runtime::Builder::new_current_thread().build()?;
         process::every(SYNC_EVERY, move || {
             if let Err(error) = runtime.block_on(file.sync()) {
                 tell!("error: the probe cannot fsync its log: {error}");
@@ -113,7 +114,9 @@ impl Log {
         let size = BEFORE_BODY + body.len() + 1 + topic.len() + 2 + properties.len();
         debug_assert_eq!(size - body.len() - topic.len() - properties.len(), OVERHEAD_V1);
         if self.position + size > self.mapping.len() {
-            (self.position, self.prepared, self.written) = (0, 0, 0);
+            self.position = 0;
+            self.prepared = 0;
+            self.written = 0;
             self.queues.iter_mut().for_each(Vec::clear);
         }
         let at = self.position;

@@ -202,7 +202,8 @@ impl Probe {
 
     fn pull(&mut self, topic: usize, head: &Head<'_>, out: &mut Vec<u8>) {
         let queue = topic + head.queue.clamp(0, 15) as usize;
-        let (from, max) = (head.offset.max(0) as u64, self.log.len(queue));
+        let from = head.offset.max(0) as u64;
+        let max = self.log.len(queue);
         let next = max.min(from + head.wanted.clamp(1, 32) as u64);
         let code = if next > from { 0 } else { 19 };
         let fields = |out: &mut Vec<u8>| {
@@ -316,7 +317,8 @@ mod tests {
         let log = Log::create(&*env.disk, &directory.path().join("log"), 1 << 16).unwrap();
         let mut probe = Probe { log, clock: env.clock, scratch: Vec::new(), ids: Vec::new() };
         let mut ask = |template: &Template, numbers| {
-            let (mut request, mut out) = (Vec::new(), Vec::new());
+            let mut request = Vec::new();
+            let mut out = Vec::new();
             template.write(&mut request, numbers);
             let frame = frame::next(&request).unwrap().unwrap();
             let head = Head::scan(frame.header);

@@ -155,7 +155,8 @@ pub async fn consume(client: &Client, load: &Arc<Load>) -> Result<PushConsumer, 
     if load.orderly {
         return builder.orderly(|_| async { OrderlyAction::Done }).await;
     }
-    let (load, env) = (Arc::clone(load), client.env().clone());
+    let load = Arc::clone(load);
+    let env = client.env().clone();
     let listener = move |message: Arc<Received>| {
         let fails = load.fails(&env, &message);
         async move {

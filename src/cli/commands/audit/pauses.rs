@@ -23,7 +23,8 @@ pub fn pauses(histories: &[Recorded]) -> Vec<Pause> {
     let mut sends: Vec<(i64, &Event)> = histories.iter().flat_map(sends_of).collect();
     sends.sort_by_key(|(at, _)| *at);
     let Some(&(mut from, _)) = sends.first() else { return Vec::new() };
-    let (mut pauses, mut failed) = (Vec::new(), 0);
+    let mut pauses = Vec::new();
+    let mut failed = 0;
     for (index, &(at, event)) in sends.iter().enumerate() {
         failed += usize::from(matches!(event, Event::Refused(_) | Event::Unknown(_)));
         if matches!(event, Event::Acknowledged(..) | Event::Scheduled(..)) || index + 1 == sends.len() {
@@ -31,7 +32,8 @@ pub fn pauses(histories: &[Recorded]) -> Vec<Pause> {
             if micros >= PAUSE_MIN_US || failed > 0 {
                 pauses.push(Pause { from: from / 1_000, millis: micros / 1_000, failed });
             }
-            (from, failed) = (at, 0);
+            from = at;
+            failed = 0;
         }
     }
     pauses

@@ -70,7 +70,8 @@ pub async fn read_topic(
     recorder: &Recorder,
     limit: Duration,
 ) -> Result<u64> {
-    let (mut queues, mut missing) = (Vec::new(), used.clone());
+    let mut queues = Vec::new();
+    let mut missing = used.clone();
     let known = async || {
         queues = cluster.admin.queues(topic).await.unwrap_or_default();
         missing = used.clone();
@@ -100,7 +101,8 @@ async fn read_queue(cluster: &Cluster, queue: &MessageQueue, recorder: &Recorder
     let unread = || Failure::unreachable(format!("{}/{} cannot be read", queue.broker_name, queue.queue_id));
     let mut range = None;
     let ask = async || {
-        let (min, max) = (cluster.admin.min_offset(queue).await, cluster.admin.max_offset(queue).await);
+        let min = cluster.admin.min_offset(queue).await;
+        let max = cluster.admin.max_offset(queue).await;
         range = min.ok().zip(max.ok());
         range.is_some()
     };
@@ -111,7 +113,8 @@ async fn read_queue(cluster: &Cluster, queue: &MessageQueue, recorder: &Recorder
     }
     let reader = cluster.client.reader().assign(vec![queue.clone()]).consume_from(ConsumeFrom::First).poll_max(1024);
     let mut reader = reader.start().await?;
-    let (mut read, mut next) = (0, min);
+    let mut read = 0;
+    let mut next = min;
     let mut last_came = cluster.env.clock.monotonic();
     while next < max {
         let messages: Vec<Arc<Received>> = reader.poll(POLL).await?;
@@ -121,7 +124,9 @@ async fn read_queue(cluster: &Cluster, queue: &MessageQueue, recorder: &Recorder
         }
         for message in messages.iter().filter(|message| message.offset < max) {
             recorder.found(message);
-            (read, next, last_came) = (read + 1, message.offset + 1, now);
+            read += 1;
+            next = message.offset + 1;
+            last_came = now;
         }
     }
     reader.close().await;

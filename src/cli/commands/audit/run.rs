@@ -84,7 +84,8 @@ pub fn run(args: RunArgs) -> Result<ExitCode> {
 }
 
 async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
-    let (sending, settling) = (Duration::from_secs_f64(args.seconds), Duration::from_secs_f64(args.settle));
+    let sending = Duration::from_secs_f64(args.seconds);
+    let settling = Duration::from_secs_f64(args.settle);
     let env = &cluster.env;
     env.disk.create_dir_all(&args.history).context("cannot create the history directory")?;
     let name = format!("run-{}-{:04x}", std::process::id(), env.rng.next_u64() as u16);

@@ -130,7 +130,9 @@ async fn show_lag(cluster: Cluster, args: WatchedLag, list: ListArgs) -> Result<
     let Lag { queues, per_second, retries_waiting } =
         lag::lag_of(&cluster, &args.of.group, args.of.topic.as_deref()).await?;
     let sum = |of: fn(&QueueLag) -> i64| queues.iter().map(of).sum::<i64>();
-    let (total, in_flight, expired) = (sum(|it| it.lag), sum(|it| it.in_flight), sum(|it| it.expired));
+    let total = sum(|it| it.lag);
+    let in_flight = sum(|it| it.in_flight);
+    let expired = sum(|it| it.expired);
     list.print(lag_table(queues))?;
     if list.is_table() {
         let in_flight = if in_flight > 0 { format!(", {in_flight} in flight") } else { String::new() };

@@ -33,7 +33,8 @@ fn sum(lag: &Lag, of: fn(&QueueLag) -> i64) -> i64 {
 
 /// Messages a second that come and that are consumed; `None` after the first look.
 fn rates(looks: &VecDeque<Look>) -> Option<(f64, f64)> {
-    let (first, last) = (looks.front()?, looks.back()?);
+    let first = looks.front()?;
+    let last = looks.back()?;
     let seconds = last.at.saturating_sub(first.at).as_secs_f64();
     // A reset takes offsets back, and a deleted topic takes its queues along.
     let rate = |from: i64, to: i64| (to - from).max(0) as f64 / seconds;
@@ -60,13 +61,15 @@ record! {
 
 /// Prints a line a second.
 pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs) -> Result<()> {
-    let (args, screen) = (&watched.of, Screen::new());
+    let args = &watched.of;
+    let screen = Screen::new();
     let mut first = Some(lag_of(&cluster, &args.group, args.topic.as_deref()).await?);
     let columns = Listing::from(Vec::<TotalLag>::new());
     let template = list.format.as_deref().map(|text| Template::parse(text, &columns)).transpose()?;
     let clock = &cluster.env.clock;
     let deadline = watched.timeout.map(|timeout| clock.monotonic() + timeout);
-    let (mut looks, mut brokers_seen) = (VecDeque::new(), BTreeSet::new());
+    let mut looks = VecDeque::new();
+    let mut brokers_seen = BTreeSet::new();
     if list.is_table() {
         say!("{:<23}  {:>10}  {:>9}  {:>9}  DONE IN", "TIME", "LAG", "IN/S", "OUT/S");
     }
@@ -83,7 +86,8 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
         if looks.len() > LOOKS {
             looks.pop_front();
         }
-        let (mut total, rates) = (sum(&lag, |it| it.lag), rates(&looks));
+        let mut total = sum(&lag, |it| it.lag);
+        let rates = rates(&looks);
         if total == 0 && args.topic.is_none() {
             total = not_begun(&cluster, args, &lag).await?;
         }

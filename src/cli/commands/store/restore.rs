@@ -83,7 +83,8 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
 }
 
 fn settings(args: &RestoreArgs) -> Result<BrokerSettings> {
-    let (mut settings, mut layers) = (BrokerSettings::default(), Layers::default());
+    let mut settings = BrokerSettings::default();
+    let mut layers = Layers::default();
     // As with `metaq up`.
     "broker-a".clone_into(&mut settings.config.broker_name);
     args.config.as_deref().map_or(Ok(()), |path| layers.file(path))?;

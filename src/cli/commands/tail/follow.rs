@@ -79,7 +79,8 @@ pub async fn consume(
         if args.follow || idle < IDLE {
             continue;
         }
-        let (has_share, positions) = (consumer.has_share().await, consumer.positions());
+        let has_share = consumer.has_share().await;
+        let positions = consumer.positions();
         if has_share && has_all(cluster, &args.read.topic, &positions).await? && consumer.positions() == positions {
             if positions.is_empty() {
                 tell!("note: nothing was read, because all queues are assigned to other members of the group");
@@ -87,7 +88,8 @@ pub async fn consume(
             return Ok(Printed::Fine);
         }
         if positions.len() > queues {
-            (queues, idle_since) = (positions.len(), cluster.env.clock.monotonic());
+            queues = positions.len();
+            idle_since = cluster.env.clock.monotonic();
         } else if !has_share && idle >= SHARE_LIMIT {
             let failure = Failure::unreachable(format!(
                 "the rebalance did not assign this consumer its queues of `{}`",

@@ -133,7 +133,8 @@ impl InitArgs {
 
     fn files(&self, env: &Env) -> Result<Vec<NewFile>, rcgen::Error> {
         let authority = Authority::new(env.clock.now())?;
-        let (inner, secret) = (new_inner_credentials(env), format!("{}\n", new_secret(env)));
+        let inner = new_inner_credentials(env);
+        let secret = format!("{}\n", new_secret(env));
         let mut files = Vec::new();
         let mut add = |folder: &Path, name: &str, content: &str| {
             let is_private = ![AUTHORITY, CERTIFICATE].contains(&name);
@@ -181,7 +182,8 @@ impl InitArgs {
     }
 
     fn print(&self) {
-        let (secret_file, tls_ca) = (self.dir.join(ADMIN_SECRET), self.dir.join(AUTHORITY));
+        let secret_file = self.dir.join(ADMIN_SECRET);
+        let tls_ca = self.dir.join(AUTHORITY);
         let nodes = self.hosts.iter().enumerate().map(|(at, node)| (node, self.start_line(at)));
         if self.json {
             let text = |path: &Path| path.display().to_string();
@@ -216,7 +218,8 @@ impl InitArgs {
 
 /// Runs `metaq secure`.
 pub fn run(commands: SecureCommands) -> Result<ExitCode> {
-    let (SecureCommand::Init(args), env) = (commands.command, real::env());
+    let SecureCommand::Init(args) = commands.command;
+    let env = real::env();
     let controller = ControllerConfig { controller_peers: args.peers(), ..ControllerConfig::default() };
     controller.check().map_err(|reason| Failure::usage(format!("--hosts: {reason}")))?;
     match env.disk.read_dir(&args.dir) {

@@ -84,7 +84,8 @@ impl Secrets {
 
     /// Prints how to connect, and returns the flags for it.
     pub fn announce(&self, settings: &BrokerSettings, nameserver: SocketAddr) -> String {
-        let (security, user) = (&settings.security, settings.access.initial_user().map(|user| user.user));
+        let security = &settings.security;
+        let user = settings.access.initial_user().map(|user| user.user);
         let (context, nameservers, trusted) = match self.folder {
             Some(_) => (init::CONTEXT, settings.config.namesrv_addr.clone(), &security.client_trust_path),
             None => ("local", nameserver.to_string(), &security.server_cert_path),

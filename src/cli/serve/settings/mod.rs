@@ -56,7 +56,8 @@ fn is_only_nameservers(key: &str) -> bool {
 
 /// The settings of `metaq broker`.
 pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
-    let (sets, mut variables) = (Layers::sets(&args.set)?, environment::of_broker()?);
+    let sets = Layers::sets(&args.set)?;
+    let mut variables = environment::of_broker()?;
     let mut layers = Layers::default();
     if let Some(path) = &args.config {
         layers.file(path)?;
@@ -110,7 +111,8 @@ pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
 
 /// The settings of a broker of `metaq up`: `defaults`, what requests saved in its store, the environment, and `--set`.
 pub fn member(defaults: BrokerConfig, data: &Path, sets: &[String], has_peers: bool) -> Result<BrokerSettings> {
-    let (sets, mut variables) = (Layers::sets(sets)?, environment::of_broker()?);
+    let sets = Layers::sets(sets)?;
+    let mut variables = environment::of_broker()?;
     for (key, flag) in [(STORE, "--data"), ("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
         if variables.last(key).is_some() {
             tell!("warning: `up` takes `{key}` from {flag}, not from the environment");
@@ -219,7 +221,8 @@ fn given(mut layers: Layers, peers: Option<&str>, sets: &[String]) -> Result<Lay
 pub fn nameserver_in(data: &Path, peers: Option<&str>, sets: &[String]) -> Result<OfNameServer> {
     let mut sets = given(environment::of_nameserver()?, peers, sets)?;
     sets.retain(|key| ControllerConfig::has(key) || is_only_nameservers(key));
-    let (mut all, mut layers) = (OfNameServer::default(), Layers::default());
+    let mut all = OfNameServer::default();
+    let mut layers = Layers::default();
     layers
         .saved(&data.join(sets.last("configStorePath").map_or(all.settings.config_store_path.as_path(), Path::new)))?;
     layers.overrides(&Overrides::of_nameserver(&real::env().disk, data))?;

@@ -25,7 +25,8 @@ impl Template {
     /// # Errors
     /// A usage error for a brace that is not closed, and for a name that is no column.
     pub fn parse(text: &str, listing: &Listing) -> Result<Template> {
-        let (mut pieces, mut plain) = (Vec::new(), String::new());
+        let mut pieces = Vec::new();
+        let mut plain = String::new();
         let mut rest = text.chars();
         while let Some(next) = rest.next() {
             match next {

@@ -37,7 +37,9 @@ fn set_record_lock(file: &File, kind: libc::c_short) -> io::Result<()> {
         // `request`.
         checked(unsafe {
             let mut request: libc::flock = std::mem::zeroed();
-            (request.l_type, request.l_whence, request.l_len) = (kind, libc::SEEK_SET as libc::c_short, 1);
+            request.l_type = kind;
+            request.l_whence = libc::SEEK_SET as libc::c_short;
+            request.l_len = 1;
             libc::fcntl(file.as_raw_fd(), command, &request)
         })
     };

@@ -38,7 +38,8 @@ fn candidates() -> Vec<Candidate> {
     if unsafe { libc::getifaddrs(&mut first) } != 0 {
         return Vec::new();
     }
-    let (mut found, mut next) = (Vec::new(), first);
+    let mut found = Vec::new();
+    let mut next = first;
     // SAFETY: each pointer of the list is null or leads to an entry that lives until the list is freed.
     while let Some(entry) = unsafe { next.as_ref() } {
         next = entry.ifa_next;

@@ -72,7 +72,9 @@ impl Poller {
     /// Fills `events` and returns their number.
     fn take_events(&mut self, limit: Option<&libc::timespec>) -> io::Result<usize> {
         let limit = limit.map_or(std::ptr::null(), std::ptr::from_ref);
-        let (epoll, events, max) = (self.epoll.as_raw_fd(), self.events.as_mut_ptr(), EVENTS as libc::c_int);
+        let epoll = self.epoll.as_raw_fd();
+        let events = self.events.as_mut_ptr();
+        let max = EVENTS as libc::c_int;
         let no_mask = std::ptr::null::<libc::sigset_t>();
         if self.has_pwait2 {
             // SAFETY: `events` has room for EVENTS events and `limit` is null or points to a timespec; both outlive the

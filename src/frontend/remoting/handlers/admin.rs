@@ -102,7 +102,8 @@ pub async fn group_config(call: &Call) -> Result<Response, Refused> {
 pub async fn group_forbidden(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = UpdateAndGetGroupForbidden::decode(&ext)?;
-    let (group, topic) = (header.group.into_owned(), header.topic.into_owned());
+    let group = header.group.into_owned();
+    let topic = header.topic.into_owned();
     let readable =
         changes::set_readable(&call.backend.node, &call.backend.tables, (&group, &topic), header.readable).await?;
     Ok(json(&GroupForbidden { group, readable, topic }))
@@ -111,13 +112,15 @@ pub async fn group_forbidden(call: &Call) -> Result<Response, Refused> {
 /// 25. Saved before it is answered, and a new address is in the routes by then.
 pub async fn update_config(call: &Call) -> Result<Response, Refused> {
     let text = String::from_utf8_lossy(&call.command.body).into_owned();
-    let (node, tables) = (&call.backend.node, &call.backend.tables);
+    let node = &call.backend.node;
+    let tables = &call.backend.tables;
     let old_address = node.route_address();
     match tables.flusher.update_settings(text).await? {
         Ok(update) => {
             tracing::info!(now = ?update.now, at_next_start = ?update.at_next_start, "settings were changed by request");
             changes::confirm_drain(node, &call.backend.replication, &update).await?;
-            let (address, mut remarks) = (node.route_address(), vec![update.to_string()]);
+            let address = node.route_address();
+            let mut remarks = vec![update.to_string()];
             if address != old_address {
                 // A NameServer that misses it is told again.
                 let _ = tables.apply(vec![Effect::Register]).await;

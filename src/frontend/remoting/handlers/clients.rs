@@ -50,7 +50,8 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
 pub async fn unregister(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = UnregisterClient::decode(&ext)?;
-    let (producer, consumer) = (header.producer_group.unwrap_or_default(), header.consumer_group.unwrap_or_default());
+    let producer = header.producer_group.unwrap_or_default();
+    let consumer = header.consumer_group.unwrap_or_default();
     if let Some(holder) = named_holder(call) {
         pop::holder_gone(call.backend.popper(), holder);
     }

@@ -7,8 +7,10 @@ use crate::proto::remoting::Response;
 
 /// 1007, with failover
 pub fn list(call: &Call) -> Response {
-    let (node, backend) = (&call.backend.node, &call.backend);
-    let (settings, epochs) = (node.settings(), backend.replication.ha.epochs());
+    let node = &call.backend.node;
+    let backend = &call.backend;
+    let settings = node.settings();
+    let epochs = backend.replication.ha.epochs();
     // RocketMQ gives the last epoch the largest end.
     let ends = epochs.list().iter().skip(1).map(|next| next.start.0).chain([i64::MAX as u64]);
     let entries = epochs.list().iter().zip(ends);

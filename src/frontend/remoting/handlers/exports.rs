@@ -19,7 +19,8 @@ pub fn topics(call: &Call) -> Result<Response, Refused> {
 
 /// 43
 pub fn consumer_offsets(call: &Call) -> Result<Response, Refused> {
-    let (mut offsets, wall) = (call.backend.tables.offsets(), call.backend.node.wall());
+    let mut offsets = call.backend.tables.offsets();
+    let wall = call.backend.node.wall();
     match asked(call)? {
         None => Ok(body(&offsets.snapshot(wall))),
         Some((after, bytes)) => Ok(page(offsets.page(after.as_deref(), bytes, wall))),

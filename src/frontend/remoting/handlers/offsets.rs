@@ -28,7 +28,8 @@ pub fn update(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = UpdateConsumerOffset::decode(&ext)?;
     let Backend { node, log, tables, .. } = &*call.backend;
-    let (group, topic) = (&*header.consumer_group, &*header.topic);
+    let group = &*header.consumer_group;
+    let topic = &*header.topic;
     let (Some(queue_id), Some(offset)) = (header.queue_id, header.commit_offset) else {
         return Err(offsets::incomplete_commit(tables, group, topic).into());
     };
@@ -60,7 +61,8 @@ pub async fn search(call: &Call) -> Result<Response, Refused> {
         BoundaryType::Lower => Boundary::Lower,
         BoundaryType::Upper => Boundary::Upper,
     };
-    let (log, time) = (&call.backend.log, Millis(header.timestamp));
+    let log = &call.backend.log;
+    let time = Millis(header.timestamp);
     Ok(offset(offsets::at_time(log, &call.lane, &header.topic, header.queue_id, time, boundary).await?))
 }
 

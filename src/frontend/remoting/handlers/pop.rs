@@ -92,7 +92,8 @@ async fn while_permitted<T>(call: &Call, poll: impl Future<Output = Result<T, Br
 }
 
 fn fields(delivery: &Delivery) -> PopResponse<'static> {
-    let (mut starts, mut all) = (String::new(), String::new());
+    let mut starts = String::new();
+    let mut all = String::new();
     for batch in &delivery.batches {
         let queue = format!("{}{} {} ", if all.is_empty() { "" } else { ";" }, batch.origin as u8, batch.queue_id);
         let _ = write!(starts, "{queue}{}", batch.offsets[0]);
@@ -150,7 +151,8 @@ pub(super) async fn change(call: &Call) -> Result<Response, Refused> {
     let header = AckMessage::decode(&call.ext()?)?;
     let hidden_ms = header.invisible_time.ok_or_else(|| "the field invisibleTime is missing".to_owned())?;
     let handle = handle(call, &header)?;
-    let (popper, group) = (call.backend.popper(), &*header.consumer_group);
+    let popper = call.backend.popper();
+    let group = &*header.consumer_group;
     let (validity, invisible_time) = if let Some(holder) = named_holder(call) {
         let validity = pop::renew(popper, group, &handle, holder, call.command.ext(ATTEMPT_ID))?;
         if validity == Validity::Stale {
@@ -186,7 +188,8 @@ fn handle(
     call: &Call,
     AckMessage { topic, queue_id, extra_info, offset, .. }: &AckMessage<'_>,
 ) -> Result<Handle, Refused> {
-    let (log, queue_id) = (&call.backend.log, *queue_id);
+    let log = &call.backend.log;
+    let queue_id = *queue_id;
     if !call.backend.node.role.takes_writes() {
         return Err(BrokerError::PopOnSlave.into());
     }

@@ -25,7 +25,8 @@ fn rows<T: serde::Serialize>(
 ) -> Result<Response, Refused> {
     let (after, bytes) = asked(call)?.unwrap_or((None, usize::MAX));
     let rest = &names[names.partition_point(|name| Some(&**name) <= after.as_deref())..];
-    let (mut rows, mut is_partial) = (Vec::new(), false);
+    let mut rows = Vec::new();
+    let mut is_partial = false;
     for (at, name) in rest.iter().enumerate() {
         match row(name)? {
             Some(row) => rows.push(row),
@@ -49,7 +50,8 @@ pub fn group_summaries(call: &Call) -> Result<Response, Refused> {
 /// 70034
 pub fn group_report(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
-    let (header, reporter) = (GetGroupReport::decode(&ext)?, call.backend.group_reporter());
+    let header = GetGroupReport::decode(&ext)?;
+    let reporter = call.backend.group_reporter();
     if header.settings_only == Some(true) {
         return Ok(json(&reporter.settings(&header.group)));
     }
@@ -62,13 +64,15 @@ pub fn group_report(call: &Call) -> Result<Response, Refused> {
 
 /// 70035
 pub fn topic_reports(call: &Call) -> Result<Response, Refused> {
-    let (ext, backend) = (call.ext()?, &call.backend);
+    let ext = call.ext()?;
+    let backend = &call.backend;
     let GetTopicReports { topic: only, with_figures } = GetTopicReports::decode(&ext)?;
     let names: Vec<Arc<str>> = match &only {
         Some(topic) => vec![(**topic).into()],
         None => backend.tables.topics().iter().map(|topic| Arc::clone(topic.name())).collect(),
     };
-    let (uses, lists_all) = (Actions::WATCH | Actions::PUB, may(call, &Need::every(Kind::Topic, Actions::LIST)));
+    let uses = Actions::WATCH | Actions::PUB;
+    let lists_all = may(call, &Need::every(Kind::Topic, Actions::LIST));
     rows(call, &names, |name| {
         let has_figures = may(call, &Need::topic(name, uses));
         let is_listed = has_figures || lists_all || may(call, &Need::topic(name, Actions::CREATE | Actions::UPDATE));

@@ -50,7 +50,8 @@ pub async fn reset(call: &Call) -> Result<Response, Refused> {
 pub async fn clone_offsets(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = CloneGroupOffset::decode(&ext)?;
-    let (source, destination) = (&*header.src_group, &*header.dest_group);
+    let source = &*header.src_group;
+    let destination = &*header.dest_group;
     let request = CloneGroup { source, destination, topic: header.topic.as_deref(), offline: header.offline };
     let Backend { node, log, tables, long_polls, .. } = &*call.backend;
     resets::clone_group(node, log, tables, long_polls, request).await?;
@@ -59,10 +60,12 @@ pub async fn clone_offsets(call: &Call) -> Result<Response, Refused> {
 
 /// Tells the members to move, as brokers before 5.2 do.
 fn tell_members(backend: &Backend, header: &ResetOffset<'_>, body: &ResetOffsetBody) -> Result<(), BrokerError> {
-    let (group, name) = (&*header.group, &*header.topic);
+    let group = &*header.group;
+    let name = &*header.topic;
     let members = members(backend, group, None);
     if members.is_empty() {
-        let (group, topic) = (group.to_owned(), name.to_owned());
+        let group = group.to_owned();
+        let topic = name.to_owned();
         return Err(BrokerError::ResetNotOnline { group, topic, timestamp: header.timestamp });
     }
     let command =

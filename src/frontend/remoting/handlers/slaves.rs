@@ -29,7 +29,8 @@ use crate::store::parked;
 /// 70001. Answered when something has changed that the slave does not have.
 pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
     let question = MetadataMarks::decode(&call.ext()?)?;
-    let (seen, seen_group) = (marks(&question), from_slice::<ReplicaGroup>(&call.command.body).ok());
+    let seen = marks(&question);
+    let seen_group = from_slice::<ReplicaGroup>(&call.command.body).ok();
     let backend = &call.backend;
     if backend.node.role.takes_writes() {
         remember_slave(backend, question.broker_id.max(0) as u64).await;
@@ -43,7 +44,8 @@ pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
         if backend.node.role.is_slave() {
             return Err(BrokerError::NotAMaster.into());
         }
-        let (now, waited_ms) = (backend.tables.marks(), backend.node.now().since(asked) as i64);
+        let now = backend.tables.marks();
+        let waited_ms = backend.node.now().since(asked) as i64;
         let group = backend.replication.group.get();
         let regrouped = seen_group.as_ref().is_some_and(|seen| *seen != group);
         if regrouped || tells_now(now.since(Some(&seen)), waited_ms) || call.connection.is_closed() {
@@ -60,10 +62,11 @@ pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
 
 /// Brings a master's group up to date; its other slaves hear of a new one at once.
 async fn remember_slave(backend: &Backend, id: u64) {
-    let (nodes_needed, state_version) =
-        (backend.replication.ha.quorum().needed(), backend.tables.topics().version().state_version);
+    let nodes_needed = backend.replication.ha.quorum().needed();
+    let state_version = backend.tables.topics().version().state_version;
     let change = |group: &mut ReplicaGroup| {
-        (group.nodes_needed, group.state_version) = (nodes_needed, state_version);
+        group.nodes_needed = nodes_needed;
+        group.state_version = state_version;
         group.add(id);
     };
     backend.replication.change_group(change).await;
@@ -90,8 +93,8 @@ pub async fn deleted_topics(call: &Call) -> Result<Response, Refused> {
     if backend.node.role.is_slave() {
         return Err(BrokerError::NotAMaster.into());
     }
-    let (deleted, epoch) =
-        (backend.log.store.deletions().await, backend.replication.ha.epochs().last().map(|epoch| epoch.number));
+    let deleted = backend.log.store.deletions().await;
+    let epoch = backend.replication.ha.epochs().last().map(|epoch| epoch.number);
     let deleted = deleted.into_iter().map(|(topic, end)| (topic.to_string(), end.0)).collect();
     Ok(Response::success().with_body(to_vec(&DeletedTopics { deleted, epoch })))
 }

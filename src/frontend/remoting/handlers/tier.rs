@@ -16,7 +16,8 @@ pub fn status(call: &Call) -> Response {
 
 /// 70038
 pub fn order(call: &Call) -> Result<Response, Refused> {
-    let (backend, order) = (&call.backend, from_slice(&call.command.body)?);
+    let backend = &call.backend;
+    let order = from_slice(&call.command.body)?;
     let tier = backend.log.tier.get().ok_or_else(|| "this broker has no tieredStoreUrl".to_owned())?;
     if !backend.node.role.takes_writes() {
         return Err(BrokerError::NotAMaster.into());
@@ -35,7 +36,9 @@ pub fn order(call: &Call) -> Result<Response, Refused> {
             backend.tier.wake();
         }
         TierOrder::Check { is_deep, deletes_orphans } => {
-            let (parts, tier, actor) = (backend.tier_parts(), Arc::clone(tier), backend.tier.clone());
+            let parts = backend.tier_parts();
+            let tier = Arc::clone(tier);
+            let actor = backend.tier.clone();
             Check { parts, tier, actor, is_deep, deletes_orphans }.start().map_err(str::to_owned)?;
         }
     }

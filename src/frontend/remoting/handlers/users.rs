@@ -130,8 +130,8 @@ fn policy_change(call: &Call, code: i32) -> Result<(String, Change), Refused> {
         subject_user(subject.unwrap_or_default()).map(str::to_owned).map_err(ChangeError::Invalid)
     };
     if code == request::AUTH_DELETE_ACL {
-        let (name, resource) =
-            (user(header.subject.as_deref())?, header.resource.map(|resource| resource.into_owned()));
+        let name = user(header.subject.as_deref())?;
+        let resource = header.resource.map(|resource| resource.into_owned());
         let policy = PolicyType::parse(header.policy_type.as_deref()).map_err(ChangeError::Invalid)?;
         let what = shown(&format!("User:{name}: {}", resource.as_deref().unwrap_or("all entries")));
         return Ok((what, Box::new(move |table| table.delete_entries(&name, policy, resource.as_deref()))));
@@ -153,8 +153,8 @@ fn policy_change(call: &Call, code: i32) -> Result<(String, Change), Refused> {
 /// Apache's tools send a change to every broker. The master checks the caller's signature and rights again.
 async fn forward(call: &Call, master: &str) -> Result<Response, Refused> {
     let env = &call.backend.node.env;
-    let (until, failed) =
-        (env.clock.monotonic() + FORWARD_LIMIT, |why: String| format!("cannot reach the master {master}: {why}"));
+    let until = env.clock.monotonic() + FORWARD_LIMIT;
+    let failed = |why: String| format!("cannot reach the master {master}: {why}");
     let connection =
         connect(env, master, Arc::new(NoRequests), FORWARD_LIMIT).await.map_err(|error| failed(error.to_string()))?;
     let command = match call.ticket.as_ref().filter(|ticket| ticket.caller.name().is_some()) {
@@ -173,8 +173,10 @@ fn users_in_force(call: &Call) -> Arc<Table> {
 
 /// 3004. As with all four reads, a success without a body means that there is none.
 pub fn user(call: &Call) -> Result<Response, Refused> {
-    let (access, ext) = (&call.backend.node.access, call.ext()?);
-    let (name, rules) = (UserRequest::decode(&ext)?.username.unwrap_or_default(), access.snapshot().rules);
+    let access = &call.backend.node.access;
+    let ext = call.ext()?;
+    let name = UserRequest::decode(&ext)?.username.unwrap_or_default();
+    let rules = access.snapshot().rules;
     let Some(user) = rules.table.users.get(&*name) else { return Ok(Response::success()) };
     // Apache's proxy checks its clients' signatures itself.
     let signed = Signed::of(&ext, &call.command.body, call.command.version);
@@ -213,8 +215,9 @@ pub fn acl(call: &Call) -> Result<Response, Refused> {
 pub fn list_acls(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let ListAcls { subject_filter, resource_filter } = ListAcls::decode(&ext)?;
-    let (subject, resource, table) =
-        (subject_filter.unwrap_or_default(), resource_filter.unwrap_or_default(), users_in_force(call));
+    let subject = subject_filter.unwrap_or_default();
+    let resource = resource_filter.unwrap_or_default();
+    let table = users_in_force(call);
     let users = table.users.values().filter(|user| format!("User:{}", user.name).contains(&*subject));
     Ok(list(users.filter_map(|user| user.acl(&resource)).collect()))
 }
@@ -229,8 +232,10 @@ fn list<T: serde::Serialize>(items: Vec<T>) -> Response {
 
 /// 70013. It needs the inner credentials, whatever the settings and the caller's rights say.
 pub async fn wait_change(call: &Call) -> Result<Response, Refused> {
-    let (node, ext) = (&call.backend.node, call.ext()?);
-    let (access, header) = (&node.access, WaitAccessChange::decode(&ext)?);
+    let node = &call.backend.node;
+    let ext = call.ext()?;
+    let access = &node.access;
+    let header = WaitAccessChange::decode(&ext)?;
     let mut hold = node.env.clock.sleep(Duration::from_millis(HOLD_MS as u64));
     loop {
         let seen = access.snapshot();
@@ -256,7 +261,8 @@ pub async fn wait_change(call: &Call) -> Result<Response, Refused> {
                 node.env.clock.sleep(Duration::from_millis(500)).await;
             }
         };
-        let (changed, closed) = (pin!(access.changed(&seen)), pin!(closed));
+        let changed = pin!(access.changed(&seen));
+        let closed = pin!(closed);
         if matches!(select(changed, select(&mut hold, closed)).await, Either::Right(_)) {
             return Ok(Response::success());
         }

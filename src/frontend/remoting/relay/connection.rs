@@ -140,7 +140,8 @@ impl MemberConnection {
         output: &mut Output,
     ) -> Result<(), String> {
         self.look(member, output);
-        let (kind, is_direct) = (Kind::of(head.code), self.is_direct());
+        let kind = Kind::of(head.code);
+        let is_direct = self.is_direct();
         match head.code {
             own_request::RELAY_OPEN => {
                 let response = self.accept_relay(member, head, frame).err().unwrap_or_else(Response::success);
@@ -198,14 +199,17 @@ impl MemberConnection {
         let client = head.ext.str(CLIENT_ADDRESS).and_then(|address| address.parse().ok());
         self.peer = client.ok_or_else(|| refused("the field clientAddr must be IP:PORT"))?;
         self.introduction.adopt(frame.body, member.now());
-        (self.origin, self.is_unknown_here, self.has_needed_master) = (Origin::Relay, true, true);
+        self.origin = Origin::Relay;
+        self.is_unknown_here = true;
+        self.has_needed_master = true;
         member.relays.fetch_add(1, Ordering::Relaxed);
         Ok(())
     }
 
     /// Takes a request that is not served here now.
     fn divert(&mut self, member: &MemberService, head: &Head<'_>, frame: &RawFrame<'_>, out: &mut Vec<u8>) {
-        let (reply, now) = (ReplyTo::new(head, frame), member.now());
+        let reply = ReplyTo::new(head, frame);
+        let now = member.now();
         self.has_needed_master = true;
         if self.origin == Origin::RelayThatLeaves {
             self.return_held(out);
@@ -272,7 +276,8 @@ impl MemberConnection {
 
     /// Takes the next steps towards whoever is the master.
     fn advance(&mut self, member: &MemberService, cx: &mut Context<'_>, output: &mut Output) -> bool {
-        let (now, held_before) = (member.now(), self.held.len());
+        let now = member.now();
+        let held_before = self.held.len();
         let mut progress = std::mem::take(&mut self.is_being_introduced);
         if self.is_from_relay() && self.course != Course::Serve && self.handle.is_closed() {
             self.origin = Origin::RelayThatLeaves;
@@ -287,7 +292,8 @@ impl MemberConnection {
         } else if self.course == Course::Serve && self.upstream.is_closed() {
             self.serve_held(cx, output);
         }
-        let (opens_from, is_told_to_leave) = (self.open_link(member, now), self.is_told_to_leave(member));
+        let opens_from = self.open_link(member, now);
+        let is_told_to_leave = self.is_told_to_leave(member);
         if let Some(link) = self.upstream.usable() {
             while let Some(request) = self.held.pop() {
                 requests_in(&request.frame).for_each(|(_, frame)| link.send(&frame, request.owed, now));

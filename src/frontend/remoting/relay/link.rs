@@ -88,16 +88,31 @@ impl Link {
     }
 
     fn over(stream: Box<dyn Stream>) -> Link {
-        let (unwritten, partial, sent, calls, returned, heard) = Default::default();
-        let (written, awaited, is_returning, leaves_by) = (0, 0, false, None);
-        Link { stream, unwritten, written, partial, sent, awaited, calls, is_returning, returned, heard, leaves_by }
+        let written = 0;
+        let awaited = 0;
+        let is_returning = false;
+        let leaves_by = None;
+        Link {
+            stream,
+            unwritten: Default::default(),
+            written,
+            partial: Default::default(),
+            sent: Default::default(),
+            awaited,
+            calls: Default::default(),
+            is_returning,
+            returned: Default::default(),
+            heard: Default::default(),
+            leaves_by,
+        }
     }
 
     fn poll_first(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<Command>> {
         self.write(cx)?;
         loop {
             if let Some(frame) = frame::next(&self.partial).map_err(io::Error::other)? {
-                let (command, len) = (Command::decode(&frame).map_err(io::Error::other), frame.len);
+                let command = Command::decode(&frame).map_err(io::Error::other);
+                let len = frame.len;
                 self.partial.drain(..len);
                 return Poll::Ready(command);
             }
@@ -181,7 +196,8 @@ impl Link {
         if out.len() >= OUTPUT_BYTES_MAX || self.partial.is_empty() && responses.poll_full(cx) {
             self.heard = now;
         } else if self.read(cx)? {
-            (progress, self.heard) = (true, now);
+            progress = true;
+            self.heard = now;
             self.pass_on(now, client, out)?;
         }
         responses.set(frame::announced_len(&self.partial).ok().flatten().unwrap_or(0));
@@ -224,7 +240,8 @@ impl Link {
 
     /// Handles the complete frames that were read.
     fn pass_on(&mut self, now: Duration, client: &ConnectionHandle, out: &mut Vec<u8>) -> io::Result<bool> {
-        let (bytes, mut used) = (std::mem::take(&mut self.partial), 0);
+        let bytes = std::mem::take(&mut self.partial);
+        let mut used = 0;
         while let Some(frame) = frame::next(&bytes[used..]).map_err(io::Error::other)? {
             used += frame.len;
             let head = Head::parse(frame.serialization, frame.header).map_err(io::Error::other)?;
@@ -249,7 +266,9 @@ impl Link {
 
     /// Passes a request of the master to the client. If that fails, the master times out.
     fn ask(&mut self, client: &ConnectionHandle, command: Command, serialization: Serialization, now: Duration) {
-        let (opaque, is_oneway, request) = (command.opaque, command.is_oneway(), net::Request::forwarded(command));
+        let opaque = command.opaque;
+        let is_oneway = command.is_oneway();
+        let request = net::Request::forwarded(command);
         if is_oneway {
             let _ = client.send_one_way(request);
         } else if self.calls.len() < CALLS_MAX && !self.is_leaving() {

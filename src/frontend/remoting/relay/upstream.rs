@@ -35,7 +35,8 @@ pub(super) struct Upstream {
 impl Upstream {
     /// `responses` is its part of the memory for unwritten responses.
     pub(super) fn new(responses: Charge) -> Upstream {
-        let (pause, opens_from) = (PAUSE_MIN, Duration::ZERO);
+        let pause = PAUSE_MIN;
+        let opens_from = Duration::ZERO;
         Upstream { state: State::Closed, master: None, pause, opens_from, failure: None, responses }
     }
 
@@ -63,7 +64,10 @@ impl Upstream {
         if matches!(course, Course::Relay(master) if Some(master) == self.master.as_ref()) {
             return;
         }
-        (self.master, self.failure, self.pause, self.opens_from) = (None, None, PAUSE_MIN, Duration::ZERO);
+        self.master = None;
+        self.failure = None;
+        self.pause = PAUSE_MIN;
+        self.opens_from = Duration::ZERO;
         match &mut self.state {
             State::Open(link) => link.leave(now),
             State::Closed | State::Opening(_) => self.state = State::Closed,
@@ -76,7 +80,8 @@ impl Upstream {
     }
 
     pub(super) fn open(&mut self, master: &Master, opening: BoxFuture<'static, io::Result<Link>>) {
-        (self.master, self.state) = (Some(master.clone()), State::Opening(opening));
+        self.master = Some(master.clone());
+        self.state = State::Opening(opening);
     }
 
     /// Whether anything happened. The error is why a link could not be opened.

@@ -71,7 +71,9 @@ impl<'a> Parser<'a> {
             return Ok(first);
         }
         let first = self.condition(first)?;
-        let (start, mut depth, mut nodes) = (first.start, first.depth, vec![first.node]);
+        let start = first.start;
+        let mut depth = first.depth;
+        let mut nodes = vec![first.node];
         while self.accept_word(word)? {
             let next = link(self)?;
             let next = self.condition(next)?;

@@ -48,7 +48,8 @@ async fn mm_10_a_query_by_tag_is_refused_by_name() {
 #[tokio::test]
 async fn op_10_store_check_asks_for_the_delay_levels_and_reads_broker_conf() {
     let [root, log] = [(); 2].map(|()| TempDir::new().unwrap());
-    let (root, log) = (root.path(), log.path());
+    let root = root.path();
+    let log = log.path();
     let settings = format!("messageDelayLevel=1h 2h\nstorePathCommitLog={}\n", log.display());
     let (broker, client) = start(root, &settings).await;
     client.send("Orders", "later", &[("DELAY", "2")]).await;

@@ -48,7 +48,8 @@ async fn opn_1_a_folder_that_is_shared_by_a_link_is_locked() {
 
 #[tokio::test]
 async fn opn_1_a_second_nameserver_on_one_folder_does_not_start() {
-    let (env, data) = (real::env(), TempDir::new().unwrap());
+    let env = real::env();
+    let data = TempDir::new().unwrap();
     let start = || NameServerHandle::start(&env, NameServerSettings::default(), any_port(), data.path());
     let first = start().await.unwrap();
     let error = start().await.err().expect("a refusal").to_string();
@@ -59,7 +60,8 @@ async fn opn_1_a_second_nameserver_on_one_folder_does_not_start() {
 
 #[tokio::test]
 async fn mm_18_the_lock_holds_within_one_process() {
-    let (env, data) = (real::env(), TempDir::new().unwrap());
+    let env = real::env();
+    let data = TempDir::new().unwrap();
     let first = Embedded::start(&env, data.path(), "").await.unwrap();
     assert!(Embedded::start(&env, data.path(), "").await.is_err());
     let second = BrokerHandle::start_with(&env, config(data.path(), ""), any_port()).await;
@@ -78,7 +80,8 @@ async fn mm_18_the_lock_conflicts_with_the_one_of_apaches_broker() {
     // SAFETY: an all-zero `flock` is valid, the descriptor is open, and the kernel only reads the request.
     let lock_as_java = || unsafe {
         let mut request: libc::flock = std::mem::zeroed();
-        (request.l_type, request.l_len) = (libc::F_WRLCK as libc::c_short, 1);
+        request.l_type = libc::F_WRLCK as libc::c_short;
+        request.l_len = 1;
         libc::fcntl(file.as_raw_fd(), libc::F_SETLK, &request) == 0
     };
     let (broker, _) = start(root.path(), "").await;

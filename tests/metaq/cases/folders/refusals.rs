@@ -31,7 +31,8 @@ fn copy_of(root: &TempDir) -> TempDir {
 #[tokio::test]
 async fn opn_2_a_folder_without_its_log_is_refused_and_opens_with_it() {
     for root in [apaches().await, filled().await] {
-        let (log, away) = (root.path().join("commitlog"), root.path().join("away"));
+        let log = root.path().join("commitlog");
+        let away = root.path().join("away");
         fs::rename(&log, &away).unwrap();
         assert!(refusal(root.path(), "").await.contains("holds no commit log segment"));
         // A mount point without its disk.

@@ -83,7 +83,9 @@ impl File for CopyOnWrite<dyn File> {
 /// A write through the mapping would succeed here, and be a SIGBUS on btrfs.
 #[tokio::test]
 async fn mm_7_a_full_copy_on_write_disk_refuses_sends() {
-    let (mut env, root, is_full) = (real::env(), TempDir::new().unwrap(), Arc::new(AtomicBool::new(false)));
+    let mut env = real::env();
+    let root = TempDir::new().unwrap();
+    let is_full = Arc::new(AtomicBool::new(false));
     env.disk = Arc::new(CopyOnWrite { is_full: Arc::clone(&is_full), inner: env.disk });
     let broker = BrokerHandle::start_with(&env, config(root.path(), ""), any_port()).await.unwrap();
     let client = Client::connect(broker.address()).await;
@@ -129,7 +131,8 @@ fn mm_15_the_bench_polls_without_epoll_pwait2() {
     for error in [libc::ENOSYS, libc::EPERM] {
         let thread = std::thread::spawn(move || {
             refuse_epoll_pwait2(error);
-            let (mut poller, mut tokens) = (Poller::new().unwrap(), vec![1]);
+            let mut poller = Poller::new().unwrap();
+            let mut tokens = vec![1];
             let acceptor = Acceptor::listen(any_port()).unwrap();
             poller.watch_acceptor(&acceptor, 7).unwrap();
             poller.wait(Some(Duration::from_micros(200)), &mut tokens).unwrap();

@@ -45,7 +45,8 @@ async fn op_15_commands_escape_clients_text_and_a_hint_can_be_pasted() {
 async fn op_15_each_event_is_one_bounded_line_of_the_log() {
     let cluster = Server::start_nameserver(&[]);
     let broker = cluster.start_broker("a", &[]);
-    let (first, second) = (broker.client().await, broker.client().await);
+    let first = broker.client().await;
+    let second = broker.client().await;
     first.get(heartbeat(HOSTILE, "cg", "Orders", ("*", 1))).await;
     let topic = |n| SubscriptionData { topic: format!("Topic{n}"), sub_string: "*".into(), ..Default::default() };
     let subscription_data_set = (0..2000).map(topic).collect();

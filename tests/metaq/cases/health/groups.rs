@@ -56,9 +56,10 @@ async fn op_14_journaled_groups_reach_the_slave_and_survive_a_kill_of_both() {
     let cluster = Server::start_nameserver(&[]);
     let as_master = ["brokerName=broker-a", NO_TICKS];
     let as_slave = ["brokerName=broker-a", NO_TICKS, "brokerId=1", "brokerRole=SLAVE"];
-    let (master, slave) =
-        (cluster.start_broker("master", &set_flags(&as_master)), cluster.start_broker("slave", &set_flags(&as_slave)));
-    let (client, copy) = (master.client().await, slave.client().await);
+    let master = cluster.start_broker("master", &set_flags(&as_master));
+    let slave = cluster.start_broker("slave", &set_flags(&as_slave));
+    let client = master.client().await;
+    let copy = slave.client().await;
     let copied = async || {
         let expected = groups(&client).await;
         eventually(async || groups(&copy).await == expected).await;
@@ -90,7 +91,8 @@ async fn op_14_joins_are_told_together_and_the_last_one_reaches_everybody() {
     const MEMBERS: usize = 150;
     let broker = Broker::start("").await;
     let told = |member: &Client| member.asked(request::NOTIFY_CONSUMER_IDS_CHANGED).len();
-    let (mut members, mut before_last) = (Vec::new(), Vec::new());
+    let mut members = Vec::new();
+    let mut before_last = Vec::new();
     let begun = broker.env.clock.monotonic();
     for n in 0..MEMBERS {
         before_last = members.iter().map(told).collect();

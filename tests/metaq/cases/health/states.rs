@@ -27,9 +27,11 @@ async fn refusal(client: &Client) -> String {
 
 #[tokio::test]
 async fn opn_18_a_log_without_a_next_segment_fails_with_the_producers_reason_until_it_has_one() {
-    let (cluster, (env, faults)) = (Server::start_nameserver(&[]), failing_world());
+    let cluster = Server::start_nameserver(&[]);
+    let (env, faults) = failing_world();
     let broker = start_broker_in(&env, &cluster, "mappedFileSizeCommitLog=8192\n").await;
-    let (address, client) = (broker.address().to_string(), broker.client().await);
+    let address = broker.address().to_string();
+    let client = broker.client().await;
     client.send("Orders", "a", &[]).await;
     assert_eq!(health_says(&cluster, &address, "disk 50% full").await, ok());
     faults.allocations_fail.store(true, Relaxed);
@@ -43,7 +45,8 @@ async fn opn_18_a_log_without_a_next_segment_fails_with_the_producers_reason_unt
 
 #[tokio::test]
 async fn opn_18_op_10_a_failed_fsync_is_the_first_thing_that_health_and_the_remark_say() {
-    let (cluster, (env, faults)) = (Server::start_nameserver(&[]), failing_world());
+    let cluster = Server::start_nameserver(&[]);
+    let (env, faults) = failing_world();
     let broker = start_broker_in(&env, &cluster, "flushDiskType=SYNC_FLUSH\n").await;
     let client = broker.client().await;
     client.send("Orders", "a", &[]).await;
@@ -59,7 +62,8 @@ async fn opn_18_op_10_a_failed_fsync_is_the_first_thing_that_health_and_the_rema
 
 #[tokio::test]
 async fn opn_18_a_config_file_that_cannot_be_saved_fails_its_own_broker_only() {
-    let (cluster, (env, faults)) = (Server::start_nameserver(&[]), failing_world());
+    let cluster = Server::start_nameserver(&[]);
+    let (env, faults) = failing_world();
     let broker = start_broker_in(&env, &cluster, "flushConsumerOffsetInterval=100\n").await;
     let other = start_broker(&cluster, "brokerName=broker-b\n").await;
     let address = broker.address().to_string();
@@ -91,7 +95,8 @@ async fn opn_18_settings_that_refuse_sends_are_shown() {
 
 #[tokio::test]
 async fn op_8_a_disk_smaller_than_a_segment_fails_before_the_first_send() {
-    let (cluster, (env, faults)) = (Server::start_nameserver(&[]), failing_world());
+    let cluster = Server::start_nameserver(&[]);
+    let (env, faults) = failing_world();
     faults.allocations_fail.store(true, Relaxed);
     let broker = start_broker_in(&env, &cluster, "").await;
     assert_eq!(health_says(&cluster, &broker.address().to_string(), "cannot create the next segment").await, failed());
@@ -147,7 +152,8 @@ async fn op_8_op_10_a_killed_slave_is_a_warning_and_still_counts() {
 #[tokio::test]
 async fn op_8_two_masters_of_one_name_fail_until_one_stops() {
     let cluster = Server::start_nameserver(&[]);
-    let (first, second) = (start_broker(&cluster, "").await, start_broker(&cluster, "").await);
+    let first = start_broker(&cluster, "").await;
+    let second = start_broker(&cluster, "").await;
     let shown = health_says(&cluster, &first.address().to_string(), "second master of this name").await;
     assert_eq!(shown, failed());
     first.stop().await;

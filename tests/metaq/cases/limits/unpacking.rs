@@ -92,8 +92,10 @@ async fn op_13_a_poll_unpacks_one_bounded_batch() {
 
 #[tokio::test]
 async fn op_13_concurrent_calls_share_one_bound() {
-    let (cluster, seen) = (cluster_with(1, 8).await, Arc::<Seen>::default());
-    let (client, by_listener) = (cluster.client(), Arc::clone(&seen));
+    let cluster = cluster_with(1, 8).await;
+    let seen = Arc::<Seen>::default();
+    let client = cluster.client();
+    let by_listener = Arc::clone(&seen);
     let builder = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let listener = move |messages| Arc::clone(&by_listener).hold(messages).map(|()| Action::Done);
     let _consumer = builder.concurrently_in_batches(4, listener).await.unwrap();
@@ -102,8 +104,10 @@ async fn op_13_concurrent_calls_share_one_bound() {
 
 #[tokio::test]
 async fn op_13_orderly_calls_share_one_bound() {
-    let (cluster, seen) = (cluster_with(8, 8).await, Arc::<Seen>::default());
-    let (client, by_listener) = (cluster.client(), Arc::clone(&seen));
+    let cluster = cluster_with(8, 8).await;
+    let seen = Arc::<Seen>::default();
+    let client = cluster.client();
+    let by_listener = Arc::clone(&seen);
     let builder = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let listener = move |message| Arc::clone(&by_listener).hold(vec![message]).map(|()| OrderlyAction::Done);
     let _consumer = builder.orderly(listener).await.unwrap();
@@ -112,8 +116,10 @@ async fn op_13_orderly_calls_share_one_bound() {
 
 #[tokio::test]
 async fn op_13_a_scheduled_pull_unpacks_one_bounded_batch() {
-    let (cluster, seen) = (cluster_with(1, 3).await, Arc::<Seen>::default());
-    let (client, by_task) = (cluster.client(), Arc::clone(&seen));
+    let cluster = cluster_with(1, 3).await;
+    let seen = Arc::<Seen>::default();
+    let client = cluster.client();
+    let by_task = Arc::clone(&seen);
     let builder = client.pull_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let task =
         move |_, messages| Arc::clone(&by_task).hold(messages).map(|()| NextPull::After(Duration::from_millis(5)));

@@ -37,7 +37,8 @@ impl Clock for Ahead {
 }
 
 fn world() -> (Env, Arc<AtomicI64>) {
-    let (mut env, ahead_ms) = (real::env(), Arc::new(AtomicI64::new(0)));
+    let mut env = real::env();
+    let ahead_ms = Arc::new(AtomicI64::new(0));
     env.clock = Arc::new(Ahead(env.clock, Arc::clone(&ahead_ms)));
     (env, ahead_ms)
 }
@@ -84,7 +85,8 @@ fn commit(half: &Command) -> Command {
 async fn opn_11_a_message_in_a_long_level_outlives_its_segment() {
     let (env, ahead_ms) = world();
     let broker = Broker::start_in(env, &format!("{KEEP_NOTHING}messageDelayLevel=1s 7d\n")).await;
-    let (client, sent) = (broker.client().await, broker.env.clock.now());
+    let client = broker.client().await;
+    let sent = broker.env.clock.now();
     for body in ["one", "two"] {
         client.send("Orders", body, &[("DELAY", "2"), ("TAGS", "T")]).await;
     }
@@ -181,7 +183,8 @@ async fn opn_12_a_commit_into_another_queue_is_found_when_a_crash_took_its_op() 
     client.get(create_topic("Orders", 4, "")).await;
     client.get(commit(&half)).await;
     client.get(create_topic("Orders", 5, "")).await;
-    let (store, mut ops) = (Arc::clone(&broker.handle().shared().store), Vec::new());
+    let store = Arc::clone(&broker.handle().shared().store);
+    let mut ops = Vec::new();
     store.entries(&store.queue("RMQ_SYS_TRANS_OP_HALF_TOPIC", 0).unwrap(), QueueOffset(0), 1, &mut ops).unwrap();
     drop(store);
 

@@ -50,7 +50,8 @@ async fn fld_7_requests_move_the_advertised_address_and_no_port() {
     let cluster = Cluster::without_brokers().await;
     let broker = Broker::start(&cluster.settings("")).await;
     broker.handle().registered().await;
-    let (client, port) = (broker.client().await, broker.address().port());
+    let client = broker.client().await;
+    let port = broker.address().port();
     // The first three are what Testcontainers sends.
     for (change, address) in [
         ("brokerIP1=localhost", format!("localhost:{port}")),
@@ -75,7 +76,8 @@ async fn fld_7_requests_move_the_advertised_address_and_no_port() {
 
 #[tokio::test]
 async fn fld_7_a_flag_gives_the_advertised_address() {
-    let (cluster, directory) = (Cluster::without_brokers().await, TempDir::new().unwrap());
+    let cluster = Cluster::without_brokers().await;
+    let directory = TempDir::new().unwrap();
     let flags = ["-n", &cluster.nameserver(), "--advertise", "127.0.0.2:7000"];
     let broker = Process::spawn(serve::broker(directory.path(), &flags));
     let listens = broker.address("broker");

@@ -30,7 +30,8 @@ struct Running {
 
 impl Machine {
     fn new(cluster: &Cluster, settings: &str) -> Machine {
-        let (directory, listen) = (TempDir::new().unwrap(), free_address());
+        let directory = TempDir::new().unwrap();
+        let listen = free_address();
         let machine = Machine { directory, listen, nameserver: cluster.nameserver() };
         std::fs::write(machine.file(), format!("brokerName=broker-a\n{settings}")).unwrap();
         machine
@@ -46,7 +47,8 @@ impl Machine {
     }
 
     async fn start(&self, more: &[&str]) -> Running {
-        let (file, data) = (self.file(), self.directory.path().join("store"));
+        let file = self.file();
+        let data = self.directory.path().join("store");
         let flags = ["-c", text(&file), "--listen", &self.listen, "-n", &self.nameserver];
         let process = Server::spawn(serve::broker(&data, &[&flags, more].concat())).process;
         Running { process, client: Client::connect(&self.listen).await }
@@ -90,7 +92,8 @@ fn promote(cluster: &Cluster, id: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn opn_6_a_slave_with_a_read_only_file_is_promoted_and_stays_the_master() {
     let cluster = Cluster::without_brokers().await;
-    let (first, second) = (Machine::new(&cluster, "brokerRole=SYNC_MASTER\n"), Machine::new(&cluster, ""));
+    let first = Machine::new(&cluster, "brokerRole=SYNC_MASTER\n");
+    let second = Machine::new(&cluster, "");
     second.mount("brokerRole=SLAVE\nbrokerId=1\n");
     let master = first.start(&[]).await;
     wait_members(&cluster, &[0]).await;
@@ -126,7 +129,8 @@ async fn opn_27_a_promotion_wins_over_the_old_command_line_until_the_next_one() 
     let master = machines[0].start(&[]).await;
     master.wait_acknowledging().await;
     wait_members(&cluster, &[0]).await;
-    let (one, two) = (machines[1].start(&["--broker-id", "1"]).await, machines[2].start(&["--broker-id", "2"]).await);
+    let one = machines[1].start(&["--broker-id", "1"]).await;
+    let two = machines[2].start(&["--broker-id", "2"]).await;
     one.wait_copied().await;
     two.wait_copied().await;
     drop(master);
@@ -197,7 +201,8 @@ async fn mm_2_a_change_that_the_file_cannot_take_is_kept_in_the_store_and_wins()
 #[tokio::test]
 async fn mm_2_a_nameserver_keeps_such_a_change_in_its_data_folder() {
     let directory = TempDir::new().unwrap();
-    let (file, data) = (directory.path().join("namesrv.conf"), directory.path().join("data"));
+    let file = directory.path().join("namesrv.conf");
+    let data = directory.path().join("data");
     unwritable(&file, "orderMessageEnable=false\n");
     for is_first in [true, false] {
         let server = Server::spawn(serve::nameserver(&data, &["-c", text(&file)]));

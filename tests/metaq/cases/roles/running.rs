@@ -7,7 +7,8 @@ use crate::support::{send_command, Broker, Cluster};
 
 #[tokio::test]
 async fn opn_13_the_list_of_nameservers_changes_at_run_time() {
-    let (a, b) = (Cluster::without_brokers().await, Cluster::without_brokers().await);
+    let a = Cluster::without_brokers().await;
+    let b = Cluster::without_brokers().await;
     let broker = Broker::start(&a.settings("")).await;
     let client = broker.client().await;
     client.send("Orders", "a", &[]).await;

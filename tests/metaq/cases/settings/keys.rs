@@ -27,7 +27,8 @@ fn op_1_every_key_of_apache_is_known_and_silent_at_its_default() {
 fn mm_4_a_broker_starts_with_all_of_apaches_defaults_and_no_warning() {
     let directory = TempDir::new().unwrap();
     let ports = format!("{BROKER}haListenPort={}\n", free_port());
-    let (file, data) = (put(&directory, "broker.conf", ports.as_bytes()), directory.path().join("store"));
+    let file = put(&directory, "broker.conf", ports.as_bytes());
+    let data = directory.path().join("store");
     let ended =
         Server::spawn(metaq(&["broker", "-c", &file, "--listen", ANY, "--data", text(&data)])).end(libc::SIGTERM);
     let warnings: Vec<&str> = ended.lines_with("warning: ").filter(|line| !line.contains("no NameServer")).collect();
@@ -130,7 +131,8 @@ fn op_2_files_for_dledger_and_the_controller_are_refused_by_name() {
 
 #[test]
 fn opn_4_all_three_ports_are_bound_to_bind_address() {
-    let (directory, port) = (TempDir::new().unwrap(), free_port());
+    let directory = TempDir::new().unwrap();
+    let port = free_port();
     let settings = format!("bindAddress=127.0.0.1\nlistenPort={port}\nmappedFileSizeCommitLog=4194304\n");
     assert_eq!(value(&printed("broker", &settings, &[]), "bindAddress"), "127.0.0.1");
     let file = put(&directory, "broker.conf", settings.as_bytes());
@@ -174,7 +176,8 @@ fn opn_5_every_default_is_apaches_or_documented() {
         let working = TempDir::new().unwrap();
         let mut command = metaq(&[server, "-p"]);
         command.env("HOME", "/home/rocketmq").current_dir(working.path());
-        let (ours, apaches) = (run_command(command, ""), printed(server, all, &[]));
+        let ours = run_command(command, "");
+        let apaches = printed(server, all, &[]);
         for (key, default) in ours.out.lines().filter_map(|line| line.split_once('=')) {
             let listed = computed.contains(&key) || differences.contains(&format!("\n| `{key}` |"));
             assert!(listed || value(&apaches, key) == default, "{key}={default}");

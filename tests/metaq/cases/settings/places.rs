@@ -21,13 +21,15 @@ fn sample(name: &str, id: u64, role: &str) -> String {
 
 /// Starts a NameServer and a broker for each sample, then sends to every master and reads everything back.
 async fn serves(samples: &[(&str, u64, &str)]) {
-    let (env, directory) = (real::env(), TempDir::new().unwrap());
+    let env = real::env();
+    let directory = TempDir::new().unwrap();
     let nameserver = Server::start_nameserver(&[]);
     let address = nameserver.nameserver();
     let mut brokers = Vec::new();
     for (name, id, role) in samples {
         let file = put(&directory, &format!("{name}-{id}.conf"), sample(name, *id, role).as_bytes());
-        let (listen, data) = (free_address(), directory.path().join(format!("{name}-{id}")));
+        let listen = free_address();
+        let data = directory.path().join(format!("{name}-{id}"));
         let args = ["broker", "-c", &file, "-n", address, "--listen", &listen, "--data", text(&data)];
         brokers.push((Server::spawn(metaq(&args)), listen));
     }
@@ -104,7 +106,8 @@ async fn opn_5_op_3_mm_3_the_store_in_the_home_folder_is_found_from_any_working_
 #[test]
 fn opn_5_a_store_in_the_working_folder_stays_in_use() {
     for held in ["store/config", "store/commitlog/00000000000000000000", "store/commitlog", "store/other"] {
-        let (home, working) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+        let home = TempDir::new().unwrap();
+        let working = TempDir::new().unwrap();
         std::fs::create_dir_all(working.path().join(held)).unwrap();
         std::fs::create_dir_all(home.path().join("store/config")).unwrap();
         let is_store = !["store/commitlog", "store/other"].contains(&held);
@@ -125,7 +128,8 @@ fn op_3_a_relative_folder_is_printed_as_an_absolute_path() {
 
 #[tokio::test]
 async fn op_3_a_nameserver_finds_apaches_kv_config_in_the_home_folder() {
-    let (home, working) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let home = TempDir::new().unwrap();
+    let working = TempDir::new().unwrap();
     std::fs::create_dir(home.path().join("namesrv")).unwrap();
     put(&home, "namesrv/kvConfig.json", br#"{"configTable":{"space":{"key":"kept"}}}"#);
     let mut nameserver = Process::spawn(at(home.path(), working.path(), &["nameserver", "--listen", ANY]));

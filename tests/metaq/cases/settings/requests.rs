@@ -21,7 +21,8 @@ async fn assert_answer(client: &Client, request: i32, body: &str, code: i32, say
 #[tokio::test]
 async fn op_1_a_request_for_a_missing_feature_is_refused() {
     let broker = Broker::start("").await;
-    let (client, update) = (broker.client().await, request::UPDATE_BROKER_CONFIG);
+    let client = broker.client().await;
+    let update = request::UPDATE_BROKER_CONFIG;
     for pair in UNSERVED {
         assert_answer(&client, update, &format!("traceOn=false\n{pair}"), 1, "is not supported").await;
     }
@@ -63,7 +64,8 @@ async fn op_5_a_broker_saves_nothing_that_the_next_start_would_refuse() {
 
 #[tokio::test]
 async fn op_5_a_nameserver_saves_nothing_that_the_next_start_would_refuse() {
-    let (env, directory) = (real::env(), TempDir::new().unwrap());
+    let env = real::env();
+    let directory = TempDir::new().unwrap();
     let settings = NameServerSettings { config_black_list: String::new(), ..NameServerSettings::default() };
     let nameserver = NameServerHandle::start(&env, settings, ANY.parse().unwrap(), directory.path()).await.unwrap();
     let client = Client::connect(nameserver.address()).await;

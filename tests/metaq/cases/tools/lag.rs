@@ -60,7 +60,8 @@ fn op_9_a_broker_that_was_not_heard_is_not_done() {
     for command in ["txn list", "dlq list", "dlq show g", "topic stats"] {
         site.exits(command, 3, "no broker is registered");
     }
-    let (_a, b) = (start_broker(&site, "C", "a", 0, &[]), start_broker(&site, "C", "b", 0, &[]));
+    let _a = start_broker(&site, "C", "a", 0, &[]);
+    let b = start_broker(&site, "C", "b", 0, &[]);
     site.done("topic create T -q 1");
     site.done("group create g");
     site.done("send T waits -b b");

@@ -6,7 +6,8 @@ use crate::support::Server;
 /// Clusters Test and Live, each with one broker and one queue of topic T; `test` has one message and `live` two.
 fn two_clusters() -> (Server, Server, Server) {
     let site = start_site();
-    let (test, live) = (start_broker(&site, "Test", "test", 0, &[]), start_broker(&site, "Live", "live", 0, &[]));
+    let test = start_broker(&site, "Test", "test", 0, &[]);
+    let live = start_broker(&site, "Live", "live", 0, &[]);
     site.done("topic create T -q 1");
     site.done("send T t0 --cluster Test");
     site.done("send T l0 l1 --cluster Live");

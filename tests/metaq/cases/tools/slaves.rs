@@ -9,7 +9,8 @@ use crate::support::{free_address, ScriptedServer};
 #[test]
 fn opn_15_commands_that_only_read_ask_the_slave() {
     let site = start_site();
-    let (master, _other) = (start_broker(&site, "C", "a", 0, &[]), start_broker(&site, "C", "b", 0, &[]));
+    let master = start_broker(&site, "C", "a", 0, &[]);
+    let _other = start_broker(&site, "C", "b", 0, &[]);
     site.done("topic create T -q 1");
     site.done("topic create %DLQ%g -q 1 -b a");
     site.done("send %DLQ%g dead");

@@ -204,7 +204,8 @@ impl Stage {
             sometimes!("a forced election cut confirmed messages");
             let is_parked = parked.entry(node).or_insert_with(|| parked_on(&self.world, node)).contains(&message);
             let is_kept = || {
-                let (disk, copies) = (self.world.disk(node), |it: &&Record| it.message == message);
+                let disk = self.world.disk(node);
+                let copies = |it: &&Record| it.message == message;
                 let records: Vec<Record> = disk.ledger().records.iter().filter(copies).cloned().collect();
                 records.iter().any(|record| record.is_cached(&disk))
             };
@@ -217,12 +218,15 @@ impl Stage {
 
     /// The history without what clients were told about records whose loss is allowed, and whether there was any such thing.
     pub(in crate::stage) fn promised(&self) -> (Vec<Timed>, bool) {
-        let (mut history, watch, mut has_losses) = (self.world.history().timed(), self.watch(), false);
+        let mut history = self.world.history().timed();
+        let watch = self.watch();
+        let mut has_losses = false;
         history.retain_mut(|(_, event)| match event {
             Event::Acknowledged(message, _) | Event::Scheduled(message, _) | Event::TimedFor(message, _)
                 if watch.is_void(*message) =>
             {
-                (*event, has_losses) = (Event::Unknown(*message), true);
+                *event = Event::Unknown(*message);
+                has_losses = true;
                 true
             }
             Event::Consumed(_, message, _) if watch.is_void(*message) => {

@@ -193,7 +193,8 @@ impl Stage {
         if is_election {
             let former = self.machine_of(&before, before.elected);
             let mut watch = self.watch();
-            (watch.elections, watch.last_election) = (watch.elections + 1, self.world.now());
+            watch.elections += 1;
+            watch.last_election = self.world.now();
             watch.groups[broker].former = former;
         }
         self.look(broker)?;
@@ -265,7 +266,8 @@ impl Stage {
 
     fn look_at_master(&self, broker: usize, group: &Group, node: NodeId, status: &FailoverStatus) -> Verdict {
         let Some((epoch, counted)) = &status.counted else { return Ok(()) };
-        let (name, start) = (|| self.world.name(node), status.standing.start);
+        let name = || self.world.name(node);
+        let start = status.standing.start;
         let known = self.watch().groups[broker].masters.insert(*epoch, (node, start));
         let is_elected = |version: &Arc<Group>| {
             version.epoch == *epoch && version.master_member().is_some_and(|master| master.start == start)

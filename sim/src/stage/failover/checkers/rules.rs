@@ -63,11 +63,16 @@ mod tests {
     type Short = (i32, u64, u64, &'static [u64], &'static [u64]);
 
     fn group(version: u64, (epoch, master, start, set, doubted): Short) -> Group {
-        let (mut group, mut member) = (Group::default(), Member::default());
+        let mut group = Group::default();
+        let mut member = Member::default();
         member.start = start;
-        (group.version, group.epoch, group.min_in_sync) = (version, epoch, 2);
-        (group.master, group.members) = ((master > 0).then_some(master), [(master, member)].into());
-        (group.set, group.doubted) = (set.iter().copied().collect(), doubted.iter().copied().collect());
+        group.version = version;
+        group.epoch = epoch;
+        group.min_in_sync = 2;
+        group.master = (master > 0).then_some(master);
+        group.members = [(master, member)].into();
+        group.set = set.iter().copied().collect();
+        group.doubted = doubted.iter().copied().collect();
         group
     }
 
@@ -79,7 +84,8 @@ mod tests {
 
     #[test]
     fn changes_keep_to_the_rules() {
-        let (whole, two): (Short, Short) = ((5, 1, 7, &[1, 2, 3], &[]), (5, 1, 7, &[1, 2], &[]));
+        let whole: Short = (5, 1, 7, &[1, 2, 3], &[]);
+        let two: Short = (5, 1, 7, &[1, 2], &[]);
         let crashed: Short = (5, 0, 7, &[1, 2, 3], &[1, 2]);
         judges(
             check,

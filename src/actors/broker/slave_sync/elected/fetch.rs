@@ -73,7 +73,8 @@ impl Fetch<'_> {
     pub(super) async fn run(&self, question: &Question) -> Result<Fetched> {
         let asked = Command::request(own_request::WAIT_TABLE_CHANGE).with_body(to_vec(question));
         let mut news: News = from_slice(&self.call(asked).await?.body)?;
-        let (marks, seen) = (news.marks, question.seen.filter(|seen| seen.run == news.marks.run));
+        let marks = news.marks;
+        let seen = question.seen.filter(|seen| seen.run == news.marks.run);
         let moved = |mark: fn(&TableMarks) -> u64| seen.is_none_or(|seen| mark(&seen) != mark(&marks));
         let was_reset = moved(|marks| marks.resets);
         let mut fetched = Fetched {
@@ -87,7 +88,8 @@ impl Fetch<'_> {
             fetched.users = Some(users::fetch(self.node, self.connection).await?);
         }
 
-        let (begun, mut delays) = (self.node.now(), None);
+        let begun = self.node.now();
+        let mut delays = None;
         match seen.filter(|_| !was_reset && begun < self.rests_until) {
             Some(seen) => (news.marks.offsets, news.marks.delays) = (seen.offsets, seen.delays),
             None => {

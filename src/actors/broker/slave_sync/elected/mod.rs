@@ -83,7 +83,8 @@ impl Mirror {
 
     /// Copies from each master that the standing names, until [`Mirror::stop`].
     pub(super) fn start(self: &Arc<Self>) {
-        let (mirror, round) = (Arc::clone(self), self.round.count());
+        let mirror = Arc::clone(self);
+        let round = self.round.count();
         spawn(async move {
             while mirror.round.count() == round {
                 match Source::of(&mirror.failover.standing()) {
@@ -142,7 +143,8 @@ impl Mirror {
             rests_until: node.now(),
             numbered_at: None,
         };
-        let (mut failures, mut trouble) = (0, Trouble::default());
+        let mut failures = 0;
+        let mut trouble = Trouble::default();
         while let Some(fetched) = self.unless_left(&source, round, self.ask(&mut session)).await {
             let (outcome, pause) = match fetched {
                 Ok(fetched) => (self.take_and_save(&mut session, fetched).await, RETRY_ANEW),
@@ -172,7 +174,8 @@ impl Mirror {
     async fn ask(&self, session: &mut Session) -> Result<Fetched> {
         let MetadataSyncArguments { node, log, .. } = &self.parts;
         let (connection, _) = session.master.open().await?;
-        let (rests_until, own_min) = (session.rests_until, log.store.min());
+        let rests_until = session.rests_until;
+        let own_min = log.store.min();
         session.question.rest_ms = rests_until.since(node.now());
         let fetch =
             Fetch { node, connection: &connection, rests_until, has_new_start: session.numbered_at != Some(own_min) };
@@ -188,7 +191,8 @@ impl Mirror {
 
     async fn take_and_save(&self, session: &mut Session, fetched: Fetched) -> Result<()> {
         let MetadataSyncArguments { node, tables, .. } = &self.parts;
-        let (stamp, marks) = (fetched.news.stamp, fetched.news.marks);
+        let stamp = fetched.news.stamp;
+        let marks = fetched.news.marks;
         // After a failure from here on, everything is fetched and saved again.
         let is_whole = session.question.seen.take().is_none_or(|seen| seen.run != marks.run);
         if let Some(took_ms) = fetched.progress_ms {
@@ -212,7 +216,8 @@ impl Mirror {
         };
         let Some(saved) = self.unless_left(&session.source, session.round, saved).await else { return Ok(()) };
         saved?;
-        (session.question.stamp, session.question.seen) = (stamp, Some(marks));
+        session.question.stamp = stamp;
+        session.question.seen = Some(marks);
         if users::are_copied(node) {
             *node.access.upstream() = Upstream::Master(session.source.address.clone());
         }

@@ -53,7 +53,8 @@ pub(crate) async fn news(
     question: &Question,
     is_closed: impl Fn() -> bool,
 ) -> Result<News, BrokerError> {
-    let (quorum, asked) = (replication.ha.quorum(), node.now());
+    let quorum = replication.ha.quorum();
+    let asked = node.now();
     let mut standing = node.member().ok_or(BrokerError::NotAMaster)?.watch();
     loop {
         // It gets every notification from here on.
@@ -63,7 +64,9 @@ pub(crate) async fn news(
         // Again after each wait: the set takes no report of a member that it does not know yet.
         quorum.tables_saved(question.id, question.start, question.epoch, question.stamp);
         // The stamp first, so that the marks cover it.
-        let (stamp, marks, waited_ms) = (quorum.tables_stamp(), tables.table_marks(), node.now().since(asked));
+        let stamp = quorum.tables_stamp();
+        let marks = tables.table_marks();
+        let waited_ms = node.now().since(asked);
         if question.is_due(stamp, &marks, waited_ms) || is_closed() {
             let seen = question.seen.filter(|seen| seen.run == run);
             let topics = seen.and_then(|seen| tables.topics().delta(seen.topics));

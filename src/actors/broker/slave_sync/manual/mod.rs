@@ -81,7 +81,8 @@ impl Poller {
         if self.master.replace(Arc::new(master)).is_some() {
             self.master_is_away();
         }
-        (self.seen, self.timed) = (None, None);
+        self.seen = None;
+        self.timed = None;
         self.release_last(myself);
         self.round += 1;
         self.on_poll_due(myself, self.round);
@@ -92,7 +93,8 @@ impl Poller {
         if !self.arguments.node.env.canary(Canary::StaleOffsetsPushed) {
             self.round += 1;
         }
-        (self.master, self.seen) = (None, None);
+        self.master = None;
+        self.seen = None;
         self.keep_timed().await;
     }
 
@@ -104,8 +106,12 @@ impl Poller {
     pub(super) fn on_poll_due(&mut self, myself: &ActorRef<MetadataSyncMessage>, round: u64) {
         let Some(master) = self.master.clone().filter(|_| round == self.round) else { return };
         let MetadataSyncArguments { node, log, replication, .. } = &self.arguments;
-        let (node, log, replication) = (Arc::clone(node), Arc::clone(log), Arc::clone(replication));
-        let (seen, numbered_at, myself) = (self.seen, self.numbered_at, myself.clone());
+        let node = Arc::clone(node);
+        let log = Arc::clone(log);
+        let replication = Arc::clone(replication);
+        let seen = self.seen;
+        let numbered_at = self.numbered_at;
+        let myself = myself.clone();
         spawn(async move {
             let outcome = poll(&node, &log, &replication, &master, seen, numbered_at).await;
             let outcome = outcome.map(Box::new).inspect_err(|_| master.close());
@@ -262,7 +268,8 @@ impl Poller {
             replication.group.change(|own| *own = group).await;
         }
         replication.has_copied_tables.store(true, Ordering::Release);
-        (self.seen, self.incarnation) = (marks, incarnation);
+        self.seen = marks;
+        self.incarnation = incarnation;
         match marks {
             Some(_) => Duration::from_millis(rest_ms(took.as_millis() as u64)),
             None => Duration::from_millis(ASK_EVERY_MS),

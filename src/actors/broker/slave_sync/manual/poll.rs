@@ -54,7 +54,8 @@ pub(super) async fn poll(
     seen: Option<Marks>,
     numbered_at: Option<PhysicalOffset>,
 ) -> anyhow::Result<Copied> {
-    let ((connection, connected), address) = (master.open().await?, master.address());
+    let (connection, connected) = master.open().await?;
+    let address = master.address();
     let clock = &*node.env.clock;
     // A new member that copies before its group is adopted has no id for the master to remember.
     let broker_id = if node.member().is_some() { 0 } else { node.role.broker_id() as i64 };
@@ -70,11 +71,10 @@ pub(super) async fn poll(
     let log_min = log_min(node, &connection, &answer).await?;
     let wanted = marks.map_or(Tables::ALL, |marks| marks.since(seen.as_ref()));
     let begun = clock.monotonic();
-    let (topics, groups, mut offsets) = (
-        pages(node, &connection, wanted.topics, request::GET_ALL_TOPIC_CONFIG).await?,
-        pages(node, &connection, wanted.groups, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?,
-        pages(node, &connection, wanted.offsets || wanted.groups, request::GET_ALL_CONSUMER_OFFSET).await?,
-    );
+    let topics = pages(node, &connection, wanted.topics, request::GET_ALL_TOPIC_CONFIG).await?;
+    let groups = pages(node, &connection, wanted.groups, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?;
+    let mut offsets =
+        pages(node, &connection, wanted.offsets || wanted.groups, request::GET_ALL_CONSUMER_OFFSET).await?;
     let modes = match marks.is_none() || answer.ext(HAS_MODES).is_some() {
         true => table(node, &connection, wanted.groups, request::GET_ALL_MESSAGE_REQUEST_MODE).await?,
         false => Some(RequestModes::default()),
