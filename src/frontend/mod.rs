@@ -23,7 +23,7 @@ use crate::net::{Budget, ConnectionHandle};
 use crate::ops::admin::group_report::GroupReporter;
 use crate::ops::admin::retries::RetryCounter;
 use crate::ops::admin::status::Status;
-use crate::ops::pop::Popper;
+use crate::ops::pop::PopContext;
 use crate::ops::pull::Reader;
 use crate::ops::routes::Routes;
 use crate::ops::send::Writer;
@@ -100,9 +100,9 @@ impl Backend {
     }
 
     /// The parts that POP uses.
-    pub(crate) fn popper(&self) -> Popper<'_> {
+    pub(crate) fn pop_context(&self) -> PopContext<'_> {
         let Backend { node, log, tables, replication, long_polls, .. } = self;
-        Popper { node, log, tables, replication, long_polls }
+        PopContext { node, log, tables, replication, long_polls }
     }
 
     /// The parts that report on the broker as a whole.

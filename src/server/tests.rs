@@ -18,7 +18,7 @@ use crate::env::{real, ConnectionId, Millis};
 use crate::frontend::Backend;
 use crate::ops::admin::changes;
 use crate::ops::offsets::{self, GroupQueue};
-use crate::ops::pull::{Attempt, Lookups, Pull, Wanted};
+use crate::ops::pull::{Attempt, Lookups, Pull, PullParameters};
 use crate::ops::send::{Message, ReplyToken, Sends, Session, Spare, Taken};
 use crate::proto::body::TopicConfig;
 use crate::proto::message::{parse, BodyCrc, Parsed};
@@ -93,7 +93,7 @@ fn begin_pull(backend: &Backend) -> Pull {
         connection: CONNECTION,
         peer: peer(),
     };
-    let wanted = Wanted {
+    let wanted = PullParameters {
         request,
         from: 0,
         commit_offset: 0,

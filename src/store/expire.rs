@@ -185,8 +185,8 @@ impl Store {
                 let min = self.first_at_or_above(queue, self.log.min())?;
                 let max = queue.max().0;
                 let of_file = self.files.file_size() / CQ_UNIT_SIZE as u64;
-                let is_hasty = self.env.canary(Canary::QueueFileExpiresEarly);
-                queue.raise_min(if is_hasty { min.next_multiple_of(of_file).min(max) } else { min });
+                let expires_early = self.env.canary(Canary::QueueFileExpiresEarly);
+                queue.raise_min(if expires_early { min.next_multiple_of(of_file).min(max) } else { min });
                 self.delete_queue_files(queue)?;
             }
         }

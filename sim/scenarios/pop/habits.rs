@@ -10,7 +10,7 @@ use crate::random::Stream;
 const POLL_MS: u64 = 1_000;
 const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(400);
 
-enum Deed {
+enum Action {
     /// So many more times after a failure.
     Ack(Vec<Handle>, u32),
     Change(Handle, u64),
@@ -19,14 +19,14 @@ enum Deed {
 /// What a consumer is going to do, by time.
 #[derive(Default)]
 struct Agenda {
-    deeds: BTreeMap<(Duration, u64), Deed>,
+    actions: BTreeMap<(Duration, u64), Action>,
     added: u64,
 }
 
 impl Agenda {
-    fn add(&mut self, at: Duration, deed: Deed) {
+    fn add(&mut self, at: Duration, action: Action) {
         self.added += 1;
-        self.deeds.insert((at, self.added), deed);
+        self.actions.insert((at, self.added), action);
     }
 
     /// Draws the fate of each message of a batch that came at `now`.
@@ -34,8 +34,8 @@ impl Agenda {
         let after = |millis| now + Duration::from_millis(millis);
         let mut at_once = Vec::new();
         for handle in batch {
-            let ack = || Deed::Ack(vec![handle.clone()], 2);
-            let change = |hide_ms| Deed::Change(handle.clone(), hide_ms);
+            let ack = || Action::Ack(vec![handle.clone()], 2);
+            let change = |hide_ms| Action::Change(handle.clone(), hide_ms);
             match random.below(30) {
                 _ if handle.message.is_multiple_of(poison) => self.add(now, change(random.below(200))),
                 // ACK-1: it is forgotten.
@@ -60,7 +60,7 @@ impl Agenda {
                 _ => at_once.push(handle),
             }
         }
-        self.add(now, Deed::Ack(at_once, 2));
+        self.add(now, Action::Ack(at_once, 2));
     }
 }
 
@@ -77,14 +77,14 @@ pub(super) async fn work(mut consumer: Consumer, poison: u64, mut random: Stream
             consumer.follow_routes();
             consumer.note_offsets().await;
         }
-        let next = agenda.deeds.keys().next().map_or(Duration::MAX, |(at, _)| *at);
+        let next = agenda.actions.keys().next().map_or(Duration::MAX, |(at, _)| *at);
         let wait_ms = next.saturating_sub(world.now()).as_millis().min(POLL_MS.into()) as u64;
-        if let Some((_, deed)) = (wait_ms == 0).then(|| agenda.deeds.pop_first()).flatten() {
-            match deed {
-                Deed::Change(handle, hide_ms) => drop(consumer.change(&handle, hide_ms).await),
-                Deed::Ack(handles, tries) => {
+        if let Some((_, action)) = (wait_ms == 0).then(|| agenda.actions.pop_first()).flatten() {
+            match action {
+                Action::Change(handle, hide_ms) => drop(consumer.change(&handle, hide_ms).await),
+                Action::Ack(handles, tries) => {
                     if !consumer.ack(&handles).await && tries > 0 {
-                        agenda.add(world.now() + PAUSE_AFTER_ERROR, Deed::Ack(handles, tries - 1));
+                        agenda.add(world.now() + PAUSE_AFTER_ERROR, Action::Ack(handles, tries - 1));
                     }
                 }
             }

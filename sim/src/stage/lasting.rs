@@ -39,7 +39,7 @@ pub(crate) enum Phase {
 
 /// How far a run with workloads is.
 #[derive(Default)]
-pub(crate) struct Course {
+pub(crate) struct Progress {
     pub phase: Phase,
     /// When [`Phase::Struck`] began.
     pub struck_at: Duration,
@@ -51,12 +51,12 @@ pub(crate) struct Course {
 }
 
 impl Stage {
-    pub fn course(&self) -> MutexGuard<'_, Course> {
-        self.course.lock().unwrap_or_else(PoisonError::into_inner)
+    pub fn progress(&self) -> MutexGuard<'_, Progress> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn phase(&self) -> Phase {
-        self.course().phase
+        self.progress().phase
     }
 
     /// Waits for the beginning of a phase.
@@ -73,7 +73,7 @@ impl Stage {
 
     /// Whether no lasting fault has struck a machine.
     pub fn is_spared(&self, node: NodeId) -> bool {
-        !self.course().victims.contains(&node)
+        !self.progress().victims.contains(&node)
     }
 
     /// Whether a member runs and has no lasting fault, and with failover whether the controllers trust this start of it.
@@ -139,12 +139,12 @@ impl Stage {
     }
 
     pub(super) fn start_workloads(&self) {
-        self.course().running = self.plan.workloads.len();
+        self.progress().running = self.plan.workloads.len();
         for work in self.plan.workloads.clone() {
             let stage = self.clone();
             madsim::task::spawn_local(async move {
                 stage.object(workload::run(&stage, work).await);
-                stage.course().running -= 1;
+                stage.progress().running -= 1;
             });
         }
     }
@@ -158,8 +158,9 @@ impl Stage {
         let victim = |fault: &Fault| role::find(world, &fault.machine()?);
         let victims = lasting.iter().filter_map(victim).collect();
         let stalled: Vec<NodeId> = lasting.iter().filter(|it| it.kind().name == "stall").filter_map(victim).collect();
-        let running = self.course().running;
-        *self.course() = Course { phase: Phase::Struck, struck_at: world.now(), victims, running, ..Course::default() };
+        let running = self.progress().running;
+        *self.progress() =
+            Progress { phase: Phase::Struck, struck_at: world.now(), victims, running, ..Progress::default() };
         if !lasting.is_empty() {
             world.sleep(LOOK_EVERY * 4).await;
             lasting.iter().for_each(|fault| fault.apply(world));
@@ -173,9 +174,9 @@ impl Stage {
             self.insist_everywhere(probe).await.map_err(stuck)?;
         }
         world.step("the servers have settled");
-        self.course().settled_at = world.now();
-        self.course().phase = Phase::Settled;
-        while self.course().running > 0 {
+        self.progress().settled_at = world.now();
+        self.progress().phase = Phase::Settled;
+        while self.progress().running > 0 {
             world.sleep(LOOK_EVERY).await;
         }
         sometimes!(self.may_have_lost(), "faults beyond the promise left workloads unjudged");

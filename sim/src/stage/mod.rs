@@ -44,7 +44,7 @@ pub(crate) struct Parts {
     /// Its `brokers` are the first members, whatever their role.
     pub clients: Cluster,
     failover: failover::State,
-    course: Mutex<lasting::Course>,
+    progress: Mutex<lasting::Progress>,
 }
 
 impl std::ops::Deref for Stage {
@@ -83,7 +83,7 @@ impl Stage {
             controllers,
             clients,
             failover,
-            course: Mutex::default(),
+            progress: Mutex::default(),
         }))
     }
 

@@ -28,7 +28,7 @@ pub(crate) struct LogFacts {
     /// Up to here it is confirmed and fsynced.
     pub safe: u64,
     /// Behind this it has only the catalog's own records, which cause neither a range nor a backup.
-    pub news_end: u64,
+    pub payload_end: u64,
     pub segment_size: u64,
 }
 
@@ -44,7 +44,7 @@ pub(crate) fn range_to_cut(catalog: &Catalog, log: &LogFacts, now: Millis) -> Op
     let has_gap = catalog.to < log.min;
     let limit = log.segment_end(from).min(from + RANGE_BYTES_MAX);
     let is_due = log.safe >= limit || now.0.abs_diff(catalog.cut_at.0) >= HOUR_MS as u64;
-    (log.safe > from && (has_gap || is_due && log.news_end > from)).then_some(from..limit.min(log.safe))
+    (log.safe > from && (has_gap || is_due && log.payload_end > from)).then_some(from..limit.min(log.safe))
 }
 
 /// Whether nothing but the State at `state_at` keeps its segment from retention, which wants the log below `unwanted`.

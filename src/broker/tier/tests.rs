@@ -3,8 +3,8 @@ use crate::proto::tier::{Added, Change, Dropped, Kept, KeptBackup, LogRange, Obj
 
 const SEGMENT: u64 = 1_000;
 
-fn log(safe: u64, news_end: u64) -> LogFacts {
-    LogFacts { min: 0, safe, news_end, segment_size: SEGMENT }
+fn log(safe: u64, payload_end: u64) -> LogFacts {
+    LogFacts { min: 0, safe, payload_end, segment_size: SEGMENT }
 }
 
 fn hours(count: i64) -> Millis {

@@ -128,7 +128,7 @@ async fn ack_at(
         Place::Here => {
             let handles: Vec<_> =
                 receipts.iter().map(|(_, receipt)| (of.group, handle_of(of.group, of.topic, receipt))).collect();
-            Ok(pop::ack(call.backend().popper(), &handles).await?.into_iter().map(acknowledged).collect())
+            Ok(pop::ack(call.backend().pop_context(), &handles).await?.into_iter().map(acknowledged).collect())
         }
         Place::There(master) => {
             let receipts: Vec<_> = receipts.iter().map(|(_, receipt)| call.client.renewals.end(of, receipt)).collect();
@@ -163,7 +163,7 @@ async fn changed(call: &mut Call, request: &ChangeInvisibleDurationRequest) -> R
     let ReceiptHandle { receipt: old, position } = parse(&request.receipt_handle, &request.lite_topic)?;
     let mut receipt = match places::place(call.backend(), of.topic, &old.broker_name).await? {
         Place::Here => {
-            match pop::change(call.backend().popper(), of.group, &handle_of(of.group, of.topic, &old), hidden_ms)
+            match pop::change(call.backend().pop_context(), of.group, &handle_of(of.group, of.topic, &old), hidden_ms)
                 .await?
             {
                 (Validity::Valid, invisible_ms) => Receipt { invisible_ms, ..old.clone() },
@@ -190,7 +190,7 @@ pub(super) async fn give_up(
     match places::place(call.backend(), of.topic, &receipt.broker_name).await? {
         Place::Here => {
             let handle = handle_of(of.group, of.topic, &receipt);
-            acknowledged(pop::give_up(call.backend().popper(), &call.connection.lane, of.group, &handle).await?)?;
+            acknowledged(pop::give_up(call.backend().pop_context(), &call.connection.lane, of.group, &handle).await?)?;
         }
         Place::There(master) => {
             let by = call.forwarder();

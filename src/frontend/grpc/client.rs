@@ -263,7 +263,7 @@ impl Drop for Visit {
     fn drop(&mut self) {
         let Client { backend, holder, state, .. } = &*self.0;
         if backend.node.env.canary(Canary::PopLeaseEndsWithConnection) {
-            pop::holder_gone(backend.popper(), *holder);
+            pop::holder_gone(backend.pop_context(), *holder);
         }
         let mut state = lock(state);
         state.connections -= 1;

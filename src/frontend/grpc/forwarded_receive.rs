@@ -19,7 +19,7 @@ use crate::actors::state::lock;
 use crate::broker::pop::{Hide, HELD_AFTER_LOSS_MS};
 use crate::env::spawn;
 use crate::net::Charge;
-use crate::ops::pop::Wanted;
+use crate::ops::pop::ReceiveRequest;
 use crate::proto::grpc::handles::ReceiptHandle;
 use crate::proto::grpc::{code, Status};
 use crate::proto::message::receipt::{Origin, Receipt};
@@ -33,7 +33,7 @@ const POLL_BYTES: usize = 2 << 10;
 pub(super) async fn receive(
     call: &Call,
     of: Consuming<'_>,
-    wanted: &Wanted<'_>,
+    wanted: &ReceiveRequest<'_>,
     master: &Master,
     responder: &mut Responder,
 ) -> Result<(), Status> {
@@ -85,7 +85,7 @@ struct Poll {
 }
 
 impl Poll {
-    fn new(call: &Call, wanted: &Wanted<'_>, master: &Master) -> Result<Poll, Status> {
+    fn new(call: &Call, wanted: &ReceiveRequest<'_>, master: &Master) -> Result<Poll, Status> {
         let _charge = call.backend().grpc.keep(POLL_BYTES + wanted.expression.1.len())?;
         let (is_renewed, hidden_ms) = match wanted.hide {
             Hide::For(ms) => (false, ms),

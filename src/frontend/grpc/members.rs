@@ -75,7 +75,7 @@ pub(super) async fn join(call: &mut Call, data: Arc<HeartbeatData>, bytes: Optio
         lock(&client.state).membership = Some((data, grpc.keep(bytes)?));
     }
     lock(&client.state).ticket.clone_from(&call.ticket);
-    pop::holder_seen(call.backend().popper(), client.holder);
+    pop::holder_seen(call.backend().pop_context(), client.holder);
     register(client).await
 }
 
@@ -154,7 +154,7 @@ pub(super) async fn terminate(call: Call, request: NotifyClientTerminationReques
 /// The client's waiting receives end, and what it holds at any master becomes visible.
 async fn end_leases(client: &Arc<Client>, group: &str) {
     client.end_receives();
-    pop::holder_gone(client.backend.popper(), client.holder);
+    pop::holder_gone(client.backend.pop_context(), client.holder);
     let data = HeartbeatData { producer_data_set: Vec::new(), ..heartbeat_of(client) };
     let by = client.forwarder();
     let command = unregistering(client, None).with(LEASE_HOLDER, &client.name);

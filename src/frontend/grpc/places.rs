@@ -14,7 +14,7 @@ use crate::broker::groups::GroupView;
 use crate::broker::topics::hide_switched_off;
 use crate::broker::BrokerError;
 use crate::env::{Canary, Millis};
-use crate::frontend::remoting::relay::{Course, HOLD};
+use crate::frontend::remoting::relay::{Handling, HOLD};
 use crate::frontend::Backend;
 use crate::ops::admin::changes::find_or_create_group;
 use crate::proto::body::{
@@ -61,10 +61,10 @@ impl Holder<'_> {
         if is_here(node, name) {
             return Some(Place::Here);
         }
-        let address = match course(node, name) {
-            Some(Course::Relay(master)) => master.address,
-            Some(Course::Hold) => return None,
-            Some(Course::Serve) | None => self.brokers.broker_addrs.get(&0)?.clone(),
+        let address = match handling(node, name) {
+            Some(Handling::Relay(master)) => master.address,
+            Some(Handling::Hold) => return None,
+            Some(Handling::Serve) | None => self.brokers.broker_addrs.get(&0)?.clone(),
         };
         Some(Place::There(Master { name: name.clone(), address }))
     }
@@ -72,7 +72,7 @@ impl Holder<'_> {
     /// Whether it is this broker's own group, and its new master does not take sends yet.
     pub(super) fn awaits_election(&self, node: &Node) -> bool {
         let is_routed = self.brokers.broker_addrs.contains_key(&0);
-        course(node, &self.brokers.broker_name).is_some_and(|course| course == Course::Hold || !is_routed)
+        handling(node, &self.brokers.broker_name).is_some_and(|handling| handling == Handling::Hold || !is_routed)
     }
 
     pub(super) fn readable(&self) -> i32 {
@@ -95,13 +95,13 @@ impl Holder<'_> {
 fn is_here(node: &Node, broker_name: &str) -> bool {
     node.role.takes_writes()
         && node.settings().config.broker_name == broker_name
-        && matches!(course(node, broker_name), None | Some(Course::Serve))
+        && matches!(handling(node, broker_name), None | Some(Handling::Serve))
 }
 
 /// For the name of a broker with failover, which knows its master sooner than any route does.
-fn course(node: &Node, broker_name: &str) -> Option<Course> {
+fn handling(node: &Node, broker_name: &str) -> Option<Handling> {
     let failover = node.failover.as_ref().filter(|_| node.settings().config.broker_name == broker_name)?;
-    Some(Course::of(&failover.standing(), &node.route_address()))
+    Some(Handling::of(&failover.standing(), &node.route_address()))
 }
 
 /// Completes once `master` is known to be the master no longer.
@@ -169,7 +169,7 @@ fn own_entry(node: &Node, topic: &TopicConfig) -> Result<(QueueData, BrokerData)
         ..QueueData::default()
     };
     let mut broker_addrs = BTreeMap::from([(node.role.broker_id() as i64, node.route_address())]);
-    if let Some(Course::Relay(master)) = course(node, &config.broker_name) {
+    if let Some(Handling::Relay(master)) = handling(node, &config.broker_name) {
         broker_addrs.insert(0, master.address);
     }
     Ok((queues, BrokerData { broker_name: config.broker_name.clone(), broker_addrs, ..BrokerData::default() }))
@@ -215,7 +215,7 @@ pub(super) async fn place(backend: &Backend, topic: &str, broker_name: &str) -> 
     }
     let node = &backend.node;
     let began = backend.node.env.clock.monotonic();
-    while course(node, broker_name) == Some(Course::Hold) && node.env.clock.monotonic() < began + HOLD {
+    while handling(node, broker_name) == Some(Handling::Hold) && node.env.clock.monotonic() < began + HOLD {
         node.env.clock.sleep(LOOK_EVERY).await;
     }
     let route = route(backend, topic).await?;

@@ -14,7 +14,7 @@ use super::places::{self, Place};
 use super::status::invisible_ms;
 use super::{arrival, forwarded_receive, members};
 use crate::broker::pop::{Hide, BATCH_MAX, HELD_AFTER_LOSS_MS};
-use crate::ops::pop::{self, handle_of, Wanted};
+use crate::ops::pop::{self, handle_of, ReceiveRequest};
 use crate::proto::grpc::code::{self, transport};
 use crate::proto::grpc::handles::ReceiptHandle;
 use crate::proto::grpc::{frame, inbound, outbound, ReceiveMessageRequest, ReceiveMessageResponse, Status, Time};
@@ -87,7 +87,7 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
 
     let left_ms = call.deadline.map_or(u64::MAX, |deadline| deadline.since(call.node().now()));
     let asked_ms = request.long_polling_timeout.as_ref().map_or(POLL_MS_MAX, Time::ms).clamp(0, POLL_MS_MAX) as u64;
-    let wanted = Wanted {
+    let wanted = ReceiveRequest {
         group: of.group,
         topic: of.topic,
         queue_id: None,
@@ -111,14 +111,14 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
 async fn here(
     call: &Call,
     of: Consuming<'_>,
-    wanted: &Wanted<'_>,
+    wanted: &ReceiveRequest<'_>,
     broker_name: &str,
     responder: &mut Responder,
 ) -> Result<(), Status> {
-    let popper = call.backend().popper();
+    let pop_context = call.backend().pop_context();
     let connection = &call.connection;
     // Nothing is leased to a peer that does not read.
-    let poll = connection.responses.with_room(true, pop::receive(popper, &connection.lane, wanted));
+    let poll = connection.responses.with_room(true, pop::receive(pop_context, &connection.lane, wanted));
     let delivery = while_wanted(call, responder, poll).await??;
     let messages = delivery.messages(broker_name);
     let messages: Vec<_> = messages
@@ -130,7 +130,7 @@ async fn here(
     delivery.sent();
     if let Hide::WhileAlive(holder) = wanted.hide {
         // A lease that cannot be renewed has ended, or runs out.
-        let renew = || handles.iter().for_each(|handle| drop(pop::renew(popper, of.group, handle, holder, None)));
+        let renew = || handles.iter().for_each(|handle| drop(pop::renew(pop_context, of.group, handle, holder, None)));
         arrival::once_read(call, written, responder, renew).await;
     }
     Ok(())
@@ -169,7 +169,7 @@ pub(super) async fn while_wanted<T>(
 /// Queues the whole response. The receiver ends when it is written. After an error the client has no message.
 pub(super) async fn deliver(
     call: &Call,
-    wanted: &Wanted<'_>,
+    wanted: &ReceiveRequest<'_>,
     messages: &[(ReceiptHandle, RecordView<'_>)],
     responder: &mut Responder,
 ) -> Result<oneshot::Receiver<()>, Status> {

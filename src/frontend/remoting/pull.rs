@@ -18,7 +18,7 @@ use crate::env::Canary;
 use crate::frontend::Backend;
 use crate::net::{Answer, Output};
 use crate::ops::access::Ticket;
-use crate::ops::pull::{Attempt, Lookups, Pull, Pulled, Wanted};
+use crate::ops::pull::{Attempt, Lookups, Pull, PullParameters, Pulled};
 use crate::proto::remoting::requests::PullHeader;
 use crate::proto::remoting::{request, response, ExtSink, Head, Language, Response, ResponseFrame};
 
@@ -40,7 +40,7 @@ pub(super) fn take(
         Ok(header) => header,
         Err(error) => return reply.write(&mut output.bytes, &Response::from(error)),
     };
-    let wanted = Wanted {
+    let wanted = PullParameters {
         request: PullRequest {
             lite: head.code == request::LITE_PULL_MESSAGE,
             group: &header.consumer_group,

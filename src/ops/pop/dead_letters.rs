@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 
 use super::handles::confirm_stale;
 use super::read::Candidate;
-use super::Popper;
+use super::PopContext;
 use crate::actors::address::Stopping;
 use crate::actors::state::{store_failure, DeadLetter, Lane, Log, Node, Tables};
 use crate::broker::groups::GroupView;
@@ -24,34 +24,34 @@ use crate::store::{Presence, Wait};
 
 /// A consumer gives up on a message that it holds. Its dead letter is stored when this returns `Valid`.
 pub(crate) async fn give_up(
-    popper: Popper<'_>,
+    pop_context: PopContext<'_>,
     lane: &Lane,
     group: &str,
     handle: &Handle,
 ) -> Result<Validity, BrokerError> {
-    popper.check_journal()?;
-    let ledgers = &popper.tables.ledgers;
-    match ledgers.change(|book| book.give_up(group, handle, popper.node.now()))? {
+    pop_context.check_journal()?;
+    let ledgers = &pop_context.tables.ledgers;
+    match ledgers.change(|book| book.give_up(group, handle, pop_context.node.now()))? {
         Ok(Some(burial)) => {
-            let done = Mover::new(popper, lane, group.into()).spawn(vec![(handle.queue.clone(), burial)]);
+            let done = Mover::new(pop_context, lane, group.into()).spawn(vec![(handle.queue.clone(), burial)]);
             done.await.map_err(|_| Stopping)?.map(|()| Validity::Valid)
         }
         Ok(None) => Err(BrokerError::Overload),
-        Err(Validity::Stale) => confirm_stale(popper, handle).await.map(|()| Validity::Stale),
+        Err(Validity::Stale) => confirm_stale(pop_context, handle).await.map(|()| Validity::Stale),
         Err(validity) => ledgers.saved().await.map(|()| validity),
     }
 }
 
 /// Begins to move the messages that have had their last delivery (INV-POP-5).
 pub(super) fn bury_exhausted(
-    popper: Popper<'_>,
+    pop_context: PopContext<'_>,
     lane: &Lane,
     group: &GroupView,
     candidates: &[Candidate],
     attempts_max: u32,
 ) -> Result<(), BrokerError> {
-    let now = popper.node.now();
-    let burials: Vec<_> = popper.tables.ledgers.change(|book| {
+    let now = pop_context.node.now();
+    let burials: Vec<_> = pop_context.tables.ledgers.change(|book| {
         let all = candidates
             .iter()
             .flat_map(|candidate| candidate.offer.exhausted.iter().map(move |offset| (candidate, *offset)));
@@ -61,7 +61,7 @@ pub(super) fn bury_exhausted(
         begun.collect()
     })?;
     if !burials.is_empty() {
-        drop(Mover::new(popper, lane, Arc::clone(group.name())).spawn(burials));
+        drop(Mover::new(pop_context, lane, Arc::clone(group.name())).spawn(burials));
     }
     Ok(())
 }
@@ -84,7 +84,7 @@ struct Mover {
 }
 
 impl Mover {
-    fn new(Popper { node, log, tables, .. }: Popper<'_>, lane: &Lane, group: Arc<str>) -> Mover {
+    fn new(PopContext { node, log, tables, .. }: PopContext<'_>, lane: &Lane, group: Arc<str>) -> Mover {
         Mover { node: Arc::clone(node), log: Arc::clone(log), tables: Arc::clone(tables), lane: lane.clone(), group }
     }
 

@@ -2,7 +2,7 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use super::{in_range, Popper};
+use super::{in_range, PopContext};
 use crate::actors::broker::role::lease::is_still_master;
 use crate::broker::pop::{Handle, Holder, Token, Validity, INVISIBLE_MS_MAX};
 use crate::broker::{BrokerError, QueueKey};
@@ -30,7 +30,7 @@ pub(crate) fn handle_of(group: &str, topic: &str, receipt: &Receipt) -> Handle {
 }
 
 /// Fails for a handle that a later master gave out. Consumers repeat a call after an error, but not for a stale handle.
-pub(crate) fn check_epoch(Popper { node, tables, .. }: Popper<'_>, epoch: i32) -> Result<(), BrokerError> {
+pub(crate) fn check_epoch(PopContext { node, tables, .. }: PopContext<'_>, epoch: i32) -> Result<(), BrokerError> {
     let is_later = |own| own < epoch && Epochs::are_related(own, epoch);
     match node.member().is_some() && tables.ledgers.read(|book| is_later(book.epoch())) == Some(true) {
         true => Err(BrokerError::PopMasterInDoubt),
@@ -39,9 +39,9 @@ pub(crate) fn check_epoch(Popper { node, tables, .. }: Popper<'_>, epoch: i32) -
 }
 
 /// Fails unless this broker can tell that a handle is stale. A successor may have given it out, or extended its lease.
-pub(crate) async fn confirm_stale(popper: Popper<'_>, handle: &Handle) -> Result<(), BrokerError> {
-    let Popper { node, tables, replication, .. } = popper;
-    check_epoch(popper, handle.token.epoch)?;
+pub(crate) async fn confirm_stale(pop_context: PopContext<'_>, handle: &Handle) -> Result<(), BrokerError> {
+    let PopContext { node, tables, replication, .. } = pop_context;
+    check_epoch(pop_context, handle.token.epoch)?;
     // Boxed, so that the future of every ack stays small.
     match node.member().is_none() || Box::pin(is_still_master(node, tables, replication)).await {
         true => Ok(()),
@@ -50,9 +50,9 @@ pub(crate) async fn confirm_stale(popper: Popper<'_>, handle: &Handle) -> Result
 }
 
 /// Acknowledges messages, each for the group that is named with it.
-pub(crate) async fn ack(popper: Popper<'_>, handles: &[(&str, Handle)]) -> Result<Vec<Validity>, BrokerError> {
-    let Popper { node, tables, .. } = popper;
-    popper.check_journal()?;
+pub(crate) async fn ack(pop_context: PopContext<'_>, handles: &[(&str, Handle)]) -> Result<Vec<Validity>, BrokerError> {
+    let PopContext { node, tables, .. } = pop_context;
+    pop_context.check_journal()?;
     let now = node.now();
     let results: Vec<_> =
         tables.ledgers.change(|book| handles.iter().map(|(group, handle)| book.ack(group, handle, now)).collect())?;
@@ -64,7 +64,7 @@ pub(crate) async fn ack(popper: Popper<'_>, handles: &[(&str, Handle)]) -> Resul
     let stale = handles.iter().zip(&results).filter(|(_, result)| **result == Validity::Stale);
     let newest = stale.map(|((_, handle), _)| handle).max_by_key(|handle| handle.token.epoch);
     if let Some(handle) = newest {
-        confirm_stale(popper, handle).await?;
+        confirm_stale(pop_context, handle).await?;
     }
     Ok(results)
 }
@@ -72,18 +72,18 @@ pub(crate) async fn ack(popper: Popper<'_>, handles: &[(&str, Handle)]) -> Resul
 /// Makes a message visible in `hidden_ms` from now. Also returns that time counted from the handle's `pop_time`, for the new
 /// receipt handle. The old one stays valid, so the request can be repeated.
 pub(crate) async fn change(
-    popper: Popper<'_>,
+    pop_context: PopContext<'_>,
     group: &str,
     handle: &Handle,
     hidden_ms: i64,
 ) -> Result<(Validity, i64), BrokerError> {
-    let Popper { node, tables, .. } = popper;
+    let PopContext { node, tables, .. } = pop_context;
     let hidden = in_range("the invisible time in ms", hidden_ms, 0, INVISIBLE_MS_MAX as i64)?;
-    popper.check_journal()?;
+    pop_context.check_journal()?;
     let validity = tables.ledgers.change(|book| book.change(group, handle, hidden, node.now()))?;
     let invisible_ms = node.wall().0.saturating_sub(handle.token.pop_time).max(0).saturating_add(hidden_ms);
     match validity {
-        Validity::Stale => confirm_stale(popper, handle).await?,
+        Validity::Stale => confirm_stale(pop_context, handle).await?,
         Validity::Valid | Validity::Done => tables.ledgers.saved().await?,
     }
     Ok((validity, invisible_ms))
@@ -92,15 +92,15 @@ pub(crate) async fn change(
 /// `holder` has got a message that it asked to have renewed. Nothing is stored. From `attempt_id`, a new master learns which
 /// receive brought it.
 pub(crate) fn renew(
-    popper: Popper<'_>,
+    pop_context: PopContext<'_>,
     group: &str,
     handle: &Handle,
     holder: Holder,
     attempt_id: Option<&str>,
 ) -> Result<Validity, BrokerError> {
-    popper.check_journal()?;
-    popper.tables.ledgers.change(|book| {
-        let validity = book.renew(group, handle, holder, popper.node.now());
+    pop_context.check_journal()?;
+    pop_context.tables.ledgers.change(|book| {
+        let validity = book.renew(group, handle, holder, pop_context.node.now());
         if let (Validity::Valid, Some(attempt)) = (validity, attempt_of(attempt_id)) {
             book.learn_attempt(group, handle, attempt);
         }
@@ -110,24 +110,27 @@ pub(crate) fn renew(
 
 /// The broker that forwarded a receive could not pass this message on, so its delivery does not count.
 pub(crate) fn take_back(
-    popper: Popper<'_>,
+    pop_context: PopContext<'_>,
     group: &str,
     handle: &Handle,
     attempt_id: Option<&str>,
 ) -> Result<Validity, BrokerError> {
-    popper.check_journal()?;
-    popper.tables.ledgers.change(|book| book.take_back(group, handle, attempt_of(attempt_id), popper.node.now()))
+    pop_context.check_journal()?;
+    pop_context
+        .tables
+        .ledgers
+        .change(|book| book.take_back(group, handle, attempt_of(attempt_id), pop_context.node.now()))
 }
 
 /// A client has shown life, so its renewed leases go on.
-pub(crate) fn holder_seen(Popper { node, tables, .. }: Popper<'_>, holder: Holder) {
+pub(crate) fn holder_seen(PopContext { node, tables, .. }: PopContext<'_>, holder: Holder) {
     if tables.ledgers.has_any() && node.role.takes_writes() {
         let _ = tables.ledgers.change(|book| book.on_holder_seen(holder, node.now()));
     }
 }
 
 /// A client has terminated, so its renewed leases end.
-pub(crate) fn holder_gone(Popper { node, tables, .. }: Popper<'_>, holder: Holder) {
+pub(crate) fn holder_gone(PopContext { node, tables, .. }: PopContext<'_>, holder: Holder) {
     if node.role.takes_writes() {
         let _ = tables.ledgers.change(|book| book.on_holder_gone(holder, HIDDEN_AFTER_TERMINATION_MS, node.now()));
     }

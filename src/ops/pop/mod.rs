@@ -5,7 +5,7 @@
 mod dead_letters;
 mod delivery;
 mod handles;
-mod look;
+mod candidates;
 mod read;
 mod receive;
 pub(crate) mod retries;
@@ -20,7 +20,7 @@ pub(crate) use handles::{
     ack, change, check_epoch, confirm_stale, handle_of, holder_gone, holder_seen, renew, take_back,
     HIDDEN_AFTER_TERMINATION_MS,
 };
-pub(crate) use receive::{has_messages, peek, receive, Wanted};
+pub(crate) use receive::{has_messages, peek, receive, ReceiveRequest};
 
 use crate::actors::state::{store_failure, Log, LongPolls, Node, Replication, Tables};
 use crate::broker::BrokerError;
@@ -28,7 +28,7 @@ use crate::store::{Refusal, StoreError};
 
 /// The parts of a broker that POP uses.
 #[derive(Clone, Copy)]
-pub(crate) struct Popper<'a> {
+pub(crate) struct PopContext<'a> {
     pub node: &'a Arc<Node>,
     pub log: &'a Arc<Log>,
     pub tables: &'a Arc<Tables>,
@@ -36,7 +36,7 @@ pub(crate) struct Popper<'a> {
     pub long_polls: &'a LongPolls,
 }
 
-impl Popper<'_> {
+impl PopContext<'_> {
     /// While the log takes nothing, no ledger changes. A disk that is too full for sends takes the journal.
     fn check_journal(&self) -> Result<(), BrokerError> {
         if !self.node.role.takes_writes() {

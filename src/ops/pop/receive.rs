@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use super::candidates::{Candidates, LOOK_AGAIN_MS};
 use super::delivery::Lease;
 use super::handles::attempt_of;
-use super::look::{Look, LOOK_AGAIN_MS};
 use super::read::{Candidate, Found, Reading, Subscription};
 use super::sources::Sources;
-use super::{dead_letters, holder_seen, in_range, retries, wait, Delivery, Popper, QueueBatch};
+use super::{dead_letters, holder_seen, in_range, retries, wait, Delivery, PopContext, QueueBatch};
 use crate::actors::broker::role::lease::is_still_master;
 use crate::actors::state::Lane;
 use crate::broker::admin::statistics::Volume;
@@ -24,7 +24,7 @@ const SCAN_MS_MIN: i64 = 100;
 
 /// What a consumer asks for.
 #[derive(Clone, Debug)]
-pub(crate) struct Wanted<'a> {
+pub(crate) struct ReceiveRequest<'a> {
     pub group: &'a str,
     pub topic: &'a str,
     /// `None` for all queues of this broker.
@@ -43,37 +43,41 @@ pub(crate) struct Wanted<'a> {
 
 /// One receive that has passed its checks.
 struct Receive<'a> {
-    popper: Popper<'a>,
+    pop_context: PopContext<'a>,
     lane: &'a Lane,
-    wanted: &'a Wanted<'a>,
+    wanted: &'a ReceiveRequest<'a>,
     messages_max: usize,
     subscription: Arc<Subscription>,
     deadline: Millis,
 }
 
 impl<'a> Receive<'a> {
-    fn new(popper: Popper<'a>, lane: &'a Lane, wanted: &'a Wanted<'a>) -> Result<Receive<'a>, BrokerError> {
+    fn new(
+        pop_context: PopContext<'a>,
+        lane: &'a Lane,
+        wanted: &'a ReceiveRequest<'a>,
+    ) -> Result<Receive<'a>, BrokerError> {
         let messages_max = in_range("the batch size", wanted.messages_max.into(), 1, BATCH_MAX as i64)? as usize;
         match wanted.hide {
             Hide::For(ms) => drop(in_range("the invisible time in ms", ms as i64, 1, INVISIBLE_MS_MAX as i64)?),
-            Hide::WhileAlive(holder) => holder_seen(popper, holder),
+            Hide::WhileAlive(holder) => holder_seen(pop_context, holder),
         }
-        let subscription = Subscription::compile(popper.node, &wanted.expression.0, wanted.expression.1)?;
-        let deadline = popper.node.now().plus(wanted.wait_ms.min(WAIT_MS_MAX) as i64);
-        Ok(Receive { popper, lane, wanted, messages_max, subscription, deadline })
+        let subscription = Subscription::compile(pop_context.node, &wanted.expression.0, wanted.expression.1)?;
+        let deadline = pop_context.node.now().plus(wanted.wait_ms.min(WAIT_MS_MAX) as i64);
+        Ok(Receive { pop_context, lane, wanted, messages_max, subscription, deadline })
     }
 
     /// The queues and terms as they are now: settings may change while a receive waits.
     async fn begin(&self) -> Result<(Sources, Terms), BrokerError> {
-        self.popper.check_journal()?;
-        let mut sources = Sources::of(self.popper, self.wanted)?;
-        if let Some(moved) = retries::move_to_receivers(self.popper, self.lane, &sources) {
+        self.pop_context.check_journal()?;
+        let mut sources = Sources::of(self.pop_context, self.wanted)?;
+        if let Some(moved) = retries::move_to_receivers(self.pop_context, self.lane, &sources) {
             let _ = moved.await;
-            sources = Sources::of(self.popper, self.wanted)?;
+            sources = Sources::of(self.pop_context, self.wanted)?;
         }
-        sources.start(self.popper, self.lane, self.wanted.from_first).await?;
+        sources.start(self.pop_context, self.lane, self.wanted.from_first).await?;
         let attempt = attempt_of(self.wanted.attempt_id);
-        let env = &self.popper.node.env;
+        let env = &self.pop_context.node.env;
         let attempts_max =
             sources.group.retry_max_times().max(0) as u32 + 1 + u32::from(env.canary(Canary::PopOneAttemptMore));
         let is_ordered = self.wanted.is_ordered && !env.canary(Canary::PopFifoNotBlocked);
@@ -81,41 +85,54 @@ impl<'a> Receive<'a> {
     }
 
     /// It also sends the messages that have had their last delivery to the dead letters.
-    async fn look(&self, sources: &Sources, terms: &Terms) -> Result<Look, BrokerError> {
-        let Popper { node, tables, replication, .. } = self.popper;
+    async fn candidates(&self, sources: &Sources, terms: &Terms) -> Result<Candidates, BrokerError> {
+        let PopContext { node, tables, replication, .. } = self.pop_context;
         let open_max = node.settings().extra.pop_open_max;
         let now = node.now();
-        let look_now =
-            || tables.ledgers.read(|book| Look::at(book, sources, terms, open_max, now)).ok_or(BrokerError::PopOnSlave);
-        let mut look = look_now()?;
-        if look.repeats.is_some_and(|(_, count)| count >= terms.repeats_max())
+        let candidates_now = || {
+            tables
+                .ledgers
+                .read(|book| Candidates::at(book, sources, terms, open_max, now))
+                .ok_or(BrokerError::PopOnSlave)
+        };
+        let mut candidates = candidates_now()?;
+        if candidates.repeats.is_some_and(|(_, count)| count >= terms.repeats_max())
             && !node.env.canary(Canary::PopRepeatsForEver)
         {
             crate::sometimes!("a consumer could not read a response");
-            let numbers: Vec<_> = look.candidates.iter().map(|candidate| candidate.number).collect();
+            let numbers: Vec<_> = candidates.queues.iter().map(|candidate| candidate.number).collect();
             tables.ledgers.change(|book| book.on_unread(&numbers, terms, now))?;
-            let Candidate { source, offer, .. } = &look.candidates[0];
+            let Candidate { source, offer, .. } = &candidates.queues[0];
             let group = Arc::clone(sources.group.name());
             let report = Report::ResponseUnread { group, queue: source.key.clone(), offset: offer.due[0] };
             tables.submit(vec![Effect::Report(report)]);
-            look = look_now()?;
+            candidates = candidates_now()?;
         }
-        if look.room == 0 && look.unread > 0 {
+        if candidates.room == 0 && candidates.unread > 0 {
             tables.submit(vec![Effect::Report(Report::TableFull { setting: "popOpenMax", limit: open_max })]);
         }
-        if look.candidates.iter().any(|candidate| !candidate.offer.exhausted.is_empty()) {
-            dead_letters::bury_exhausted(self.popper, self.lane, &sources.group, &look.candidates, terms.attempts_max)?;
-            look.again_at(now.plus(LOOK_AGAIN_MS));
+        if candidates.queues.iter().any(|candidate| !candidate.offer.exhausted.is_empty()) {
+            dead_letters::bury_exhausted(
+                self.pop_context,
+                self.lane,
+                &sources.group,
+                &candidates.queues,
+                terms.attempts_max,
+            )?;
+            candidates.again_at(now.plus(LOOK_AGAIN_MS));
         }
         // Two masters must not give out one FIFO queue, so its leases follow the rule of queue locks. With failover the
         // journal sees to that: only a lease that the whole in-sync set has is handed out.
-        if terms.is_ordered && look.has_messages() {
+        if terms.is_ordered && candidates.has_messages() {
             let is_contested = tables.locks().has_unknown_holders(now);
             if is_contested || node.member().is_none() && !is_still_master(node, tables, replication).await {
-                return Ok(Look { changes_at: Some(node.now().plus(10 * LOOK_AGAIN_MS)), ..Look::default() });
+                return Ok(Candidates {
+                    changes_at: Some(node.now().plus(10 * LOOK_AGAIN_MS)),
+                    ..Candidates::default()
+                });
             }
         }
-        Ok(look)
+        Ok(candidates)
     }
 
     /// `None` if nothing is left of what was found.
@@ -123,14 +140,14 @@ impl<'a> Receive<'a> {
         &self,
         sources: &Sources,
         terms: &Terms,
-        look: &Look,
+        candidates: &Candidates,
         found: Vec<Found>,
     ) -> Result<Option<Delivery>, BrokerError> {
-        let Popper { node, tables, .. } = self.popper;
+        let PopContext { node, tables, .. } = self.pop_context;
         let group = sources.group.name();
         let bytes = found.iter().map(|found| found.records.len()).sum();
         let permit = SessionFlow::new(usize::MAX, node.flow.clone()).acquire(bytes)?;
-        self.popper.check_journal()?;
+        self.pop_context.check_journal()?;
         let now = node.now();
         let mut effects = Vec::new();
         let (token, attempts) = tables.ledgers.change(|book| {
@@ -140,7 +157,7 @@ impl<'a> Receive<'a> {
                 let queue = source.key.clone();
                 if !lost.is_empty() {
                     effects.push(Effect::Report(Report::OpenMessagesLost { group, queue, count: lost.len() }));
-                } else if pick.from < pick.to && pick.from < self.popper.log.store.oldest(&source.queue).0 {
+                } else if pick.from < pick.to && pick.from < self.pop_context.log.store.oldest(&source.queue).0 {
                     effects.push(Effect::Report(Report::OffsetMoved {
                         group,
                         queue,
@@ -150,7 +167,7 @@ impl<'a> Receive<'a> {
                 }
             }
             let picks = found.iter().map(|found| &found.pick);
-            match look.repeats {
+            match candidates.repeats {
                 Some((token, _)) => (token, picks.map(|pick| book.repeat(pick, token, terms, now)).collect()),
                 None => book.lease(picks, terms, (now, node.wall())),
             }
@@ -161,7 +178,7 @@ impl<'a> Receive<'a> {
             .zip(attempts)
             .filter_map(|(found, attempts)| Some((found, attempts.filter(|all| !all.is_empty())?)));
         let mut batches = Vec::new();
-        let mut rest = look.unread;
+        let mut rest = candidates.unread;
         for (found, attempts) in leased {
             rest = rest.saturating_sub(found.pick.to - found.pick.from);
             batches.push(QueueBatch::new(found, &attempts));
@@ -180,7 +197,7 @@ impl<'a> Receive<'a> {
         node.statistics.count_received(sources.topic.name(), group, Volume { messages, bytes }, retried);
         let lease = Lease { node: Arc::clone(node), tables: Arc::clone(tables), terms: *terms, _permit: permit };
         let mut delivery = Delivery::leased(batches, token, rest, lease);
-        if look.repeats.is_some() {
+        if candidates.repeats.is_some() {
             crate::sometimes!("a receive repeated its attempt id");
             delivery.keep();
         }
@@ -190,22 +207,26 @@ impl<'a> Receive<'a> {
 
 /// Leases messages to a consumer. The lease is as safe as an acknowledged send when this returns. Dropping the future ends
 /// the receive.
-pub(crate) async fn receive(popper: Popper<'_>, lane: &Lane, wanted: &Wanted<'_>) -> Result<Delivery, BrokerError> {
-    let Popper { node, log, tables, .. } = popper;
-    let receive = Receive::new(popper, lane, wanted)?;
+pub(crate) async fn receive(
+    pop_context: PopContext<'_>,
+    lane: &Lane,
+    wanted: &ReceiveRequest<'_>,
+) -> Result<Delivery, BrokerError> {
+    let PopContext { node, log, tables, .. } = pop_context;
+    let receive = Receive::new(pop_context, lane, wanted)?;
     let scan_until = receive.deadline.max(node.now().plus(SCAN_MS_MIN));
     let mut turn = None;
     loop {
         let (sources, terms) = receive.begin().await?;
-        let mut look = receive.look(&sources, &terms).await?;
-        if look.has_messages() {
-            look.isolate_suspect(&*node.env.rng);
-            let found = look
+        let mut candidates = receive.candidates(&sources, &terms).await?;
+        if candidates.has_messages() {
+            candidates.isolate_suspect(&*node.env.rng);
+            let found = candidates
                 .reading(&receive.subscription, receive.messages_max, terms.is_ordered)
                 .run(node, log, lane)
                 .await?;
             let has_read = !found.is_empty();
-            if let Some(delivery) = receive.lease(&sources, &terms, &look, found)? {
+            if let Some(delivery) = receive.lease(&sources, &terms, &candidates, found)? {
                 drop(turn);
                 if !node.env.canary(Canary::PopLeaseEarly) {
                     tables.ledgers.saved().await?;
@@ -217,55 +238,63 @@ pub(crate) async fn receive(popper: Popper<'_>, lane: &Lane, wanted: &Wanted<'_>
                 continue;
             }
             // What was offered cannot be read yet.
-            look = Look { changes_at: Some(node.now().plus(LOOK_AGAIN_MS)), ..Look::default() };
+            candidates = Candidates { changes_at: Some(node.now().plus(LOOK_AGAIN_MS)), ..Candidates::default() };
         }
-        if !wait::for_change(popper, (wanted, sources, look), &mut turn, receive.deadline).await? {
+        if !wait::for_change(pop_context, (wanted, sources, candidates), &mut turn, receive.deadline).await? {
             return Ok(Delivery::default());
         }
     }
 }
 
 /// Waits until a receive would find a message, whatever its filter says of it. `false` if none came in time.
-pub(crate) async fn has_messages(popper: Popper<'_>, lane: &Lane, wanted: &Wanted<'_>) -> Result<bool, BrokerError> {
-    let receive = Receive::new(popper, lane, wanted)?;
+pub(crate) async fn has_messages(
+    pop_context: PopContext<'_>,
+    lane: &Lane,
+    wanted: &ReceiveRequest<'_>,
+) -> Result<bool, BrokerError> {
+    let receive = Receive::new(pop_context, lane, wanted)?;
     let mut turn = None;
     loop {
         let (sources, terms) = receive.begin().await?;
-        let look = receive.look(&sources, &terms).await?;
-        if look.has_messages() {
+        let candidates = receive.candidates(&sources, &terms).await?;
+        if candidates.has_messages() {
             return Ok(true);
         }
-        if !wait::for_change(popper, (wanted, sources, look), &mut turn, receive.deadline).await? {
+        if !wait::for_change(pop_context, (wanted, sources, candidates), &mut turn, receive.deadline).await? {
             return Ok(false);
         }
     }
 }
 
 /// The records of the next new messages, and how many more there are. It changes nothing.
-pub(crate) async fn peek(popper: Popper<'_>, lane: &Lane, wanted: &Wanted<'_>) -> Result<(Vec<u8>, u64), BrokerError> {
-    let Receive { messages_max, subscription, .. } = Receive::new(popper, lane, wanted)?;
-    if !popper.node.role.takes_writes() {
+pub(crate) async fn peek(
+    pop_context: PopContext<'_>,
+    lane: &Lane,
+    wanted: &ReceiveRequest<'_>,
+) -> Result<(Vec<u8>, u64), BrokerError> {
+    let Receive { messages_max, subscription, .. } = Receive::new(pop_context, lane, wanted)?;
+    if !pop_context.node.role.takes_writes() {
         return Err(BrokerError::PopOnSlave);
     }
-    let sources = Sources::of(popper, wanted)?;
+    let sources = Sources::of(pop_context, wanted)?;
     let mut candidates = Vec::new();
     let mut unread = 0;
     for source in &sources.queues {
-        let next = match popper
+        let next = match pop_context
             .tables
             .ledgers
             .read(|book| book.get(wanted.group, &source.key).map(|ledger| ledger.next()))
             .flatten()
         {
             Some(next) => next,
-            None => sources.first_offset(popper, lane, source, true).await?,
+            None => sources.first_offset(pop_context, lane, source, true).await?,
         };
-        let next = next.max(popper.log.store.oldest(&source.queue).0);
+        let next = next.max(pop_context.log.store.oldest(&source.queue).0);
         unread += source.queue.max().0.saturating_sub(next);
         candidates.push(Candidate { source: source.clone(), number: 0, offer: Offer::default(), new_from: Some(next) });
     }
     let reading = Reading { candidates, subscription, messages_max, due_max: 0, new_max: messages_max };
-    let found = reading.run(popper.node, popper.log, lane).await?;
+    let found = reading.run(pop_context.node, pop_context.log, lane).await?;
     let taken: usize = found.iter().map(|found| found.pick.new.len()).sum();
     Ok((found.into_iter().flat_map(|found| found.records).collect(), unread.saturating_sub(taken as u64)))
 }

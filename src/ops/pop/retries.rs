@@ -9,7 +9,7 @@ use futures::future::join_all;
 use tokio::sync::oneshot;
 
 use super::sources::Sources;
-use super::Popper;
+use super::PopContext;
 use crate::actors::state::{lock, store_failure, Lane, Log, Node, Tables};
 use crate::broker::pop::BATCH_MAX;
 use crate::broker::send_back::fitted;
@@ -37,22 +37,26 @@ pub(crate) fn received_topics(tables: &Tables, group: &str, topic: &str) -> Vec<
 }
 
 /// Begins to move what waits in `%RETRY%group`, unless a member reads it there. The result completes after the first round.
-pub(super) fn move_to_receivers(popper: Popper<'_>, lane: &Lane, sources: &Sources) -> Option<oneshot::Receiver<()>> {
+pub(super) fn move_to_receivers(
+    pop_context: PopContext<'_>,
+    lane: &Lane,
+    sources: &Sources,
+) -> Option<oneshot::Receiver<()>> {
     // Such a receive is a tool's.
     if names::is_retry_topic(sources.topic.name()) || names::is_dlq_topic(sources.topic.name()) {
         return None;
     }
     let queues = sources.pulled_retries.iter().map(|(queue, _)| Arc::clone(queue));
-    Mover::begin(popper, lane, sources.group.name(), queues)
+    Mover::begin(pop_context, lane, sources.group.name(), queues)
 }
 
 /// Begins to move what waits for receives of the topics that the group pulls.
-pub(crate) fn move_to_pullers(popper: Popper<'_>, lane: &Lane, group: &str) {
-    let Popper { log, tables, .. } = popper;
+pub(crate) fn move_to_pullers(pop_context: PopContext<'_>, lane: &Lane, group: &str) {
+    let PopContext { log, tables, .. } = pop_context;
     let mut topics: Vec<_> = tables.offsets().topics_of(group).cloned().collect();
     topics.retain(|topic| tables.clients().consumers.is_subscribed(group, topic));
     let topics = topics.iter().flat_map(|topic| received_topics(tables, group, topic));
-    Mover::begin(popper, lane, group, topics.flat_map(|(_, name)| log.store.queues_of(&name)));
+    Mover::begin(pop_context, lane, group, topics.flat_map(|(_, name)| log.store.queues_of(&name)));
 }
 
 /// Whether a retry queue has messages that the group will not read there.
@@ -77,7 +81,7 @@ struct Mover {
 impl Mover {
     /// A group has one at a time.
     fn begin(
-        Popper { node, log, tables, .. }: Popper<'_>,
+        PopContext { node, log, tables, .. }: PopContext<'_>,
         lane: &Lane,
         group: &str,
         queues: impl Iterator<Item = Arc<ConsumeQueue>>,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{retries, Popper, Wanted};
+use super::{retries, PopContext, ReceiveRequest};
 use crate::actors::state::{store_failure, Lane};
 use crate::broker::groups::GroupView;
 use crate::broker::topics::TopicView;
@@ -35,8 +35,8 @@ pub(super) struct Sources {
 impl Sources {
     /// Checks in RocketMQ's order. A group's first receive creates the group.
     pub(super) fn of(
-        Popper { node, log, tables, .. }: Popper<'_>,
-        wanted: &Wanted<'_>,
+        PopContext { node, log, tables, .. }: PopContext<'_>,
+        wanted: &ReceiveRequest<'_>,
     ) -> Result<Sources, BrokerError> {
         let rules = &node.settings().pull;
         let wakes = tables.ledgers.lines.wakes(wanted.group);
@@ -97,8 +97,13 @@ impl Sources {
     }
 
     /// Gives the group a ledger in each queue. That is stored when this returns, so that nothing sent later is skipped.
-    pub(super) async fn start(&self, popper: Popper<'_>, lane: &Lane, from_first: bool) -> Result<(), BrokerError> {
-        let Popper { node, tables, .. } = popper;
+    pub(super) async fn start(
+        &self,
+        pop_context: PopContext<'_>,
+        lane: &Lane,
+        from_first: bool,
+    ) -> Result<(), BrokerError> {
+        let PopContext { node, tables, .. } = pop_context;
         let group = self.group.name();
         let missing = tables
             .ledgers
@@ -109,7 +114,7 @@ impl Sources {
         }
         let mut starts = Vec::new();
         for source in missing {
-            starts.push((source, self.first_offset(popper, lane, source, from_first).await?));
+            starts.push((source, self.first_offset(pop_context, lane, source, from_first).await?));
         }
         let mut effects = Vec::new();
         let limit = node.settings().config.offsets_max;
@@ -146,16 +151,16 @@ impl Sources {
     /// Where the group would begin in a queue in which it has no ledger: as a group that pulls.
     pub(super) async fn first_offset(
         &self,
-        popper: Popper<'_>,
+        pop_context: PopContext<'_>,
         lane: &Lane,
         source: &Source,
         from_first: bool,
     ) -> Result<u64, BrokerError> {
         let of = GroupQueue { group: self.group.name(), topic: &source.key.topic, queue_id: source.key.queue_id };
-        match offsets::query(popper.log, popper.tables, lane, of, true).await {
+        match offsets::query(pop_context.log, pop_context.tables, lane, of, true).await {
             Ok(offset) => Ok(offset as u64),
             Err(BrokerError::OffsetNotFound) if from_first || source.origin != Origin::Topic => {
-                Ok(popper.log.store.oldest(&source.queue).0)
+                Ok(pop_context.log.store.oldest(&source.queue).0)
             }
             Err(BrokerError::OffsetNotFound) => Ok(source.queue.max().0),
             Err(error) => Err(error),

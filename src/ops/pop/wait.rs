@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use futures::future::{select, Either};
 
-use super::look::Look;
+use super::candidates::Candidates;
 use super::sources::Sources;
-use super::{Popper, Wanted};
+use super::{PopContext, ReceiveRequest};
 use crate::actors::state::receive_lines::{Turn, Watch};
 use crate::actors::state::LongPolls;
 use crate::broker::{BrokerError, QueueKey};
@@ -17,10 +17,10 @@ use crate::env::Millis;
 /// Counts a receive among the long polls, however its wait ends.
 struct Parked<'a>(&'a LongPolls);
 
-/// Waits until `look` is out of date and it is this receive's `turn` to look again. `false` once `deadline` has passed.
+/// Waits until `candidates` is out of date and it is this receive's `turn` to look again. `false` once `deadline` has passed.
 pub(super) async fn for_change(
-    Popper { node, tables, long_polls, .. }: Popper<'_>,
-    (wanted, sources, look): (&Wanted<'_>, Sources, Look),
+    PopContext { node, tables, long_polls, .. }: PopContext<'_>,
+    (wanted, sources, candidates): (&ReceiveRequest<'_>, Sources, Candidates),
     turn: &mut Option<Turn>,
     deadline: Millis,
 ) -> Result<bool, BrokerError> {
@@ -35,8 +35,8 @@ pub(super) async fn for_change(
     let _parked = Parked(long_polls);
 
     let Sources { group, topic, queues, wakes, pulled_retries } = sources;
-    let watched = look.watched.into_iter().map(move |(index, next)| (Arc::clone(&queues[index].queue), next));
-    let watch = Watch { wakes, queues: watched.chain(pulled_retries).collect(), changes_at: look.changes_at };
+    let watched = candidates.watched.into_iter().map(move |(index, next)| (Arc::clone(&queues[index].queue), next));
+    let watch = Watch { wakes, queues: watched.chain(pulled_retries).collect(), changes_at: candidates.changes_at };
     let wish = (QueueKey::new(Arc::clone(topic.name()), wanted.queue_id.unwrap_or(-1)), wanted.is_ordered);
     let mut waiting = tables.ledgers.lines.join(node, (group.name(), wish), watch, turn.take());
     let timer = node.env.clock.sleep(Duration::from_millis(deadline.since(node.now()).max(1)));

@@ -18,7 +18,7 @@ use crate::store::{ConsumeQueue, Portion, ReadLimits};
 const HOLD_MS_MAX: i64 = 300_000;
 
 /// What a consumer asks for.
-pub(crate) struct Wanted<'a> {
+pub(crate) struct PullParameters<'a> {
     pub request: PullRequest<'a>,
     /// The first queue offset to read.
     pub from: i64,
@@ -43,7 +43,11 @@ pub(crate) struct Lookups<'a> {
 impl Pull {
     /// Checks a pull and commits the offset that it carries. A group's first pull creates the group.
     #[inline]
-    pub(crate) fn begin(reader: Reader<'_>, lookups: Lookups<'_>, wanted: &Wanted<'_>) -> Result<Pull, BrokerError> {
+    pub(crate) fn begin(
+        reader: Reader<'_>,
+        lookups: Lookups<'_>,
+        wanted: &PullParameters<'_>,
+    ) -> Result<Pull, BrokerError> {
         let Reader { node, log, tables, long_polls } = reader;
         let request = &wanted.request;
         let known = lookups.groups.get(&tables.group_directory, request.group).cloned();
@@ -125,7 +129,7 @@ impl Pull {
     }
 }
 
-impl Wanted<'_> {
+impl PullParameters<'_> {
     /// The offset to commit. One that the queue has not reached is none: see `offsets::check_commit`.
     fn commit(&self, queue: Option<&ConsumeQueue>, slave: bool) -> Option<i64> {
         let end = queue.map_or(0, |queue| queue.stored_end().0 as i64);

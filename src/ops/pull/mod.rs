@@ -11,7 +11,7 @@ mod wait;
 
 use std::sync::Arc;
 
-pub(crate) use begin::{new_group, Lookups, Wanted};
+pub(crate) use begin::{new_group, Lookups, PullParameters};
 pub use consumed::ConsumedCache;
 
 use crate::actors::state::{store_failure, Lane, Log, LongPolls, Node, Settings, Tables};

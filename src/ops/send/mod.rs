@@ -97,7 +97,7 @@ pub struct Sends<R> {
     /// Those whose responses wait for what the flush mode promises.
     waiting: SendBatch<R>,
     /// Those that do not want to wait for disk or slaves where others do (`WAIT` is `false`).
-    hasty: SendBatch<R>,
+    no_wait: SendBatch<R>,
     /// Looked up once for each read.
     settings: Option<Arc<Settings>>,
     /// By their tickets.
@@ -111,7 +111,7 @@ impl<R> Default for Sends<R> {
     fn default() -> Self {
         Sends {
             waiting: Default::default(),
-            hasty: Default::default(),
+            no_wait: Default::default(),
             settings: Default::default(),
             submitted: Default::default(),
             inbox: Default::default(),
@@ -144,10 +144,10 @@ impl<R: ReplyToken> Sends<R> {
         };
         let waits = log.store.flush_mode() == FlushMode::Sync || quorum.waits();
         // Whoever runs a local transaction believes that its half message is safe.
-        let hasty = waits
+        let no_wait = waits
             && properties::find(request.properties, properties::WAIT).is_some_and(properties::is_false)
             && properties::find(request.properties, properties::TRANSACTION_PREPARED).is_none();
-        let batch = if hasty { &mut self.hasty } else { &mut self.waiting };
+        let batch = if no_wait { &mut self.no_wait } else { &mut self.waiting };
         if batch.answers.capacity() == 0 {
             *batch = SendBatch::reused();
         }
@@ -172,7 +172,7 @@ impl<R: ReplyToken> Sends<R> {
     pub(crate) fn submit(&mut self, node: &Node, log: &Log) -> usize {
         let Some(settings) = self.settings.take() else { return 0 };
         let mut batches = 0;
-        for (wait, gathered) in [(true, &mut self.waiting), (false, &mut self.hasty)] {
+        for (wait, gathered) in [(true, &mut self.waiting), (false, &mut self.no_wait)] {
             if gathered.answers.is_empty() {
                 continue;
             }

@@ -144,7 +144,7 @@ impl Follower {
     }
 
     /// Behind this, a log that ends at `end` has only records of the catalog.
-    pub(crate) fn news_end(&self, end: u64) -> u64 {
+    pub(crate) fn payload_end(&self, end: u64) -> u64 {
         if self.own_row.end == end {
             self.own_row.start
         } else {

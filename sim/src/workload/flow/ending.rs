@@ -49,8 +49,8 @@ pub(super) async fn judge(app: &App) -> Verdict {
     let flow = &*app.flow;
     stage.reach(Phase::Settled).await;
     let (struck_at, settled_at) = {
-        let course = stage.course();
-        (course.struck_at, course.settled_at)
+        let progress = stage.progress();
+        (progress.struck_at, progress.settled_at)
     };
     let sends_limit = finds_master_within(flow.sends_via, &stage.plan) + MARGIN;
     let waits = if matches!(flow.consumes, Consumes::Orderly | Consumes::Fifo) { LEASE } else { Duration::ZERO };

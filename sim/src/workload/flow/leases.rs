@@ -43,7 +43,7 @@ pub(super) struct Lease {
 
 /// What a consumer does with a lease.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Deed {
+pub(super) enum Action {
     Ack,
     Hide {
         ms: u64,
@@ -118,18 +118,18 @@ impl Leases<'_> {
     }
 
     /// `false` without a clear response.
-    pub async fn apply(&mut self, lease: &Lease, deed: Deed) -> bool {
+    pub async fn apply(&mut self, lease: &Lease, action: Action) -> bool {
         let app = self.app;
         let message = lease.message;
         let (call, process) = self.begin();
-        let hide = if let Deed::Hide { ms } = deed { Some(Duration::from_millis(ms)) } else { None };
+        let hide = if let Action::Hide { ms } = action { Some(Duration::from_millis(ms)) } else { None };
         if hide.is_none() {
-            app.finishing(message, deed == Deed::Ack);
+            app.finishing(message, action == Action::Ack);
         }
         app.shared().seen[self.broker].deliveries[lease.delivery].uses.push(Use { call, hide, is_accepted: false });
-        let outcome = self.send(lease, deed).await;
+        let outcome = self.send(lease, action).await;
         let words = outcome.map_or("no clear response", |is_accepted| if is_accepted { "accepted" } else { "refused" });
-        app.tell(&format!("{deed:?} for attempt {} of #{message}: {words}", lease.attempts));
+        app.tell(&format!("{action:?} for attempt {} of #{message}: {words}", lease.attempts));
         let Some(is_accepted) = outcome else { return false };
 
         let call = self.answered(call, process);
@@ -146,7 +146,7 @@ impl Leases<'_> {
         // To the checkers, giving up is an ack that may not have counted: the message must be a dead letter.
         let uses = &mut seen.deliveries[lease.delivery].uses;
         uses.pop();
-        uses.push(Use { call, hide, is_accepted: is_accepted && deed != Deed::GiveUp });
+        uses.push(Use { call, hide, is_accepted: is_accepted && action != Action::GiveUp });
         true
     }
 
@@ -195,23 +195,23 @@ impl Leases<'_> {
     }
 
     /// Whether the broker has accepted the handle.
-    async fn send(&mut self, lease: &Lease, deed: Deed) -> Option<bool> {
+    async fn send(&mut self, lease: &Lease, action: Action) -> Option<bool> {
         let topic = &self.app.flow.topic;
         let Lease { queue, offset, handle, .. } = lease;
         let (code, accepted, refused) = match &mut self.link {
             Link::Remoting(client) => {
-                let request = match deed {
-                    Deed::Hide { ms } => requests::change_invisible_time(topic, topic, *queue, *offset, handle, ms),
-                    Deed::Ack | Deed::GiveUp => requests::ack(topic, topic, *queue, *offset, handle),
+                let request = match action {
+                    Action::Hide { ms } => requests::change_invisible_time(topic, topic, *queue, *offset, handle, ms),
+                    Action::Ack | Action::GiveUp => requests::ack(topic, topic, *queue, *offset, handle),
                 };
                 let answer = client.call(&broker_name(self.broker), request, Duration::ZERO).await?;
                 (answer.code, response::SUCCESS, response::NO_MESSAGE)
             }
             Link::Grpc(sdk) => {
-                let code = match deed {
-                    Deed::Ack => sdk.code(&calls::ack(topic, topic, [handle.as_str()])).await,
-                    Deed::Hide { ms } => sdk.code(&calls::change(topic, topic, handle, ms)).await,
-                    Deed::GiveUp => sdk.code(&calls::give_up(topic, topic, handle)).await,
+                let code = match action {
+                    Action::Ack => sdk.code(&calls::ack(topic, topic, [handle.as_str()])).await,
+                    Action::Hide { ms } => sdk.code(&calls::change(topic, topic, handle, ms)).await,
+                    Action::GiveUp => sdk.code(&calls::give_up(topic, topic, handle)).await,
                 };
                 (code?, code::OK, code::INVALID_RECEIPT_HANDLE)
             }

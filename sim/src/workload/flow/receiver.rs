@@ -6,7 +6,7 @@ use futures::future::join_all;
 use metaq::proto::grpc::{NotifyClientTerminationRequest, Resource};
 
 use super::content::is_hopeless;
-use super::leases::{Deed, Lease, Leases};
+use super::leases::{Action, Lease, Leases};
 use super::{App, Link, ATTEMPTS, PAUSE};
 use crate::kit::calls;
 use crate::random::Stream;
@@ -38,7 +38,7 @@ struct Receiver<'a> {
     leases: Leases<'a>,
     random: Stream,
     /// By time.
-    agenda: Vec<(Duration, Lease, Deed)>,
+    agenda: Vec<(Duration, Lease, Action)>,
     next_heartbeat: Duration,
     /// It has had a response since the servers settled.
     is_settled: bool,
@@ -54,8 +54,8 @@ impl Receiver<'_> {
             self.show_life().await;
             let idle = self.agenda.first().map_or(Duration::MAX, |(at, ..)| at.saturating_sub(app.now()));
             if idle.as_millis() == 0 {
-                let (_, lease, deed) = self.agenda[0].clone();
-                match self.leases.apply(&lease, deed).await {
+                let (_, lease, action) = self.agenda[0].clone();
+                match self.leases.apply(&lease, action).await {
                     true => drop(self.agenda.remove(0)),
                     false => app.sleep(PAUSE).await,
                 }
@@ -98,42 +98,42 @@ impl Receiver<'_> {
 
     fn plan(&mut self, lease: &Lease) {
         let now = self.leases.app.now();
-        for (after_ms, deed) in self.deeds(lease) {
-            self.agenda.push((now + Duration::from_millis(after_ms), lease.clone(), deed));
+        for (after_ms, action) in self.actions(lease) {
+            self.agenda.push((now + Duration::from_millis(after_ms), lease.clone(), action));
         }
         self.agenda.sort_by_key(|(at, ..)| *at);
     }
 
     /// Each with the milliseconds until it.
-    fn deeds(&mut self, lease: &Lease) -> Vec<(u64, Deed)> {
+    fn actions(&mut self, lease: &Lease) -> Vec<(u64, Action)> {
         let app = self.leases.app;
         let random = &mut self.random;
-        let fail = Deed::Hide { ms: random.between(100, 2_000) };
+        let fail = Action::Hide { ms: random.between(100, 2_000) };
         if is_hopeless(lease.message) {
             let gives_up = app.flow.consumes == Consumes::Fifo && app.flow.consumes_via != Via::Remoting;
-            return vec![(0, if gives_up && lease.attempts == ATTEMPTS { Deed::GiveUp } else { fail })];
+            return vec![(0, if gives_up && lease.attempts == ATTEMPTS { Action::GiveUp } else { fail })];
         }
         let mut shared = app.shared();
         if app.flow.consumes == Consumes::SlowPush && self.is_settled && shared.slow_tasks < 2 {
             shared.slow_tasks += 1;
             if shared.slow_tasks == 2 {
-                return vec![(0, Deed::Hide { ms: LONG_BACKOFF_MS })];
+                return vec![(0, Action::Hide { ms: LONG_BACKOFF_MS })];
             }
             sometimes!("a push consumer worked for longer than a lease");
             let delivery = &mut shared.seen[self.leases.broker].deliveries[lease.delivery];
             delivery.invisible = Duration::from_millis(2 * SLOW_WORK_MS);
-            return vec![(SLOW_WORK_MS, Deed::Ack)];
+            return vec![(SLOW_WORK_MS, Action::Ack)];
         }
         // A backlog, above all that of a FIFO queue, has to drain in time.
         let is_busy = lease.attempts > 1 || shared.book.life(lease.message).sent_at + 10 * PAUSE < app.now();
         match (if is_busy { u64::MAX } else { random.below(16) }, self.leases.invisible_ms) {
             (0, Some(_)) => Vec::new(),
-            (1, Some(ms)) => vec![(200, Deed::Hide { ms: ms + 2_000 }), (ms + 300, Deed::Ack)],
-            (2, Some(ms)) => vec![(ms + 100, Deed::Ack)],
-            (3, _) => vec![(0, Deed::Hide { ms: 1 }), (300, *random.pick(&[Deed::Ack, fail]))],
+            (1, Some(ms)) => vec![(200, Action::Hide { ms: ms + 2_000 }), (ms + 300, Action::Ack)],
+            (2, Some(ms)) => vec![(ms + 100, Action::Ack)],
+            (3, _) => vec![(0, Action::Hide { ms: 1 }), (300, *random.pick(&[Action::Ack, fail]))],
             (4 | 5, _) => vec![(random.below(300), fail)],
-            (6..=9, _) => vec![(random.below(1_500), Deed::Ack)],
-            _ => vec![(0, Deed::Ack)],
+            (6..=9, _) => vec![(random.below(1_500), Action::Ack)],
+            _ => vec![(0, Action::Ack)],
         }
     }
 }

@@ -195,9 +195,9 @@ impl State {
             true => store.end().0,
             false => store.confirmed().min(store.flushed()).0,
         };
-        let news_end = self.follower.news_end(store.end().0);
+        let payload_end = self.follower.payload_end(store.end().0);
         let segment_size = store.options().segment_size;
-        LogFacts { min: store.min().0, safe, news_end, segment_size }
+        LogFacts { min: store.min().0, safe, payload_end, segment_size }
     }
 
     /// Appends a change and applies it. What it allows waits until it is confirmed and fsynced.

@@ -193,7 +193,7 @@ impl Worker {
     }
 
     fn is_backed_up(&self, log: &LogFacts) -> bool {
-        self.made.is_some_and(|made| log.news_end <= made.end && made.marks == self.parts.tables.marks())
+        self.made.is_some_and(|made| log.payload_end <= made.end && made.marks == self.parts.tables.marks())
     }
 
     /// INV-TIER-5: offsets and progress come before the log's end, and topics and groups after it.
@@ -238,7 +238,7 @@ impl Worker {
             _ if !writes => None,
             _ if self.is_backed_up(log) => Some(wall),
             // An idle master's backup was complete until it left.
-            None => Some(newest.filter(|backup| backup.end < log.news_end).map_or(wall, |backup| backup.time)),
+            None => Some(newest.filter(|backup| backup.end < log.payload_end).map_or(wall, |backup| backup.time)),
             known => known,
         };
         let mut status = self.tier.report();
@@ -250,7 +250,7 @@ impl Worker {
             status.bytes = catalog.bytes;
             status.ranges = catalog.ranges.len() as u64;
             status.backups = catalog.backups.len() as u64;
-            status.lag_bytes = log.news_end.saturating_sub(catalog.to);
+            status.lag_bytes = log.payload_end.saturating_sub(catalog.to);
             status.is_read_only |= catalog.is_read_only;
         });
     }

@@ -21,7 +21,7 @@ const LOOKS: usize = 11;
 
 /// All queues together, at one moment.
 #[derive(Clone, Copy, Debug)]
-struct Look {
+struct Sample {
     at: Duration,
     end: i64,
     committed: i64,
@@ -32,7 +32,7 @@ fn sum(lag: &Lag, of: fn(&QueueLag) -> i64) -> i64 {
 }
 
 /// Messages a second that come and that are consumed; `None` after the first look.
-fn rates(looks: &VecDeque<Look>) -> Option<(f64, f64)> {
+fn rates(looks: &VecDeque<Sample>) -> Option<(f64, f64)> {
     let first = looks.front()?;
     let last = looks.back()?;
     let seconds = last.at.saturating_sub(first.at).as_secs_f64();
@@ -78,7 +78,7 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
             Some(lag) => lag,
             None => lag_of(&cluster, &args.group, args.topic.as_deref()).await?,
         };
-        looks.push_back(Look {
+        looks.push_back(Sample {
             at: clock.monotonic(),
             end: sum(&lag, |it| it.end),
             committed: sum(&lag, |it| it.committed),
@@ -139,7 +139,7 @@ mod tests {
 
     #[test]
     fn rates_are_those_of_all_looks() {
-        let look = |second, end, committed| Look { at: Duration::from_secs(second), end, committed };
+        let look = |second, end, committed| Sample { at: Duration::from_secs(second), end, committed };
         let mut looks = VecDeque::from([look(1, 100, 0)]);
         assert_eq!(rates(&looks), None);
         looks.extend([look(2, 110, 0), look(5, 140, 80)]);

@@ -35,13 +35,13 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
         remoting.note_heartbeat(connection.id, ticket.clone());
     }
     call.backend.note_namespace(call.command.ext("ns").unwrap_or_default());
-    pop::holder_seen(call.backend.popper(), holder(call, &data.client_id));
+    pop::holder_seen(call.backend.pop_context(), holder(call, &data.client_id));
     let Some(reply) = groups::heartbeat(node, tables, peers, connection, &data).await? else {
         return Ok(Response::success());
     };
     data.consumer_data_set
         .iter()
-        .for_each(|member| retries::move_to_pullers(call.backend.popper(), &call.lane, &member.group_name));
+        .for_each(|member| retries::move_to_pullers(call.backend.pop_context(), &call.lane, &member.group_name));
     Ok(Response::success()
         .with_ext(&HeartbeatResponse { is_support_heart_beat_v2: Some(true), is_sub_change: Some(reply.sub_change) }))
 }
@@ -53,7 +53,7 @@ pub async fn unregister(call: &Call) -> Result<Response, Refused> {
     let producer = header.producer_group.unwrap_or_default();
     let consumer = header.consumer_group.unwrap_or_default();
     if let Some(holder) = named_holder(call) {
-        pop::holder_gone(call.backend.popper(), holder);
+        pop::holder_gone(call.backend.pop_context(), holder);
     }
     groups::unregister(&call.backend.tables, call.connection.id(), &producer, &consumer).await?;
     Ok(Response::success())

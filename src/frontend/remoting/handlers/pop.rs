@@ -14,7 +14,7 @@ use crate::frontend::remoting::gate::refuse;
 use crate::frontend::remoting::responses::ReplyTo;
 use crate::net::Answer;
 use crate::ops::offsets;
-use crate::ops::pop::{self, Delivery, Wanted};
+use crate::ops::pop::{self, Delivery, ReceiveRequest};
 use crate::proto::body::acks::BatchAckBody;
 use crate::proto::body::from_slice;
 use crate::proto::filter::ExpressionType;
@@ -54,7 +54,7 @@ pub(crate) fn nothing(response: Response) -> Response {
 
 async fn delivery(call: &Call) -> Result<Delivery, Refused> {
     let header = PopMessage::decode(&call.ext()?)?;
-    let wanted = Wanted {
+    let wanted = ReceiveRequest {
         group: &header.consumer_group,
         topic: &header.topic,
         queue_id: Some(header.queue_id).filter(|queue_id| *queue_id >= 0),
@@ -66,7 +66,7 @@ async fn delivery(call: &Call) -> Result<Delivery, Refused> {
         is_ordered: header.order,
         attempt_id: header.attempt_id.as_deref(),
     };
-    while_permitted(call, pop::receive(call.backend.popper(), &call.lane, &wanted)).await
+    while_permitted(call, pop::receive(call.backend.pop_context(), &call.lane, &wanted)).await
 }
 
 /// The client with this id, of the caller's user.
@@ -114,7 +114,7 @@ fn fields(delivery: &Delivery) -> PopResponse<'static> {
 /// 200051. A stale handle has no effect and no error, as at RocketMQ's broker.
 pub(super) async fn ack(call: &Call) -> Result<Response, Refused> {
     let header = AckMessage::decode(&call.ext()?)?;
-    let results = pop::ack(call.backend.popper(), &[(&header.consumer_group, handle(call, &header)?)]).await?;
+    let results = pop::ack(call.backend.pop_context(), &[(&header.consumer_group, handle(call, &header)?)]).await?;
     Ok(match results[..] {
         [Validity::Stale] => Response::success().with(STALE_HANDLE, "true"),
         _ => Response::success(),
@@ -142,7 +142,7 @@ pub(super) async fn ack_batch(call: &Call) -> Result<Response, Refused> {
             return Err(illegal(format!("a batch ack may name {ACKS_MAX} messages at most")));
         }
     }
-    pop::ack(call.backend.popper(), &handles).await?;
+    pop::ack(call.backend.pop_context(), &handles).await?;
     Ok(Response::success())
 }
 
@@ -151,23 +151,23 @@ pub(super) async fn change(call: &Call) -> Result<Response, Refused> {
     let header = AckMessage::decode(&call.ext()?)?;
     let hidden_ms = header.invisible_time.ok_or_else(|| "the field invisibleTime is missing".to_owned())?;
     let handle = handle(call, &header)?;
-    let popper = call.backend.popper();
+    let pop_context = call.backend.pop_context();
     let group = &*header.consumer_group;
     let (validity, invisible_time) = if let Some(holder) = named_holder(call) {
-        let validity = pop::renew(popper, group, &handle, holder, call.command.ext(ATTEMPT_ID))?;
+        let validity = pop::renew(pop_context, group, &handle, holder, call.command.ext(ATTEMPT_ID))?;
         if validity == Validity::Stale {
-            pop::confirm_stale(popper, &handle).await?;
+            pop::confirm_stale(pop_context, &handle).await?;
         }
         (validity, hidden_ms)
     } else if let attempt_id @ Some(_) = call.command.ext(UNDELIVERED) {
-        (pop::take_back(popper, group, &handle, attempt_id)?, 0)
+        (pop::take_back(pop_context, group, &handle, attempt_id)?, 0)
     } else if call.command.ext(DEAD_LETTER).is_some() {
-        match pop::give_up(popper, &call.lane, group, &handle).await? {
+        match pop::give_up(pop_context, &call.lane, group, &handle).await? {
             Validity::Valid | Validity::Done => return Ok(Response::success().with(DEAD_LETTER, "true")),
             Validity::Stale => (Validity::Stale, 0),
         }
     } else {
-        pop::change(popper, group, &handle, hidden_ms).await?
+        pop::change(pop_context, group, &handle, hidden_ms).await?
     };
     if validity != Validity::Valid {
         return Ok(Response::error(
@@ -207,7 +207,7 @@ fn handle(
     let range = offsets::min(log, topic, queue_id).0..log.store.stored_end(topic, queue_id) as u64;
     let Some(offset) = u64::try_from(*offset).ok().filter(|offset| range.contains(offset)) else {
         if let Some(receipt) = Receipt::parse(extra_info) {
-            pop::check_epoch(call.backend.popper(), epoch_of(receipt.revive_queue))?;
+            pop::check_epoch(call.backend.pop_context(), epoch_of(receipt.revive_queue))?;
         }
         return Err(Refused(Response::error(response::NO_MESSAGE, format!("offset {offset} is not in the queue"))));
     };
@@ -221,8 +221,8 @@ fn illegal(what: impl Into<String>) -> Refused {
 }
 
 /// A receive of all messages, for the requests that lease nothing.
-fn unleased<'a>(header: &'a PopQueue<'a>) -> Wanted<'a> {
-    Wanted {
+fn unleased<'a>(header: &'a PopQueue<'a>) -> ReceiveRequest<'a> {
+    ReceiveRequest {
         group: &header.consumer_group,
         topic: &header.topic,
         queue_id: Some(header.queue_id).filter(|queue_id| *queue_id >= 0),
@@ -239,7 +239,7 @@ fn unleased<'a>(header: &'a PopQueue<'a>) -> Wanted<'a> {
 /// 200052
 pub(super) async fn peek(call: &Call) -> Result<Response, Refused> {
     let header = PopQueue::decode(&call.ext()?)?;
-    let (records, rest) = pop::peek(call.backend.popper(), &call.lane, &unleased(&header)).await?;
+    let (records, rest) = pop::peek(call.backend.pop_context(), &call.lane, &unleased(&header)).await?;
     let response = match records.is_empty() {
         true => Response::error(response::PULL_NOT_FOUND, "no new message"),
         false => Response::success().with_body(records),
@@ -253,7 +253,7 @@ pub(super) async fn notification(call: &Call) -> Result<Response, Refused> {
     let header = PopQueue::decode(&call.ext()?)?;
     let wanted = unleased(&header);
     let poll = async {
-        match pop::has_messages(call.backend.popper(), &call.lane, &wanted).await {
+        match pop::has_messages(call.backend.pop_context(), &call.lane, &wanted).await {
             Err(BrokerError::PollingFull { .. }) => Ok((false, true)),
             result => result.map(|has_messages| (has_messages, false)),
         }

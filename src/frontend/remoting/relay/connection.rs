@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 
-use super::course::{Course, Kind, HOLD};
+use super::handling::{Handling, Kind, HOLD};
 use super::held::{put, requests_in, Held, Introduction, Request};
 use super::link::{put_signal, Link, CLIENT_ADDRESS, OUTPUT_BYTES_MAX};
 use super::local::Local;
@@ -45,7 +45,7 @@ pub(crate) struct MemberConnection {
     standing: Subscriber<Standing>,
     /// [`MemberService::runs`] when it last looked.
     runs_seen: Option<u64>,
-    course: Course,
+    handling: Handling,
     /// This member is cut off, and a new connection to the service address may lead to one that is not.
     sends_client_on: bool,
     pub(super) local: Local,
@@ -73,7 +73,7 @@ impl MemberConnection {
             origin: Origin::Client,
             standing: member.standing.clone(),
             runs_seen: None,
-            course: Course::Hold,
+            handling: Handling::Hold,
             sends_client_on: false,
             local: Local::default(),
             upstream: Upstream::new(member.budget.unwritten().charge(0)),
@@ -102,15 +102,15 @@ impl MemberConnection {
         }
         self.runs_seen = runs;
         self.is_unknown_here |= self.local.enter(member.run(), output);
-        self.course = match Course::of(&self.standing.borrow_and_update(), &member.own_address) {
-            Course::Serve if self.local.service().is_none() => Course::Hold,
-            course => course,
+        self.handling = match Handling::of(&self.standing.borrow_and_update(), &member.own_address) {
+            Handling::Serve if self.local.service().is_none() => Handling::Hold,
+            handling => handling,
         };
         let has_service_address =
             self.local.service().is_some_and(|it| !it.node().settings().extra.service_address.is_empty());
         self.sends_client_on = has_service_address && self.standing.borrow().is_cut_off;
-        self.upstream.follow(&self.course, member.now());
-        if self.origin == Origin::Relay && matches!(self.course, Course::Relay(_)) {
+        self.upstream.follow(&self.handling, member.now());
+        if self.origin == Origin::Relay && matches!(self.handling, Handling::Relay(_)) {
             self.origin = Origin::RelayThatLeaves;
         }
     }
@@ -118,7 +118,7 @@ impl MemberConnection {
     /// Whether this member is the master, and nothing has to be done before the next request.
     #[inline]
     fn is_direct(&self) -> bool {
-        self.course == Course::Serve
+        self.handling == Handling::Serve
             && self.origin != Origin::RelayThatLeaves
             && self.held.is_empty()
             && self.upstream.is_closed()
@@ -128,7 +128,7 @@ impl MemberConnection {
     /// Whether pulls are served here without the master.
     fn reads_here(&self) -> bool {
         let allows = self.local.service().is_some_and(|service| service.node().settings().config.slave_read_enable);
-        allows && self.origin == Origin::Client && self.course != Course::Serve
+        allows && self.origin == Origin::Client && self.handling != Handling::Serve
     }
 
     #[inline]
@@ -193,7 +193,7 @@ impl MemberConnection {
         if self.is_from_relay() || self.has_needed_master || self.local.has_served() {
             return Err(refused("RELAY_OPEN must be the first request of its connection"));
         }
-        if matches!(self.course, Course::Relay(_)) {
+        if matches!(self.handling, Handling::Relay(_)) {
             return Err(refused("this broker is not the master"));
         }
         let client = head.ext.str(CLIENT_ADDRESS).and_then(|address| address.parse().ok());
@@ -279,17 +279,17 @@ impl MemberConnection {
         let now = member.now();
         let held_before = self.held.len();
         let mut progress = std::mem::take(&mut self.is_being_introduced);
-        if self.is_from_relay() && self.course != Course::Serve && self.handle.is_closed() {
+        if self.is_from_relay() && self.handling != Handling::Serve && self.handle.is_closed() {
             self.origin = Origin::RelayThatLeaves;
         }
         if self.origin == Origin::RelayThatLeaves {
             self.return_held(&mut output.bytes);
             return held_before > 0;
         }
-        if self.is_unknown_here && (self.course == Course::Serve || self.reads_here()) {
+        if self.is_unknown_here && (self.handling == Handling::Serve || self.reads_here()) {
             self.introduce(now, output);
             progress = true;
-        } else if self.course == Course::Serve && self.upstream.is_closed() {
+        } else if self.handling == Handling::Serve && self.upstream.is_closed() {
             self.serve_held(cx, output);
         }
         let opens_from = self.open_link(member, now);
@@ -341,7 +341,7 @@ impl MemberConnection {
     /// Opens a link if one is needed. An idle client with a heartbeat needs one too, for the master's requests to it.
     /// The result is the time of the next attempt, if it has to wait.
     fn open_link(&mut self, member: &MemberService, now: Duration) -> Option<Duration> {
-        let (Course::Relay(master), from) = (&self.course, self.upstream.opens_from()?) else { return None };
+        let (Handling::Relay(master), from) = (&self.handling, self.upstream.opens_from()?) else { return None };
         let introduction = self.introduction.frames(now);
         if self.held.is_empty() && (introduction.is_empty() || self.handle.is_closed()) {
             return None;

@@ -4,7 +4,7 @@
 //! Connections outlive the runs of the broker.
 
 mod connection;
-mod course;
+mod handling;
 mod held;
 mod link;
 mod local;
@@ -20,7 +20,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 use self::connection::MemberConnection;
-pub(crate) use self::course::{Course, HOLD};
+pub(crate) use self::handling::{Handling, HOLD};
 use self::local::Run;
 use super::service::{has_short_response, BrokerService};
 use crate::actors::failover::{Failover, Standing};
@@ -115,7 +115,7 @@ impl MemberService {
 
     /// Before the ports close: gives clients and relays a moment to turn to another member that is the master.
     pub(crate) async fn give_notice(&self) {
-        if !matches!(self.course(), Course::Relay(_)) || lock(&self.connections).is_empty() {
+        if !matches!(self.handling(), Handling::Relay(_)) || lock(&self.connections).is_empty() {
             return;
         }
         self.is_stopping.store(true, Ordering::Relaxed);
@@ -131,8 +131,8 @@ impl MemberService {
         }
     }
 
-    fn course(&self) -> Course {
-        Course::of(&self.standing.borrow(), &self.own_address)
+    fn handling(&self) -> Handling {
+        Handling::of(&self.standing.borrow(), &self.own_address)
     }
 
     fn run(&self) -> Option<Arc<Run>> {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 
-use super::course::{Course, Master, HOLD};
+use super::handling::{Handling, Master, HOLD};
 use super::held::Held;
 use super::link::Link;
 use crate::net::{Charge, ConnectionHandle};
@@ -59,9 +59,9 @@ impl Upstream {
         }
     }
 
-    /// Leaves a master that `course` does not name.
-    pub(super) fn follow(&mut self, course: &Course, now: Duration) {
-        if matches!(course, Course::Relay(master) if Some(master) == self.master.as_ref()) {
+    /// Leaves a master that `handling` does not name.
+    pub(super) fn follow(&mut self, handling: &Handling, now: Duration) {
+        if matches!(handling, Handling::Relay(master) if Some(master) == self.master.as_ref()) {
             return;
         }
         self.master = None;

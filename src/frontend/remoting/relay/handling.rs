@@ -17,17 +17,17 @@ pub(crate) struct Master {
 
 /// What becomes of requests that need the master.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Course {
+pub(crate) enum Handling {
     Serve,
     Hold,
     Relay(Master),
 }
 
-impl Course {
+impl Handling {
     /// Of the member at `own_address`.
-    pub(crate) fn of(standing: &Standing, own_address: &str) -> Course {
+    pub(crate) fn of(standing: &Standing, own_address: &str) -> Handling {
         if matches!(standing.phase, Phase::Master | Phase::Manual) {
-            return Course::Serve;
+            return Handling::Serve;
         }
         let is_manual = standing.group.as_ref().is_some_and(|group| group.manual);
         // After a restart the group may still name an earlier start of this member.
@@ -35,8 +35,8 @@ impl Course {
             .other_master()
             .filter(|master| master.address != own_address && !is_manual && !standing.is_cut_off)
         {
-            Some(master) => Course::Relay(Master { address: master.address.clone(), epoch: standing.epoch() }),
-            None => Course::Hold,
+            Some(master) => Handling::Relay(Master { address: master.address.clone(), epoch: standing.epoch() }),
+            None => Handling::Hold,
         }
     }
 }

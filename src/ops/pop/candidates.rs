@@ -12,8 +12,8 @@ pub(super) const LOOK_AGAIN_MS: i64 = 100;
 
 /// What the ledgers have for a receive at one moment.
 #[derive(Default)]
-pub(super) struct Look {
-    pub candidates: Vec<Candidate>,
+pub(super) struct Candidates {
+    pub queues: Vec<Candidate>,
     /// The candidates are a batch that is out under this token, and was repeated so often.
     pub repeats: Option<(Token, u32)>,
     /// How many more messages the group may have open.
@@ -26,14 +26,14 @@ pub(super) struct Look {
     pub changes_at: Option<Millis>,
 }
 
-impl Look {
-    pub(super) fn at(book: &Book, sources: &Sources, terms: &Terms, open_max: usize, now: Millis) -> Look {
+impl Candidates {
+    pub(super) fn at(book: &Book, sources: &Sources, terms: &Terms, open_max: usize, now: Millis) -> Candidates {
         let group = sources.group.name();
-        let mut look = Look { room: book.room(group, open_max), ..Look::default() };
+        let mut candidates = Candidates { room: book.room(group, open_max), ..Candidates::default() };
         let mut repeated = Vec::new();
         for (index, source) in sources.queues.iter().enumerate() {
             let Some(ledger) = book.get(group, &source.key) else {
-                look.again_at(now.plus(LOOK_AGAIN_MS));
+                candidates.again_at(now.plus(LOOK_AGAIN_MS));
                 continue;
             };
             let candidate =
@@ -41,7 +41,7 @@ impl Look {
             if let Some(Batch { token, offsets: due, repeats }) =
                 terms.attempt.and_then(|attempt| ledger.batch_of(attempt, now))
             {
-                let (first, most) = look.repeats.get_or_insert((token, repeats));
+                let (first, most) = candidates.repeats.get_or_insert((token, repeats));
                 if *first == token {
                     *most = repeats.max(*most);
                     repeated.push(candidate(Offer { due, ..Offer::default() }, None));
@@ -49,22 +49,22 @@ impl Look {
             }
             let offer = ledger.offer(terms.is_ordered, terms.attempts_max, now);
             let unread = source.queue.max().0.saturating_sub(ledger.next());
-            look.unread += unread;
-            offer.changes_at.into_iter().for_each(|at| look.again_at(at));
-            match (offer.takes_new, look.room) {
-                (true, 1..) => look.watched.push((index, ledger.next())),
-                (true, 0) => look.again_at(now.plus(LOOK_AGAIN_MS)),
+            candidates.unread += unread;
+            offer.changes_at.into_iter().for_each(|at| candidates.again_at(at));
+            match (offer.takes_new, candidates.room) {
+                (true, 1..) => candidates.watched.push((index, ledger.next())),
+                (true, 0) => candidates.again_at(now.plus(LOOK_AGAIN_MS)),
                 (false, _) => {}
             }
-            let new_from = (offer.takes_new && unread > 0 && look.room > 0).then_some(ledger.next());
+            let new_from = (offer.takes_new && unread > 0 && candidates.room > 0).then_some(ledger.next());
             if new_from.is_some() || !offer.due.is_empty() || !offer.exhausted.is_empty() {
-                look.candidates.push(candidate(offer, new_from));
+                candidates.queues.push(candidate(offer, new_from));
             }
         }
-        if look.repeats.is_some() {
-            look.candidates = repeated;
+        if candidates.repeats.is_some() {
+            candidates.queues = repeated;
         }
-        look
+        candidates
     }
 
     pub(super) fn again_at(&mut self, at: Millis) {
@@ -72,16 +72,16 @@ impl Look {
     }
 
     pub(super) fn has_messages(&self) -> bool {
-        self.candidates.iter().any(|candidate| candidate.new_from.is_some() || !candidate.offer.due.is_empty())
+        self.queues.iter().any(|candidate| candidate.new_from.is_some() || !candidate.offer.due.is_empty())
     }
 
     /// Leaves either one message that has to go alone, or all that do not. They take turns at random.
     pub(super) fn isolate_suspect(&mut self, rng: &dyn Rng) {
-        let Some(at) = self.candidates.iter().position(|candidate| candidate.offer.is_alone) else { return };
-        let suspect = Candidate { new_from: None, ..self.candidates[at].clone() };
-        self.candidates.iter_mut().filter(|other| other.offer.is_alone).for_each(|other| other.offer.due.clear());
+        let Some(at) = self.queues.iter().position(|candidate| candidate.offer.is_alone) else { return };
+        let suspect = Candidate { new_from: None, ..self.queues[at].clone() };
+        self.queues.iter_mut().filter(|other| other.offer.is_alone).for_each(|other| other.offer.due.clear());
         if !self.has_messages() || rng.next_u64() & 1 == 0 {
-            self.candidates = vec![suspect];
+            self.queues = vec![suspect];
         }
     }
 
@@ -92,9 +92,9 @@ impl Look {
         messages_max: usize,
         is_ordered: bool,
     ) -> Reading {
-        let has_new = !is_ordered && self.candidates.iter().any(|candidate| candidate.new_from.is_some());
+        let has_new = !is_ordered && self.queues.iter().any(|candidate| candidate.new_from.is_some());
         let due_max = if has_new { messages_max.div_ceil(2) } else { messages_max };
-        let mut candidates = std::mem::take(&mut self.candidates);
+        let mut candidates = std::mem::take(&mut self.queues);
         let due = candidates.iter().map(|candidate| candidate.offer.due.len()).sum::<usize>().min(due_max);
         if due > 0 && due == messages_max {
             candidates.retain(|candidate| !candidate.offer.due.is_empty());
