@@ -26,7 +26,7 @@ pub(super) struct Contact {
     closed: bool,
 }
 
-/// See the module's text.
+/// The last heartbeat of each broker process, from which the controller tells which are alive.
 pub(super) struct Contacts {
     timeout_ms: u64,
     /// By broker name and start.

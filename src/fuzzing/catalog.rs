@@ -38,7 +38,7 @@ fn look_up(catalog: &Catalog) {
 }
 
 fn plan(catalog: &Catalog, log_end: u64) {
-    let log = LogFacts { min: SEGMENT_SIZE, safe: log_end, news_end: log_end, segment_size: SEGMENT_SIZE };
+    let log = LogFacts { min: SEGMENT_SIZE, safe: log_end, payload_end: log_end, segment_size: SEGMENT_SIZE };
     tier::range_to_cut(catalog, &log, NOW);
     tier::must_rewrite_state(catalog, &log, 0, log.min);
     tier::backup_start(catalog, &log);

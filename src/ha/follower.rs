@@ -68,7 +68,7 @@ pub struct Taken {
     pub news: bool,
 }
 
-/// See the module's text.
+/// The state of a slave's connection to its master: bytes from the master go in, reports and parts of the log come out.
 pub struct Follower {
     protocol: Protocol,
     input: Vec<u8>,

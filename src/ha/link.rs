@@ -94,7 +94,7 @@ pub struct Batch {
     pub len: u32,
 }
 
-/// See the module's text.
+/// The state of a master's connection to one slave, from the handshake to the streaming of the log.
 pub struct Link {
     batch_max: u32,
     state: State,

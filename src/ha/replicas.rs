@@ -44,7 +44,7 @@ struct Slave {
     counts: bool,
 }
 
-/// See the module's text.
+/// What each slave of a master has stored, and from that, how much of the log counts as replicated.
 pub struct Replicas {
     /// Nodes that have to hold what is replicated, the master included; 1 or less: nobody waits.
     needed: usize,

@@ -57,7 +57,7 @@ struct Client {
     overdue_since: Option<Millis>,
 }
 
-/// See the module's text.
+/// Decides when this NameServer makes its clients move to another one.
 #[derive(Default)]
 pub(crate) struct Shedding {
     /// `closeClientsBesideMaster`.

@@ -131,7 +131,7 @@ impl ListenerHandle {
     }
 }
 
-/// See the module's text.
+/// The actor that accepts connections at one port, and starts a session of the service `S` for each.
 pub struct ListenerActor<S>(std::marker::PhantomData<fn() -> S>);
 
 impl<S> Default for ListenerActor<S> {

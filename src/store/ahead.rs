@@ -22,7 +22,7 @@ const GAP_MAX: u64 = 2 << 10;
 /// Bytes that one question covers, at most. Beyond that, one for each record is cheaper.
 const ASKED_MAX: u64 = 512 << 10;
 
-/// See the module's text.
+/// Copies the records of one pull out of the log, and reads neighbouring ones ahead.
 pub(super) struct Ahead<'a> {
     store: &'a Store,
     segments: &'a Segments,

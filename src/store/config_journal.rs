@@ -41,7 +41,7 @@ struct Block {
     changes: Vec<Change>,
 }
 
-/// See the module's text.
+/// The file `<f>.changes`, which holds the changes since the config file `<f>` was last written whole.
 pub struct ConfigJournal {
     disk: Arc<dyn Disk>,
     path: PathBuf,

@@ -28,7 +28,7 @@ pub(crate) trait Promises: Send + Sync {
     fn reserve_times(&self) -> Vec<(Arc<str>, i64)>;
 }
 
-/// See the module's text.
+/// The reserve times and delayed messages that keep segments from expiring.
 #[derive(Default)]
 pub(crate) struct Holds {
     promises: OnceLock<Box<dyn Promises>>,

@@ -58,7 +58,7 @@ impl Request {
     }
 }
 
-/// See the module's text.
+/// A cluster of one broker, and a client that sends it single requests.
 pub struct Operator {
     pub cluster: Cluster,
     pub broker: NodeId,

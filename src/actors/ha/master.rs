@@ -64,7 +64,7 @@ pub enum HaMasterMessage {
     },
 }
 
-/// See the module's text.
+/// The actor that accepts slaves at the HA port, and runs a task for each.
 pub struct HaMaster;
 
 /// What the actor starts with.

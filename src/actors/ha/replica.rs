@@ -58,7 +58,7 @@ pub struct Leader {
     pub address: Option<String>,
 }
 
-/// See the module's text.
+/// The actor that copies a master's log to this slave.
 pub struct Replica;
 
 /// What the actor starts with.

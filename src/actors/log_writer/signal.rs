@@ -5,7 +5,7 @@ use std::task::{Context, Poll, Waker};
 
 use crate::sync::{fence, AtomicBool, AtomicU64, Mutex, Ordering};
 
-/// See the module's text. Cheap to clone.
+/// Wakes the tasks that wait for the log to grow. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct LogSignal(Arc<Inner>);
 

@@ -32,7 +32,7 @@ enum Slaves {
     TooFew,
 }
 
-/// See the module's text. Each row is in the order of ends, and so of deadlines; only after a time-out was lowered may a batch
+/// The batches that wait for an fsync or for slaves. Each row is in the order of ends, and so of deadlines; only after a time-out was lowered may a batch
 /// wait for the deadline of an earlier one.
 #[derive(Default)]
 pub(super) struct Waiting {

@@ -7,7 +7,7 @@ use super::Saved;
 use crate::env::Env;
 use crate::ha::group::ReplicaGroup;
 
-/// See the module's text. Who asks for it never waits for the disk.
+/// What this broker knows of its replica group, in memory and in a file. Reading it never waits for the disk.
 pub struct KnownGroup {
     group: Mutex<ReplicaGroup>,
     /// The file, and what it holds.

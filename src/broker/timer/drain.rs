@@ -15,7 +15,7 @@ pub(super) const LOAD_MAX: usize = 32_768;
 const PAUSE_MS_MIN: i64 = 100;
 const PAUSE_MS_MAX: i64 = 10_000;
 
-/// See the module's text.
+/// The timed messages of one second, while they are being delivered.
 #[derive(Clone, Debug)]
 pub(super) struct Drain {
     /// In the order of the log; those that are done stay until the log says so.

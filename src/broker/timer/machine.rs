@@ -41,7 +41,7 @@ pub struct TimerDue {
     pub pending: Pending,
 }
 
-/// See the module's text.
+/// Decides when each timed message is delivered, and records that in the timer log `L`.
 #[derive(Clone, Debug)]
 pub struct Timer<L> {
     pub(super) log: L,

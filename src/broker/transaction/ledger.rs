@@ -113,7 +113,7 @@ pub struct CheckRules {
     pub age_max_ms: u64,
 }
 
-/// See the module's text. Transactions are named by the newest of their halves.
+/// The transactions that are still open. Each is named by the newest of its half messages.
 #[derive(Clone, Debug, Default)]
 pub struct HalfLedger {
     open: BTreeMap<QueueOffset, Open>,

@@ -9,7 +9,7 @@ use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 
 use crate::client::unpacking::UnpackBudget;
 
-/// See the module's text.
+/// Bounds the calls of the listener that run at one time, and ends them when the consumer stops.
 pub(super) struct Life {
     permits: Semaphore,
     /// For the bodies that calls hold.

@@ -11,7 +11,7 @@ use crate::client::rules::process_queue::ProcessQueue;
 use crate::client::unpacking::UnpackBudget;
 use crate::client::MessageQueue;
 
-/// See the module's text.
+/// A queue that is assigned to this consumer, with the messages that were pulled from it.
 pub(super) struct OwnedQueue {
     pub queue: MessageQueue,
     process: Mutex<ProcessQueue>,

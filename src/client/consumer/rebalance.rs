@@ -57,7 +57,7 @@ pub(super) enum RebalanceMessage {
     Stop { grace: Duration, done: oneshot::Sender<()> },
 }
 
-/// See the module's text.
+/// The actor that computes this consumer's share of the queues, and acquires and releases them.
 pub(super) struct RebalanceActor;
 
 pub(super) struct State {

@@ -16,7 +16,7 @@ pub struct Limits {
     pub span: Option<i64>,
 }
 
-/// See the module's text. Its first `taken` messages are with the application.
+/// The messages of one queue that were pulled and are not consumed yet. Its first `taken` messages are with the application.
 #[derive(Debug, Default)]
 pub struct ProcessQueue {
     messages: BTreeMap<i64, Arc<Received>>,

@@ -32,7 +32,7 @@ pub use waiters::{Waiter, WaiterId};
 use super::cold::Wait;
 use crate::proto::QueueOffset;
 
-/// One queue of a topic. See the module's text for who may do what.
+/// One queue of a topic. Only the log writer adds entries; any thread may read them.
 pub struct ConsumeQueue {
     topic: Arc<str>,
     id: u32,

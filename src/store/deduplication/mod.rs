@@ -109,7 +109,7 @@ impl Entry {
     }
 }
 
-/// See the module's text. `now` is the time by which records are stored.
+/// The recent sends by their unique keys, with the result that each got. `now` is the time by which records are stored.
 #[derive(Debug, Default)]
 pub struct Deduplication {
     /// In the order of the log.

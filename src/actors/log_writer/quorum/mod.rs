@@ -14,7 +14,7 @@ use crate::env::{Canary, Env, Millis};
 use crate::ha::replicas::{Replicas, SlaveId, SlaveView};
 use crate::store::{Refusal, Store, StoreError};
 
-/// See the module's text. Cheap to clone.
+/// The positions that slaves have acknowledged, for which the log writer waits. Cheap to clone.
 #[derive(Clone)]
 pub struct Quorum(Arc<Inner>);
 
