@@ -10,6 +10,7 @@ from .node import Node
 
 SLOW_NAME_SECONDS = 3
 STALE_NAME_SECONDS = 5
+BALANCER_HOLDS_NAME_SECONDS = 30
 # Above the limits for forced cleaning and for refusing sends.
 FULL_PERCENT = 94
 
@@ -45,6 +46,12 @@ def slow_names(deployment: Deployment, _master: Node) -> None:
     deployment.slow_names(SLOW_NAME_SECONDS)
     _start_all(deployment)
     _lose_master_once_whole(deployment)
+
+
+def short_names(deployment: Deployment, master: Node) -> None:
+    deployment.hide_names_from_balancer()
+    time.sleep(BALANCER_HOLDS_NAME_SECONDS + 10)
+    master.kill()
 
 
 def stale_names(move: Callable[[Deployment], None]) -> Callable[[Deployment, Node], None]:
@@ -98,6 +105,8 @@ CASES = {
     **{f"{name}-service": replace(case, service_address=True, excused=()) for name, case in _EITHER_WAY.items()},
     "slow-names": Case(slow_names, hold_seconds=0),
     "stale-names": Case(stale_names(Deployment.renew_addresses), hold_seconds=0),
+    "stale-names-service": Case(stale_names(Deployment.renew_addresses), hold_seconds=0, service_address=True),
+    "short-names-service": Case(short_names, hold_seconds=0, service_address=True),
     "rotated-names": Case(stale_names(Deployment.rotate_addresses), hold_seconds=0),
     "rolling-upgrade": Case(restart_in_turn, hold_seconds=35, starts_with_old_binary=True),
 }

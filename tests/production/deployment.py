@@ -150,6 +150,11 @@ class Deployment:
         self._zone.delays = {node.host.address: seconds for node in self.nodes.values()}
         self._zone.save(self._zone_file)
 
+    def hide_names_from_balancer(self) -> None:
+        """From now on DNS knows no name, as for one that the balancer has from /etc/hosts or through a search domain."""
+        self._zone.strangers = [self.network.hosts[SERVICE].address]
+        self._zone.save(self._zone_file)
+
     def rotate_addresses(self) -> None:
         """Gives each node the address of the next. The names are stale until they are published."""
         now = [node.host.address for node in self.nodes.values()]
