@@ -12,9 +12,9 @@ mod source;
 mod users;
 
 pub(crate) use plain::PlainAcl;
-pub(crate) use policy::{Entry, Policy, PolicyType, Resource};
+pub(crate) use policy::{Entry, Policy, PolicyType, Resource, ENTRIES_MAX};
 pub(crate) use rights::{Actions, Kind, Need, Right};
-pub(crate) use rules::{Caller, Denied, Mode, Rules, SMALL_BODY_BYTES};
+pub(crate) use rules::{Caller, Denied, Mode, Rules, NO_RIGHTS, SMALL_BODY_BYTES};
 pub(crate) use source::Source;
 pub(crate) use users::{subject_user, ChangeError, Table, User, TABLE_BYTES_MAX};
 

@@ -54,6 +54,9 @@ impl PlainAcl {
             error.to_string()
         };
         let file: File = yaml::read(text).map_err(without_secrets)?.unwrap_or_default();
+        let address_lists =
+            file.accounts.iter().flatten().filter_map(|account| account.white_remote_address.as_deref());
+        Addresses::check_total(address_lists, text.len())?;
         let trusted = file.global_white_remote_addresses.into_iter().flatten().flatten();
         self.trusted = Addresses::of(&self.trusted.texts().into_iter().chain(trusted).collect::<Vec<_>>())?;
         let mut all = Vec::new();

@@ -10,7 +10,7 @@ use crate::proto::body::access::{EntryInfo, PolicyInfo};
 use crate::proto::message::names;
 
 /// Entries of one user, at most.
-const ENTRIES_MAX: usize = 4096;
+pub(crate) const ENTRIES_MAX: usize = 4096;
 
 /// Entries of the default policy count only where no custom entry matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

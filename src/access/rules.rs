@@ -11,6 +11,9 @@ use crate::proto::addresses::Addresses;
 /// The body that is decoded for every user.
 pub(crate) const SMALL_BODY_BYTES: usize = 64 << 10;
 
+/// How the refusal of a larger body ends.
+pub(crate) const NO_RIGHTS: &str = "has no right at all";
+
 /// What a broker's settings say about access.
 #[derive(Debug, Default)]
 pub(crate) struct Mode {
@@ -88,7 +91,7 @@ pub(crate) enum Denied {
     Revoked(String),
     #[error("access denied: user `{user}` lacks the right {right}")]
     Lacks { user: String, right: Right<'static> },
-    #[error("access denied: user `{0}` has no right at all")]
+    #[error("access denied: user `{0}` {NO_RIGHTS}")]
     NoRights(String),
     #[error("access denied: only a super user may {0}")]
     NeedsSuper(&'static str),

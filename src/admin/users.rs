@@ -124,17 +124,32 @@ pub async fn delete(cluster: Cluster, OneUser { name }: OneUser) -> Result<Plan<
 
 /// The first line of a file or pipe.
 pub fn read_secret(disk: &dyn Disk, path: &Path) -> Result<String> {
+    read_with(disk, path, |bytes| Ok(first_line(bytes)?.0))
+}
+
+/// The same for a secret that a user is to get.
+pub fn read_new_secret(disk: &dyn Disk, path: &Path) -> Result<String> {
+    read_with(disk, path, new_secret_in)
+}
+
+fn read_with(disk: &dyn Disk, path: &Path, secret_in: fn(&[u8]) -> Result<&str>) -> Result<String> {
     let unreadable = || format!("cannot read the secret in {}", path.display());
     let bytes = disk.read_to_end(path, SECRET_FILE_BYTES_MAX).with_context(unreadable)?;
     Ok(secret_in(&bytes).with_context(unreadable)?.to_owned())
 }
 
-/// A heading must not become a user's secret: anybody could guess it.
-fn secret_in(bytes: &[u8]) -> Result<&str> {
+/// The first line, and the rest.
+fn first_line(bytes: &[u8]) -> Result<(&str, &str)> {
     let text = std::str::from_utf8(bytes).ok().filter(|text| !text.contains('\0')).unwrap_or_default();
     let text = text.trim_start_matches('\u{feff}');
     let (first, rest) = text.split_once(['\r', '\n']).unwrap_or((text, ""));
     anyhow::ensure!(!first.is_empty(), "its first line is empty or not UTF-8");
+    Ok((first, rest))
+}
+
+/// A heading must not become a user's secret: anybody could guess it.
+fn new_secret_in(bytes: &[u8]) -> Result<&str> {
+    let (first, rest) = first_line(bytes)?;
     let is_heading = first.starts_with('#') || first.starts_with('[') && first.ends_with(']');
     anyhow::ensure!(
         !is_heading || rest.trim().is_empty(),
@@ -193,15 +208,15 @@ pub(super) fn merge_brokers<R: Debug>(rows: Vec<R>, brokers: fn(&mut R) -> &mut 
 
 #[cfg(test)]
 mod tests {
-    use super::secret_in;
+    use super::new_secret_in;
 
     #[test]
     fn dj_9_a_comment_or_heading_is_no_secret() {
         for file in ["#prod\nhunter2\n", "[default]\r\nsecret=hunter2", "\nhunter2"] {
-            assert!(secret_in(file.as_bytes()).is_err(), "{file}");
+            assert!(new_secret_in(file.as_bytes()).is_err(), "{file}");
         }
         for (file, secret) in [("#hunter2\n", "#hunter2"), ("\u{feff}hunter2\r\nnotes\r\n", "hunter2")] {
-            assert_eq!(secret_in(file.as_bytes()).unwrap(), secret);
+            assert_eq!(new_secret_in(file.as_bytes()).unwrap(), secret);
         }
     }
 }

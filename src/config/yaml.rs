@@ -1,5 +1,7 @@
 //! Reads and writes YAML. All readers come through here, so all have the same bounds.
 
+use std::borrow::Cow;
+
 use serde::de::DeserializeOwned;
 use serde_saphyr::budget::BudgetBreach;
 use serde_saphyr::granit_parser::{ErrorKind, Event, Parser};
@@ -49,7 +51,7 @@ impl std::error::Error for YamlError {}
 
 /// The one document of a text, or `None` if it has none. Empty documents do not count.
 pub(crate) fn read<T: DeserializeOwned>(text: &str) -> Result<Option<T>, YamlError> {
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    let text = &*with_spaces_before_comments(text.strip_prefix('\u{feff}').unwrap_or(text));
     let mut documents = serde_saphyr::iter_from_str_with_options(text, options(text.len()));
     let mut next = || documents.next().transpose().map_err(|error| explain(text, &error));
     let first = next()?;
@@ -73,6 +75,22 @@ pub(crate) fn line_of_key(text: &str, mapping: Place, key: &str) -> Option<u64> 
     let depth = steps.next()?.depth;
     let mut inside = steps.take_while(|step| step.depth >= depth);
     inside.find(|step| step.key.as_deref() == Some(key)).map(|step| step.place.line)
+}
+
+/// YAML needs a space in `'text'#comment`, but RocketMQ's parser does not. Each one costs a pass over the text, so beyond a bound
+/// they stay errors.
+fn with_spaces_before_comments(text: &str) -> Cow<'_, str> {
+    const PARSED_BYTES_MAX: usize = 4 << 20;
+    let is_suspect = text.as_bytes().windows(2).any(|pair| b"'\"[]{},".contains(&pair[0]) && pair[1] == b'#');
+    let passes = if is_suspect { PARSED_BYTES_MAX / text.len() } else { 0 };
+    let mut text = Cow::Borrowed(text);
+    for _ in 0..passes {
+        let error = Parser::new_from_str(&text).find_map(Result::err);
+        let comment = error.filter(|error| matches!(error.kind(), ErrorKind::CommentNotSeparated));
+        let Some((at, _)) = comment.and_then(|error| text.char_indices().nth(error.marker().index())) else { break };
+        text.to_mut().insert(at, ' ');
+    }
+    text
 }
 
 fn options(text_len: usize) -> Options {

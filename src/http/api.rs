@@ -21,6 +21,7 @@ use super::operations::OPERATIONS;
 use super::parameters::{self, Parameters};
 use super::reply::{reply, success, Problem, Reply};
 use super::{login, openapi, Site};
+use crate::access::SMALL_BODY_BYTES;
 use crate::client::{ClientOptions, Credentials};
 use crate::env::real::process::on_blocking_thread;
 
@@ -61,8 +62,11 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
     let takes_json =
         |name: &str| operation.parameters().iter().any(|(own, arg)| own == name && Operation::takes_json(arg));
     let body = read(site, body, BODY_BYTES_MAX).await?;
-    // Parameters can take thirty times the body's size, so only the operations that run have theirs.
+    // Parameters take many times the body's size, so only the operations that run have theirs.
     let turn = take_turn(site).await?;
+    if let Some(credentials) = credentials.as_ref().filter(|_| body.len() > SMALL_BODY_BYTES) {
+        login::require_any_right(site, peer.remote, credentials).await?;
+    }
     let parameters = parameters::parse(head.uri.query().unwrap_or_default(), &body, takes_json)?;
     let is_dry_run = parameters.get("dryRun").is_some_and(|values| *values == ["true"]);
     let user = credentials.as_ref().map_or("-".to_owned(), |credentials| credentials.user.clone());

@@ -11,10 +11,11 @@ use hyper::{HeaderMap, StatusCode};
 use super::guard::header;
 use super::reply::Problem;
 use super::Site;
+use crate::access::{NO_RIGHTS, SMALL_BODY_BYTES};
 use crate::client::{Client, ClientOptions, Credentials, Error, Scope};
 use crate::config::security::AccessConfig;
 use crate::env::LogLimit;
-use crate::proto::remoting::response;
+use crate::proto::remoting::{request, response};
 use crate::server::new_secret;
 
 pub(super) const COOKIE: &str = "metaq_session";
@@ -196,6 +197,37 @@ async fn verify(site: &Site, visitor: SocketAddr, credentials: &Credentials) -> 
         return Err(problem.hint("take the console's address and request 28 off the brokers' whitelists"));
     }
     Ok(())
+}
+
+/// Refuses a user whom every master knows to have no right at all. Brokers say that only of a large request, so this sends them
+/// one that has no effect.
+pub(super) async fn require_any_right(
+    site: &Site,
+    visitor: SocketAddr,
+    credentials: &Credentials,
+) -> Result<(), Problem> {
+    let nameservers = site.servers.get().map_or("", |servers| &servers.nameservers);
+    let options = site.client_for(visitor, Some(credentials.clone()));
+    let client = Client::within(&site.env, nameservers, Scope::default(), options).map_err(anyhow::Error::from)?;
+    let verdict = ask_for_any_right(&client).await;
+    client.close().await;
+    verdict
+}
+
+async fn ask_for_any_right(client: &Client) -> Result<(), Problem> {
+    let admin = client.admin();
+    let mut verdict = Ok(());
+    // If a server is missing, the operation will say so.
+    for broker in admin.brokers().await.unwrap_or_default() {
+        let Some(master) = broker.broker_addrs.get(&0) else { continue };
+        match admin.change_with(master, request::UNREGISTER_CLIENT, vec![0; SMALL_BODY_BYTES + 1]).await {
+            Err(Error::Refused { code: response::NO_PERMISSION, remark, .. }) if remark.ends_with(NO_RIGHTS) => {
+                verdict = Err(Problem::forbidden(remark));
+            }
+            _ => return Ok(()),
+        }
+    }
+    verdict
 }
 
 /// Whether the first broker that responds authenticates these credentials. The user needs no right for that.

@@ -135,12 +135,12 @@ async fn send_messages(
         all_properties.as_deref().map(properties_of).transpose().map_err(Failure::usage)?.unwrap_or_default();
     let bodies =
         args.bodies.iter().map(|body| Ok(body.clone().into_bytes())).chain(base64.iter().map(|body| decode_body(body)));
-    let contents = bodies
-        .map(|body| Ok(Content { properties: properties.clone(), ..Content::of_body(body.map_err(Failure::usage)?) }));
-    let contents: Vec<_> = contents.collect::<Result<_>>()?;
-    if contents.is_empty() {
+    let bodies: Vec<Vec<u8>> = bodies.collect::<Result<_, String>>().map_err(Failure::usage)?;
+    if bodies.is_empty() {
         return Err(Failure::usage("the parameter `body` is missing").into());
     }
+    // Only the message that is being sent has a copy of the properties.
+    let contents = bodies.into_iter().map(|body| Content { properties: properties.clone(), ..Content::of_body(body) });
     let mut results = JsonArray::new();
     // All are sent, also if the results do not fit.
     send::send(&cluster, &args, contents, |sent| drop(results.push(&sent))).await?;

@@ -14,6 +14,11 @@ pub(super) type Parameters = BTreeMap<String, Vec<String>>;
 /// The value name of an argument whose parameter may be any JSON, or text.
 pub(super) const JSON: &str = "JSON";
 
+/// Values of one request, such as the bodies of a send. Each takes about 400 bytes until its operation ends.
+const VALUES_MAX: usize = 100_000;
+/// Longer than the name of any parameter.
+const NAME_BYTES_MAX: usize = 64;
+
 /// A body as reads return it if it is not UTF-8.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -26,11 +31,19 @@ pub(super) fn parse(query: &str, body: &[u8], takes_json: impl Fn(&str) -> bool)
     for (name, value) in form_urlencoded::parse(query.as_bytes()) {
         parameters.entry(name.into_owned()).or_default().push(value.into_owned());
     }
+    let mut count = 0;
     for (name, value) in object(body)? {
+        if name.len() > NAME_BYTES_MAX {
+            return Err(Problem::bad_request(format!("unknown parameter with a name of {} bytes", name.len())));
+        }
         let values = match serde_json::from_str::<Vec<&RawValue>>(value.get()) {
             Ok(values) if !takes_json(&name) => values,
             _ => vec![value],
         };
+        count += values.len();
+        if count > VALUES_MAX {
+            return Err(Problem::bad_request(format!("a request has at most {VALUES_MAX} values; split it")));
+        }
         let has_binary = name == "body" && values.iter().any(|value| value.get().starts_with('{'));
         for value in values.into_iter().map(RawValue::get).filter(|value| *value != "null") {
             let wrong = |what: &str| Problem::bad_request(format!("`{name}` {what}"));

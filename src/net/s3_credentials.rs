@@ -10,7 +10,7 @@ const SECRET_NAMES: [&str; 3] = ["secretaccesskey", "accesskeysecret", "secretke
 const TOKEN_NAMES: [&str; 4] = ["sessiontoken", "securitytoken", "ststoken", "accesstoken"];
 const VENDORS: [&str; 4] = ["aws", "oss", "alibabacloud", "tencentcloud"];
 /// The lengths of the secrets that services issue. Their session tokens have hundreds of characters.
-const SECRET_LENGTHS: RangeInclusive<usize> = 28..=64;
+const SECRET_LENGTHS: RangeInclusive<usize> = 20..=99;
 
 /// The error is the reason. It quotes nothing of the file.
 pub(super) fn parse(bytes: &[u8]) -> Result<Credentials, String> {
@@ -19,7 +19,8 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Credentials, String> {
         text.trim_start_matches('\u{feff}').lines().map(str::trim).filter(|line| !line.is_empty()).collect();
     let lines: Vec<&str> = all_lines.iter().copied().filter(|line| !is_comment(line)).collect();
     match (&all_lines[..], lines.first()) {
-        (_, Some(first)) if first.starts_with('[') || first.contains('=') => by_names(&lines),
+        // A key in base64 can end in `=`.
+        (_, Some(first)) if first.starts_with('[') || first.trim_end_matches('=').contains('=') => by_names(&lines),
         // A secret may begin like a comment.
         ([key, _], _) if !is_comment(key) => by_position(&all_lines),
         _ => by_position(&lines),
@@ -33,7 +34,7 @@ fn is_comment(line: &str) -> bool {
 fn by_position(lines: &[&str]) -> Result<Credentials, String> {
     match *lines {
         [key, secret] => checked(key, secret, None),
-        [_, second, third] if SECRET_LENGTHS.contains(&third.len()) && second.len() < third.len() => {
+        [_, _, third] if SECRET_LENGTHS.contains(&third.len()) => {
             Err("the third line looks like a secret, not like a session token; begin a heading with `#`, or write \
              `aws_access_key_id=`, `aws_secret_access_key=` and `aws_session_token=` before the values"
                 .to_owned())
@@ -131,6 +132,7 @@ mod tests {
             assert_eq!(parsed(file).as_deref(), Ok("KEY SECRET! None"), "{file}");
         }
         assert_eq!(parsed("KEY\n#secret").as_deref(), Ok("KEY #secret None"));
+        assert_eq!(parsed("ewogfQ==\nsecret").as_deref(), Ok("ewogfQ== secret None"));
         let token = "IQoJb3/+".repeat(40) + "==";
         for file in ["KEY\nSECRET!\n", "aws_access_key_id=KEY\naws_secret_access_key=SECRET!\naws_session_token="] {
             assert_eq!(parsed(&format!("{file}{token}")), Ok(format!("KEY SECRET! Some({token:?})")));
@@ -143,6 +145,7 @@ mod tests {
             "",
             "#prod\nKEY",
             "prod\nKEY\nSECRET!",
+            "prod\nAKIDaKeyThatIsLongerThanItsSecretAsAtTencent\nSECRET!",
             "[default]\nKEY\nSECRET!",
             "[a]\naws_access_key_id=KEY\naws_secret_access_key=SECRET!\n[b]\naws_access_key_id=OTHER",
             "aws_access_key_id=KEY\naws_secret_access_key=SECRET!\naws_access_key_id=OTHER",

@@ -3,18 +3,21 @@
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use ipnet::IpNet;
 
 /// Patterns in one set, at most.
 const PATTERNS_MAX: usize = 1024;
+/// Patterns that any file may have in all its lists. A file above 800 KB may have one for every 16 of its bytes.
+const FILE_PATTERNS_MIN: usize = 50_000;
 /// The longest pattern.
 const PATTERN_BYTES_MAX: usize = 1024;
 
 /// Patterns separated by `,` or `;`: `10.0.0.7`, `10.0.0.0/8`, `*`, `10.0.*.*`, `10.0.0.1-20`, `10.0.0.{1,2}`, and the same
-/// for IPv6. The empty text is the empty set.
+/// for IPv6. The empty text is the empty set. Cheap to clone.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Addresses(Vec<(String, Pattern)>);
+pub(crate) struct Addresses(Arc<[(String, Pattern)]>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Pattern {
@@ -40,7 +43,16 @@ impl Addresses {
             };
             patterns.push((text.to_owned(), pattern(text).ok_or_else(wrong)?));
         }
-        Ok(Addresses(patterns))
+        Ok(Addresses(patterns.into()))
+    }
+
+    /// Bounds all lists of a file before any is parsed: four bytes of a pattern can take five hundred, and an alias repeats them.
+    pub(crate) fn check_total<'a>(lists: impl Iterator<Item = &'a str>, file_len: usize) -> Result<(), String> {
+        let patterns_max = FILE_PATTERNS_MIN.max(file_len / 16);
+        match lists.flat_map(split).nth(patterns_max) {
+            Some(_) => Err(format!("it names more than {patterns_max} addresses; use networks, or split the file")),
+            None => Ok(()),
+        }
     }
 
     pub(crate) fn is_empty(&self) -> bool {

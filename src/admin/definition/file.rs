@@ -16,6 +16,7 @@ use crate::admin::Failure;
 use crate::config::encoding::Encoding;
 use crate::config::yaml::{self, Place};
 use crate::env::Disk;
+use crate::proto::addresses::Addresses;
 use crate::proto::message::system::is_system_topic;
 
 pub const FILE_BYTES_MAX: usize = 16 << 20;
@@ -73,6 +74,8 @@ impl Definition {
         if lists.topics.is_none() && lists.groups.is_none() && lists.users.is_none() {
             return Err(wrong("it has none of the lists `topics`, `groups` and `users`".to_owned()).into());
         }
+        let address_lists = lists.users.iter().flatten().flat_map(|user| user.entry.address_lists());
+        Addresses::check_total(address_lists, text.len()).map_err(wrong)?;
         let definition = Definition { source: source.to_owned(), text, ..lists };
         definition.check(&definition.topics)?;
         definition.check(&definition.groups)?;

@@ -162,6 +162,13 @@ fn dj_11_an_export_quotes_names_that_other_readers_take_for_booleans_numbers_or_
     }
 }
 
+#[test]
+fn a_comment_may_follow_a_quote_without_a_space_as_in_0_3() {
+    let file = "topics:\n- name: '订'#a\n  queues: 1\n  brokers: [\"a\"]#b '#c\n  type: 'fifo'#d\n";
+    let value: serde_json::Value = yaml::read(file).unwrap().unwrap();
+    assert_eq!(value.to_string(), r#"{"topics":[{"name":"订","queues":1,"brokers":["a"],"type":"fifo"}]}"#);
+}
+
 /// An export of 0.3.0 left these unquoted, and used single quotes.
 #[test]
 fn an_export_of_0_3_reads_the_same() {
@@ -185,6 +192,9 @@ fn dj_1_the_parser_bounds_depth_and_what_aliases_add() {
     for bomb in [users(400), long_text, format!("groups:\n- &g0 {{name: g}}\n{merges}")] {
         assert!(refusal(&bomb).contains("aliases"), "{}", refusal(&bomb));
     }
+    let right = format!("&r {{resource: 'Topic:T', allow: Pub, from: '{}'}}", "::*,".repeat(1000));
+    let addresses = format!("users: [{{name: u, rights: [{right}, {}]}}]", "*r,".repeat(1000));
+    assert!(refusal(&addresses).contains("more than 50000 addresses"), "{}", refusal(&addresses));
     let in_merges = format!("groups: [{}", "{<<: ".repeat(20_000));
     assert!(refusal(&in_merges).contains("nested"), "{}", refusal(&in_merges));
     assert!(refusal(&format!("topics: {}", "[ ']',".repeat(20_000))).starts_with("f: line 1"));

@@ -96,6 +96,13 @@ impl Right {
     }
 }
 
+impl UserEntry {
+    /// The `from` of each right.
+    pub fn address_lists(&self) -> impl Iterator<Item = &str> {
+        self.rights.iter().filter_map(|right| right.from.as_deref())
+    }
+}
+
 impl Entry for UserEntry {
     type Stored = User;
     const NOUN: &str = "user";

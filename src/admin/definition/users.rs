@@ -8,7 +8,7 @@ use anyhow::{ensure, Context, Result};
 use super::inventory::{users_of, User};
 use crate::admin::rights::change::save;
 use crate::admin::text::words;
-use crate::admin::users::{read_secret, warn};
+use crate::admin::users::{read_new_secret, warn};
 use crate::admin::{note, Cluster, Failure};
 use crate::proto::body::access::{UserCopy, UserInfo};
 use crate::proto::body::{to_vec, BrokerData};
@@ -138,7 +138,7 @@ impl Secrets {
 
     fn known(&self, cluster: &Cluster, user: &str) -> Result<Option<String>> {
         match self.file(user)?.filter(|file| cluster.env.disk.exists(file)) {
-            Some(file) => read_secret(&*cluster.env.disk, &file).map(Some),
+            Some(file) => read_new_secret(&*cluster.env.disk, &file).map(Some),
             None => Ok(self.generated.get(user).cloned()),
         }
     }

@@ -84,7 +84,7 @@ record! {
 pub async fn send(
     cluster: &Cluster,
     args: &SendMessages,
-    all: Vec<Content>,
+    all: impl Iterator<Item = Content>,
     mut on_sent: impl FnMut(SentMessage),
 ) -> Result<()> {
     let options = SendOptions { timeout: TIMEOUT, compression: Some(CompressionType::Zlib), bodies_have_keys: false };

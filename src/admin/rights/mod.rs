@@ -8,7 +8,7 @@ use clap::Args;
 
 use self::change::Edit;
 use super::users::{merge_brokers, ListUsers};
-use crate::access::{subject_user, Actions, Entry, PolicyType, Resource};
+use crate::access::{subject_user, Actions, Entry, PolicyType, Resource, ENTRIES_MAX};
 use crate::admin::failure::UsageError;
 use crate::admin::{record, Cluster, Plan};
 use crate::proto::addresses::Addresses;
@@ -71,6 +71,9 @@ impl NewEntries {
     async fn apply(&self, cluster: &Cluster, edit: fn(Entry) -> Edit) -> Result<()> {
         if self.from.as_ref().is_some_and(Addresses::is_empty) {
             return Err(UsageError("`--from` names no address".to_owned()).into());
+        }
+        if self.rights.resources.len() > ENTRIES_MAX {
+            return Err(UsageError(format!("a user has at most {ENTRIES_MAX} entries")).into());
         }
         let edits: Vec<Edit> = self.rights.resources.iter().map(|resource| edit(self.entry(resource))).collect();
         change::apply(cluster, &self.rights.name, &edits).await

@@ -9,8 +9,9 @@ use clap::{ArgGroup, Args, Subcommand};
 use crate::admin::users::{self, CreateUser, ListUsers, OneUser, Secret, UpdateUser};
 use crate::admin::Failure;
 use crate::cli::support::command::{Change, Confirm, List};
-use crate::cli::support::login::{ask_secret, read_secret};
+use crate::cli::support::login::ask_secret;
 use crate::cli::support::output::say;
+use crate::env::real;
 
 /// Users: list, create, update, rotate, delete
 ///
@@ -78,7 +79,7 @@ impl NewSecret {
             return Ok(Secret::Given(secret));
         }
         match &self.new_secret_file {
-            Some(file) => read_secret(file).map(Secret::Given),
+            Some(file) => users::read_new_secret(&*real::env().disk, file).map(Secret::Given),
             None => Ok(std::env::var("METAQ_NEW_SECRET").map_or(Secret::Generated(print), Secret::Given)),
         }
     }

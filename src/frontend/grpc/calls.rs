@@ -84,7 +84,7 @@ impl Call {
         checked.map_err(|denied| self.refuse(&denied))
     }
 
-    fn permit_large_body(&self) -> Result<(), Denied> {
+    pub(super) fn permit_large_body(&self) -> Result<(), Denied> {
         self.ticket.as_ref().map_or(Ok(()), |ticket| ticket.seen.rules.permit_large_body(&ticket.caller, ticket.code))
     }
 

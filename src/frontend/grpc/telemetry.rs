@@ -15,7 +15,7 @@ use super::exchange::{Reader, Responder, Unread};
 use super::members::{self, TOPICS_MAX};
 use super::receive::POLL_MS_MAX;
 use super::{places, send};
-use crate::access::shown;
+use crate::access::{shown, SMALL_BODY_BYTES};
 use crate::actors::state::lock;
 use crate::broker::pop::BATCH_MAX;
 use crate::env::Pass;
@@ -103,7 +103,8 @@ pub(super) async fn serve(mut call: Call, body: &mut RecvStream, responder: &mut
 
 /// Until the client ends its side.
 async fn read(call: &mut Call, body: &mut RecvStream, commands: mpsc::Sender<Bytes>) -> Result<(), Ended> {
-    let mut reader = Reader::new(body, COMMAND_BYTES_MAX, call.is_gzip);
+    let len_max = if call.permit_large_body().is_ok() { COMMAND_BYTES_MAX } else { SMALL_BODY_BYTES };
+    let mut reader = Reader::new(body, len_max, call.is_gzip);
     let connection = Arc::clone(&call.connection);
     loop {
         let mut permit =

@@ -75,7 +75,7 @@ fn a_whitelisted_console_address_lets_nobody_in() {
     assert_eq!(up.http().ask(CREATE.0, &[&basic("anybody", "anything")], CREATE.1).status, 403);
 }
 
-/// DJ-1. Each of these definitions once took a gigabyte, or seconds.
+/// DJ-1. Without bounds, each of these requests takes hundreds of megabytes, or seconds.
 #[test]
 fn dj_1_a_definition_is_parsed_only_for_who_may_list_and_within_bounds() {
     let folder = TempDir::new().unwrap();
@@ -83,9 +83,12 @@ fn dj_1_a_definition_is_parsed_only_for_who_may_list_and_within_bounds() {
     let settings = set_flags(&["authenticationEnabled=true", "authorizationEnabled=true", admin]);
     let up = Server::in_directory(folder.path(), &[&["--http", ANY], &settings[..]].concat());
     let admin = basic("admin", "first");
-    let created = up.http().ask("POST /api/v1/users", &[&admin], r#"{"name":"bob"}"#);
-    let secret = serde_json::from_str::<serde_json::Value>(&created.body).unwrap()["data"].take();
-    let bob = basic("bob", secret.as_str().unwrap());
+    let [bob, producer] = ["bob", "producer"].map(|name| {
+        let created = up.http().ask("POST /api/v1/users", &[&admin], &format!(r#"{{"name":"{name}"}}"#));
+        let secret = serde_json::from_str::<serde_json::Value>(&created.body).unwrap()["data"].take();
+        basic(name, secret.as_str().unwrap())
+    });
+    up.http().ask("POST /api/v1/users/producer/grant", &[&admin], r#"{"actions":"Pub","resource":["Topic:Own"]}"#);
 
     let rights: String = (0..4000).map(|n| format!("  - {{resource: 'Topic:T{n}', allow: Pub}}\n")).collect();
     let others: String = (0..9000).map(|n| format!("- {{name: u{n}, rights: *r}}\n")).collect();
@@ -94,9 +97,21 @@ fn dj_1_a_definition_is_parsed_only_for_who_may_list_and_within_bounds() {
     for (definition, reason) in [(aliases, "aliases"), (brackets, "line 1")] {
         let body = serde_json::json!({ "definition": definition, "dryRun": true }).to_string();
         let refused = up.http().ask("POST /api/v1/definition", &[&bob], &body);
+        assert!(refused.status == 403 && refused.body.contains("has no right at all"), "{refused:?}");
+        let refused = up.http().ask("POST /api/v1/definition", &[&producer], &body);
         assert!(refused.status == 403 && refused.body.contains("lacks the right List"), "{refused:?}");
         let refused = up.http().ask("POST /api/v1/definition", &[&admin], &body);
         assert!(refused.status == 400 && refused.body.contains(reason), "{refused:?}");
+    }
+    let ones = |count: usize| vec!["1"; count].join(",");
+    let long_name = format!(r#"{{"{}":[{}]}}"#, "a".repeat(500_000), ones(250_000));
+    let many_values = format!(r#"{{"body":[{}]}}"#, ones(500_000));
+    let repeated_property = format!(r#"{{"body":[{}],"properties":{{"p":"{}"}}}}"#, ones(20_000), "x".repeat(30_000));
+    for (body, reason) in
+        [(long_name, "unknown parameter"), (many_values, "at most 100000 values"), (repeated_property, "access denied")]
+    {
+        let refused = up.http().ask("POST /api/v1/topics/T/messages", &[&producer], &body);
+        assert!(refused.body.contains(reason), "{refused:?}");
     }
     let status = std::fs::read_to_string(format!("/proc/{}/status", up.process.id())).unwrap();
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.trim().strip_suffix(" kB")).unwrap();
