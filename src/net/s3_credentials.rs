@@ -19,8 +19,7 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Credentials, String> {
         text.trim_start_matches('\u{feff}').lines().map(str::trim).filter(|line| !line.is_empty()).collect();
     let lines: Vec<&str> = all_lines.iter().copied().filter(|line| !is_comment(line)).collect();
     match (&all_lines[..], lines.first()) {
-        // A key in base64 can end in `=`.
-        (_, Some(first)) if first.starts_with('[') || first.trim_end_matches('=').contains('=') => by_names(&lines),
+        (_, Some(first)) if first.starts_with('[') || is_assignment(first) => by_names(&lines),
         // A secret may begin like a comment.
         ([key, _], _) if !is_comment(key) => by_position(&all_lines),
         _ => by_position(&lines),
@@ -29,6 +28,11 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Credentials, String> {
 
 fn is_comment(line: &str) -> bool {
     line.starts_with(['#', ';'])
+}
+
+/// A key in base64 can end in `=` too, but it has no `_`, as a name without its value has.
+fn is_assignment(line: &str) -> bool {
+    line.trim_end_matches('=').contains('=') || (line.ends_with('=') && line.contains('_'))
 }
 
 fn by_position(lines: &[&str]) -> Result<Credentials, String> {
@@ -53,6 +57,7 @@ fn by_names(lines: &[&str]) -> Result<Credentials, String> {
         let (name, value) = line.strip_prefix("export ").unwrap_or(line).split_once('=').ok_or_else(expected_forms)?;
         let name = name.trim().to_ascii_lowercase().replace('_', "");
         let name = VENDORS.iter().find_map(|vendor| name.strip_prefix(vendor)).unwrap_or(&name);
+        let value = value.trim().split_once(" #").map_or(value, |(value, _comment)| value);
         let value = unquoted(value.trim());
         let part = match name {
             _ if value.is_empty() => continue,
@@ -127,6 +132,7 @@ mod tests {
             "[backup]\ntype = s3\naccess_key_id = KEY\nsecret_access_key = SECRET!\nsession_token =\n",
             "[Credentials]\naccessKeyID=KEY\naccessKeySecret=SECRET!",
             "AWS_ACCESS_KEY_ID=KEY\nAWS_SECRET_ACCESS_KEY=SECRET!",
+            "AWS_SESSION_TOKEN=\nAWS_ACCESS_KEY_ID=KEY  # since May\nAWS_SECRET_ACCESS_KEY=SECRET!",
             "export AWS_SECRET_ACCESS_KEY='SECRET!'\nexport AWS_ACCESS_KEY_ID=\"KEY\"",
         ] {
             assert_eq!(parsed(file).as_deref(), Ok("KEY SECRET! None"), "{file}");
@@ -149,6 +155,7 @@ mod tests {
             "[default]\nKEY\nSECRET!",
             "[a]\naws_access_key_id=KEY\naws_secret_access_key=SECRET!\n[b]\naws_access_key_id=OTHER",
             "aws_access_key_id=KEY\naws_secret_access_key=SECRET!\naws_access_key_id=OTHER",
+            "AWS_ACCESS_KEY_ID=\nAWS_SECRET_ACCESS_KEY=SECRET!",
             "[default]\nrole_arn=arn:aws:iam::1:role/r",
             "{\n\"key\":\"KEY\",\"secret\":\"SECRET!\"\n}",
             "name:prod\naccessKey:KEY\nsecretKey:hunter2",
