@@ -10,7 +10,7 @@ const SECRET_NAMES: [&str; 3] = ["secretaccesskey", "accesskeysecret", "secretke
 const TOKEN_NAMES: [&str; 4] = ["sessiontoken", "securitytoken", "ststoken", "accesstoken"];
 const VENDORS: [&str; 4] = ["aws", "oss", "alibabacloud", "tencentcloud"];
 /// The lengths of the secrets that services issue. Their session tokens have hundreds of characters.
-const SECRET_LENGTHS: RangeInclusive<usize> = 20..=99;
+const SECRET_LENGTHS: RangeInclusive<usize> = 8..=99;
 
 /// The error is the reason. It quotes nothing of the file.
 pub(super) fn parse(bytes: &[u8]) -> Result<Credentials, String> {
@@ -91,13 +91,14 @@ fn unquoted(value: &str) -> &str {
     ['"', '\''].into_iter().find_map(|quote| value.strip_prefix(quote)?.strip_suffix(quote)).unwrap_or(value)
 }
 
-/// The key and the token are sent as they are, so they may not be a line of JSON, CSV or YAML.
+/// The key and the token are sent as they are, so they may not be a line of JSON, CSV or YAML, or s3fs's `bucket:key:secret`.
 fn checked(key: &str, secret: &str, token: Option<&str>) -> Result<Credentials, String> {
     let is_word = |text: &str| text.bytes().all(|byte| byte.is_ascii_graphic());
     let is_base64 = |text: &str| {
         text.trim_end_matches('=').bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/-_.".contains(&byte))
     };
-    if !is_word(key) || key.contains([',', '"', '{']) || !is_word(secret) || !token.is_none_or(is_base64) {
+    let is_key = is_word(key) && !key.contains([',', '"', '{']) && key.matches(':').count() < 2;
+    if !is_key || !is_word(secret) || !token.is_none_or(is_base64) {
         return Err(expected_forms());
     }
     Ok(Credentials::new(key, secret, token.map(str::to_owned), None, "file"))
@@ -152,6 +153,8 @@ mod tests {
             "#prod\nKEY",
             "prod\nKEY\nSECRET!",
             "prod\nAKIDaKeyThatIsLongerThanItsSecretAsAtTencent\nSECRET!",
+            "prod\nminio\nminio123",
+            "orders:KEY:SECRET!\nlogs:OTHER:SECRET!",
             "[default]\nKEY\nSECRET!",
             "[a]\naws_access_key_id=KEY\naws_secret_access_key=SECRET!\n[b]\naws_access_key_id=OTHER",
             "aws_access_key_id=KEY\naws_secret_access_key=SECRET!\naws_access_key_id=OTHER",
