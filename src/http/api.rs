@@ -13,7 +13,7 @@ use percent_encoding::percent_decode_str;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::json;
-use tokio::sync::OwnedSemaphorePermit;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::guard::{header, Peer};
 use super::operation::Operation;
@@ -62,8 +62,13 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
     let takes_json =
         |name: &str| operation.parameters().iter().any(|(own, arg)| own == name && Operation::takes_json(arg));
     let body = read(site, body, BODY_BYTES_MAX).await?;
+    let mut turns = Vec::new();
+    // A plan takes over a hundred times the size of its definition.
+    if operation.path == "/definition" && body.len() > SMALL_BODY_BYTES {
+        turns.push(take_turn(site, &site.large_definitions).await?);
+    }
     // Parameters take many times the body's size, so only the operations that run have theirs.
-    let turn = take_turn(site).await?;
+    turns.push(take_turn(site, &site.operations).await?);
     if let Some(credentials) = credentials.as_ref().filter(|_| body.len() > SMALL_BODY_BYTES) {
         login::require_any_right(site, peer.remote, credentials).await?;
     }
@@ -75,7 +80,7 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
         tracing::info!(user, peer = %peer.remote, method, path, "a change is requested over HTTP");
     }
     let connection = (servers.nameservers.clone(), site.client_for(peer.remote, credentials));
-    let result = run(turn, operation, subject, parameters, connection).await;
+    let result = run(turns, operation, subject, parameters, connection).await;
     if let (true, Err(problem)) = (changes && !is_dry_run, &result) {
         tracing::info!(user, method, path, status = problem.status().as_u16(), "the change has failed");
         if [StatusCode::BAD_GATEWAY, StatusCode::GATEWAY_TIMEOUT].contains(&problem.status()) {
@@ -116,22 +121,22 @@ async fn read(site: &Site, body: Incoming, len_max: usize) -> Result<Bytes, Prob
     }
 }
 
-async fn take_turn(site: &Site) -> Result<OwnedSemaphorePermit, Problem> {
-    match select(Box::pin(Arc::clone(&site.operations).acquire_owned()), site.env.clock.sleep(WAIT_LIMIT)).await {
+async fn take_turn(site: &Site, turns: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Problem> {
+    match select(Box::pin(Arc::clone(turns).acquire_owned()), site.env.clock.sleep(WAIT_LIMIT)).await {
         Either::Left((turn, _)) => turn.map_err(|_| Problem::internal()),
         Either::Right(_) => Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many operations are running")),
     }
 }
 
 async fn run(
-    turn: OwnedSemaphorePermit,
+    turns: Vec<OwnedSemaphorePermit>,
     operation: &'static Operation,
     subject: Option<String>,
     parameters: Parameters,
     connection: (String, ClientOptions),
 ) -> Result<Reply, Problem> {
     let work = move || {
-        let _turn = turn;
+        let _turns = turns;
         operation.run(subject, parameters, connection)
     };
     on_blocking_thread(work).await.ok_or_else(Problem::internal)?
