@@ -9,6 +9,9 @@ use crate::config::yaml::{self, YamlError};
 use crate::proto::addresses::Addresses;
 use crate::proto::message::{names, system};
 
+/// Keys, values and lists in one file: a hundred for each user that a broker can have.
+const VALUES_MAX: usize = 1_000_000;
+
 /// The content of all files.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PlainAcl {
@@ -28,8 +31,8 @@ struct File {
 }
 
 /// A misspelt key must not drop a restriction, so unknown ones are errors.
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct Account {
     access_key: String,
     secret_key: Option<String>,
@@ -53,7 +56,7 @@ impl PlainAcl {
             }
             error.to_string()
         };
-        let file: File = yaml::read(text).map_err(without_secrets)?.unwrap_or_default();
+        let file: File = yaml::read(text, VALUES_MAX).map_err(without_secrets)?.unwrap_or_default();
         let address_lists =
             file.accounts.iter().flatten().filter_map(|account| account.white_remote_address.as_deref());
         Addresses::check_total(address_lists, text.len())?;
@@ -237,6 +240,14 @@ dataVersion:
         assert_eq!(parsed(&file(3)).unwrap().accounts.users.len(), 3);
         assert!(parsed(&file(9000)).unwrap_err().contains("aliases"));
         assert!(parsed(&format!("dataVersion: {}", "[ ']',".repeat(20_000))).unwrap_err().contains("nested"));
+    }
+
+    #[test]
+    fn a_long_list_is_not_read_to_its_end() {
+        let error = parsed(&format!("accounts: [{}]", "{},".repeat(100_000))).unwrap_err();
+        assert!(error.starts_with("line 1") && error.contains("`accessKey` is missing"), "{error}");
+        let error = crate::config::yaml::read::<Vec<String>>("[a, b, c]", 3).unwrap_err();
+        assert!(error.reason.contains("too many values"), "{error}");
     }
 
     proptest! {

@@ -49,10 +49,11 @@ impl std::fmt::Display for YamlError {
 
 impl std::error::Error for YamlError {}
 
-/// The one document of a text, or `None` if it has none. Empty documents do not count.
-pub(crate) fn read<T: DeserializeOwned>(text: &str) -> Result<Option<T>, YamlError> {
+/// The one document of a text, or `None` if it has none. Empty documents do not count. `values_max` bounds its keys, values,
+/// lists and mappings together, since two bytes of text can take a hundred in memory.
+pub(crate) fn read<T: DeserializeOwned>(text: &str, values_max: usize) -> Result<Option<T>, YamlError> {
     let text = &*with_spaces_before_comments(text.strip_prefix('\u{feff}').unwrap_or(text));
-    let mut documents = serde_saphyr::iter_from_str_with_options(text, options(text.len()));
+    let mut documents = serde_saphyr::iter_from_str_with_options(text, options(text.len(), values_max));
     let mut next = || documents.next().transpose().map_err(|error| explain(text, &error));
     let first = next()?;
     if first.is_some() && next()?.is_some() {
@@ -68,13 +69,17 @@ pub(crate) fn write(value: &serde_json::Value) -> Result<String, serde_saphyr::S
     serde_saphyr::to_string_with_options(value, serde_saphyr::ser_options! { prefer_block_scalars: false })
 }
 
-/// The line of `key` in the mapping that begins at `mapping`, or in one inside it.
+/// The line of `key` in the mapping that begins at `mapping`, or in one inside it. With `item`, the line of that item of the key's
+/// list, if the list is written out there.
 #[cfg(feature = "operations")]
-pub(crate) fn line_of_key(text: &str, mapping: Place, key: &str) -> Option<u64> {
+pub(crate) fn line_of_key(text: &str, mapping: Place, key: &str, item: Option<usize>) -> Option<u64> {
     let mut steps = walk(text).skip_while(|step| step.place < mapping || !step.opens_mapping);
     let depth = steps.next()?.depth;
     let mut inside = steps.take_while(|step| step.depth >= depth);
-    inside.find(|step| step.key.as_deref() == Some(key)).map(|step| step.place.line)
+    let found = inside.find(|step| step.key.as_deref() == Some(key))?;
+    let in_list = inside.take_while(|step| step.depth > found.depth);
+    let mut items = in_list.filter(|step| step.depth_of_parent == Some(found.depth + 1));
+    Some(item.and_then(|item| items.nth(item)).unwrap_or(found).place.line)
 }
 
 /// YAML needs a space in `'text'#comment`, but RocketMQ's parser does not. Each one costs a pass over the text, so beyond a bound
@@ -93,13 +98,13 @@ fn with_spaces_before_comments(text: &str) -> Cow<'_, str> {
     text
 }
 
-fn options(text_len: usize) -> Options {
+fn options(text_len: usize, values_max: usize) -> Options {
     let aliased_items = ALIASED_ITEMS_MIN.max(text_len / 4);
     serde_saphyr::options! {
-        // The caller bounds the text's length, and with it all that is written out. Only aliases can add to that.
         budget: serde_saphyr::budget! {
+            max_nodes: values_max,
+            // The caller bounds the text's length, and with it all that is written out. Only aliases can add to that.
             max_events: usize::MAX,
-            max_nodes: usize::MAX,
             max_aliases: usize::MAX,
             max_anchors: usize::MAX,
             max_merge_keys: usize::MAX,
@@ -125,8 +130,12 @@ fn options(text_len: usize) -> Options {
 
 /// The parser's error in the words of somebody who edits the file.
 fn explain(text: &str, error: &Error) -> YamlError {
-    let place = error.location().map(Place::from);
     let cause = error.original_error();
+    let mut place = error.location().map(Place::from);
+    if matches!(syntax_error(cause), Some(ErrorKind::TabInPlainScalar)) {
+        // The parser names the value before the tab.
+        place = place.and_then(|value| tab_below(text, value.line)).or(place);
+    }
     if let Some(reason) = explain_form(cause) {
         return YamlError { place, reason, quotes_the_file: false };
     }
@@ -135,9 +144,10 @@ fn explain(text: &str, error: &Error) -> YamlError {
     let subject = key.map_or_else(|| "the file".to_owned(), |key| format!("`{key}`"));
     let reason = match cause {
         Error::SerdeUnknownField { field, expected, .. } => {
-            format!("unknown key `{field}`; the keys here are {}", one_of(expected))
+            let follows_comma = place.and_then(|place| char_before(text, place)) == Some(',');
+            let advice = if follows_comma { "; inside `{…}`, put a value with `,` in quotes" } else { "" };
+            format!("unknown key `{field}`; the keys here are {}{advice}", one_of(expected))
         }
-        Error::SerdeMissingField { field, .. } => format!("`{field}` is missing"),
         Error::DuplicateMappingKey { key: Some(key), .. } => format!("`{key}` is there twice; remove one"),
         Error::SerdeUnknownVariant { variant, expected, .. } => {
             format!("{subject} is `{variant}`; the values are {}", one_of(expected))
@@ -154,29 +164,58 @@ fn explain(text: &str, error: &Error) -> YamlError {
     YamlError { place, reason, quotes_the_file: true }
 }
 
-/// For a text that exceeds a bound, or whose white space is wrong.
+/// For errors that can be explained without any text of the file.
 fn explain_form(cause: &Error) -> Option<String> {
     let too_deep = || format!("more than {DEPTH_MAX} lists and mappings are nested");
-    let too_many_aliases = || "anchors and aliases (`&name`, `*name`) repeat too much; split the file".to_owned();
-    match cause {
-        Error::Budget { breach: BudgetBreach::Depth { .. }, .. } => Some(too_deep()),
-        Error::Budget { breach: BudgetBreach::Documents { .. }, .. } => Some("it has too many `---`".to_owned()),
-        Error::Budget { .. } | Error::AliasReplayLimitExceeded { .. } => Some(too_many_aliases()),
-        Error::ExternalMessage { source, .. } => match &**source {
-            ExternalMessageSource::Parser(error) => match error.kind() {
-                ErrorKind::RecursionLimitExceeded => Some(too_deep()),
-                ErrorKind::CommentNotSeparated => Some("put a space before the `#` of a comment".to_owned()),
-                ErrorKind::TabNotAllowed
-                | ErrorKind::TabInBlockIndentation
-                | ErrorKind::TabInIndentation
-                | ErrorKind::TabInPlainScalar
-                | ErrorKind::TabAtBlockScalarStart => Some("a tab is not allowed here; indent with spaces".to_owned()),
-                _ => None,
-            },
-            _ => None,
-        },
+    let reason = match (cause, syntax_error(cause)) {
+        (Error::Budget { breach: BudgetBreach::Depth { .. }, .. }, _)
+        | (_, Some(ErrorKind::RecursionLimitExceeded)) => return Some(too_deep()),
+        (Error::SerdeMissingField { field, .. }, _) => return Some(format!("`{field}` is missing")),
+        (Error::Budget { breach: BudgetBreach::Documents { .. }, .. }, _) => "it has too many `---`",
+        (Error::Budget { breach: BudgetBreach::Nodes { .. }, .. }, _) => "it has too many values; split the file",
+        (Error::Budget { .. } | Error::AliasReplayLimitExceeded { .. }, _) => {
+            "anchors and aliases (`&name`, `*name`) repeat too much; split the file"
+        }
+        (_, syntax) => advice_on_syntax(syntax?)?,
+    };
+    Some(reason.to_owned())
+}
+
+fn syntax_error(cause: &Error) -> Option<&ErrorKind> {
+    let Error::ExternalMessage { source, .. } = cause else { return None };
+    match &**source {
+        ExternalMessageSource::Parser(error) => Some(error.kind()),
         _ => None,
     }
+}
+
+fn advice_on_syntax(error: &ErrorKind) -> Option<&'static str> {
+    match error {
+        ErrorKind::CommentNotSeparated => Some("put a space before the `#` of a comment"),
+        ErrorKind::MissingAnchorOrAliasName => Some("put a text that begins with `*` or `&` in quotes"),
+        ErrorKind::ExpectedBlockMappingKey | ErrorKind::ExpectedBlockSequenceEntry => {
+            Some("check the indentation: the keys of an entry begin in one column, as do the `-` of a list")
+        }
+        ErrorKind::TabNotAllowed
+        | ErrorKind::TabInBlockIndentation
+        | ErrorKind::TabInIndentation
+        | ErrorKind::TabInPlainScalar
+        | ErrorKind::TabAtBlockScalarStart => Some("a tab is not allowed here; indent with spaces"),
+        _ => None,
+    }
+}
+
+/// The first tab that indents a line after this one.
+fn tab_below(text: &str, line: u64) -> Option<Place> {
+    let mut below = (1..).zip(text.lines()).skip(line as usize);
+    let is_indented_by_tab = |text: &str| text.trim_start_matches(' ').starts_with('\t') && !text.trim().is_empty();
+    let (line, text) = below.find(|(_, text)| is_indented_by_tab(text))?;
+    Some(Place { line, column: text.find('\t')? as u64 + 1 })
+}
+
+fn char_before(text: &str, place: Place) -> Option<char> {
+    let line = text.lines().nth(place.line.checked_sub(1)? as usize)?;
+    line.chars().nth(place.column.checked_sub(2)? as usize)
 }
 
 /// What should stand where a value of another kind was found.
@@ -185,8 +224,12 @@ fn expectation(cause: &Error) -> Option<&str> {
         Error::InvalidBooleanStrict { .. } | Error::InvalidScalar { ty: "boolean", .. } => {
             Some("true or false, without quotes")
         }
-        Error::InvalidScalar { ty: "i32", .. } => Some("a whole number of up to 9 digits, without quotes"),
-        Error::InvalidScalar { ty: "i64", .. } => Some("a whole number of up to 18 digits, without quotes"),
+        Error::InvalidScalar { ty: "i32", .. } => {
+            Some("a whole number of up to 9 digits, without quotes or leading zeros")
+        }
+        Error::InvalidScalar { ty: "i64", .. } => {
+            Some("a whole number of up to 18 digits, without quotes or leading zeros")
+        }
         Error::NumericUnderscoresDisabled { .. } => Some("a whole number without `_`"),
         Error::Unexpected { expected, .. } if expected.contains("sequence") => Some("a list"),
         Error::Unexpected { expected, .. } if expected.contains("mapping") => {
@@ -205,6 +248,8 @@ struct Step {
     place: Place,
     /// Lists and mappings that are open after it.
     depth: usize,
+    /// Those that were open before it. `None` for an end.
+    depth_of_parent: Option<usize>,
     opens_mapping: bool,
     /// The innermost key that it belongs to. A key belongs to itself.
     key: Option<String>,
@@ -223,6 +268,8 @@ fn walk(text: &str) -> impl Iterator<Item = Step> + '_ {
     Parser::new_from_str(text).map_while(Result::ok).filter_map(move |(event, span)| {
         let opens_mapping = matches!(event, Event::MappingStart { .. });
         let opens = opens_mapping || matches!(event, Event::SequenceStart { .. });
+        let ends = matches!(event, Event::MappingEnd { .. } | Event::SequenceEnd { .. });
+        let depth_of_parent = (!ends).then_some(open.len());
         match &event {
             Event::MappingEnd { .. } | Event::SequenceEnd { .. } => drop(open.pop()),
             Event::Scalar { value, .. } => open.last_mut().into_iter().for_each(|parent| parent.on_item(Some(value))),
@@ -236,7 +283,7 @@ fn walk(text: &str) -> impl Iterator<Item = Step> + '_ {
             open.push(Open { is_mapping: opens_mapping, expects_key: opens_mapping, key: None });
         }
         let place = Place { line: span.start.line() as u64, column: span.start.col() as u64 + 1 };
-        Some(Step { place, depth: open.len(), opens_mapping, key })
+        Some(Step { place, depth: open.len(), depth_of_parent, opens_mapping, key })
     })
 }
 

@@ -7,16 +7,24 @@ use crate::broker::attributes::{alter, Attribute};
 
 /// The context of an error that is about this key of an entry.
 #[derive(Debug)]
-pub struct Key(pub String);
+pub struct Key {
+    pub name: String,
+    /// The index in the key's list, if the error is about one item.
+    pub item: Option<usize>,
+}
 
 impl std::fmt::Display for Key {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(out, "`{}`", self.0)
+        write!(out, "`{}`", self.name)
     }
 }
 
 pub fn wrong(key: &str, reason: impl std::fmt::Display) -> anyhow::Error {
-    anyhow!("{reason}").context(Key(key.to_owned()))
+    anyhow!("{reason}").context(Key { name: key.to_owned(), item: None })
+}
+
+pub fn wrong_item(key: &str, item: usize, reason: impl std::fmt::Display) -> anyhow::Error {
+    anyhow!("{reason}").context(Key { name: key.to_owned(), item: Some(item) })
 }
 
 pub fn check_range(key: &str, value: impl Into<i64>, max: i64) -> Result<()> {

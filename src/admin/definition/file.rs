@@ -20,6 +20,8 @@ use crate::proto::addresses::Addresses;
 use crate::proto::message::system::is_system_topic;
 
 pub const FILE_BYTES_MAX: usize = 16 << 20;
+/// Keys, values and lists in it. An export of that size has fewer.
+const VALUES_MAX: usize = 4_000_000;
 
 /// A file that was read. A list that is absent says nothing, so `--prune` leaves its kind alone.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -70,7 +72,8 @@ impl Definition {
             return Err(wrong(format!("it has more than {} MiB; split it", FILE_BYTES_MAX >> 20)).into());
         }
         let text = Encoding::decode_lossy(bytes).map_err(wrong)?;
-        let lists: Definition = yaml::read(&text).map_err(|error| wrong(error.to_string()))?.unwrap_or_default();
+        let lists: Definition =
+            yaml::read(&text, VALUES_MAX).map_err(|error| wrong(error.to_string()))?.unwrap_or_default();
         if lists.topics.is_none() && lists.groups.is_none() && lists.users.is_none() {
             return Err(wrong("it has none of the lists `topics`, `groups` and `users`".to_owned()).into());
         }
@@ -147,8 +150,8 @@ impl Definition {
 
     /// Names the file, the entry, and the line of the error's [`Key`], or else of the entry.
     fn mistake<E: Entry>(&self, listed: &Listed<E>, error: &anyhow::Error) -> Failure {
-        let key = error.downcast_ref::<Key>();
-        let line = key.and_then(|key| yaml::line_of_key(&self.text, listed.place, &key.0)).unwrap_or(listed.place.line);
+        let line_of = |key: &Key| yaml::line_of_key(&self.text, listed.place, &key.name, key.item);
+        let line = error.downcast_ref::<Key>().and_then(line_of).unwrap_or(listed.place.line);
         Failure::usage(format!("{}: line {line}: {} `{}`: {error:#}", self.source, E::NOUN, listed.entry.name()))
     }
 }

@@ -46,7 +46,7 @@ fn plan(text: &str, has: &Inventory, prunes: bool) -> Vec<String> {
 #[test]
 fn an_export_is_the_file_that_was_applied_in_any_encoding() {
     let utf16: Vec<u8> = format!("\u{feff}{FILE}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let json = serde_json::to_string_pretty(&yaml::read::<serde_json::Value>(FILE).unwrap()).unwrap();
+    let json = serde_json::to_string_pretty(&yaml::read::<serde_json::Value>(FILE, usize::MAX).unwrap()).unwrap();
     let gbk_comment = [b"# \xb6\xa9\x85\x81\n", FILE.as_bytes()].concat();
     let windows = format!("\u{feff}{}", FILE.replace('\n', "\r\n").replace("\"168\"", "168"));
     for file in [FILE.into(), utf16, json.replace("  ", "\t").into(), gbk_comment, windows.into()] {
@@ -132,7 +132,16 @@ fn dj_11_an_error_has_the_line_the_key_and_what_would_be_right() {
         ("maxMs: 20", "maxMs: -1", "line 15: group `billing`: `maxMs`: it must be at least 0"),
         ("- name: shop\n  disabled", "- disabled", "line 20, column 3: a user needs a `name`"),
         ("allow: Pub,Sub", "allow: {Pub: true}", "line 24, column 12: `allow` takes names, as a list or"),
-        ("allow: Pub,Sub", "allow: Read", "line 22: user `shop`: `rights`: `Read` is not an action"),
+        ("allow: Pub,Sub", "allow: Read", "line 23: user `shop`: `rights`: `Read` is not an action"),
+        (
+            "from: 10.0.0.0/8",
+            "from: [10.0.0.0/8]\n  - {resource: Orders, allow: Pub}",
+            "line 26: user `shop`: `rights`",
+        ),
+        ("from: 10.0.0.0/8", "from: ::1\n  - {resource: Topic:A, allow: Pub,Sub}", "put a value with `,` in quotes"),
+        ("resource: Topic:Orders", "resource: *", "line 23, column 15: put a text that begins with `*`"),
+        ("  queues: 4", "\tqueues: 4", "line 3, column 1: a tab is not allowed here"),
+        ("  queues: 4", " queues: 4", "line 3, column 2: check the indentation"),
         ("resource: Topic:Orders", "resource: *Orders", "line 23, column 15: `resource` begins with `*`"),
         ("users:", "---\nusers:", "several YAML documents"),
     ] {
@@ -165,7 +174,7 @@ fn dj_11_an_export_quotes_names_that_other_readers_take_for_booleans_numbers_or_
 #[test]
 fn a_comment_may_follow_a_quote_without_a_space_as_in_0_3() {
     let file = "topics:\n- name: '订'#a\n  queues: 1\n  brokers: [\"a\"]#b '#c\n  type: 'fifo'#d\n";
-    let value: serde_json::Value = yaml::read(file).unwrap().unwrap();
+    let value: serde_json::Value = yaml::read(file, usize::MAX).unwrap().unwrap();
     assert_eq!(value.to_string(), r#"{"topics":[{"name":"订","queues":1,"brokers":["a"],"type":"fifo"}]}"#);
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{anyhow, Result};
 use serde::{Deserialize, Serialize};
 
-use super::checks::wrong;
+use super::checks::{wrong, wrong_item};
 use super::entries::{flattened, name, Entry};
 use super::inventory::User;
 use crate::access::{self, Actions, Policy, PolicyType};
@@ -129,13 +129,14 @@ impl Entry for UserEntry {
     fn applied_to(&self, old: Option<&User>, prunes: bool) -> Result<User> {
         access::User::check_name(&self.name).map_err(|reason| anyhow!(reason))?;
         let mut policy = old.filter(|_| !prunes).map_or_else(Policy::default, |old| old.policy.clone());
-        let entries: Vec<_> =
-            self.rights.iter().map(Right::entry).collect::<Result<_, _>>().map_err(|reason| wrong("rights", reason))?;
-        for entry in entries.iter().filter(|entry| old.is_none_or(|old| !old.policy.entries().contains(entry))) {
-            entry
-                .resource
-                .idle_reason()
-                .map_or(Ok(()), |why| Err(wrong("rights", format!("`{entry}` would have no effect: {why}"))))?;
+        let mut entries = Vec::new();
+        for (index, right) in self.rights.iter().enumerate() {
+            let entry = right.entry().map_err(|reason| wrong_item("rights", index, reason))?;
+            let is_new = || old.is_none_or(|old| !old.policy.entries().contains(&entry));
+            if let Some(why) = entry.resource.idle_reason().filter(|_| is_new()) {
+                return Err(wrong_item("rights", index, format!("`{entry}` would have no effect: {why}")));
+            }
+            entries.push(entry);
         }
         policy.put(entries).map_err(|reason| wrong("rights", reason))?;
         Ok(User { is_super: self.is_super, enabled: !self.disabled, policy, secret: None })
