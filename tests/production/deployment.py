@@ -151,7 +151,7 @@ class Deployment:
         self._zone.save(self._zone_file)
 
     def hide_names_from_balancer(self) -> None:
-        """From now on DNS knows no name, as for one that the balancer has from /etc/hosts or through a search domain."""
+        """From now on DNS knows no name, as for one that the balancer has from /etc/hosts or a search domain."""
         self._zone.strangers = [self.network.hosts[SERVICE].address]
         self._zone.save(self._zone_file)
 
