@@ -23,7 +23,10 @@ const SECRETS: [&str; 3] = ["KEYOFTHETEST", "secret-of-the-test", "token-of-the-
 fn with_server() -> (Site, S3) {
     let mut site = Site::with_folder();
     let s3 = S3::start();
-    let key = put(&site.directory, "s3.key", SECRETS.join("\n"));
+    let [id, secret, token] = SECRETS;
+    let profile =
+        format!("[default]\naws_access_key_id={id}\naws_secret_access_key={secret}\naws_session_token={token}\n");
+    let key = put(&site.directory, "s3.key", profile);
     site.bucket = vec![
         format!("tieredStoreUrl=http://{}/bucket/prefix", s3.address),
         format!("tieredStoreCredentialsFile={key}"),
