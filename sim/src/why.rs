@@ -58,13 +58,17 @@ impl Answer {
 /// The faults of a run that its scenario's code injected. Unlike those of the plan, a branch cannot leave them out.
 pub fn faults_in_code<'a>(plan: &Plan, outcome: &'a Outcome) -> Vec<&'a Noted> {
     let planned = || plan.faults.iter().map(|timed| &timed.fault).chain(&plan.lasting);
-    let is_in_code =
-        |strike: &&Strike| !strike.is_reaction && !planned().any(|fault| Some(fault) == strike.fault.as_ref());
+    let is_in_code = |strike: &&Strike| !strike.is_reaction && !planned().any(|fault| is_of(strike, fault));
     strikes(&outcome.recording)
         .iter()
         .filter(is_in_code)
         .map(|strike| &outcome.recording.events[strike.index])
         .collect()
+}
+
+/// The trace has the machines that a fault struck, where the plan can have roles.
+fn is_of(strike: &Strike, planned: &Fault) -> bool {
+    strike.fault.as_ref().is_some_and(|struck| planned.can_strike_as(struck))
 }
 
 /// Finds out about a run of `plan` that failed with `outcome`.
@@ -119,7 +123,7 @@ fn without_faults_from(plan: &Plan, outcome: &Outcome, at: Duration) -> Plan {
     earlier.retain(|strike| strike.at < at);
     // A timer fires a little late, so only the events tell on which side of `at` a fault struck.
     let has_struck = |fault: &Fault, due: Duration| {
-        earlier.iter().any(|strike| strike.at + TIMER_SLACK >= due && strike.fault.as_ref() == Some(fault))
+        earlier.iter().any(|strike| strike.at + TIMER_SLACK >= due && is_of(strike, fault))
     };
     for timed in &mut plan.faults {
         if timed.after.is_none() && !has_struck(&timed.fault, outcome.began + Duration::from_micros(timed.at_us)) {
@@ -178,6 +182,17 @@ mod tests {
     fn faults_in_code_are_those_that_the_plan_lacks() {
         let (plan, outcome) = failed_run();
         assert_eq!(Vec::from_iter(faults_in_code(&plan, &outcome).iter().map(|event| event.what)), ["power cut"]);
+    }
+
+    #[test]
+    fn sm_2_a_fault_on_a_role_is_the_one_that_struck_its_holder() {
+        let (mut plan, outcome) = failed_run();
+        let kill = |down_us| Fault::Process(ProcessFault::Kill { machine: "@master".into(), down_us });
+        plan.faults[0].fault = kill(700);
+        assert_eq!(faults_in_code(&plan, &outcome).len(), 1);
+        assert_eq!(without_faults_from(&plan, &outcome, Duration::from_secs(3)).faults, plan.faults);
+        plan.faults[0].fault = kill(800);
+        assert_eq!(faults_in_code(&plan, &outcome).len(), 2);
     }
 
     #[test]

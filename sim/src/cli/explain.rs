@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
+use std::sync::Mutex;
 
 use anyhow::{bail, Context};
 use sim::files;
@@ -28,7 +29,14 @@ fn size(plan: &Plan) -> String {
 /// `sim shrink`
 pub fn shrink(plan: &Plan, out: Option<PathBuf>, effort: shrinking::Effort) -> anyhow::Result<ExitCode> {
     eprintln!("{:>5} runs: {}", 0, size(plan));
-    let shrunk = shrinking::shrink(plan, &effort, &|best, runs| eprintln!("{runs:>5} runs: {}", size(best)));
+    let shown = Mutex::new(size(plan));
+    let shrunk = shrinking::shrink(plan, &effort, &|best, runs| {
+        let mut shown = shown.lock().expect("printing does not panic");
+        if *shown != size(best) {
+            *shown = size(best);
+            eprintln!("{runs:>5} runs: {shown}");
+        }
+    });
     let Some(shrunk) = shrunk else { bail!("this plan does not fail") };
     let mut small = shrunk.plan;
     // With a planted bug it must go on failing, without one it is kept until the bug is fixed, and then must pass.
@@ -105,7 +113,9 @@ pub fn why(plan: &Plan, jobs: usize, branches: u64) -> anyhow::Result<ExitCode> 
     }
     let in_code = reasons::faults_in_code(plan, &outcome);
     match (answer.open, answer.inevitable) {
-        (_, None) => println!("\nto the end there were ways out"),
+        (_, None) => {
+            bail!("a branch from the last moment passes, so it does not repeat this run; that is a bug in `why`")
+        }
         (None, Some(_)) => println!("\nfrom the beginning no way led out: the plan's faults have no part in it"),
         (Some(open), Some(from)) => {
             println!(

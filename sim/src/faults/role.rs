@@ -63,6 +63,20 @@ pub(super) fn cast(fault: &Fault, world: &World, operator: &dyn Operator, here: 
 }
 
 impl Fault {
+    /// Whether `struck` is this fault, with any machines in place of its roles.
+    pub(crate) fn can_strike_as(&self, struck: &Fault) -> bool {
+        let mut cast = Vec::new();
+        struck.with_values(&mut |_, value| cast.push(value.clone()));
+        let mut cast = cast.into_iter();
+        let with_machines = self.with_values(&mut |_, value| {
+            let machine = cast.next().filter(Value::is_string);
+            if let Some(machine) = machine.filter(|_| value.as_str().is_some_and(|name| name.starts_with('@'))) {
+                *value = machine;
+            }
+        });
+        with_machines == *struck
+    }
+
     /// A copy in which `change` has seen each number and text, with the name of its field.
     pub(crate) fn with_values(&self, change: &mut dyn FnMut(&str, &mut Value)) -> Fault {
         let mut value = serde_json::to_value(self).expect("faults are plain data");
