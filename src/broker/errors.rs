@@ -192,6 +192,8 @@ pub enum BrokerError {
     ResetOffsetOutOfRange { offset: i64, min: i64, max: i64 },
     #[error("Can not reset offset in slave broker")]
     ResetOnSlave,
+    #[error("the newest messages of queue {queue_id} of {topic} are not confirmed yet, retry later")]
+    ResetNotConfirmed { topic: String, queue_id: i32 },
     #[error("Consumer not online, so can not reset offset, Group: {group} Topic: {topic} Timestamp: {timestamp}")]
     ResetNotOnline { group: String, topic: String, timestamp: i64 },
     #[error("THe consumer group <{group}> not exist")]
@@ -301,6 +303,7 @@ impl BrokerError {
             | TableFull { .. }
             | NotOnThisSlave { .. }
             | BucketBusy { .. }
+            | ResetNotConfirmed { .. }
             | NotSyncedYet => code::SYSTEM_BUSY,
             TransactionEnded { .. }
             | TransactionEndedBefore { .. }

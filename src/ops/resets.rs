@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::future::Future;
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::admin::offsets::clone_offsets;
 use super::{found_room, offsets, only_on_master};
@@ -14,6 +15,10 @@ use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::env::Millis;
 use crate::proto::message::names;
 use crate::store::Boundary;
+
+/// A reset waits for a confirmation for 2 s in all, since clients give up after 3.
+const CONFIRMATION_PAUSE: Duration = Duration::from_millis(50);
+const CONFIRMATION_PAUSES: u32 = 40;
 
 /// Offsets by queue id.
 pub(crate) type QueueOffsets = BTreeMap<i32, i64>;
@@ -47,14 +52,11 @@ pub(crate) async fn reset(
     request: &Reset<'_>,
 ) -> Result<QueueOffsets, BrokerError> {
     let topic = request.check(node, tables)?;
-    let mut targets = QueueOffsets::new();
     let removed = offsets::owed_in_removed_queues(&log.store, &tables.offsets(), request.group, &topic);
-    for queue_id in
-        request.queues(topic.read_queues()).chain(removed.into_iter().filter(|_| request.queue_id.is_none()))
-    {
-        targets.insert(queue_id, request.offset_in(log, lane, queue_id).await?);
-    }
-    // A search by time may have waited for the disk.
+    let queue_ids =
+        request.queues(topic.read_queues()).chain(removed.into_iter().filter(|_| request.queue_id.is_none()));
+    let targets = request.targets(node, log, lane, queue_ids.collect()).await?;
+    // It may have waited for the disk, or for a slave.
     request.check(node, tables)?;
     let mut effects = Vec::new();
     for (queue_id, target) in &targets {
@@ -79,12 +81,13 @@ pub(crate) async fn member_targets(
 ) -> Result<QueueOffsets, BrokerError> {
     let topic = request.check(node, tables)?;
     let group = request.group;
-    let mut targets = QueueOffsets::new();
-    for queue_id in request.queues(topic.write_queues()) {
-        let committed = tables.offsets().committed_offset(group, request.topic, queue_id);
+    let mut targets = request.targets(node, log, lane, request.queues(topic.write_queues()).collect()).await?;
+    for (queue_id, target) in &mut targets {
+        let committed = tables.offsets().committed_offset(group, request.topic, *queue_id);
         let committed = committed.ok_or_else(|| BrokerError::ResetGroupWithoutOffsets { group: group.to_owned() })?;
-        let target = request.offset_in(log, lane, queue_id).await?;
-        targets.insert(queue_id, if force { target } else { target.min(committed) });
+        if !force {
+            *target = committed.min(*target);
+        }
     }
     Ok(targets)
 }
@@ -111,18 +114,44 @@ impl Reset<'_> {
         self.queue_id.map_or(0..count, |queue_id| queue_id..queue_id.saturating_add(1))
     }
 
-    async fn offset_in(&self, log: &Arc<Log>, lane: &Lane, queue_id: i32) -> Result<i64, BrokerError> {
-        let request = match self.target {
+    /// Waits for the messages that are stored now, if it goes past them. After a power cut that can be a whole queue.
+    async fn targets(
+        &self,
+        node: &Node,
+        log: &Arc<Log>,
+        lane: &Lane,
+        queue_ids: Vec<i32>,
+    ) -> Result<QueueOffsets, BrokerError> {
+        let stored_ends = Vec::from_iter(queue_ids.into_iter().map(|id| (id, log.store.stored_end(self.topic, id))));
+        let mut pauses_left = CONFIRMATION_PAUSES;
+        let mut targets = QueueOffsets::new();
+        for (queue_id, stored_end) in stored_ends {
+            let max = || offsets::max(log, self.topic, queue_id).0 as i64;
+            let request = loop {
+                let searched_end = max();
+                let request = self.request_in(log, lane, queue_id).await?;
+                if !request.awaits_confirmation(searched_end, stored_end) {
+                    break request;
+                }
+                let gave_up = || BrokerError::ResetNotConfirmed { topic: self.topic.to_owned(), queue_id };
+                pauses_left = pauses_left.checked_sub(1).ok_or_else(gave_up)?;
+                node.env.clock.sleep(CONFIRMATION_PAUSE).await;
+            };
+            let min = offsets::min(log, self.topic, queue_id).0 as i64;
+            targets.insert(queue_id, reset_target(request, min, max())?);
+        }
+        Ok(targets)
+    }
+
+    async fn request_in(&self, log: &Arc<Log>, lane: &Lane, queue_id: i32) -> Result<ResetRequest, BrokerError> {
+        Ok(match self.target {
             Target::Offset(offset) => ResetRequest::Offset(offset),
             Target::Latest => ResetRequest::Latest,
             Target::Time(time) => {
                 let found = offsets::at_time(log, lane, self.topic, queue_id, time, Boundary::Lower).await?;
                 ResetRequest::AtTime { found: found.0 as i64 }
             }
-        };
-        let min = offsets::min(log, self.topic, queue_id);
-        let max = offsets::max(log, self.topic, queue_id);
-        reset_target(request, min.0 as i64, max.0 as i64)
+        })
     }
 }
 

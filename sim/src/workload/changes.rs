@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, ResetOffsetBody, SubscriptionGroupConfig, SubscriptionGroupWrapper, TopicConfig};
+use metaq::proto::body::{from_slice, SubscriptionGroupConfig, SubscriptionGroupWrapper, TopicConfig};
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::checkers::Violation;
@@ -54,7 +54,7 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
             let key = known.unwrap_or_else(|| (kind, format!("changed-{}", world.next_message() % 10_000)));
             let deletes = values.remove(&key).flatten().is_some() && key.0 != Kind::Offset && random.chance(500);
             let value = (!deletes).then(|| random.between(1, VALUE_MAX.into()) as u32);
-            if change(stage, &key, value).await.is_some_and(|answer| !is_cut_short(&answer)) {
+            if change(stage, &key, value).await.is_some() {
                 world.note(stage.clients.admin, "history", &[], &format!("set {:?} {} to {value:?}", key.0, key.1));
                 world.step(super::CHANGED);
                 values.insert(key, value);
@@ -90,11 +90,6 @@ async fn change(stage: &Stage, (kind, name): &(Kind, String), value: Option<u32>
         }
     };
     stage.ask_master(0, request).await
-}
-
-/// A reset ends at the queue's confirmed end, and its response says so. After a power cut that end is 0 until a slave is back.
-fn is_cut_short(answer: &Command) -> bool {
-    from_slice::<ResetOffsetBody>(&answer.body).is_ok_and(|told| told.offset_table.values().any(|offset| *offset == 0))
 }
 
 async fn read(stage: &Stage, (kind, name): &(Kind, String)) -> Result<Option<u32>, Violation> {

@@ -16,6 +16,18 @@ pub enum ResetRequest {
     Offset(i64),
 }
 
+impl ResetRequest {
+    /// Whether the result would be another one if the messages in `max..stored_end` were confirmed.
+    pub(crate) fn awaits_confirmation(self, max: i64, stored_end: i64) -> bool {
+        let reaches_the_end = match self {
+            ResetRequest::Latest => true,
+            ResetRequest::AtTime { found } => found >= max,
+            ResetRequest::Offset(offset) => offset > max && offset <= stored_end.saturating_add(1),
+        };
+        reaches_the_end && max < stored_end
+    }
+}
+
 /// The offset a queue that holds `min..max` is reset to. RocketMQ allows an asked offset of max + 1, for which there is
 /// no use; it is taken as max, so that the lag of a group reset to "now" is 0 (OFF-6).
 pub fn reset_target(request: ResetRequest, min: i64, max: i64) -> Result<i64, BrokerError> {
@@ -37,6 +49,14 @@ mod tests {
         assert_eq!(reset_target(ResetRequest::Latest, 0, 10), Ok(10));
         assert_eq!(reset_target(ResetRequest::AtTime { found: 10 }, 0, 10), Ok(10));
         assert_eq!(reset_target(ResetRequest::Offset(11), 0, 10), Ok(10));
+    }
+
+    #[test]
+    fn sm_3_only_a_reset_into_unconfirmed_messages_waits_for_them() {
+        use ResetRequest::{AtTime, Latest, Offset};
+        let requests = [Latest, AtTime { found: 4 }, Offset(5), AtTime { found: 3 }, Offset(4), Offset(99)];
+        assert_eq!(requests.map(|it| it.awaits_confirmation(4, 10)), [true, true, true, false, false, false]);
+        assert_eq!(requests.map(|it| it.awaits_confirmation(4, 4)), [false; 6]);
     }
 
     #[test]

@@ -10,7 +10,7 @@ use metaq::proto::remoting::{request, response, Command, Language, Response};
 
 use crate::support::{
     bodies, commit_offset, delete_topic, eventually, heartbeat, messages, next_offset, pull_command, send_command,
-    Broker, Client,
+    update_settings, Broker, Client,
 };
 
 const RESET: i32 = 21;
@@ -64,6 +64,26 @@ async fn off_3_a_reset_survives_the_consumer_that_fetched_it() {
 
     let broker = broker.restarted().await;
     assert_eq!(broker.client().await.committed("cg").await, 5);
+}
+
+/// A SYNC_MASTER without a slave stores messages, and does not confirm them.
+#[tokio::test]
+async fn sm_3_a_reset_does_not_stop_short_of_unconfirmed_messages() {
+    let (_broker, client) = consumed("").await;
+    client.get(update_settings("brokerRole=SYNC_MASTER")).await;
+    for _ in 0..5 {
+        assert_eq!(client.ask(send_command("Orders", "a", &[])).await.code, response::SLAVE_NOT_AVAILABLE);
+    }
+    let beyond = [reset(Some(11), 0), reset(Some(13), 0), reset(None, -1), reset(None, i64::MAX)];
+    for answer in join_all(beyond.map(|request| client.ask(request))).await {
+        assert_eq!(answer.code, response::SYSTEM_BUSY, "{answer:?}");
+    }
+    assert_eq!(client.committed("cg").await, 10);
+    client.get(reset(Some(4), 0)).await;
+    assert_eq!(client.committed("cg").await, 4);
+
+    join(client.get(reset(None, -1)), client.get(update_settings("inSyncReplicas=1"))).await;
+    assert_eq!(client.committed("cg").await, 15);
 }
 
 /// OFF-6: a reset to "now" leaves no lag; one to a time in the future is the same.
