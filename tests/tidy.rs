@@ -282,8 +282,7 @@ fn findings(sources: &[Source]) -> Vec<String> {
     findings
 }
 
-#[test]
-fn the_sources_keep_to_the_plan() {
+fn read_sources() -> Vec<Source> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut files = Vec::new();
     sources(&root, &mut files);
@@ -291,7 +290,12 @@ fn the_sources_keep_to_the_plan() {
         name: path.strip_prefix(&root).unwrap().display().to_string(),
         text: std::fs::read_to_string(path).unwrap(),
     };
-    let findings = findings(&files.iter().map(read).collect::<Vec<_>>());
+    files.iter().map(read).collect()
+}
+
+#[test]
+fn the_sources_keep_to_the_plan() {
+    let findings = findings(&read_sources());
     assert!(findings.is_empty(), "{}", findings.join("\n"));
 }
 
@@ -327,4 +331,50 @@ fn each_way_to_leave_the_plan_is_seen() {
         ("actors/state/log.rs", "use crate::actors::broker::a::A;"),
     ];
     seen(&circle, r#"spans ["actors/broker/a", "actors/broker/b", "actors/state"]"#);
+}
+
+/// Each asserted id, with the file that asserts it.
+fn asserted_invariants() -> BTreeSet<(String, String)> {
+    let mut asserted = BTreeSet::new();
+    for Source { name, text } in read_sources().iter().filter(|source| source.name != "env/invariants.rs") {
+        let code: String = shipped_lines(text).map(|(_, line)| line).collect();
+        let ids: Vec<_> = code.split("\"INV-").skip(1).map(|message| message.split(':').next().unwrap()).collect();
+        let assertions = code.matches("invariant!(").count();
+        assert_eq!(
+            ids.len(),
+            assertions,
+            "src/{name}: each `invariant!` begins its message with an id, and no other text does"
+        );
+        asserted.extend(ids.iter().map(|id| (format!("INV-{id}"), name.clone())));
+    }
+    asserted
+}
+
+/// The parts of `text` that stand between two of `mark`.
+fn enclosed(text: &str, mark: char) -> impl Iterator<Item = &str> {
+    text.split(mark).skip(1).step_by(2)
+}
+
+#[test]
+fn the_table_of_invariants_names_their_assertions_and_checkers() {
+    let promises = include_str!("../docs/internals/promises.md");
+    let mut unlisted = asserted_invariants();
+    for row in include_str!("../docs/internals/invariants.md").lines().filter(|line| line.starts_with("| INV-")) {
+        let cells: Vec<_> = row.split('|').map(str::trim).collect();
+        let ["", ids, _, checks, ""] = cells[..] else { panic!("this row needs three columns: {row}") };
+        assert!(checks.contains(['`', '*']), "{ids} names no file, checker or test");
+        // A row can have several ids, as in `INV-NS-1, 2`.
+        let (family, numbers) = ids.rsplit_once('-').unwrap();
+        for file in enclosed(checks, '`').filter(|name| name.ends_with(".rs")) {
+            let before = unlisted.len();
+            for number in numbers.split(", ") {
+                unlisted.remove(&(format!("{family}-{number}"), file.to_owned()));
+            }
+            assert!(unlisted.len() < before, "src/{file} does not assert {ids}");
+        }
+        for checker in enclosed(checks, '*') {
+            assert!(promises.contains(&format!("*{checker}*")), "{ids}: promises.md has no checker *{checker}*");
+        }
+    }
+    assert!(unlisted.is_empty(), "invariants.md lacks these assertions: {unlisted:?}");
 }

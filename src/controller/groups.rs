@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::env::{Canaries, Canary};
+use crate::env::{debug_invariant, Canaries, Canary};
 use crate::proto::controller::{Alter, Application, Group};
 
 /// Broker names that the controllers keep.
@@ -122,6 +122,7 @@ impl Groups {
             return because("the group has used up its version numbers");
         }
         let at = |version: u64| if version == current { Ok(()) } else { Err(Refusal::Stale) };
+        let before = group.clone();
         match &change.step {
             Step::Adopt(_) => unreachable!("an adoption needs no group"),
             Step::Start(application) if group.members.values().any(|it| it.start == application.member.start) => {
@@ -140,6 +141,7 @@ impl Groups {
             Step::Release { version } => at(*version).map(|()| group.manual = true)?,
         }
         group.version += 1;
+        check_step(&before, &change.step, group);
         Ok(())
     }
 
@@ -151,6 +153,33 @@ impl Groups {
         }
         self.0.insert(name.to_owned(), group.clone());
         Ok(())
+    }
+}
+
+/// Not in a release build: all controllers apply a step, and again after a restart, so a panic would stop them for good.
+fn check_step(before: &Group, step: &Step, after: &Group) {
+    let master = |group: &Group| Some((group.master?, group.master_member()?.start));
+    debug_invariant!(after.epoch >= before.epoch, "INV-FO-1: a group's epoch went back");
+    debug_invariant!(
+        after.epoch > before.epoch || master(after).is_none() || master(after) == master(before),
+        "INV-FO-1: an epoch has a second master"
+    );
+    if let Step::Start(application) = step {
+        let has_crashed = |id: u64| {
+            let starts = before.members.get(&id).zip(after.members.get(&id));
+            starts.is_some_and(|(old, new)| new.start != old.start && application.clean_start != Some(old.start))
+        };
+        debug_invariant!(!after.trusted().any(has_crashed), "INV-FO-2: a member is trusted after a crash");
+    }
+    if let Step::Alter { .. } | Step::Elect { forced: false, .. } = step {
+        debug_invariant!(
+            before.set.is_subset(&after.set) || after.trusted().count() >= after.min_in_sync,
+            "INV-FO-6: a shrink leaves too few trusted members"
+        );
+        debug_invariant!(
+            after.epoch == before.epoch || before.set.contains(&after.elected),
+            "INV-FO-7: a member outside the in-sync set is elected without force"
+        );
     }
 }
 

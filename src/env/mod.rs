@@ -13,6 +13,7 @@ mod failures;
 mod faults;
 mod file_cache;
 mod identity;
+mod invariants;
 mod log_limit;
 mod marks;
 mod names;
@@ -38,6 +39,9 @@ pub(crate) use file_cache::{FileCache, FileKey};
 pub use futures::future::BoxFuture;
 pub use identity::Credentials;
 pub(crate) use identity::{Identity, OnBehalf, Secret};
+#[cfg(feature = "sim")]
+pub use invariants::mute_invariants;
+pub(crate) use invariants::{are_invariants_muted, debug_invariant, invariant};
 pub use log_limit::{LogLimit, Pass};
 pub use marks::{is_listed, listen, reached, MARKS};
 pub(crate) use names::name_and_port;

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::env::{Canaries, Canary, Millis};
+use crate::env::{debug_invariant, invariant, Canaries, Canary, Millis};
 use crate::proto::controller::{Alter, Group};
 use crate::proto::ha::member::Hello;
 
@@ -187,7 +187,11 @@ impl InSyncSet {
     /// Up to where the whole set has the log, which ends at `end` here. The caller may confirm that much.
     pub(crate) fn replicated(&mut self, end: u64) -> u64 {
         let replicated = self.least(end, |slave| slave.acked.unwrap_or(0));
-        debug_assert!(self.is_held_by_every_set(replicated), "INV-FO-5: a member that may be elected lacks it");
+        invariant!(self.group.epoch == self.epoch, "INV-FO-4: a master confirms by the set of another epoch");
+        debug_invariant!(
+            self.is_held_by_every_set(replicated, |slave| slave.acked.unwrap_or(0)),
+            "INV-FO-5: a member that may be elected lacks what is confirmed"
+        );
         self.granted.0 = self.granted.0.max(replicated);
         replicated
     }
@@ -195,6 +199,10 @@ impl InSyncSet {
     /// The stamp up to which the whole set has saved the tables. The caller may confirm that much.
     pub(crate) fn tables_replicated(&mut self) -> u64 {
         let replicated = self.least(self.stamp, |slave| slave.stamp);
+        debug_invariant!(
+            self.is_held_by_every_set(replicated, |slave| slave.stamp),
+            "INV-FO-8: a member that may be elected lacks a confirmed change of a table"
+        );
         self.granted.1 = self.granted.1.max(replicated);
         replicated
     }
@@ -253,24 +261,38 @@ impl InSyncSet {
         if self.asked.is_none() && !self.group.manual {
             self.asked = self.next_change(own, now);
             self.check_shrink();
+            self.check_joiners();
         }
         self.asked.as_ref()
     }
 
-    /// INV-FO-5: whichever set the controllers hold, all of its members have the log up to `replicated`. A planted bug is
-    /// left to the checker that it proves, here and below.
-    fn is_held_by_every_set(&self, replicated: u64) -> bool {
-        let planted = [Canary::JoinerNotCounted, Canary::ShrinkAtOnce, Canary::AnySlaveConfirms];
+    /// INV-FO-5: whichever set the controllers hold, all of its members have the log or the tables up to `replicated`.
+    fn is_held_by_every_set(&self, replicated: u64, of: impl Fn(&Slave) -> u64) -> bool {
         let mut members = self.group.set.iter().chain(self.asked.iter().flat_map(|asked| &asked.set));
-        members.all(|id| *id == self.own || self.slave(*id).and_then(|slave| slave.acked).unwrap_or(0) >= replicated)
-            || planted.iter().any(|canary| self.canaries.has(*canary))
+        members.all(|id| *id == self.own || self.slave(*id).map_or(0, &of) >= replicated)
     }
 
     fn check_shrink(&self) {
         let Some(asked) = &self.asked else { return };
-        if !self.group.set.is_subset(&asked.set) && !self.canaries.has(Canary::ShrinkBelowMin) {
+        if !self.group.set.is_subset(&asked.set) {
             let trusted = asked.set.difference(&asked.doubted).count();
-            assert!(trusted >= asked.min_in_sync, "INV-FO-6: a shrink leaves too few trusted members");
+            invariant!(trusted >= asked.min_in_sync, "INV-FO-6: a shrink leaves too few trusted members");
+        }
+    }
+
+    fn check_joiners(&self) {
+        let Some(asked) = &self.asked else { return };
+        let (position, stamp) = self.granted;
+        for id in asked.set.difference(&asked.doubted).filter(|id| !self.group.trusts(**id)) {
+            let slave = self.slave(*id);
+            debug_invariant!(
+                slave.is_some_and(|slave| slave.acked >= Some(position.max(self.epoch_start))),
+                "INV-FO-2: member {id} is to be trusted without all that was confirmed"
+            );
+            debug_invariant!(
+                slave.is_some_and(|slave| slave.stamp >= stamp),
+                "INV-FO-8: member {id} is to be trusted without the confirmed tables"
+            );
         }
     }
 

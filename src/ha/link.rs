@@ -4,7 +4,7 @@
 //! said where its log ends; then the log follows without waiting for reports.
 
 use super::{LogView, Pulse};
-use crate::env::{Canaries, Canary, Millis};
+use crate::env::{invariant, Canaries, Canary, Millis};
 use crate::proto::ha::switch::{MasterHandshake, SlaveHandshake, EPOCHS_MAX};
 use crate::proto::ha::{plain, switch, Decoded, FrameError};
 use crate::proto::PhysicalOffset;
@@ -353,6 +353,7 @@ impl Link {
         if self.slave.is_some() || self.reports > 1 && (reported > first || reported == log.end()) {
             self.acked = self.acked.max(Some(reported));
         }
+        invariant!(self.acked <= self.begins_at(), "INV-HA-2: a slave is believed to have more than it was sent");
         Ok(())
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use crate::env::{Canaries, Canary, Millis};
+use crate::env::{debug_invariant, Canaries, Canary, Millis};
 
 /// Who a slave is. Two connections of one slave are one copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -122,7 +122,13 @@ impl Replicas {
         let mut acked: Vec<u64> =
             self.slaves.values().filter(|slave| slave.counts).filter_map(|slave| slave.acked).collect();
         acked.sort_unstable_by(|one, other| other.cmp(one));
-        acked.get(self.needed - 2).map(|acked| end.min(*acked))
+        let replicated = end.min(*acked.get(self.needed - 2)?);
+        let has_it = |slave: &&Slave| slave.counts && slave.acked >= Some(replicated);
+        debug_invariant!(
+            1 + self.slaves.values().filter(has_it).count() >= self.needed,
+            "INV-HA-2: too few distinct slaves have what counts as replicated"
+        );
+        Some(replicated)
     }
 
     /// Slaves in sync and the master.

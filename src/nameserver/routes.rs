@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::config::nameserver::NameServerSettings;
-use crate::env::{Canaries, Canary, ConnectionId, LogLimit, Millis};
+use crate::env::{invariant, Canaries, Canary, ConnectionId, LogLimit, Millis};
 use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::DataVersion;
 
@@ -90,6 +90,7 @@ impl RouteTable {
                 "addresses kept replacing each other under one brokerName and id"
             );
         }
+        self.debug_check();
         self.unrouted.on_tick(now);
         let early = if self.canaries.has(Canary::LivingBrokerExpires) { 110_000 } else { 0 };
         for (name, id) in self.members_where(|member| member.expired(now.plus(early))) {
@@ -192,6 +193,7 @@ impl RouteTable {
         if self.brokers.get(broker).is_some_and(|group| group.members.is_empty()) {
             self.brokers.remove(broker);
             self.topics.remove_broker_unless(broker, |_| false);
+            self.debug_check();
         }
     }
 
@@ -208,13 +210,20 @@ impl RouteTable {
         self.brokers.get_key_value(broker).map_or_else(|| broker.into(), |(name, _)| name.clone())
     }
 
+    /// [`RouteTable::check`] walks all topics, which is too slow for a release build, and for each registration.
+    fn debug_check(&self) {
+        if cfg!(debug_assertions) {
+            self.check();
+        }
+    }
+
     /// INV-NS-1: every broker name has a process, and every topic entry belongs to a known broker name.
     pub fn check(&self) {
         self.topics.check();
         for (name, group) in &self.brokers {
-            assert!(!group.members.is_empty(), "broker name {name} has no process");
+            invariant!(!group.members.is_empty(), "INV-NS-1: broker name {name} has no process");
         }
         let known: usize = self.brokers.keys().map(|name| self.topics.count_of(name)).sum();
-        assert_eq!(known, self.topics.entries(), "a topic names an unknown broker");
+        invariant!(known == self.topics.entries(), "INV-NS-1: a topic names an unknown broker");
     }
 }

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::env::invariant;
+
 /// Permission bit: consumers may read.
 pub const PERM_READ: i32 = 4;
 /// Permission bit: producers may write.
@@ -149,13 +151,13 @@ impl TopicTable {
     pub fn check(&self) {
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
         for (topic, brokers) in &self.topics {
-            assert!(!brokers.is_empty(), "topic {topic} has no broker");
+            invariant!(!brokers.is_empty(), "INV-NS-2: topic {topic} has no broker");
             for name in brokers.keys() {
                 *counts.entry(name).or_default() += 1;
             }
         }
         let counted: BTreeMap<&str, usize> = self.counts.iter().map(|(name, count)| (&**name, *count)).collect();
-        assert_eq!(counted, counts, "topic counts disagree with the table");
+        invariant!(counted == counts, "INV-NS-2: the counts are {counted:?}, and the table has {counts:?}");
     }
 }
 

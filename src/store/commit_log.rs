@@ -11,6 +11,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 use super::cold::Wait;
 use super::positions::Positions;
 use super::segment::Segment;
+use crate::env::invariant;
 
 /// The log. One writer appends; readers never wait for it.
 pub(crate) struct CommitLog {
@@ -127,7 +128,7 @@ impl Segments {
     /// Adds a segment that begins where the last one ends.
     pub(crate) fn push(&mut self, segment: Arc<Segment>) {
         if let Some(last) = self.list.back() {
-            assert_eq!(last.end(), segment.base(), "a segment begins where the one before ends");
+            invariant!(last.end() == segment.base(), "INV-LOG-2: a segment does not begin where the one before ends");
         }
         self.list.push_back(segment);
     }

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::snapshot::{self, Kind};
-use crate::env::{Disk, File, OpenMode};
+use crate::env::{invariant, Disk, File, OpenMode};
 
 const KIND: Kind = Kind { magic: *b"metaqCHG", version: 1 };
 
@@ -96,6 +96,7 @@ impl ConfigJournal {
     pub async fn add(&mut self, content: ContentId, changes: Vec<Change>) -> io::Result<()> {
         let block = snapshot::encode(KIND, &Block { follows: content, changes }).map_err(io::Error::other)?;
         let file = self.begin(content).await?;
+        invariant!(self.follows == Some(content), "INV-CFG-3: a block is added to the journal of another content");
         file.write_at(self.end, &block)?;
         file.sync().await?;
         self.end += block.len() as u64;

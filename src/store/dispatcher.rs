@@ -11,7 +11,7 @@ use super::error::StoreError;
 use super::handle::Store;
 use super::index::{Fed, IndexRecord, Progress};
 use super::recovery::Scanner;
-use crate::env::{BoxFuture, Millis};
+use crate::env::{debug_invariant, BoxFuture, Millis};
 use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView};
 use crate::proto::PhysicalOffset;
@@ -101,6 +101,7 @@ impl Dispatcher {
         self.fed.clear();
         index.feed.take(self.position, store.log.confirmed(), FED_AT_ONCE, &mut self.fed);
         let Some(end) = self.fed.last().map(|last| last.end) else { return Ok(false) };
+        debug_invariant!(end <= store.log.end(), "INV-IDX-1: the index gets an entry above the log's end");
         // After an error they are read from the log, and the index knows those that it has.
         index.put_fed(&self.fed, now).map_err(StoreError::index)?;
         self.advance(end);

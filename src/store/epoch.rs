@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::config_file::{ConfigFile, ConfigLoadError, ConfigSaveError, Loaded};
-use crate::env::Disk;
+use crate::env::{invariant, Disk};
 use crate::proto::body::HaRuntimeInfo;
 use crate::proto::ha::switch::{Epoch, MasterHandshake, EPOCHS_MAX};
 use crate::proto::PhysicalOffset;
@@ -134,7 +134,14 @@ impl Epochs {
             0 => self.0.iter().filter(|epoch| epoch.start >= end).map(|epoch| epoch.number % IDS).max().unwrap_or(0),
             id => ((id - 1) % (IDS as u64 - 1)) as i32 + 1,
         };
-        self.begin_numbered(end, base.saturating_mul(IDS).saturating_add(id))
+        let before = self.last().map(|last| last.number);
+        let epoch = self.begin_numbered(end, base.saturating_mul(IDS).saturating_add(id));
+        // A file or a master can name the highest number, which has no successor.
+        invariant!(
+            before < Some(epoch.number) || before == Some(i32::MAX),
+            "INV-HA-4: a new epoch's number is not above the last one's"
+        );
+        epoch
     }
 
     /// Begins the epoch `number` at `end`. It has to be above that of every epoch that begins before.

@@ -8,7 +8,7 @@ use super::consume_queue::{ConsumeQueue, CQ_UNIT_SIZE};
 use super::error::{Refusal, StoreError};
 use super::handle::Store;
 use super::retention::{local_hour, DiskGuard, Observation, RetentionEffect, Segment};
-use crate::env::{Canary, Millis};
+use crate::env::{invariant, Canary, Millis};
 use crate::proto::body::ExpiredQueues;
 use crate::proto::message::system::is_internal_topic;
 use crate::proto::PhysicalOffset;
@@ -36,6 +36,7 @@ impl Store {
             _ => (0, None),
         };
         if let Some(reason) = reason.filter(|_| count > 0) {
+            guard.check_deletion(&seen, count);
             deleted = self.delete_oldest_segments(count).await.map(drop);
             if self.min() > segments[0].base {
                 tracing::info!(
@@ -162,6 +163,7 @@ impl Store {
                 );
             }
         }
+        invariant!(oldest.end() <= self.log.confirmed(), "INV-LOG-1: min would pass confirmed");
         // Readers finish in the open file. One that cannot be opened is removed all the same.
         let _ = oldest.pin();
         match self.env.disk.remove_file(oldest.path()) {

@@ -12,7 +12,7 @@ use super::handle::Store;
 use super::retention::{DeleteReason, DiskGuard, Observation, Segment};
 use super::time_search::Boundary;
 use super::{ConsumeQueue, QueueEntry};
-use crate::env::{Canary, Millis};
+use crate::env::{debug_invariant, Canary, Millis};
 use crate::proto::message::system::SCHEDULE_TOPIC;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
@@ -99,13 +99,18 @@ impl Store {
     pub(super) fn unheld(&self, guard: &DiskGuard, seen: &Observation<'_>, reason: DeleteReason) -> usize {
         let end = |segment: &Segment| PhysicalOffset(segment.base.0 + segment.len);
         let mut segments = seen.segments.to_vec();
-        if let Some(from) = self.reserved_from(seen.now, guard.reserved_ms()) {
+        let reserved_from = self.reserved_from(seen.now, guard.reserved_ms());
+        if let Some(from) = reserved_from {
             let young = segments.iter_mut().filter(|segment| end(segment) > from);
             young.for_each(|segment| segment.modified = Millis(i64::MAX));
         }
         let count = guard.deletable(&Observation { segments: &segments, ..*seen }, reason);
 
         let is_forced = reason == DeleteReason::Forced;
+        debug_invariant!(
+            is_forced || reserved_from.is_none_or(|from| segments[..count].iter().all(|it| end(it) <= from)),
+            "INV-RET-2: a segment expires with a message within its topic's reserve.time"
+        );
         // A full disk that takes no copies would stay full for ever.
         if (is_forced || seen.no_space) && self.holds.moving_fails.swap(false, Ordering::AcqRel) {
             return count;

@@ -1,5 +1,6 @@
 //! How the writer tells readers on any thread how far the commit log reaches. Who sees a position sees the bytes below it.
 
+use crate::env::invariant;
 use crate::sync::{AtomicU64, Ordering};
 
 /// The three positions of INV-LOG-1.
@@ -34,25 +35,25 @@ impl Positions {
 
     /// A sync has covered everything up to here.
     pub(crate) fn publish_flushed(&self, flushed: u64) {
-        assert!(flushed <= self.end(), "flushed passed the end");
+        invariant!(flushed <= self.end(), "INV-LOG-1: flushed passed the end");
         self.flushed.fetch_max(flushed, Ordering::AcqRel);
     }
 
     /// Readers may see everything up to here.
     pub(crate) fn publish_confirmed(&self, confirmed: u64) {
-        assert!(confirmed <= self.end(), "confirmed passed the end");
+        invariant!(confirmed <= self.end(), "INV-LOG-1: confirmed passed the end");
         self.confirmed.fetch_max(confirmed, Ordering::AcqRel);
     }
 
     /// Before anybody reads: less is confirmed than recovery found.
     pub(crate) fn lower_confirmed(&self, confirmed: u64) {
-        assert!(confirmed <= self.end(), "confirmed passed the end");
+        invariant!(confirmed <= self.end(), "INV-LOG-1: confirmed passed the end");
         self.confirmed.store(confirmed, Ordering::Release);
     }
 
     /// The writer takes back what lies above `end`. Nothing confirmed does.
     pub(crate) fn lower_end(&self, end: u64) {
-        assert!(self.confirmed() <= end, "what is confirmed is never taken back");
+        invariant!(self.confirmed() <= end, "INV-HA-3: a running log is truncated below its confirmed position");
         self.flushed.fetch_min(end, Ordering::AcqRel);
         self.end.store(end, Ordering::Release);
     }

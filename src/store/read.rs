@@ -10,7 +10,7 @@ use super::damage::is_whole;
 use super::error::StoreError;
 use super::handle::Store;
 use super::records::keep_record_of;
-use crate::env::Millis;
+use crate::env::{debug_invariant, Millis};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// Entries one read looks at, at least, before it gives up finding a match (`maxFilterMessageSize` of 16,000 bytes).
@@ -422,6 +422,10 @@ impl<'a> Scan<'a> {
             self.missing = true;
             self.tell_damage(queue, Some(physical));
         } else if filter.matches_record(&self.out[before..]) {
+            debug_invariant!(
+                entry.end() <= self.store.confirmed(),
+                "INV-CQ-2: a record above the confirmed position is read"
+            );
             self.records += 1;
         } else {
             self.out.truncate(before);

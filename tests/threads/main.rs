@@ -15,6 +15,10 @@ mod signal;
 #[path = "../../src/store/consume_queue/waiters.rs"]
 mod waiters;
 
+mod env {
+    pub(crate) use std::assert as invariant;
+}
+
 mod sync {
     pub use loom::sync::atomic::{fence, AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
     pub use loom::sync::{Mutex, MutexGuard};

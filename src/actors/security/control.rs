@@ -10,7 +10,7 @@ use anyhow::{anyhow, Context, Result};
 use super::{AuditLog, Members, Security};
 use crate::access::{ChangeError, Mode, PlainAcl, Rules, Table, TABLE_BYTES_MAX};
 use crate::config::security::AccessConfig;
-use crate::env::{spawn, Canary, Env};
+use crate::env::{invariant, spawn, Canary, Env};
 use crate::net::watched::{Changes, Files, Watched};
 use crate::store::private_file;
 
@@ -216,6 +216,10 @@ impl AccessControl {
                 ChangeError::Failed(error.to_string())
             })?;
         }
+        invariant!(
+            Arc::ptr_eq(&before, &self.table.get()),
+            "INV-ACL-1: another change came in force while this one was saved"
+        );
         self.table.set(table);
         Ok(())
     }

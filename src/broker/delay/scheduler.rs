@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::broker::{Effect, Report};
-use crate::env::Millis;
+use crate::env::{invariant, Millis};
 use crate::proto::body::DataVersion;
 use crate::proto::message::delay_levels::LEVELS_MAX;
 use crate::proto::message::DelayLevels;
@@ -212,6 +212,10 @@ impl DelayScheduler {
                 level.not_before = now.monotonic.plus(wait_ms.min(SLEEP_MS_MAX));
                 break;
             }
+            invariant!(
+                entry.deliver_at <= now.wall || level.guard.is_some_and(|guard| guard.due <= now.monotonic),
+                "INV-DLY-1: a delayed message is early by both clocks"
+            );
             level.in_flight.insert(entry.offset);
             due.push(Due { level: number, entry: *entry });
         }

@@ -22,7 +22,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::env::{Canaries, Canary, Millis};
+use crate::env::{invariant, Canaries, Canary, Millis};
 
 use super::{ConnectionId, QueueKey};
 
@@ -178,6 +178,10 @@ impl QueueLocks {
                     lock.change = other.change;
                 }
                 Some(other) => {
+                    invariant!(
+                        other.client == client || now.since(other.granted) > LEASE_WITHOUT_CONNECTION_MS as u64,
+                        "INV-ORD-1: a lock is granted that another member may still trust"
+                    );
                     crate::sometimes!(other.client != client, "a lock that ran out went to another client");
                     // One that ran out may have left the file already.
                     if other.client == client && other.is_live(now) {

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::env::Millis;
+use crate::env::{debug_invariant, Millis};
 use crate::proto::body::ConsumerOffsetSerializeWrapper as Wrapper;
 use crate::proto::message::system::TRANS_CONSUMER_GROUP;
 
@@ -105,10 +105,15 @@ impl OffsetTable {
             for (queue_id, offset) in queues {
                 if let Some(position) = self.position(group, (topic, *queue_id), out) {
                     let target = master.reset_table.get(key).and_then(|queues| queues.get(queue_id));
+                    let kept = position.committed().filter(|_| position.is_kept(now));
                     let was_reset = position.follow_reset(target.copied());
                     // An elected master tells its offsets only once after each change.
                     let follows = !was_reset || is_exact && target.is_none();
                     changed |= was_reset | (follows && position.follow(*offset, now));
+                    debug_invariant!(
+                        was_reset || position.committed() >= kept,
+                        "INV-OFF-2: the master lowers an offset that this slave keeps"
+                    );
                 }
             }
         }

@@ -13,7 +13,7 @@
 use std::sync::Arc;
 
 use super::Activity;
-use crate::env::Millis;
+use crate::env::{debug_invariant, Millis};
 
 /// How long after its first answer a reset defends itself, and as long again after the group took it up. Old Java
 /// clients wait 10 s before they act on the answer, and commit the old offset twice meanwhile.
@@ -140,6 +140,7 @@ impl Position {
                 return Commit::Late { kept: self.committed().unwrap_or(0) };
             }
         }
+        self.check_commit(offset, by, holder);
         self.committed = Some(offset);
         if let Who::Member(member) = by {
             self.active(member, now).on_commit(member, offset, now);
@@ -271,6 +272,23 @@ impl Position {
     /// Whether a lower offset of the master's does not count now.
     pub(super) fn is_kept(&self, now: Millis) -> bool {
         self.kept_until.is_some_and(|until| now < until)
+    }
+
+    /// The commit of `offset` is about to count.
+    fn check_commit(&self, offset: i64, by: Who<'_>, holder: Option<&str>) {
+        let may_lower = || by == Who::Other || self.last_puller.as_ref().is_none_or(|last| by.is(last));
+        debug_invariant!(
+            self.committed() <= Some(offset) || may_lower(),
+            "INV-OFF-1: a member that is not the last puller moves an offset back"
+        );
+        debug_invariant!(
+            holder.is_none_or(|holder| by.is(holder)),
+            "INV-ORD-2: somebody commits in a queue that another member has locked"
+        );
+        debug_invariant!(
+            self.pending_reset().is_none(),
+            "INV-ORD-3: a commit counts before the group has taken up its reset"
+        );
     }
 
     fn end_guard(&mut self, now: Millis) {

@@ -16,7 +16,7 @@ use super::checkpoints::{state_bytes, Checkpoints};
 use super::ledger::{Moment, Open, Stand};
 use super::{Ledger, Number, Op, Place, Token, Turn};
 use crate::broker::QueueKey;
-use crate::env::{Canaries, Canary, Millis};
+use crate::env::{debug_invariant, Canaries, Canary, Millis};
 use crate::proto::PhysicalOffset;
 
 #[derive(Debug, Default)]
@@ -223,7 +223,12 @@ impl Book {
     pub(crate) fn take_moved(&mut self) -> Vec<(Number, u64)> {
         let moved = std::mem::take(&mut self.moved).into_iter();
         let offset = if self.canaries.has(Canary::PopOffsetPassesOpen) { Ledger::next } else { Ledger::oldest };
-        moved.filter_map(|number| Some((number, offset(self.numbered(number)?)))).collect()
+        let offsets: Vec<_> = moved.filter_map(|number| Some((number, offset(self.numbered(number)?)))).collect();
+        debug_invariant!(
+            offsets.iter().all(|(number, offset)| *offset <= self.ledgers[number].oldest()),
+            "INV-POP-1: a group's offset passes an open message"
+        );
+        offsets
     }
 
     /// Whether the journal lacks a change.
@@ -248,6 +253,10 @@ impl Book {
         for number in turn.states.iter().filter(|number| self.ledgers.contains_key(number)) {
             self.checkpoints.set(*number, place);
         }
+        debug_invariant!(
+            self.checkpoints.oldest_but(&BTreeSet::new()).is_none_or(|oldest| turn.replay_from.1 <= oldest.offset),
+            "INV-POP-7: a replay would start behind a State that it needs"
+        );
         self.checkpoints.replay_from = Some(turn.replay_from.1);
         self.checkpoints.bytes += bytes;
     }

@@ -9,7 +9,7 @@ use super::journal::{Hidden, Listed, Op};
 use super::{Holder, BATCH_MAX, INVISIBLE_MS_MAX, SPAN_MAX};
 use crate::broker::offsets::Pace;
 use crate::broker::QueueKey;
-use crate::env::Millis;
+use crate::env::{debug_invariant, Millis};
 
 /// How long a renewed lease lasts without a sign of its holder's life, and after the broker's start.
 pub(crate) const HELD_AFTER_LOSS_MS: u64 = 60_000;
@@ -241,6 +241,10 @@ impl Ledger {
     fn isolate_suspect(&self, due: &mut Vec<u64>) -> bool {
         let first = due.iter().position(|offset| self.suspects.contains(offset));
         due.truncate(first.map_or(usize::MAX, |first| first.max(1)));
+        debug_invariant!(
+            due.len() == 1 || !due.iter().any(|offset| self.suspects.contains(offset)),
+            "INV-POP-12: a message that may be unreadable is offered with others"
+        );
         first == Some(0)
     }
 
@@ -328,6 +332,8 @@ impl Ledger {
             }
             Op::State { .. } | Op::Drop { .. } => {}
         }
+        debug_invariant!(self.deadlines.len() <= self.open.len(), "INV-POP-10: a deadline outlives its message");
+        debug_invariant!(self.suspects.len() <= self.open.len(), "INV-POP-10: a suspect outlives its message");
         let (Moment::Live { now, .. } | Moment::Replayed { now, .. }) = moment;
         let done = self.next.saturating_sub(self.open.len() as u64) as i64;
         match (&mut self.pace, moment) {
@@ -404,6 +410,11 @@ impl Ledger {
     pub(super) fn cut(&mut self, end: u64) {
         self.remove_where(|offset| offset >= end);
         self.next = self.next.min(end);
+    }
+
+    /// Whether any message is invisible under a lease.
+    pub(super) fn has_any_out(&self, now: Millis) -> bool {
+        self.open.values().any(|open| open.is_leased() && open.deadline > now)
     }
 
     /// The messages that this client holds.

@@ -9,8 +9,8 @@ use std::ops::Range;
 pub(crate) use expiry::{deleted_queues, Expiry, RangeContent};
 pub(crate) use turns::{pause_ms, Turns, Work};
 
-use crate::env::Millis;
-use crate::proto::tier::{Catalog, Name, Object};
+use crate::env::{debug_invariant, Millis};
+use crate::proto::tier::{Catalog, Name, Object, Trash};
 
 pub(crate) const HOUR_MS: i64 = 3_600_000;
 /// How long nothing expires after a restore, so that an operator can still correct a retention.
@@ -80,7 +80,19 @@ pub(crate) fn deletable(catalog: &Catalog, safe: u64, now: Millis) -> Vec<Name> 
     let Some(oldest_end) = oldest_end.filter(|_| now >= catalog.paused_until) else { return Vec::new() };
     let backups = catalog.backup_trash.iter().map(|it| (it, safe));
     let all = backups.chain(catalog.trash.iter().map(|it| (it, safe.min(oldest_end))));
-    all.take_while(|(it, limit)| it.dropped_at <= *limit).take(DELETED_MAX).map(|(it, _)| it.object.name).collect()
+    let due = all.take_while(|(it, limit)| it.dropped_at <= *limit).take(DELETED_MAX);
+    let names: Vec<Name> = due.map(|(it, _)| it.object.name).collect();
+    debug_invariant!(
+        names.iter().all(|name| is_dropped_for_good(catalog, *name, safe)),
+        "INV-TIER-4: an object is deleted that the log or a kept backup may need"
+    );
+    names
+}
+
+fn is_dropped_for_good(catalog: &Catalog, name: Name, safe: u64) -> bool {
+    let is_safe = |it: &Trash| it.object.name == name && it.dropped_at <= safe;
+    let is_in_every_backup = |it: &Trash| catalog.backups.iter().all(|backup| it.dropped_at <= backup.end);
+    catalog.backup_trash.iter().any(is_safe) || catalog.trash.iter().any(|it| is_safe(it) && is_in_every_backup(it))
 }
 
 /// The objects that a reader or a kept backup may need. The broker that a restore has replaced may have deleted its earlier backups.

@@ -17,7 +17,7 @@ use super::drain::{Drain, Item, ItemState, LOAD_MAX};
 use super::trim::Trim;
 use super::wheel::Wheel;
 use crate::broker::delay::Now;
-use crate::env::{Canaries, Canary, Millis};
+use crate::env::{debug_invariant, Canaries, Canary, Millis};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::{Mark, Pending, PendingKind, Unit, UnitLog, UnitPosition};
 
@@ -224,6 +224,11 @@ impl<L: UnitLog> Timer<L> {
                 if is_copied || item.pending.kind == PendingKind::Recall {
                     done.push(item.at);
                 } else if not_before <= now.monotonic {
+                    debug_invariant!(
+                        slot.done < Some(item.at),
+                        "INV-TMR-1: a record with a done unit is delivered again"
+                    );
+                    debug_invariant!(DueSecond(*second).begins() <= now.wall, "INV-DLY-1: a timed message is early");
                     item.state = ItemState::InFlight { failures };
                     out.push(TimerDue { at: item.at, pending: item.pending });
                     if out.len() >= max {

@@ -28,7 +28,7 @@ use crate::client::rules::ranges::in_range;
 use crate::client::rules::seats::Seat;
 use crate::client::rules::start::ConsumeFrom;
 use crate::client::MessageQueue;
-use crate::env::{spawn, Canary, Millis};
+use crate::env::{debug_invariant, spawn, Canary, Millis};
 use crate::proto::filter::SubscriptionData;
 use crate::proto::message::names::retry_topic;
 
@@ -255,7 +255,12 @@ impl Core {
             if self.client.env.canary(Canary::ClientCommitsPulled) {
                 return process.pulled_to();
             }
-            process.progress()
+            let progress = process.progress();
+            debug_invariant!(
+                process.ends().is_none_or(|(first, _)| progress <= first),
+                "INV-CLI-1: a commit passes a message that is not consumed"
+            );
+            progress
         });
         if owned.commit_in_doubt.swap(false, Ordering::AcqRel) {
             *committed = None;

@@ -26,7 +26,7 @@ use self::messages::{Command, Event, Facts};
 use self::record::{MemberRecord, Stage};
 use self::standing::{Phase, Standing};
 use super::succession::{Others, Succession};
-use crate::env::Millis;
+use crate::env::{invariant, Millis};
 use crate::nameserver::Master;
 use crate::proto::controller::{Application, Group, HeartbeatAnswer};
 use crate::proto::ha::member::Hello;
@@ -158,8 +158,8 @@ impl Member {
     /// says otherwise.
     fn check(&self) {
         if let State::Promoting(mastership) | State::Master(mastership) | State::HandingOver(mastership) = &self.state {
-            assert!(self.standing.is_elected(), "INV-FO-1: leading, although another start is the master");
-            assert_eq!(mastership.epoch, self.standing.epoch(), "INV-FO-1: leading another epoch than the group's");
+            invariant!(self.standing.is_elected(), "INV-FO-1: leading, although another start is the master");
+            invariant!(mastership.epoch == self.standing.epoch(), "INV-FO-1: leading another epoch than the group's");
         }
     }
 

@@ -14,7 +14,7 @@ use crate::broker::admin::statistics::Volume;
 use crate::broker::flow::SessionFlow;
 use crate::broker::pop::{Hide, Offer, Terms, BATCH_MAX, INVISIBLE_MS_MAX};
 use crate::broker::{BrokerError, Effect, Report};
-use crate::env::{Canary, Millis};
+use crate::env::{debug_invariant, Canary, Millis};
 use crate::proto::filter::ExpressionType;
 
 /// The longest that a receive waits, whatever it asks for.
@@ -152,6 +152,14 @@ impl<'a> Receive<'a> {
         let mut effects = Vec::new();
         let (token, attempts) = tables.ledgers.change(|book| {
             for Found { source, pick, lost, .. } in &found {
+                debug_invariant!(
+                    pick.due.iter().all(|offset| *offset < source.queue.max().0),
+                    "INV-POP-8: a message above the confirmed position is leased again"
+                );
+                debug_invariant!(
+                    pick.new.is_empty() || pick.to <= source.queue.max().0,
+                    "INV-POP-8: a message above the confirmed position is leased"
+                );
                 lost.iter().for_each(|offset| book.finish(pick.number, *offset, now));
                 let group = Arc::clone(group);
                 let queue = source.key.clone();

@@ -3,6 +3,7 @@
 use std::io;
 
 use super::{ConsumeQueue, QueueEntry, QueueExtent, QueueFiles, CQ_UNIT_SIZE};
+use crate::env::invariant;
 
 /// Entries `first..next` in their stored form; those below `written` are in the files too.
 #[derive(Default)]
@@ -44,7 +45,7 @@ impl Tail {
             self.first = at;
             self.written = at;
         }
-        assert_eq!(self.next(), at, "entries are added in order");
+        invariant!(self.next() == at, "INV-CQ-1: entry {at} is added where entry {} belongs", self.next());
         self.bytes.extend_from_slice(&entry.encode());
         self.last_end = entry.end().0;
     }

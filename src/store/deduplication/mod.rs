@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use super::batch::{AppendItem, Stored};
 use super::consume_queue::ConsumeQueue;
-use crate::env::Millis;
+use crate::env::{debug_invariant, Millis};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 pub use rebuild::{rebuild, Windows};
@@ -184,6 +184,7 @@ impl Deduplication {
         let send = item.unique?;
         let at = self.places.get(&send.key)?.checked_sub(self.first)?;
         let entry = self.entries.get(usize::try_from(at).ok()?)?;
+        debug_invariant!(entry.send.key == send.key, "INV-DUP-1: a key leads to the record of another key");
         let within = now.since(entry.stored) <= u64::from(send.window_ms);
         let is_there = !entry.queue.is_deleted() && entry.offset >= entry.queue.min();
         (within && is_there).then_some(entry)

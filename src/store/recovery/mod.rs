@@ -36,7 +36,7 @@ use super::options::StoreOptions;
 use super::paths;
 use super::queue_table::QueueTable;
 use super::queues::Queues;
-use crate::env::{Canary, Env, Millis};
+use crate::env::{debug_invariant, invariant, Canary, Env, Millis};
 use crate::proto::message::record::BodyCrc;
 use crate::proto::PhysicalOffset;
 use log_end::LogEnd;
@@ -104,7 +104,8 @@ impl Recovery<'_> {
         let mut repairs = Vec::new();
         let mut unwritten = Vec::new();
         let end = log_end::read(self, &plan, &mut replays, &mut repairs).map_err(io())?;
-        assert!(log_min <= end.at && end.at <= log_limit, "the log ends within its files");
+        invariant!(log_min <= end.at, "INV-LOG-3: the recovered log ends before its first segment");
+        invariant!(end.at <= log_limit, "INV-LOG-3: the recovered log ends behind its last segment");
         let incomplete = table.is_some() && replays.iter_mut().any(|replay| replay.lacks_entries());
         if !incomplete {
             self.end_log(&end, &plan, table.as_ref(), &mut repairs).await?;
@@ -164,6 +165,7 @@ impl Recovery<'_> {
         let cut =
             index.truncate(gap.map_or(PhysicalOffset(end), |gap| gap.min(PhysicalOffset(end)))).map_err(failed)?;
         let next = index.next().0;
+        debug_invariant!(next <= end, "INV-IDX-1: an index file has an entry above the recovered log's end");
         let table = recovered.table.as_ref().filter(|table| {
             self.exit == Exit::Clean && loaded.deleted.is_empty() && cut == 0 && table.index_next == next
         });

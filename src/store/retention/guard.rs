@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::policy::RetentionPolicy;
-use crate::env::{Millis, Space};
+use crate::env::{debug_invariant, Millis, Space};
 use crate::proto::controller::Fitness;
 use crate::proto::PhysicalOffset;
 
@@ -233,6 +233,22 @@ impl DiskGuard {
             count += 1;
         }
         count
+    }
+
+    /// The first `count` segments are about to be deleted.
+    pub(crate) fn check_deletion(&self, seen: &Observation<'_>, count: usize) {
+        let is_young = |segment: &Segment| segment.modified.plus(self.policy.reserved_ms) > seen.now;
+        let is_full = |space: Space| self.policy.counted_percent(space) > Some(self.policy.resume_percent());
+        if seen.segments[..count].iter().any(is_young) {
+            debug_invariant!(
+                [seen.log, seen.queues].into_iter().flatten().any(is_full),
+                "INV-RET-1: a young segment is deleted although the disk has room"
+            );
+            debug_invariant!(
+                !self.awaits_successor(seen),
+                "INV-FO-11: a young segment is deleted although a successor has room"
+            );
+        }
     }
 
     fn bytes_over(&self, seen: &Observation<'_>) -> u64 {

@@ -24,7 +24,7 @@ use super::handle::Store;
 use super::options::FlushMode;
 use super::queue_table::QueueTable;
 use super::segment::Segment;
-use crate::env::{Canary, Millis};
+use crate::env::{invariant, Canary, Millis};
 use crate::proto::PhysicalOffset;
 use pages::Pages;
 use upkeep::Upkeep;
@@ -173,6 +173,10 @@ impl LogWriter {
     /// Makes everything below `position` visible and wakes parked readers.
     fn confirm(&mut self, position: u64) {
         self.store.log.publish_confirmed(position);
+        invariant!(
+            self.store.options.flush == FlushMode::Async || position <= self.store.log.flushed(),
+            "INV-LOG-1: confirmed passed flushed under SYNC_FLUSH"
+        );
         while self.unconfirmed.front().is_some_and(|next| next.end <= position) {
             let Some(next) = self.unconfirmed.pop_front() else { break };
             next.queue.publish(next.max);

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 use super::LogWriter;
+use crate::env::invariant;
 use crate::proto::body::ExpiredQueues;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView, OVERHEAD_V1};
 use crate::proto::message::system::{is_internal_topic, TIER_TOPIC};
@@ -97,6 +98,7 @@ impl LogWriter {
                 appended => done += appended,
             }
         }
+        invariant!(self.position == at.0 + done as u64, "INV-HA-1: the master's bytes lie at another position here");
         Ok(done)
     }
 

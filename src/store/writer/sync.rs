@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 use super::LogWriter;
-use crate::env::{BoxFuture, Canary, Millis};
+use crate::env::{debug_invariant, BoxFuture, Canary, Millis};
 use crate::proto::PhysicalOffset;
 use crate::store::error::StoreError;
 use crate::store::options::FlushMode;
@@ -66,6 +66,10 @@ impl LogWriter {
         self.upkeep.on_flushed(done.store_time);
         if self.store.options.flush == FlushMode::Sync {
             self.confirm_up_to(done.up_to);
+            debug_invariant!(
+                self.confirm_limit.is_some() || self.store.log.confirmed() == self.store.log.flushed(),
+                "INV-LOG-1: confirmed differs from flushed without replication"
+            );
         }
         Ok(PhysicalOffset(done.up_to))
     }

@@ -11,7 +11,7 @@ use futures::{stream, StreamExt, TryStreamExt};
 use super::TierParts;
 use crate::actors::state::tier::{Concern, Tier};
 use crate::broker::tier::{pause_ms, Expiry, RangeContent, Work, HOUR_MS, RANGES_MAX};
-use crate::env::{offload, Millis};
+use crate::env::{invariant, offload, Millis};
 use crate::proto::tier::{Added, Catalog, Change, KeptBackup, LogRange, Name};
 use crate::store::tier::{tail, Backup, Head, Objects, Packer, QueueIndex, TierError};
 
@@ -38,6 +38,7 @@ impl Job {
     pub(super) async fn pack(&self, cut: Range<u64>) -> Result<Change, TierError> {
         let env = &self.parts.node.env;
         let store = Arc::clone(&self.parts.log.store);
+        invariant!(cut.end <= store.confirmed().0, "INV-TIER-2: a range reaches above the confirmed position");
         let job = self.clone();
         if store.tier.catalog(|catalog| catalog.ranges.len()) >= Some(RANGES_MAX) {
             return Err(TierError::Other(format!(
@@ -131,6 +132,7 @@ impl Job {
     pub(super) async fn back_up(&self, mut backup: Backup, changes: &mut Vec<Change>) -> Result<(), TierError> {
         let env = &self.parts.node.env;
         let store = &self.parts.log.store;
+        invariant!(backup.end <= store.confirmed().0, "INV-TIER-2: a backup reaches above the confirmed position");
         let known = store.tier.catalog(|catalog| {
             backup.ranges =
                 catalog.ranges_from(backup.start).filter(|range| range.from < backup.end).cloned().collect();

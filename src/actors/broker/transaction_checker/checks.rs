@@ -11,7 +11,7 @@ use crate::broker::transaction::{
     put_again_edits, CheckRules, Decision, Due, DueKind, Place, TransactionId, ROLL_DISTANCE,
 };
 use crate::broker::{Effect, Report};
-use crate::env::{Canary, ConnectionId};
+use crate::env::{debug_invariant, Canary, ConnectionId};
 use crate::proto::grpc::handles::with_receipt;
 use crate::proto::message::encode::patch_offsets;
 use crate::proto::message::{encode_record, hash, parse, properties, system, BodyCrc, NewRecord, Parsed, RecordView};
@@ -203,6 +203,7 @@ impl State {
             let half = step.due.half;
             let place = Place { offset: stored.queue_offset, position: stored.physical };
             if step.due.kind == DueKind::GiveUp {
+                debug_invariant!(ledger.id_of(half).is_some(), "INV-TXN-1: an ended transaction is given up");
                 let checks = ledger.checks_of(half);
                 ledger.on_ended(half, Decision::GivenUp, place);
                 self.tables.submit(vec![Effect::Report(Report::TransactionGivenUp { id: step.id.clone(), checks })]);

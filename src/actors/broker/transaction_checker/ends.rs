@@ -10,7 +10,7 @@ use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::delay::{real_destination, DueMessage};
 use crate::broker::transaction::{half_of, transaction_of, Decision, End, Place, TransactionId, Verdict};
 use crate::broker::{BrokerError, Effect, Report};
-use crate::env::Canary;
+use crate::env::{debug_invariant, Canary};
 use crate::proto::grpc::handles::with_receipt;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::{sys_flag, system, NewRecord};
@@ -264,6 +264,10 @@ impl State {
         for (write, done) in ends.iter().zip(tell) {
             let stored = outcomes.stored(write.item);
             if let (Ok(stored), Some(ledger), Some((half, decision))) = (&stored, &mut self.ledger, write.ends) {
+                debug_invariant!(
+                    ledger.id_of(half).is_some(),
+                    "INV-TXN-1: a decision is stored about an ended transaction"
+                );
                 ledger.on_ended(half, decision, Place { offset: stored.queue_offset, position: stored.physical });
                 // Before the response: the producer's next half message may need the room.
                 self.half_messages.publish(ledger);

@@ -24,7 +24,7 @@ use crate::actors::state::{store_failure, Log, Node, Peers, QueueCache, Tables};
 use crate::broker::offsets::Who;
 use crate::broker::transaction::{op_body, Decision, HalfLedger, Place, Progress, OP_PROPERTIES, OP_TAG};
 use crate::broker::BrokerError;
-use crate::env::{Canary, Millis};
+use crate::env::{debug_invariant, Canary, Millis};
 use crate::proto::message::{hash, system, NewRecord};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{AppendBatch, GroupId, StoreError, Stored, Trouble};
@@ -316,6 +316,10 @@ impl State {
             flushed = PhysicalOffset(u64::MAX);
         }
         let Some(&progress) = self.progress.ready(flushed) else { return };
+        debug_invariant!(
+            ledger.standing().next().is_none_or(|oldest| progress.half <= oldest.offset),
+            "INV-TXN-2: the saved progress passes an open half message"
+        );
         self.progress.on_saved();
         let mut effects = Vec::new();
         let mut offsets = self.tables.offsets();

@@ -9,7 +9,7 @@ use sha1::{Digest, Sha1};
 use super::{Book, Handle, Validity};
 use crate::broker::pop::ledger::{Moment, Open, Stand};
 use crate::broker::pop::{Hide, Number, Op, HELD_AFTER_LOSS_MS};
-use crate::env::{Canary, Millis};
+use crate::env::{debug_invariant, Canary, Millis};
 
 /// The longest that a client keeps a message invisible.
 const HELD_MS_MAX: i64 = 3 * 3_600_000;
@@ -60,6 +60,7 @@ impl Book {
             _ if self.canaries.has(Canary::PopRenewalUndoesChange) => {}
             _ => return Validity::Stale,
         }
+        debug_invariant!(!open.is_returned, "INV-POP-11: a renewal undoes a consumer's change");
         let held = Open { stand: Stand::Held(holder), deadline: now.plus(HELD_MS_MAX), ..open };
         self.with(number, |ledger| ledger.put(handle.offset, held));
         Validity::Valid

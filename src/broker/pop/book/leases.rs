@@ -5,7 +5,7 @@ use crate::broker::pop::journal::{Hidden, Run};
 use crate::broker::pop::ledger::{Moment, Open, Stand};
 use crate::broker::pop::{Batch, Hide, Ledger, Number, Op, Token};
 use crate::broker::QueueKey;
-use crate::env::{Canary, Millis};
+use crate::env::{debug_invariant, Canary, Millis};
 
 /// Dead letters that are being stored at one time.
 const DYING_MAX: usize = 256;
@@ -94,6 +94,35 @@ impl Pick {
         let takes_new = self.from == self.to || ledger.next() == self.from && (!terms.is_ordered || offer().takes_new);
         takes_new && if terms.is_ordered { offer().due.starts_with(&self.due) } else { self.due.iter().all(is_due) }
     }
+
+    /// It is about to be leased under `token`.
+    fn check(&self, ledger: &Ledger, terms: &Terms, token: Token, now: Millis) {
+        let mut earlier = self.due.iter().filter_map(|offset| ledger.get(*offset));
+        debug_invariant!(
+            earlier.clone().count() == self.due.len(),
+            "INV-POP-2: a message that is done is delivered again"
+        );
+        debug_invariant!(
+            earlier.clone().all(|open| !open.is_leased() || open.deadline <= now),
+            "INV-POP-3: a message is delivered again during its lease"
+        );
+        // A clock can show the last time there is.
+        debug_invariant!(
+            earlier.clone().all(|open| open.token.pop_time < token.pop_time) || token.pop_time == i64::MAX,
+            "INV-POP-4: the handle of an earlier delivery may fit this one"
+        );
+        debug_invariant!(
+            earlier.all(|open| open.attempts < terms.attempts_max),
+            "INV-POP-5: a message is delivered after its last attempt"
+        );
+        if terms.is_ordered && (self.from < self.to || !self.due.is_empty()) {
+            debug_invariant!(!ledger.has_any_out(now), "INV-POP-6: a FIFO queue gives out a second batch");
+            debug_invariant!(
+                *self.due.first().unwrap_or(&self.from) == ledger.oldest(),
+                "INV-POP-6: a FIFO batch does not begin at the oldest open offset"
+            );
+        }
+    }
 }
 
 impl Book {
@@ -119,6 +148,7 @@ impl Book {
         let number = pick.number;
         let is_ordered = terms.is_ordered;
         let ledger = self.numbered(number).filter(|ledger| pick.holds(ledger, terms, now))?;
+        pick.check(ledger, terms, token, now);
         let offsets: Vec<u64> = pick.due.iter().chain(&pick.new).copied().collect();
         let attempts: Vec<u32> =
             offsets.iter().map(|offset| ledger.get(*offset).map_or(1, |open| open.attempts + 1)).collect();
@@ -126,6 +156,10 @@ impl Book {
         let runs = Run::of(offsets.iter().copied().zip(attempts.iter().copied()));
         let (hidden, moment) = terms.hide.hidden(now);
         self.record(Op::Lease { number, from, to: from.max(pick.to), is_ordered, token, hidden, runs }, moment);
+        debug_invariant!(
+            pick.new.iter().filter(|offset| (from..pick.to).contains(*offset)).all(|it| self.is_leased(number, *it)),
+            "INV-POP-1: a message is given out and not open"
+        );
         if !offsets.is_empty() {
             self.note_holder(number, terms.hide, now);
             if let Some(attempt) = terms.attempt {
@@ -133,6 +167,10 @@ impl Book {
             }
         }
         Some(attempts)
+    }
+
+    fn is_leased(&self, number: Number, offset: u64) -> bool {
+        self.numbered(number).and_then(|ledger| ledger.get(offset)).is_some_and(Open::is_leased)
     }
 
     /// Leases a batch again to a receive that repeats its attempt id. Token and attempts stay.
@@ -240,6 +278,7 @@ impl Book {
     /// A message is done: it was acknowledged, or its record cannot be read any more.
     pub(crate) fn finish(&mut self, number: Number, offset: u64, now: Millis) {
         self.record(Op::Ack { number, offset }, Moment::Live { now, holder: None });
+        debug_invariant!(!self.is_leased(number, offset), "INV-POP-2: an acknowledged message can become due again");
         if self.numbered(number).is_some_and(Ledger::is_ordered) {
             self.wake(number);
         }
