@@ -73,7 +73,7 @@ mod sync;
 
 #[cfg(feature = "sim")]
 #[doc(hidden)]
-pub use admin::moving::simulated;
+pub use admin::simulated;
 #[cfg(feature = "sim")]
 #[doc(hidden)]
 pub use server::restore::{Backups, FoundBackup};

@@ -22,6 +22,7 @@ use crate::scenarios::topics::replace;
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::stage::failover::checkers as failover;
 use crate::sweep::{child, in_parallel, ChildRun};
+use crate::workload::generated as model;
 use crate::workload::pop::checkers as pop;
 use crate::workload::rights::{GRANTED, RIGHTS};
 use crate::workload::tier;
@@ -40,6 +41,7 @@ pub struct Planted {
     pub checkers: &'static [&'static str],
 }
 
+const PANIC: &str = "panic";
 const KEPT: &str = "acknowledged messages are kept";
 const EARLY: &str = "nothing is read above the confirmed position";
 const DELIVERED: &str = "consumers get everything";
@@ -130,7 +132,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::TimerTooEarly, "clock_jumps", &["timed messages are not early by their broker's clock"]),
     row(Canary::TimerForgetsCopies, "promotion_waiting", &["timed messages come once"]),
     // The product's own assertions may see it first.
-    row(Canary::QueuesAheadOfLog, "store_stalled", &[AGREE, WHOLE, KEPT, DENSE, "panic"]),
+    row(Canary::QueuesAheadOfLog, "store_stalled", &[AGREE, WHOLE, KEPT, DENSE, PANIC]),
     row(Canary::ShowUnsynced, "stalled_power_cut", &[EARLY, DENSE, DURABLE_FIRST]),
     row(Canary::AcknowledgeOnTimeOut, "stalled_power_cut", &[KEPT, DENSE, DURABLE_FIRST]),
     row(Canary::RewriteBatch, "store_power_cut", &["messages are stored once", KEPT]),
@@ -314,7 +316,18 @@ pub const ALL: &[Planted] = &[
     row(Canary::ObjectsDeletedEarly, "tier", &[tier::COMPLETE]),
     row(Canary::BackupOffsetsLate, "tier", &[tier::RESTORED]),
     row(Canary::StartWaitsForBucket, "tier_unreachable", &["a broker starts", failover::LIVELY]),
+    row(Canary::WaitingOutlivesDeletion, "generated", &[model::SHOWN]),
+    row(Canary::ShortenedLogTrusted, "generated", &[failover::TRUSTED]),
+    row(Canary::TableLagIgnored, "generated", &[model::IN_TIME]),
+    row(Canary::PopPickNotRechecked, "generated", &[model::LEASES]),
+    row(Canary::CatalogReleasesEarly, "generated", &[PANIC]),
+    row(Canary::MoveOpensAtOnce, "generated", &[model::OWED]),
 ];
+
+/// Whether an assertion of the product may be what finds a planted bug. The others have to reach their checkers.
+pub(crate) fn may_panic(canary: Canary) -> bool {
+    ALL.iter().any(|planted| planted.canary == canary && planted.checkers.contains(&PANIC))
+}
 
 /// What reports a run that differs from itself.
 pub const REPLAY: &str = "a run repeats itself";

@@ -12,6 +12,7 @@ use crate::random::Stream;
 use crate::security::Security;
 use crate::settings::DRAWN;
 use crate::triggers::{Moment, Trigger};
+use crate::workload::generated::Choice;
 
 /// A plan in the making. A scenario first says who is there, then what clients do, then what goes wrong.
 pub struct Draft {
@@ -21,6 +22,8 @@ pub struct Draft {
     own_clients: (Vec<String>, u64),
     /// Nothing is drawn that the scenario has not asked for.
     is_usual: bool,
+    /// Which rows the generated workload draws its steps from.
+    rows: Option<Choice>,
 }
 
 /// Limits of the time between an event and a fault that is aimed at it: at once, within an fsync, within a flush interval.
@@ -70,7 +73,7 @@ impl Draft {
             rest_ms: 0,
             expect: Vec::new(),
         };
-        let mut draft = Draft { plan, seed, own_clients: (Vec::new(), 1_500_000), is_usual: false };
+        let mut draft = Draft { plan, seed, own_clients: (Vec::new(), 1_500_000), is_usual: false, rows: None };
         draft.flush(&[FlushDiskType::SyncFlush]);
         for (key, values) in DRAWN {
             let mut random = draft.random(key);
@@ -85,6 +88,7 @@ impl Draft {
     /// The finished plan. In some, producers send in bursts, and somebody looks their messages up.
     pub fn finish(mut self) -> Plan {
         self.fit_workloads();
+        self.draw_steps();
         self.plan.faults.sort_by_key(|timed| timed.at_us);
         let mut random = self.random("habits");
         let bursts = random.chance(400);

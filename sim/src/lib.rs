@@ -24,6 +24,7 @@ pub mod judge;
 pub mod kit;
 mod ledger;
 mod logs;
+mod manual;
 pub mod marks;
 pub mod net;
 mod pairs;

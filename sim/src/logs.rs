@@ -22,7 +22,9 @@ struct Printer;
 
 impl Subscriber for Printer {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        metadata.is_event() && *metadata.level() <= Level::INFO && metadata.target().starts_with("metaq")
+        // The trace has no other way to show what a record of the catalog says.
+        let is_shown = *metadata.level() <= Level::INFO || metadata.target() == "metaq::catalog";
+        metadata.is_event() && is_shown && metadata.target().starts_with("metaq")
     }
 
     fn event(&self, event: &Event<'_>) {

@@ -125,6 +125,8 @@ enum Action {
     Audit(Audit),
     /// Names the kinds of faults and what each may cost.
     Faults,
+    /// Names the operations of the generated workload, and what a plan needs for each.
+    Rows,
 }
 
 /// A run: a scenario and a seed, or a plan.
@@ -208,6 +210,12 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Action::Why { which, jobs, branches } => explain::why(&which.plan()?, jobs, branches),
         Action::Sweep(sweep) => sweep.run(),
         Action::Audit(audit) => audit.run(),
+        Action::Rows => {
+            for (name, needs) in sim::workload::generated::rows() {
+                println!("{}", format!("{name:<24} {needs}").trim_end());
+            }
+            Ok(ExitCode::SUCCESS)
+        }
         Action::Faults => {
             for kind in sim::faults::kinds() {
                 println!("{:<24} {:?}", kind.name, kind.harm);

@@ -44,6 +44,8 @@ pub const ALL: &[&str] = &[
     "a clogged link held bytes back",
     "bytes came for a connection that nobody holds",
     "a sync failed",
+    "a task was paused at a point",
+    "an append was refused at a point",
     "damaged queues hid messages of a whole log",
     "a write found the disk full",
     "the log got another segment",

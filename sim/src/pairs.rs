@@ -61,6 +61,7 @@ fn features(plan: &Plan) -> Vec<String> {
                 format!("sends {:?}/{:?}", flow.sends, flow.sends_via),
                 format!("consumes {:?}/{:?}", flow.consumes, flow.consumes_via),
             ]),
+            Work::Generated(_) => all.push("work Generated".to_owned()),
             other => all.push(format!("work {other:?}")),
         }
     }

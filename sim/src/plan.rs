@@ -22,6 +22,7 @@ use crate::faults::{role, Fault, Harm, ProcessFault, Roster};
 use crate::scenarios::{self, Scenario};
 use crate::security::Security;
 use crate::triggers::Trigger;
+use crate::workload::generated::{Script, Step};
 use crate::workload::Work;
 
 /// A run as data.
@@ -375,9 +376,34 @@ impl Plan {
         groups.collect()
     }
 
-    /// Number of messages to be sent.
+    /// Number of messages to be sent, and of steps to be taken.
     pub fn operations(&self) -> usize {
-        self.clients.iter().map(|client| client.sends().len()).sum()
+        self.clients.iter().map(|client| client.sends().len()).sum::<usize>() + self.steps().len()
+    }
+
+    /// That of its generated workload.
+    pub(crate) fn script(&self) -> Option<&Script> {
+        self.workloads.iter().find_map(|work| if let Work::Generated(script) = work { Some(script) } else { None })
+    }
+
+    pub(crate) fn steps(&self) -> &[Step] {
+        self.script().map_or(&[], |script| &script.steps)
+    }
+
+    /// A copy with the steps that `keep` accepts, given each with its index.
+    pub(crate) fn with_steps(&self, keep: impl Fn(usize, &Step) -> bool) -> Plan {
+        let mut plan = self.clone();
+        for work in &mut plan.workloads {
+            if let Work::Generated(script) = work {
+                let steps = script.steps.drain(..).enumerate().filter(|(at, step)| keep(*at, step));
+                script.steps = Vec::from_iter(steps.map(|(_, step)| step));
+            }
+        }
+        plan
+    }
+
+    pub(crate) fn has_fault(&self, kind: &str) -> bool {
+        self.faults.iter().any(|timed| timed.fault.kind().name == kind)
     }
 
     /// True if a fault may take what was not synced, from a broker that acknowledged it.
@@ -390,6 +416,7 @@ impl Plan {
         let holds_up = |fault: &&Fault| match fault {
             Fault::Process(fault) => matches!(fault, ProcessFault::Pause { .. } | ProcessFault::Stutter { .. }),
             Fault::Net(_) | Fault::Wire(_) | Fault::Client(_) | Fault::Clock(_) | Fault::Bucket(_) => false,
+            Fault::Outage(_) | Fault::Point(_) => false,
             Fault::Disk(_) | Fault::Data(_) | Fault::Group(_) | Fault::Site(_) => true,
         };
         self.of_masters().filter(holds_up).map(Fault::lasts).sum()
@@ -401,7 +428,7 @@ impl Plan {
     }
 
     fn harms(&self) -> impl Iterator<Item = Harm> + '_ {
-        self.of_masters().map(|fault| fault.kind().harm)
+        self.of_masters().map(Fault::harm)
     }
 
     /// The faults that may hit a master. What befalls another machine releases it from no promise.

@@ -112,6 +112,9 @@ pub fn run(plan: &Plan, watch: Watch) -> Outcome {
 pub(crate) fn run_observed(plan: &Plan, watch: Watch, mut reader: Option<&mut dyn FnMut(Observed)>) -> Outcome {
     let watch = Watch { print: reader.is_some(), ..watch };
     latch_panics();
+    if !plan.canaries.iter().all(|canary| crate::canaries::may_panic(*canary)) {
+        metaq::env::mute_invariants();
+    }
     if watch.print {
         crate::logs::print();
     }

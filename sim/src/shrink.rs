@@ -62,6 +62,7 @@ pub fn shrink(plan: &Plan, effort: &Effort, progress: &dyn Fn(&Plan, usize)) -> 
         for step in [
             Shrinker::fewer_workloads,
             Shrinker::fewer_faults,
+            Shrinker::fewer_steps,
             Shrinker::earlier_triggers,
             Shrinker::fewer_clients,
             Shrinker::fewer_sends,
@@ -204,6 +205,13 @@ impl Shrinker<'_> {
         }
     }
 
+    /// Whole rows first, then single steps. A step has its own time and dice, so the others stay what they were.
+    fn fewer_steps(&mut self) {
+        let rows = Vec::from_iter(BTreeSet::from_iter(self.best.steps().iter().map(|step| step.row.clone())));
+        self.minimise(rows.len(), &|plan, kept| plan.with_steps(|_, step| kept.iter().any(|at| rows[*at] == step.row)));
+        self.minimise(self.best.steps().len(), &|plan, kept| plan.with_steps(|at, _| kept.binary_search(&at).is_ok()));
+    }
+
     fn fewer_clients(&mut self) {
         self.minimise(self.best.clients.len(), &|plan, kept| {
             let mut plan = plan.clone();
@@ -214,7 +222,8 @@ impl Shrinker<'_> {
 
     /// The pause before a message that is taken out goes to the next one, so that all others keep their times.
     fn fewer_sends(&mut self) {
-        self.minimise(self.best.operations(), &|plan, kept| {
+        let sends = self.best.clients.iter().map(|client| client.sends().len()).sum();
+        self.minimise(sends, &|plan, kept| {
             let mut plan = plan.clone();
             let mut number = 0;
             for client in &mut plan.clients {
@@ -235,7 +244,8 @@ impl Shrinker<'_> {
     }
 
     fn fewer_machines(&mut self) {
-        while self.best.brokers > 1 && self.change(|plan| plan.brokers -= 1) {}
+        let least = |plan: &Plan| 1 + usize::from(plan.script().is_some_and(|script| script.has_spare));
+        while self.best.brokers > least(&self.best) && self.change(|plan| plan.brokers -= 1) {}
         while self.best.failover.is_none() && self.best.nameservers > 1 && self.change(|plan| plan.nameservers -= 1) {}
     }
 

@@ -50,6 +50,8 @@ pub enum Moment {
     Delivery,
     /// A broker writes to its commit log.
     LogWrite,
+    /// A server writes to any other file.
+    OtherWrite,
     /// An fsync of the commit log ends.
     LogSync,
     /// An fsync of any other file ends.
@@ -96,6 +98,7 @@ impl Moment {
             Moment::Check => is_mark("a producer is asked about a transaction"),
             Moment::Delivery => is_mark("due messages are delivered"),
             Moment::LogWrite => matches!(what, "disk write" | "disk store") && in_log(),
+            Moment::OtherWrite => what == "disk write" && !in_log(),
             Moment::LogSync => what == "disk sync" && in_log(),
             Moment::OtherSync => what == "disk sync" && !in_log(),
             Moment::Save(path) => what == "disk rename" && words.contains(path.as_str()),

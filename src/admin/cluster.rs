@@ -182,7 +182,7 @@ impl Cluster {
         self.closing_notes.borrow_mut().push(text);
     }
 
-    fn finish(&self) {
+    pub(super) fn finish(&self) {
         self.closing_notes.take().iter().for_each(|text| self.caller().note(text));
         let missed = self.admin.missed_masters();
         for broker in &missed.read_from_slave {

@@ -21,6 +21,8 @@ pub mod offsets;
 mod plan;
 pub mod record;
 pub mod rights;
+#[cfg(feature = "sim")]
+pub mod simulated;
 pub mod text;
 pub mod topics;
 pub mod transactions;

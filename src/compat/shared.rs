@@ -38,7 +38,7 @@ use crate::broker::timer::DueSecond;
 use crate::broker::topics::{TopicTable, TopicView};
 use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::config::broker::{ExtraConfig, Update};
-use crate::env::{ConnectionId, Env, Millis};
+use crate::env::{ConnectionId, Env, Millis, Point};
 use crate::frontend::Backend;
 use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
@@ -351,7 +351,7 @@ impl Shared {
 
     /// Stores the one record of `batch` as durably as a send.
     pub async fn append_one(&self, batch: AppendBatch) -> Result<Stored, BrokerError> {
-        self.backend.log.append_one(batch).await
+        self.backend.log.append_one(Point::Reply, batch).await
     }
 
     /// Counts a recall against the limit of its second.

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use super::Point;
+
 /// A bug planted on purpose: a checker counts once it has found one of these. Never on in the shipped build.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[cfg_attr(feature = "sim", derive(Debug, serde::Serialize, serde::Deserialize))]
@@ -387,6 +389,18 @@ pub enum Canary {
     BackupOffsetsLate,
     /// A broker's start waits until the bucket responds.
     StartWaitsForBucket,
+    /// The deletion of a topic is not recorded if its only messages still wait for their time.
+    WaitingOutlivesDeletion,
+    /// A clean stop is trusted although the log is shorter than it was then.
+    ShortenedLogTrusted,
+    /// Only a lag of the log makes a slave leave the in-sync set, not one of the tables.
+    TableLagIgnored,
+    /// Only a FIFO receive checks whether another one has taken its messages while it read them.
+    PopPickNotRechecked,
+    /// A change of the catalog releases segments before it is confirmed and fsynced.
+    CatalogReleasesEarly,
+    /// A replacement opens the new queues without giving clients the time to learn of them.
+    MoveOpensAtOnce,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.
@@ -402,6 +416,16 @@ impl Canaries {
     #[inline]
     pub fn has(&self, canary: Canary) -> bool {
         cfg!(feature = "sim") && self.0.as_ref().is_some_and(|faults| faults.canary(canary))
+    }
+
+    /// True if the append at `point` is to be refused now. Constant `false` in the shipped build.
+    #[inline]
+    #[cfg_attr(not(feature = "sim"), allow(unused_variables, reason = "only a simulation asks"))]
+    pub(crate) fn refuses(&self, point: Point) -> bool {
+        #[cfg(feature = "sim")]
+        return self.0.as_ref().is_some_and(|faults| faults.refuses(point));
+        #[cfg(not(feature = "sim"))]
+        false
     }
 }
 
@@ -437,6 +461,18 @@ pub trait Faults: Send + Sync + 'static {
 
     /// True if the rare behaviour at `site` happens this time.
     fn buggify(&self, site: BuggifySite) -> bool;
+
+    /// How long a task stands still at `point` this time.
+    #[cfg(feature = "sim")]
+    fn pause(&self, _point: Point) -> Option<std::time::Duration> {
+        None
+    }
+
+    /// True if the append at `point` is refused this time.
+    #[cfg(feature = "sim")]
+    fn refuses(&self, _point: Point) -> bool {
+        false
+    }
 
     /// True if one thread runs all tasks, so that a lock which is held is the caller's own.
     fn is_simulation(&self) -> bool {

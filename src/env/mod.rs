@@ -18,6 +18,7 @@ mod log_limit;
 mod marks;
 mod names;
 mod net;
+mod points;
 #[cfg(feature = "client")]
 pub mod real;
 mod rng;
@@ -46,6 +47,11 @@ pub use log_limit::{LogLimit, Pass};
 pub use marks::{is_listed, listen, reached, MARKS};
 pub(crate) use names::name_and_port;
 pub use net::{ConnectionId, Executor, Listener, Net, Stream};
+pub(crate) use points::pause_point;
+#[cfg(feature = "sim")]
+pub use points::Point;
+#[cfg(not(feature = "sim"))]
+pub(crate) use points::Point;
 pub use rng::Rng;
 pub(crate) use task::spawn;
 
@@ -136,6 +142,14 @@ impl Env {
     /// The planted bugs, for rules that have no doors.
     pub fn canaries(&self) -> Canaries {
         Canaries::new(self.faults.clone())
+    }
+
+    /// What [`pause_point!`] does.
+    #[cfg(feature = "sim")]
+    pub(crate) async fn pause_at(&self, point: Point) {
+        if let Some(pause) = self.faults.as_ref().and_then(|faults| faults.pause(point)) {
+            self.clock.sleep(pause).await;
+        }
     }
 
     /// True if the rare but legal behaviour at `site` is to happen now. Constant `false` in the shipped build.

@@ -235,7 +235,8 @@ impl InSyncSet {
     }
 
     fn lags(&self, slave: &Slave, now: Millis) -> bool {
-        slave.log_lag.age(now).max(slave.tables_lag.age(now)) >= self.lag_ms_max
+        let tables_lag = if self.canaries.has(Canary::TableLagIgnored) { 0 } else { slave.tables_lag.age(now) };
+        slave.log_lag.age(now).max(tables_lag) >= self.lag_ms_max
     }
 
     fn must_leave(&self, id: u64, own: MasterLog, now: Millis) -> bool {

@@ -9,7 +9,7 @@ use crate::actors::state::{Node, Peers, Replication, Tables};
 use crate::broker::clients::{on_heartbeat, Connection, HeartbeatReply, HeartbeatTables};
 use crate::broker::pull::check_expression;
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::env::{Canary, ConnectionId};
+use crate::env::{pause_point, Canary, ConnectionId};
 use crate::proto::body::{ConsumerData, HeartbeatData};
 use crate::proto::filter::SubscriptionData;
 
@@ -109,6 +109,7 @@ pub(crate) async fn lock(
     if !node.role.takes_writes() || !is_still_master(node, tables, replication).await {
         return Ok(Vec::new());
     }
+    pause_point!(node.env, Lock);
     let held = tables.locks().lock_batch(group, client, connection, queues, node.now());
     let is_saved = tables.locks().is_saved(held.change);
     if !is_saved {

@@ -9,7 +9,7 @@ use crate::broker::send::EntryCode;
 use crate::broker::timer::record::{recall_text, RECALL_BODY, RECALL_TAG, TIMER_QUEUE};
 use crate::broker::timer::DueSecond;
 use crate::broker::BrokerError;
-use crate::env::Millis;
+use crate::env::{pause_point, Millis, Point};
 use crate::proto::message::{encode_record, hash, system, NewRecord, RecallHandle};
 use crate::store::AppendBatch;
 
@@ -61,7 +61,8 @@ pub(crate) async fn recall(
         return Err(illegal("recall failed, timestamp invalid"));
     }
     timer.reserve_recall(due)?;
-    log.append_one(marker(node, log, request, &handle, due, wall)?).await?;
+    pause_point!(node.env, Recall);
+    log.append_one(Point::Recall, marker(node, log, request, &handle, due, wall)?).await?;
     if timer.has_begun(due) {
         return Err(illegal("recall failed, the message is already due"));
     }

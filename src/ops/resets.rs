@@ -12,7 +12,7 @@ use crate::actors::state::{Lane, Log, LongPolls, Node, Tables};
 use crate::broker::offsets::{reset_target, ResetRequest};
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::env::Millis;
+use crate::env::{pause_point, Millis};
 use crate::proto::message::names;
 use crate::store::Boundary;
 
@@ -56,6 +56,7 @@ pub(crate) async fn reset(
     let queue_ids =
         request.queues(topic.read_queues()).chain(removed.into_iter().filter(|_| request.queue_id.is_none()));
     let targets = request.targets(node, log, lane, queue_ids.collect()).await?;
+    pause_point!(node.env, Reset);
     // It may have waited for the disk, or for a slave.
     request.check(node, tables)?;
     let mut effects = Vec::new();

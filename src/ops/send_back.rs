@@ -6,7 +6,7 @@ use crate::actors::state::{store_failure, Lane, Log, Node, Tables};
 use crate::broker::clients::UNIT_SUBSCRIPTION;
 use crate::broker::send_back::{plan, precheck, RetryQueues, SendBackRequest};
 use crate::broker::{BrokerError, Effect};
-use crate::env::Canary;
+use crate::env::{pause_point, Canary, Point};
 use crate::proto::message::{encode_record, ids, names, parse, properties, BodyCrc, NewRecord, Parsed};
 use crate::store::AppendBatch;
 
@@ -27,7 +27,8 @@ pub(crate) async fn send_back(
     // The group and its topics are saved whatever came of the rest, and before the copy can be met under their names.
     tables.apply(effects).await?;
     let Some(batch) = copied? else { return Ok(()) };
-    let stored = log.append_one(batch).await;
+    pause_point!(node.env, SendBack);
+    let stored = log.append_one(Point::SendBack, batch).await;
     if node.env.canary(Canary::HandBackErrorIgnored) {
         return Ok(());
     }

@@ -32,7 +32,8 @@ impl Store {
         let its_own = directory.join(topic);
         // Before anything is waited for: a new topic of that name may make the directory again.
         let removal = trash::discard(&self.env.disk, &directory, &its_own, removed.first());
-        let had_messages = removed.iter().any(|queue| queue.next() > 0) || self.has_waiting_messages();
+        let may_have_waiting = self.has_waiting_messages() && !self.env.canary(Canary::WaitingOutlivesDeletion);
+        let had_messages = removed.iter().any(|queue| queue.next() > 0) || may_have_waiting;
         let (files_gone, noted) = join(removal, self.note_deleted(topic, had_messages.then_some(log_end))).await;
         noted?;
         files_gone.map_err(StoreError::io("delete the topic's queues"))?;

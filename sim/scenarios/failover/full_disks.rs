@@ -15,6 +15,7 @@ use crate::draft::Draft;
 use crate::faults::{fill, role, Operator};
 use crate::history::Event;
 use crate::kit::requests::{self, SendMessage};
+use crate::manual::HAND_OVER;
 use crate::plan::Plan;
 use crate::replicas::{disk_of, LOG};
 use crate::scenarios::{Scenario, Verdict};
@@ -32,10 +33,7 @@ pub const CALM: &str = "full disks cause no needless election";
 /// After this the log has several segments, and the consume queues were synced. Retention deletes nothing before that.
 const FILLS_AFTER: Duration = Duration::from_secs(11);
 const LASTS: Duration = Duration::from_secs(10);
-/// The longest pause of sends up to the new master's first one. The controllers may have to elect a leader first, in
-/// several rounds, and the master waits longer after each hand-over that fails meanwhile.
-const SWITCH_PAUSE_MAX: Duration = Duration::from_secs(9);
-/// The longest one afterwards. It is less than the time after which a silent slave leaves the set.
+/// The longest pause of sends after the new master's first one. It is less than the time after which a silent slave leaves the set.
 const PAUSE_MAX: Duration = Duration::from_millis(1_500);
 
 pub const FULL_MASTER: Scenario = Scenario {
@@ -161,7 +159,7 @@ fn sends_went_on(world: &World, from: Duration, elected: Duration) -> Verdict {
 fn pauses_are_short(from: Duration, times: impl IntoIterator<Item = Duration>, elected: Duration) -> Verdict {
     let mut last = from;
     for at in times {
-        if at - last > if last <= elected { SWITCH_PAUSE_MAX } else { PAUSE_MAX } {
+        if at - last > if last <= elected { HAND_OVER } else { PAUSE_MAX } {
             return Err(Violation::new(SERVED, format!("no send was acknowledged from {last:?} to {at:?}")));
         }
         last = at;

@@ -2,15 +2,16 @@
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use super::JUDGED;
+use super::{JUDGED, MODELLED};
 use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::faults::role::{self, LAST_SLAVE, LEADER, MASTER};
-use crate::faults::{bucket_kinds, kinds, DiskFault, Fault, Harm, ProcessFault, SiteFault};
+use crate::faults::{bucket_kinds, kinds, DiskFate, DiskFault, End, Fault, Harm, OutageFault, ProcessFault, SiteFault};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::security::Security;
 use crate::triggers::Moment;
+use crate::workload::generated::{focus_of, Choice, Setting};
 use crate::workload::{Consumes, Sends, Tiering, Via, Work, CHANGED};
 
 pub const PRODUCTION: Scenario =
@@ -27,6 +28,39 @@ pub const PRODUCTION: Scenario =
         }
     })
     .reaches(JUDGED);
+
+/// The generated workload without others, so that an operator may step in, and runs are cheap.
+pub const GENERATED: Scenario = Scenario::new(
+    "generated",
+    "any layout, security and faults under requests of every kind, judged by the model",
+    |d| {
+        let setting = focus_of(d.plan().seed);
+        let random = &mut d.random("combination");
+        layout_for(d, setting, random);
+        d.generated(Choice::Drawn, setting == Setting::SpareBroker);
+        if setting == Setting::Bucket {
+            d.work(Work::Retention).work(Work::Tier(Tiering::Plain)).faults(0..=2, &bucket_kinds());
+        }
+        faults(d, random);
+        if let Some(fault) = survivable(d, random).filter(|_| !setting.is_operation() && random.chance(600)) {
+            d.never_heals(fault);
+        }
+    },
+)
+.reaches(MODELLED);
+
+/// It shows that each request and command is drawn. Seeds take the settings of the rows in turn.
+pub const EVERY_ROW: Scenario =
+    Scenario::new("every_row", "no fault: all rows of the generated workload at once", |d| {
+        let settings = [Setting::SyncMaster, Setting::Bucket, Setting::SpareBroker, Setting::Failover];
+        let setting = settings[d.plan().seed as usize % settings.len()];
+        layout_for(d, setting, &mut d.random("combination"));
+        d.security(Security::Users).generated(Choice::All, setting == Setting::SpareBroker);
+        if setting == Setting::Bucket {
+            d.work(Work::Tier(Tiering::Plain));
+        }
+    })
+    .reaches(MODELLED);
 
 /// Runs without controllers are cheap, so more kinds of flows get their turn.
 pub const FLOWS: Scenario =
@@ -47,6 +81,21 @@ fn layout(d: &mut Draft, random: &mut Stream) {
     }
 }
 
+/// Half of these have no controllers, which take most of a run's time.
+fn layout_for(d: &mut Draft, setting: Setting, random: &mut Stream) {
+    let groups = if setting == Setting::SpareBroker { 2 } else { *random.pick(&[1, 1, 1, 2]) };
+    d.brokers(groups..=groups).nameservers(1..=2).flush(&[AsyncFlush, SyncFlush]).named().lan();
+    match (setting, random.below(10)) {
+        (Setting::SyncMaster, _) => _ = d.slaves(1..=2).set("brokerRole", "SYNC_MASTER"),
+        (Setting::SpareBroker, 0..=8) => {}
+        (Setting::Failover, _) | (_, 6..) => d.failover().apart = random.chance(200),
+        (_, 4..) => _ = d.slaves(1..=2).draw("brokerRole", &["ASYNC_MASTER", "SYNC_MASTER"]),
+        _ => {}
+    }
+    let security = *random.pick(&[Security::Open, Security::Open, Security::Users, Security::Tls]);
+    d.security(if setting == Setting::Users && security == Security::Open { Security::Users } else { security });
+}
+
 fn flows(d: &mut Draft, random: &mut Stream) {
     use Consumes::{Fifo, Orderly, Pop, Pull, PullThenPop, Push, SlowPush};
     for _ in 0..random.between(2, 3) {
@@ -64,8 +113,10 @@ fn flows(d: &mut Draft, random: &mut Stream) {
 
 fn other_workloads(d: &mut Draft, random: &mut Stream) {
     let rights = if d.plan().security == Security::Open { 0 } else { 600 };
-    for (work, per_mille) in [(Work::Changes, 400), (Work::Rights, rights), (Work::Rules, 400), (Work::Retention, 250)]
-    {
+    if random.chance(600) {
+        d.generated(Choice::Drawn, false);
+    }
+    for (work, per_mille) in [(Work::Rights, rights), (Work::Rules, 400), (Work::Retention, 250)] {
         if random.chance(per_mille) {
             d.work(work);
         }
@@ -95,6 +146,7 @@ fn faults(d: &mut Draft, random: &mut Stream) {
         0..=2,
         &["kill", "power_cut", "pause", "restart", "promote", "cut_from_servers", "stale_names", "disk_fills"],
     );
+    d.faults(0..=2, &["outage"]).faults(0..=2, &["pause_at", "pause_at", "refuse_appends"]).outages_in_windows(0..=1);
     if random.chance(100) {
         d.faults(1..=1, &["rolling_restart", "disk_emptied"]);
     }
@@ -117,17 +169,23 @@ fn survivable(d: &Draft, random: &mut Stream) -> Option<Fault> {
     let slave = role::of(LAST_SLAVE, broker);
     let (machine, kinds) = match plan.failover {
         Some(_) if random.chance(100) => (LEADER.to_owned(), 4),
-        Some(_) => (if random.chance(750) { master } else { slave }, 7),
+        Some(_) => (if random.chance(600) { master } else { slave }, 8),
         None if plan.slaves == 2 => (slave, 3),
         None if plan.nameservers == 2 => ("ns-0".to_owned(), 3),
         None => return None,
     };
     Some(match random.below(kinds) {
-        0 => Fault::Process(ProcessFault::Kill { machine, down_us: 0 }),
-        1 => Fault::Process(ProcessFault::PowerCut { machine, down_us: 0 }),
+        0 | 1 => Fault::Outage(OutageFault::Outage {
+            machine,
+            end: *random.pick(&End::ALL),
+            disk: DiskFate::Kept,
+            down_us: 0,
+        }),
         2 => Fault::Process(ProcessFault::Pause { machine, for_us: 0 }),
         3 | 4 => Fault::Site(SiteFault::CutFromServers { machine, for_us: 0 }),
-        5 if plan.is_sync_flush() => Fault::Disk(DiskFault::Stall { machine, for_us: 0 }),
+        5 | 6 if plan.is_sync_flush() || !machine.starts_with(MASTER) => {
+            Fault::Disk(DiskFault::Stall { machine, for_us: 0 })
+        }
         _ => Fault::Site(SiteFault::DiskFills { machine, percent: *random.pick(&[94, 100]), for_us: 0 }),
     })
 }

@@ -11,12 +11,25 @@ use crate::workload::{Consumes, Sends, Via, Work};
 pub const SUBJECT: Subject = Subject {
     name: "production",
     about: "All features together",
-    scenarios: &[(drawn::PRODUCTION, 400), (drawn::FLOWS, 150), (RIGHTS, 100), (GRPC_RULES, 40), (FIFO_CUT_OFF, 2)],
+    scenarios: &[
+        (drawn::GENERATED, 1_232),
+        (drawn::EVERY_ROW, 4),
+        (drawn::PRODUCTION, 400),
+        (drawn::FLOWS, 150),
+        (RIGHTS, 100),
+        (GRPC_RULES, 40),
+        (FIFO_CUT_OFF, 2),
+    ],
 };
 
 /// The marks that only plans with workloads reach.
 pub const MARKS: &[&str] = &[
     JUDGED,
+    MODELLED,
+    "an operator restarted a master under the model",
+    "an operator promoted a slave under the model",
+    "a broker was replaced under the model",
+    "a restored broker was compared with the model",
     "workloads finished while a fault lasted",
     "faults beyond the promise left workloads unjudged",
     "a back-check came over gRPC",
@@ -26,6 +39,7 @@ pub const MARKS: &[&str] = &[
     "segments expired under other workloads",
 ];
 
+const MODELLED: &str = "the model has judged all state";
 const JUDGED: &str = "all workloads were judged";
 
 const RIGHTS: Scenario =

@@ -13,7 +13,7 @@ use crate::draft::Draft;
 use crate::history::Event;
 use crate::kit::replication::settings;
 use crate::kit::replication::slaves::{
-    begin_in_sync, end_in_sync, end_without_loss, in_sync, promote_newest, replication_at, COPIED,
+    all_follow, begin_in_sync, end_in_sync, end_without_loss, in_sync, promote_newest, COPIED, NOTED,
 };
 use crate::kit::script::{at_step, kill, power_cut, restart, stop, Script, MASTER};
 use crate::plan::Plan;
@@ -109,9 +109,6 @@ pub const DELAYED: Scenario = Scenario {
     },
     play: |world, plan| dly_4_new_masters_repeat_nothing_that_is_done(world, plan).boxed_local(),
 };
-
-/// A slave has written down by then what its master has confirmed, and who else there is.
-const NOTED: Duration = Duration::from_secs(4);
 
 const PROMOTIONS: u32 = 2;
 /// The slave that dies first, and the other one.
@@ -281,28 +278,6 @@ async fn come_back(cluster: &Cluster, node: NodeId, script: &mut Script, random:
     script.step(RETURNS, &[(OLD_MASTER, node)]).await;
     script.over().await;
     all_follow(cluster).await
-}
-
-/// Waits until the master has all slaves in sync. One that asks to be started again is, as by its operator.
-async fn all_follow(cluster: &Cluster) -> Verdict {
-    let world = &cluster.world;
-    let deadline = world.now() + COPIED;
-    while world.now() < deadline {
-        let master = replication_at(cluster, cluster.brokers[0]).await;
-        if master.is_some_and(|master| master.in_sync_slave_nums as usize == cluster.slaves.len()) {
-            world.sleep(NOTED).await;
-            return Ok(());
-        }
-        for slave in &cluster.slaves {
-            let state = replication_at(cluster, slave.node).await.unwrap_or_default();
-            if state.ha_client_runtime_info.refusal.is_some_and(|why| why.contains("restart this slave")) {
-                world.kill(slave.node);
-                world.boot(slave.node);
-            }
-        }
-        world.sleep(Duration::from_millis(500)).await;
-    }
-    Err(Violation::new("slaves get their master's log", "not all of them follow"))
 }
 
 /// Waits until all slaves but one that is `away` have the master's log, and know it to be confirmed.

@@ -1,8 +1,10 @@
 //! The words that combine a layout with security, workloads and faults that never heal.
 
 use super::Draft;
-use crate::faults::{Fault, Harm};
+use crate::faults::{kind, role, Fault, Harm, OutageFault, PAUSED};
 use crate::security::Security;
+use crate::triggers::{Moment, Trigger};
+use crate::workload::generated::{Choice, Script};
 use crate::workload::{Consumes, Filter, Flow, Sends, Via, Work};
 
 /// Faults that heal begin within this time.
@@ -33,6 +35,44 @@ impl Draft {
         self.work(Work::Flow(Flow { topic, sends, sends_via, consumes, consumes_via, filter, resized, messages: 24 }))
     }
 
+    /// Adds the generated workload. Its steps are drawn last, when it is known which rows fit the plan.
+    pub(crate) fn generated(&mut self, rows: Choice, has_spare: bool) -> &mut Draft {
+        self.rows = Some(rows);
+        let script = Script::without_steps(&mut self.random("script"), has_spare);
+        self.work(Work::Generated(script))
+    }
+
+    /// So many outages, each of a server that has just changed a file and not yet synced it, or that stands at a pause point.
+    pub(crate) fn outages_in_windows(&mut self, times: std::ops::RangeInclusive<u64>) -> &mut Draft {
+        /// No fsync is faster.
+        const SYNC_MIN_US: u64 = 20;
+        let first = self.plan.faults.len();
+        self.fault(times, "windows", kind("outage").expect("a kind of fault").draw);
+        let mut random = self.random("windows");
+        let save = Moment::Save(String::new());
+        let moments = [Moment::LogWrite, Moment::OtherWrite, save, Moment::Removal, Moment::Mark(PAUSED.into())];
+        for timed in &mut self.plan.faults[first..] {
+            if let Fault::Outage(OutageFault::Outage { machine, .. }) = &mut timed.fault {
+                role::HERE.clone_into(machine);
+            }
+            let event = random.pick(&moments).clone();
+            let nth = random.between(1, 4) as u32;
+            timed.after = Some(Trigger { event, on: None, nth, delay_us: random.below(SYNC_MIN_US), within_us: 0 });
+        }
+        self
+    }
+
+    pub(super) fn draw_steps(&mut self) {
+        let Some(rows) = self.rows else { return };
+        let plan = self.plan.clone();
+        let random = self.random("steps");
+        if let Some(Work::Generated(script)) =
+            self.plan.workloads.iter_mut().find(|it| matches!(it, Work::Generated(_)))
+        {
+            script.draw_steps(&plan, rows, random);
+        }
+    }
+
     /// A fault that strikes once the others have healed, and lasts until all workloads have been judged.
     pub fn never_heals(&mut self, fault: Fault) -> &mut Draft {
         self.lasting(fault.for_good())
@@ -61,7 +101,7 @@ impl Draft {
             self.lan();
         }
         let is_encrypted = self.plan.security == Security::Tls;
-        self.retain_faults(|fault| match (fault.kind().name, fault.kind().harm) {
+        self.retain_faults(|fault| match (fault.kind().name, fault.harm()) {
             // The protocol has no checksum, and the checkers of leases and timers count on the clocks.
             ("damage_frames", _) | (_, Harm::Time | Harm::Data) => false,
             (name, _) if name.ends_with("_requests") || name.ends_with("_responses") => !is_encrypted,

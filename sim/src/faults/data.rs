@@ -226,18 +226,21 @@ fn lose_disk(world: &World, node: NodeId) -> bool {
     allowed
 }
 
-/// Kills the process and takes a file, or half of one. Without such a file nothing happens.
-fn damage(world: &World, node: NodeId, number: u64, kind: &'static str) -> bool {
-    let disk = world.disk(node);
-    let mut files: Vec<PathBuf> = disk.paths();
+/// A file that follows from the log, if the machine has one.
+pub(super) fn derived_file(world: &World, node: NodeId, number: u64) -> Option<PathBuf> {
+    let mut files: Vec<PathBuf> = world.disk(node).paths();
     files.retain(|path| {
         let whole = !matches!(path.file_name().and_then(|name| name.to_str()), Some("abort" | "lock" | "checkpoint"));
         whole && Content::of(path) == Content::Derived
     });
-    let Some(path) = files.get(number as usize % files.len().max(1)) else { return false };
-    if !world.with_atlas(|atlas| atlas.may_destroy(node, path)) {
-        return false;
-    }
+    let path = files.get(number as usize % files.len().max(1))?;
+    world.with_atlas(|atlas| atlas.may_destroy(node, path)).then(|| path.clone())
+}
+
+/// Kills the process and takes a file, or half of one. Without such a file nothing happens.
+fn damage(world: &World, node: NodeId, number: u64, kind: &'static str) -> bool {
+    let disk = world.disk(node);
+    let Some(path) = &derived_file(world, node, number) else { return false };
     world.kill(node);
     let done = match kind {
         "derived_lost" => disk.lose_file(path),

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Draw, Fault, Harm, Kind};
+use super::{DiskFate, Draw, Fault, Harm, Kind};
 use crate::marks;
 use crate::world::{NodeId, World};
 
@@ -13,6 +13,11 @@ pub trait Operator: Send + Sync {
 
     /// Begins the fault; false if it cannot happen now.
     fn begin(&self, fault: &GroupFault) -> bool;
+
+    /// Whether a machine may lose synced data in this way. If so, it counts as damaged from now on.
+    fn may_damage(&self, _node: NodeId, _fate: DiskFate) -> bool {
+        false
+    }
 }
 
 /// Faults of groups with automatic failover. `down_us` is the time until a machine is started again.

@@ -1,11 +1,18 @@
-//! Faults inside the product: planted bugs and rare but legal behaviour.
+//! Faults inside the product: planted bugs, rare but legal behaviour, and the points that a plan has armed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
-use metaq::env::{BuggifySite, Canary, Faults};
+use metaq::env::{BuggifySite, Canary, Faults, Point};
 
+use super::PointFault;
+use crate::marks;
 use crate::random::Stream;
+
+/// The mark of a task that stands still at a point. Crashes aim at it.
+pub(crate) const PAUSED: &str = "a task was paused at a point";
+pub(crate) const REFUSED: &str = "an append was refused at a point";
 
 /// Of 1,000 seeds, in how many a site is active.
 const ACTIVE_PER_MILLE: u64 = 250;
@@ -18,18 +25,61 @@ pub struct SimFaults {
     canaries: BTreeSet<Canary>,
     quirks: bool,
     sites: Mutex<BTreeMap<BuggifySite, Option<Stream>>>,
+    points: Mutex<Points>,
+}
+
+struct Points {
+    armed: Vec<PointFault>,
+    random: Stream,
 }
 
 impl SimFaults {
     /// With these planted bugs on; rare behaviour happens only with `quirks`.
     pub fn new(seed: u64, canaries: BTreeSet<Canary>, quirks: bool) -> SimFaults {
-        SimFaults { seed, canaries, quirks, sites: Mutex::default() }
+        let points = Mutex::new(Points { armed: Vec::new(), random: Stream::new(seed, "points") });
+        SimFaults { seed, canaries, quirks, sites: Mutex::default(), points }
+    }
+
+    pub(super) fn arm(&self, fault: PointFault) {
+        self.points().armed.push(fault);
+    }
+
+    pub(super) fn disarm(&self, is_over: impl Fn(&PointFault) -> bool) {
+        self.points().armed.retain(|armed| !is_over(armed));
+    }
+
+    fn points(&self) -> MutexGuard<'_, Points> {
+        self.points.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Faults for SimFaults {
     fn canary(&self, canary: Canary) -> bool {
         self.canaries.contains(&canary)
+    }
+
+    fn pause(&self, point: Point) -> Option<Duration> {
+        let Points { armed, random } = &mut *self.points();
+        let most_us = armed.iter().find_map(|fault| match fault {
+            PointFault::PauseAt { points, pause_us, .. } if points.contains(&point) => Some(*pause_us),
+            _ => None,
+        });
+        let most_us = most_us.filter(|_| random.chance(500))?;
+        marks::mattered("pause_at");
+        metaq::env::reached(PAUSED);
+        Some(Duration::from_micros(random.between(1, most_us.max(1))))
+    }
+
+    fn refuses(&self, point: Point) -> bool {
+        let Points { armed, random } = &mut *self.points();
+        let is_armed =
+            |fault: &PointFault| matches!(fault, PointFault::RefuseAppends { points, .. } if points.contains(&point));
+        let refuses = armed.iter().any(is_armed) && random.chance(500);
+        if refuses {
+            marks::mattered("refuse_appends");
+            metaq::env::reached(REFUSED);
+        }
+        refuses
     }
 
     fn is_simulation(&self) -> bool {

@@ -15,6 +15,8 @@ mod disk;
 mod group;
 mod inside;
 mod net;
+mod outage;
+mod points;
 mod process;
 pub mod role;
 mod roster;
@@ -33,13 +35,17 @@ pub use data::DataFault;
 pub use disk::{Calls, DiskFault, Limit};
 pub use group::{GroupFault, Operator};
 pub use inside::SimFaults;
+pub(crate) use inside::{PAUSED, REFUSED};
 pub use net::NetFault;
+pub(crate) use outage::stop;
+pub use outage::{DiskFate, End, OutageFault};
+pub use points::PointFault;
 pub use process::ProcessFault;
 pub use roster::{Draw, Roster};
 pub(crate) use site::fill;
 pub use site::SiteFault;
-pub(crate) use wire::FramesOf;
 pub use wire::WireFault;
+pub(crate) use wire::{FramesOf, REPEATED};
 
 use crate::marks;
 use crate::world::{NodeId, World};
@@ -68,6 +74,10 @@ pub enum Fault {
     Site(SiteFault),
     /// To the bucket.
     Bucket(BucketFault),
+    /// To a process and its disk, in parts that are drawn apart.
+    Outage(OutageFault),
+    /// Inside the product.
+    Point(PointFault),
 }
 
 /// Longer than any run.
@@ -123,6 +133,8 @@ pub const KINDS: &[&[Kind]] = &[
     group::KINDS,
     site::KINDS,
     bucket::KINDS,
+    outage::KINDS,
+    points::KINDS,
 ];
 
 /// All kinds in one row.
@@ -146,6 +158,14 @@ impl Fault {
         let value = serde_json::to_value(self).expect("faults are plain data");
         let tag = value.as_object().and_then(|fields| fields.keys().next()).expect("a fault has a tag");
         kind(tag).expect("every variant has a row in its family's KINDS")
+    }
+
+    /// What it may cost.
+    pub(crate) fn harm(&self) -> Harm {
+        match self {
+            Fault::Outage(outage) => outage.harm(),
+            other => other.kind().harm,
+        }
     }
 
     /// The machine that it befalls, if it names one.
@@ -206,6 +226,8 @@ impl Fault {
             Fault::Group(fault) => fault.apply(world),
             Fault::Site(fault) => fault.apply(world),
             Fault::Bucket(fault) => fault.apply(world),
+            Fault::Outage(fault) => fault.apply(world),
+            Fault::Point(fault) => fault.apply(world),
         };
         if happened {
             marks::fired(self.kind().name);
@@ -225,6 +247,8 @@ impl Fault {
             Fault::Group(fault) => fault.lasts_us(),
             Fault::Site(fault) => fault.lasts_us(),
             Fault::Bucket(fault) => fault.lasts_us(),
+            Fault::Outage(fault) => fault.lasts_us(),
+            Fault::Point(fault) => fault.lasts_us(),
         })
     }
 }
@@ -232,6 +256,7 @@ impl Fault {
 /// Ends all faults that are still on: links open, disks work, processes run.
 pub fn heal(world: &World) {
     world.bucket().heal();
+    world.inside().disarm(|_| true);
     net::heal(world);
     disk::heal(world);
     clock::heal(world);

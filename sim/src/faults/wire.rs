@@ -127,7 +127,7 @@ pub struct FramesOf {
 }
 
 /// Requests that a client or broker repeats by itself, so that a second one must do no harm.
-const REPEATED: &[i32] = &[
+pub(crate) const REPEATED: &[i32] = &[
     request::HEART_BEAT,
     request::LOCK_BATCH_MQ,
     request::UPDATE_CONSUMER_OFFSET,

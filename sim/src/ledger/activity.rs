@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::Process;
+use crate::faults::{PAUSED, REFUSED};
 use crate::world::{NodeId, World};
 
 /// The fsyncs and allocations of one process.
@@ -45,10 +46,14 @@ impl Activity {
 }
 
 impl Process {
-    /// True if it was paused within `period`, or if a disk call has failed before the end of that.
+    /// True if it was paused or refused an append within `period`, or if a disk call has failed before the end of that.
     pub fn was_hindered(&self, world: &World, node: NodeId, period: RangeInclusive<Duration>) -> bool {
         let hindrances = world.noted(node, |noted| match noted.what {
             "paused" | "resumed" => period.contains(&noted.at).then_some(()),
+            // A refused append is tried again after a pause, and a point holds a task up for a second at most.
+            "mark" if [PAUSED, REFUSED].contains(&&*noted.words) => {
+                (noted.at <= *period.end() && *period.start() <= noted.at + Duration::from_secs(2)).then_some(())
+            }
             "disk error" | "disk full" | "disk sync failed" | "disk sync tells of a failure" => {
                 (self.started_at..=*period.end()).contains(&noted.at).then_some(())
             }

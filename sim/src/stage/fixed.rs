@@ -66,7 +66,7 @@ impl Stage {
     pub(super) async fn heal_with_fixed_roles(&self, workload: &Workload, lasting: &[Fault]) -> Verdict {
         let world = &self.world;
         let plan = &self.plan;
-        let cluster = &self.clients;
+        let cluster = &self.cluster();
         let bounds = Bounds::of(&self.plan);
         let faults_end = world.began() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));
         workload.finished().await;
@@ -92,7 +92,7 @@ impl Stage {
         if plan.workloads.is_empty() || !plan.clients.is_empty() {
             world.sleep(Bounds::of(plan).delivered).await;
         }
-        self.clients.find_all().await;
+        self.cluster().find_all().await;
         judge(plan, world, workload.acknowledged())?;
         if plan.moves_clocks() {
             return Ok(());

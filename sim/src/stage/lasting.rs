@@ -6,12 +6,12 @@ use std::time::Duration;
 use metaq::actors::failover::Phase as MemberPhase;
 use metaq::proto::remoting::{request, response, Command};
 
-use super::failover::RECOVERY;
 use super::Stage;
 use crate::checkers::Violation;
 use crate::client::{body_of, Remote};
 use crate::faults::{role, Fault};
 use crate::kit::requests::SendMessage;
+use crate::manual::RECOVERY;
 use crate::scenarios::Verdict;
 use crate::world::NodeId;
 use crate::{sometimes, workload};
@@ -26,7 +26,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 const CALL_LIMIT: Duration = Duration::from_secs(4);
 
 /// The parts of a run with workloads.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub(crate) enum Phase {
     /// Faults come and go.
     #[default]
@@ -45,6 +46,8 @@ pub(crate) struct Progress {
     pub struck_at: Duration,
     /// When [`Phase::Settled`] began.
     pub settled_at: Duration,
+    /// The generated workload, from its preparation until it runs.
+    pub generated: Option<workload::generated::Prepared>,
     victims: Vec<NodeId>,
     /// Workloads that have no verdict yet.
     running: usize,
@@ -68,7 +71,7 @@ impl Stage {
 
     /// On any layout.
     pub fn present_master(&self, broker: usize) -> NodeId {
-        self.master(broker).unwrap_or(self.members[broker][0])
+        self.master(broker).unwrap_or_else(|| self.roles().brokers[broker])
     }
 
     /// Whether no lasting fault has struck a machine.

@@ -6,7 +6,7 @@ mod fixed;
 pub(crate) mod kept;
 pub(crate) mod lasting;
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use self::failover::LOOK_EVERY;
@@ -43,6 +43,8 @@ pub(crate) struct Parts {
     pub controllers: Vec<NodeId>,
     /// Its `brokers` are the first members, whatever their role.
     pub clients: Cluster,
+    /// Without failover: who is master and slave now, after any promotion by hand.
+    roles: Mutex<Cluster>,
     failover: failover::State,
     progress: Mutex<lasting::Progress>,
 }
@@ -81,6 +83,7 @@ impl Stage {
             plan: plan.clone(),
             members,
             controllers,
+            roles: Mutex::new(clients.clone()),
             clients,
             failover,
             progress: Mutex::default(),
@@ -126,11 +129,15 @@ impl Stage {
 
     /// Its `brokers` are the masters of this moment.
     pub fn cluster(&self) -> Cluster {
-        let mut cluster = self.clients.clone();
+        let mut cluster = self.roles().clone();
         for (broker, node) in cluster.brokers.iter_mut().enumerate() {
             *node = self.master(broker).unwrap_or(*node);
         }
         cluster
+    }
+
+    pub(crate) fn roles(&self) -> MutexGuard<'_, Cluster> {
+        self.roles.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The addresses of the NameServers.

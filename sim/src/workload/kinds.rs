@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 use anyhow::ensure;
 use serde::{Deserialize, Serialize};
 
-use super::{changes, flow, retention, rights, rules, tier};
+use super::generated::{self, Choice, Prepared, Script};
+use super::{flow, retention, rights, rules, tier};
 use crate::plan::{is_default, Plan};
+use crate::random::Stream;
 use crate::routes::routes_are_true;
 use crate::scenarios::Verdict;
 use crate::security::Security;
@@ -19,7 +21,9 @@ use crate::stage::{Bounds, Stage};
 pub enum Work {
     /// An application sends and consumes.
     Flow(Flow),
-    /// An operator creates, changes and deletes topics and groups, and resets offsets.
+    /// Clients take steps that were drawn from all that the servers serve, and a reference model judges them.
+    Generated(Script),
+    /// A preset of that: topics and groups are created, changed and deleted, and offsets are reset.
     Changes,
     /// An administrator changes users and rights, and those users try every kind of request.
     Rights,
@@ -137,7 +141,9 @@ impl Work {
     pub(crate) fn clients(&self) -> usize {
         match self {
             Work::Flow(_) | Work::Rights | Work::Rules | Work::Tier(_) => 3,
-            Work::Changes | Work::Retention => 1,
+            Work::Retention => 1,
+            // Each command and each send of the library has connections of its own.
+            Work::Generated(_) | Work::Changes => 40,
         }
     }
 }
@@ -175,6 +181,7 @@ impl Work {
     pub(crate) fn machines(&self) -> Vec<String> {
         match self {
             Work::Flow(flow) => flow.machines().into(),
+            Work::Generated(script) => script.machines(),
             _ => Vec::new(),
         }
     }
@@ -201,6 +208,8 @@ pub(crate) fn validate(plan: &Plan) -> anyhow::Result<()> {
                 topic.clone()
             }
             Work::Tier(_) => "Tier".to_owned(),
+            Work::Generated(script) => script.validate(plan).map(|()| "Generated".to_owned())?,
+            Work::Changes => "Generated".to_owned(),
             other => format!("{other:?}"),
         };
         ensure!(
@@ -225,7 +234,8 @@ pub(crate) async fn prepare(stage: &Stage) -> Verdict {
     for work in workloads {
         match work {
             Work::Flow(flow) => flow::prepare(stage, &flow).await?,
-            Work::Changes => changes::prepare(stage).await?,
+            Work::Generated(script) => stage.progress().generated = Some(generated::prepare(stage, script).await?),
+            Work::Changes => stage.progress().generated = Some(generated::prepare(stage, changes(plan)).await?),
             Work::Rights => rights::prepare(stage).await?,
             Work::Rules => rules::prepare(stage).await?,
             Work::Retention => retention::prepare(stage).await?,
@@ -235,11 +245,22 @@ pub(crate) async fn prepare(stage: &Stage) -> Verdict {
     Ok(())
 }
 
+fn changes(plan: &Plan) -> Script {
+    const ROWS: &[&str] = &["send", "delete_topic", "delete_group", "reset"];
+    let mut random = Stream::new(plan.seed, "changes");
+    let mut script = Script::without_steps(&mut random, false);
+    script.draw_steps(plan, Choice::Only(ROWS), random);
+    script
+}
+
 /// Works through all [phases](crate::stage::lasting::Phase), and judges what happened.
 pub(crate) async fn run(stage: &Stage, work: Work) -> Verdict {
     match work {
         Work::Flow(flow) => flow::run(stage, flow).await,
-        Work::Changes => changes::run(stage).await,
+        Work::Generated(_) | Work::Changes => {
+            let prepared: Option<Prepared> = stage.progress().generated.take();
+            generated::run(prepared.expect("the stage has prepared it")).await
+        }
         Work::Rights => rights::run(stage).await,
         Work::Rules => rules::run(stage).await,
         Work::Retention => retention::run(stage).await,

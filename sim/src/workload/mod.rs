@@ -1,7 +1,7 @@
 //! What clients do, from a plan: its [`Work`]s, and the producers and consumers whose every send it lists ([`Workload`]).
 
-mod changes;
 pub(crate) mod flow;
+pub mod generated;
 mod kinds;
 pub(crate) mod pop;
 mod retention;
@@ -25,7 +25,7 @@ use crate::history::Queue;
 use crate::plan::{Client, Manner, Plan, Send};
 use crate::world::{NodeId, World};
 
-/// The step at which a change of [`Work::Changes`] was acknowledged.
+/// The step at which a change of the generated workload was acknowledged.
 pub(crate) const CHANGED: &str = "an operator's change is acknowledged";
 
 /// A producer's sends, those together that go in one write.

@@ -221,6 +221,10 @@ impl World {
         self.0.operator.get().cloned()
     }
 
+    pub(crate) fn inside(&self) -> &SimFaults {
+        &self.0.faults
+    }
+
     pub(crate) fn triggers(&self) -> &Triggers {
         &self.0.triggers
     }

@@ -8,7 +8,7 @@ use crate::actors::log_writer::Durability;
 use crate::actors::state::{Log, Node, QueueCache, Tables};
 use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::delay::{DueError, DueMessage};
-use crate::env::Canary;
+use crate::env::{pause_point, Canary, Point};
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::{NewRecord, RecordView};
 use crate::proto::PhysicalOffset;
@@ -177,7 +177,8 @@ impl Deliveries {
         outcomes: &mut Vec<(D, Outcome)>,
     ) {
         crate::sometimes!("due messages are delivered");
-        let appended = self.log.writer.append(delivery.batch, true).await.ok();
+        pause_point!(self.node.env, Delivery);
+        let appended = self.log.writer.append_at(Point::Delivery, delivery.batch).await.ok();
         let durability = appended.as_ref().map_or(Durability::SyncFailed, |appended| appended.durability);
         let mut trouble = Ok(());
         for (at, (due, counters)) in delivery.due.into_iter().zip(&delivery.counters).enumerate() {

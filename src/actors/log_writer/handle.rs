@@ -11,11 +11,11 @@ use super::reply::{Appended, Durability, Inbox, Reply, Ticket};
 use super::timing::Timing;
 use super::{lock, Arguments, DispatchSignal, LogMessage, LogSignal, LogWriterActor, LogWriterOptions, Quorum};
 use crate::broker::admin::statistics::Histogram;
-use crate::env::Env;
+use crate::env::{Canaries, Env, Point};
 use crate::ha::part_buffer::PartBuffer;
 use crate::proto::body::ExpiredQueues;
 use crate::proto::PhysicalOffset;
-use crate::store::{AppendBatch, AppendResult, Deduplication, LogWriter, StoreError};
+use crate::store::{AppendBatch, AppendResult, Deduplication, LogWriter, Refusal, StoreError};
 
 /// A batch that waits to be written.
 pub(super) struct Gathered {
@@ -44,6 +44,7 @@ pub struct LogWriterHandle {
     actor: ActorRef<LogMessage>,
     gathered: Arc<Mutex<Vec<Gathered>>>,
     timing: Arc<Timing>,
+    faults: Canaries,
 }
 
 impl LogWriterHandle {
@@ -60,6 +61,7 @@ impl LogWriterHandle {
         supervisor: &ActorRef<M>,
     ) -> anyhow::Result<Self> {
         let gathered = Arc::default();
+        let faults = env.canaries();
         let env = env.clone();
         let row = Arc::clone(&gathered);
         let flush = options.flush;
@@ -68,7 +70,7 @@ impl LogWriterHandle {
         let arguments =
             Arguments { env, writer, gathered: row, flush, timing: Arc::clone(&timing), dispatch, quorum, signal };
         let (actor, _) = Actor::spawn_linked(None, LogWriterActor, arguments, supervisor.get_cell()).await?;
-        Ok(LogWriterHandle { actor, gathered, timing })
+        Ok(LogWriterHandle { actor, gathered, timing, faults })
     }
 
     /// The writer goes by the durations of `options` from now on. Its flush mode stays.
@@ -89,16 +91,24 @@ impl LogWriterHandle {
         appended
     }
 
-    /// [`LogWriterHandle::append`] with `wait`, for records that are stored however many slaves are in sync.
-    pub(crate) fn append_regardless(&self, batch: AppendBatch) -> oneshot::Receiver<Appended> {
+    /// [`LogWriterHandle::append`] with `wait`, for one of the broker's own appends.
+    pub(crate) fn append_at(&self, point: Point, batch: AppendBatch) -> oneshot::Receiver<Appended> {
+        self.append_own(point, batch, true)
+    }
+
+    /// The same for records that are stored however many slaves are in sync.
+    pub(crate) fn append_regardless(&self, point: Point, batch: AppendBatch) -> oneshot::Receiver<Appended> {
+        self.append_own(point, batch, false)
+    }
+
+    fn append_own(&self, point: Point, batch: AppendBatch, needs_slaves: bool) -> oneshot::Receiver<Appended> {
         let (reply, appended) = oneshot::channel();
-        self.gather(Gathered {
-            batch,
-            results: Vec::new(),
-            wait: true,
-            needs_slaves: false,
-            reply: Reply::Once(reply),
-        });
+        let batch = Gathered { batch, results: Vec::new(), wait: true, needs_slaves, reply: Reply::Once(reply) };
+        if self.faults.refuses(point) {
+            batch.refuse(&StoreError::Refused { refusal: Refusal::NoSegment, reason: "an injected refusal".into() });
+        } else {
+            self.gather(batch);
+        }
         appended
     }
 

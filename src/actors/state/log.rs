@@ -10,7 +10,7 @@ use crate::actors::log_writer::{Durability, LogWriterHandle};
 use crate::broker::flow::SessionFlow;
 use crate::broker::BrokerError;
 use crate::config::broker::BrokerConfig;
-use crate::env::{Canary, Env};
+use crate::env::{Canary, Env, Point};
 use crate::proto::PhysicalOffset;
 use crate::store::deduplication::{self, Windows};
 use crate::store::{AppendBatch, ConsumeQueue, Deduplication, Refusal, Store, StoreError, Stored};
@@ -52,11 +52,11 @@ impl Log {
     /// # Errors
     /// [`BrokerError::Overload`] if too many bytes are in flight. Any other one says nothing about the record: it may or
     /// may not be stored.
-    pub(crate) async fn append_one(&self, batch: AppendBatch) -> Result<Stored, BrokerError> {
+    pub(crate) async fn append_one(&self, point: Point, batch: AppendBatch) -> Result<Stored, BrokerError> {
         let _permit = SessionFlow::new(usize::MAX, self.node.flow.clone()).acquire(batch.bytes.len())?;
         let failed =
             |what: &str| BrokerError::StoreFailed { what: format!("{what}: the message may or may not be stored") };
-        let appended = self.writer.append(batch, true).await.map_err(|_| failed("the log writer has stopped"))?;
+        let appended = self.writer.append_at(point, batch).await.map_err(|_| failed("the log writer has stopped"))?;
         let stored = appended.results.into_iter().next().ok_or_else(|| failed("the log writer gave no result"))?;
         let stored = stored.map_err(|error| store_failure(&error))?;
         match appended.durability {

@@ -8,8 +8,6 @@ pub mod remaining;
 pub mod replace;
 mod rules;
 mod side;
-#[cfg(feature = "sim")]
-pub mod simulated;
 mod steps;
 
 pub(super) use self::rules::named;

@@ -86,6 +86,9 @@ impl Step<'_> {
                 return Ok(awaited);
             }
         }
+        if self.cluster.env.canary(Canary::MoveOpensAtOnce) {
+            return Ok(None);
+        }
         Ok(self.await_calm(0, "clients to learn of the empty queues"))
     }
 

@@ -135,6 +135,8 @@ pub fn check(
         });
     }
     if let Some((kind, expression, _)) = request.own_expression() {
+        // Apache checks this only for pulls that go by their heartbeat, so other clients read on there.
+        check_topic_allowed(group, request.topic)?;
         check_language(rules, &kind)?;
         return expressions.filter(kind, expression);
     }

@@ -5,7 +5,9 @@ use crate::broker::clients::{Clients, Connection, Registration};
 use crate::broker::groups::{GroupRules, GroupTable};
 use crate::broker::{Effect, QueueKey, Report};
 use crate::env::Millis;
-use crate::proto::body::{ConsumerData, MessageModel, SubscriptionGroupConfig, SubscriptionGroupWrapper, TopicConfig};
+use crate::proto::body::{
+    permission, ConsumerData, MessageModel, SubscriptionGroupConfig, SubscriptionGroupWrapper, TopicConfig,
+};
 use crate::proto::filter::SubscriptionData;
 use crate::proto::message::hash::tags_code;
 use crate::proto::remoting::Language;
@@ -305,4 +307,19 @@ fn before_its_heartbeat_a_client_gets_all_tags_of_a_topic_that_its_group_may_rea
     };
     let groups = GroupTable::new(GroupRules { auto_create: true, groups_max: 100 }, saved, Millis(0), &mut Vec::new());
     assert_eq!(refusal(filter_before_heartbeat(&of_kind(None), groups.get("g").unwrap())).0, 16);
+}
+
+#[test]
+fn a_ban_holds_for_a_pull_with_its_own_filter() {
+    let nobody = Clients::new(10, 1000).consumers;
+    let limits = GroupRules { auto_create: true, groups_max: 100 };
+    let stored = SubscriptionGroupWrapper {
+        subscription_group_table: [("g".to_owned(), SubscriptionGroupConfig::new("g"))].into(),
+        forbidden_table: [("g".to_owned(), [("t".to_owned(), permission::READ)].into())].into(),
+        ..SubscriptionGroupWrapper::default()
+    };
+    let groups = GroupTable::new(limits, stored, Millis(0), &mut Vec::new());
+    let request = PullRequest { subscription: Some("*"), ..request(flag::SUBSCRIPTION) };
+    let banned = groups.get("g").map(|group| &**group);
+    assert_eq!(refusal(checked(&rules(), &request, banned, Some(&topic(6)), &nobody)), (16, Some(5)));
 }

@@ -8,7 +8,7 @@ use super::standing::{Phase, Standing};
 use super::{Member, State};
 use crate::broker::role::MASTER_ID;
 use crate::config::broker::{BrokerSettings, FlushDiskType};
-use crate::env::Millis;
+use crate::env::{Canaries, Canary, Millis};
 use crate::ha::in_sync::LagTimer;
 use crate::ha::succession::Succession;
 use crate::proto::controller::{self, Application, Heartbeat, Report};
@@ -29,6 +29,7 @@ pub(crate) struct Start<'a> {
     pub manual_slaves: BTreeSet<u64>,
     pub log_min: u64,
     pub log_end: u64,
+    pub canaries: Canaries,
 }
 
 impl Start<'_> {
@@ -44,7 +45,8 @@ impl Start<'_> {
     pub(super) fn application(&self) -> Application {
         let BrokerSettings { config, extra, .. } = self.settings;
         let record = &self.record;
-        let clean = record.clean.filter(|clean| self.log_end >= clean.end && self.lost_before() == 0);
+        let is_whole = |end| self.log_end >= end || self.canaries.has(Canary::ShortenedLogTrusted);
+        let clean = record.clean.filter(|clean| is_whole(clean.end) && self.lost_before() == 0);
         let mut application = Application {
             cluster: config.broker_cluster_name.clone(),
             member: controller::Member {

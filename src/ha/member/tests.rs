@@ -68,6 +68,7 @@ impl Driver {
             manual_slaves: [].into(),
             log_min,
             log_end: 500,
+            canaries: Default::default(),
         };
         Driver { member: Member::new(start, Millis(0)), now: Millis(5_000), can_save: true }
     }

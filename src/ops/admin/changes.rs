@@ -13,7 +13,7 @@ use crate::broker::groups::GroupView;
 use crate::broker::role::MASTER_ID;
 use crate::broker::{BrokerError, Effect};
 use crate::config::broker::Update;
-use crate::env::{spawn, Canary};
+use crate::env::{pause_point, spawn, Canary, Env};
 use crate::ops::only_on_master;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 use crate::proto::message::names;
@@ -54,14 +54,14 @@ pub(crate) async fn delete_topic(node: &Node, tables: &Arc<Tables>, topic: &str)
     tables.topics().delete(topic, node.wall(), &mut effects)?;
     tables.modes().retain(|of, _| of != topic, &mut effects);
     if node.member().is_some() {
-        return delete_when_confirmed(Arc::clone(tables), effects).await;
+        return delete_when_confirmed(node.env.clone(), Arc::clone(tables), effects).await;
     }
     save(node, tables, effects, Effect::PersistTopics).await
 }
 
 /// With failover the queues go only once the whole in-sync set has saved that the topic is gone. Otherwise the next master
 /// could still have the topic, while this broker lacks its messages. A task does it, so that a cancelled request frees the name.
-async fn delete_when_confirmed(tables: Arc<Tables>, mut effects: Vec<Effect>) -> Result<(), BrokerError> {
+async fn delete_when_confirmed(env: Env, tables: Arc<Tables>, mut effects: Vec<Effect>) -> Result<(), BrokerError> {
     let destroys =
         |effect: &mut Effect| matches!(effect, Effect::DropQueues { .. } | Effect::ForgetTopicOffsets { .. });
     let later: Vec<Effect> = effects.extract_if(.., destroys).collect();
@@ -70,6 +70,7 @@ async fn delete_when_confirmed(tables: Arc<Tables>, mut effects: Vec<Effect>) ->
     spawn(async move {
         let mut result = tables.apply(effects).await;
         if result.is_ok() {
+            pause_point!(env, TopicDeletion);
             result = tables.apply(later).await;
         } else {
             for effect in later {

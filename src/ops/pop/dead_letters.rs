@@ -15,7 +15,7 @@ use crate::broker::groups::GroupView;
 use crate::broker::pop::{Burial, Handle, Validity};
 use crate::broker::send_back::dead_letter;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
-use crate::env::{spawn, Canary};
+use crate::env::{pause_point, spawn, Canary};
 use crate::ops::send::tags_code;
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{encode_record, ids, parse, BodyCrc, NewRecord, Parsed};
@@ -163,6 +163,7 @@ impl Mover {
         tables.topics().ensure_saved(&mut effects);
         tables.apply(effects).await?;
         made?;
+        pause_point!(node.env, DeadLetter);
         let queue = log.store.queue_or_create(&plan.topic, 0).map_err(|error| store_failure(&error))?;
         let copy = NewRecord {
             queue_id: 0,

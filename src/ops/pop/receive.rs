@@ -14,7 +14,7 @@ use crate::broker::admin::statistics::Volume;
 use crate::broker::flow::SessionFlow;
 use crate::broker::pop::{Hide, Offer, Terms, BATCH_MAX, INVISIBLE_MS_MAX};
 use crate::broker::{BrokerError, Effect, Report};
-use crate::env::{debug_invariant, Canary, Millis};
+use crate::env::{debug_invariant, pause_point, Canary, Millis};
 use crate::proto::filter::ExpressionType;
 
 /// The longest that a receive waits, whatever it asks for.
@@ -229,10 +229,12 @@ pub(crate) async fn receive(
         let mut candidates = receive.candidates(&sources, &terms).await?;
         if candidates.has_messages() {
             candidates.isolate_suspect(&*node.env.rng);
+            pause_point!(node.env, ReceiveChosen);
             let found = candidates
                 .reading(&receive.subscription, receive.messages_max, terms.is_ordered)
                 .run(node, log, lane)
                 .await?;
+            pause_point!(node.env, ReceiveRead);
             let has_read = !found.is_empty();
             if let Some(delivery) = receive.lease(&sources, &terms, &candidates, found)? {
                 drop(turn);

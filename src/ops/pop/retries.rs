@@ -14,7 +14,7 @@ use crate::actors::state::{lock, store_failure, Lane, Log, Node, Tables};
 use crate::broker::pop::BATCH_MAX;
 use crate::broker::send_back::fitted;
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::env::{spawn, Canary};
+use crate::env::{pause_point, spawn, Canary, Point};
 use crate::ops::offsets::owed;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::receipt::Origin;
@@ -137,7 +137,8 @@ impl Mover {
         tables.topics().ensure_saved(&mut effects);
         tables.apply(std::mem::take(&mut effects)).await?;
         let (offsets, copies): (Vec<_>, Vec<_>) = copies?.into_iter().unzip();
-        let stored = join_all(copies.into_iter().map(|copy| log.append_one(copy))).await;
+        pause_point!(self.node.env, RetryMove);
+        let stored = join_all(copies.into_iter().map(|copy| log.append_one(Point::RetryMove, copy))).await;
         let failure = offsets.into_iter().zip(stored).find_map(|(offset, stored)| Some((offset, stored.err()?)));
         let next = failure.as_ref().map_or(end, |(offset, _)| *offset);
         if !queue.is_deleted() {

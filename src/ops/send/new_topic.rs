@@ -12,6 +12,7 @@ use crate::broker::flow::SessionFlow;
 use crate::broker::send::{RetryFacts, SendRequest};
 use crate::broker::topics::FirstSend;
 use crate::broker::{BrokerError, Effect};
+use crate::env::Point;
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{names, properties};
 use crate::store::AppendBatch;
@@ -46,7 +47,7 @@ pub(super) fn send_to_new_topic<R: ReplyToken>(
     // Also for a send that is refused: the next one finds what this one has created.
     let saved = writer.tables.apply(effects);
     let at = writer.node.env.clock.monotonic();
-    let appended = added.map(|()| writer.log.writer.append(std::mem::take(&mut batch.records), true));
+    let appended = added.map(|()| writer.log.writer.append_at(Point::FirstSend, std::mem::take(&mut batch.records)));
     let submitted = Submitted { batch, settings: Arc::clone(settings), at };
     Ok(Box::pin(async move {
         let saved = saved.await;

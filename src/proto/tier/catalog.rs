@@ -129,6 +129,27 @@ pub(crate) struct Dropped {
     pub backups: Vec<Name>,
 }
 
+impl std::fmt::Display for Change {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Change::State(_) => write!(f, "its State is written"),
+            Change::Add(Added { range, .. }) => write!(f, "the log from {} to {} is added", range.from, range.to),
+            Change::Drop(Dropped { raised, deleted, packs, backups, .. }) => {
+                write!(f, "{} packs and {} backups are dropped", packs.len(), backups.len())?;
+                for ((topic, id), kept) in raised {
+                    write!(f, "; {topic}/{id} expires below offset {}", kept.lowest)?;
+                }
+                deleted.iter().try_for_each(|(topic, id)| write!(f, "; {topic}/{id} is deleted"))
+            }
+            Change::Tail(_) => write!(f, "a tail of the log is added"),
+            Change::Backup(_) => write!(f, "a backup is added"),
+            Change::Deleted(names) => write!(f, "{} objects have been deleted", names.len()),
+            Change::Restored { .. } => write!(f, "the store has been restored"),
+            Change::Forget => write!(f, "the bucket is given up"),
+        }
+    }
+}
+
 impl LogRange {
     pub(crate) fn index(&self) -> Object {
         Object { name: Name::Index { from: self.from, run: self.run }, len: self.index_len.into() }

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 
 use super::journal::{self, Part};
 use super::Flaw;
-use crate::env::{debug_invariant, Millis};
+use crate::env::{debug_invariant, Canary, Millis};
 use crate::proto::message::{parse, system, BodyCrc, Parsed};
 use crate::proto::tier::{Catalog, Change};
 use crate::proto::{PhysicalOffset, QueueOffset};
@@ -79,7 +79,8 @@ impl Follower {
     /// Tells readers and retention. A master that `creates` a catalog keeps its whole log for it.
     pub(crate) fn publish(&mut self, store: &Store, is_master: bool, creates: bool) {
         let safe = store.confirmed().min(store.flushed()).0;
-        while let Some(&(_, hold)) = self.holds.front().filter(|(at, _)| *at <= safe) {
+        let is_early = store.env.canary(Canary::CatalogReleasesEarly);
+        while let Some(&(_, hold)) = self.holds.front().filter(|(at, _)| *at <= safe || is_early) {
             debug_invariant!(hold <= safe, "INV-TIER-1: the catalog releases log that is not confirmed and fsynced");
             self.hold = hold;
             self.holds.pop_front();

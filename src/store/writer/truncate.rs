@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use super::pages::Pages;
 use super::{LogWriter, Unconfirmed};
-use crate::env::{Canary, Millis};
+use crate::env::{pause_point, Canary, Millis};
 use crate::proto::message::record::BodyCrc;
 use crate::proto::PhysicalOffset;
 use crate::store::consume_queue::{ConsumeQueue, EntryBlock};
@@ -151,6 +151,7 @@ impl LogWriter {
             );
         }
         self.forget_lengths(end).await?;
+        pause_point!(self.store.env, Truncation);
         self.confirm_limit = Some(confirmed);
         self.cut_queues(end)?;
         self.cut_log(end).await.map_err(StoreError::io("truncate the commit log"))?;

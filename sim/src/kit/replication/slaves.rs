@@ -38,6 +38,8 @@ pub(crate) const PROMOTED: &str = "a slave was promoted";
 const NEVER_BACK: &str = "no offset goes back at a slave";
 /// Slaves get 60 s for that.
 const SAME: &str = "slaves have their master's tables";
+/// A slave has written down by then what its master has confirmed, and who else there is.
+pub(crate) const NOTED: Duration = Duration::from_secs(4);
 /// How long one request may take.
 const LIMIT: Duration = Duration::from_secs(2);
 /// A slave that hears its master has its tables within this time: it notices a dead connection, asks the NameServer, tries
@@ -170,7 +172,7 @@ pub(crate) async fn promote_despite(cluster: &mut Cluster, slave: Slave, despite
     Ok(())
 }
 
-fn has_been_promoted(cluster: &mut Cluster, slave: Slave) {
+pub(crate) fn has_been_promoted(cluster: &mut Cluster, slave: Slave) {
     cluster.world.note(slave.node, "promoted", &[], "");
     cluster.quorum().set_promoting(false);
     cluster.masters(slave.broker).promoted();
@@ -295,4 +297,26 @@ pub(crate) async fn started(cluster: &Cluster, node: NodeId) {
     while ask(cluster, node, Command::request(request::GET_BROKER_HA_STATUS)).await.is_none() {
         cluster.world.sleep(Duration::from_millis(100)).await;
     }
+}
+
+/// Waits until the master has all slaves in sync. One that asks to be started again is, as by its operator.
+pub(crate) async fn all_follow(cluster: &Cluster) -> Verdict {
+    let world = &cluster.world;
+    let deadline = world.now() + COPIED;
+    while world.now() < deadline {
+        let master = replication_at(cluster, cluster.brokers[0]).await;
+        if master.is_some_and(|master| master.in_sync_slave_nums as usize == cluster.slaves.len()) {
+            world.sleep(NOTED).await;
+            return Ok(());
+        }
+        for slave in &cluster.slaves {
+            let state = replication_at(cluster, slave.node).await.unwrap_or_default();
+            if state.ha_client_runtime_info.refusal.is_some_and(|why| why.contains("restart this slave")) {
+                world.kill(slave.node);
+                world.boot(slave.node);
+            }
+        }
+        world.sleep(Duration::from_millis(500)).await;
+    }
+    Err(Violation::new("slaves get their master's log", "not all of them follow"))
 }

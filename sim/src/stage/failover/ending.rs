@@ -13,6 +13,7 @@ use crate::cluster::TOPIC;
 use crate::history::{Event, Timed};
 use crate::inspect::same_log;
 use crate::judge::judge_promised;
+use crate::manual::RECOVERY;
 use crate::plan::{broker_name, Expect, Send};
 use crate::replicas::files;
 use crate::replicas::log_index::segments;
@@ -22,8 +23,6 @@ use crate::workload::Workload;
 use crate::world::NodeId;
 use crate::{faults, sometimes, triggers};
 
-/// INV-FO-10: sends succeed, and elections stop, this long after the last fault.
-pub(crate) const RECOVERY: Duration = Duration::from_secs(15);
 /// A group that is whole is watched this long for another election. It is longer than a time-out.
 const QUIET: Duration = Duration::from_millis(2_500);
 /// An operator looks for this long at a group that awaits a lost member, and then forces an election.

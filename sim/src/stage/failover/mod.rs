@@ -13,7 +13,6 @@ use metaq::actors::failover::{FailoverStatus, Phase};
 use metaq::proto::controller::Group;
 
 use self::checkers::{Watch, LIVELY};
-pub(crate) use self::ending::RECOVERY;
 use self::machines::Machines;
 use super::Stage;
 use crate::checkers::Violation;

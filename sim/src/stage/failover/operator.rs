@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use metaq::env::Disk;
 use metaq::proto::controller::Order;
-use metaq::proto::message::record::BODY_CRC_AT;
 use metaq::proto::remoting::{own_request, response, Command};
 use metaq::store::epoch::Lineage;
 
@@ -17,9 +16,9 @@ use super::{LOOK_EVERY, WHOLE_WITHIN};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::STOP_LIMIT;
-use crate::faults::{role, GroupFault, Operator};
+use crate::faults::{role, DiskFate, GroupFault, Operator};
 use crate::plan::broker_name;
-use crate::replicas::{disk_of, log_length, LOG};
+use crate::replicas::{disk_of, log_length};
 use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Stage;
@@ -65,12 +64,28 @@ impl Operator for Stage {
             GroupFault::ControllersWiped { down_us } => {
                 self.proceed(async move { stage.wipe_controllers(us(down_us)).await })
             }
-            GroupFault::DiskEmptied { ref machine, down_us }
-            | GroupFault::FirstRecordRots { ref machine, down_us }
-            | GroupFault::OldestSegmentLost { ref machine, down_us } => {
-                self.world.find(machine).is_some_and(|node| self.damage(node, fault, us(down_us)))
+            GroupFault::DiskEmptied { ref machine, down_us } => self.damage(machine, DiskFate::Emptied, us(down_us)),
+            GroupFault::FirstRecordRots { ref machine, down_us } => {
+                self.damage(machine, DiskFate::FirstRecordRots, us(down_us))
+            }
+            GroupFault::OldestSegmentLost { ref machine, down_us } => {
+                self.damage(machine, DiskFate::OldestSegmentLost, us(down_us))
             }
         }
+    }
+
+    /// One machine of a run may, and without failover no master.
+    fn may_damage(&self, node: NodeId, fate: DiskFate) -> bool {
+        let Some(broker) = self.broker_of(node) else { return false };
+        let is_possible = match fate {
+            _ if self.plan.failover.is_none() && node == self.present_master(broker) => false,
+            DiskFate::FirstRecordRots => self.watch().has_confirmed(),
+            DiskFate::OldestSegmentLost => {
+                log_length(&self.world, node) > self.clients.config.mapped_file_size_commit_log
+            }
+            _ => true,
+        };
+        is_possible && *self.watch().damaged.get_or_insert(node) == node
     }
 }
 
@@ -179,29 +194,13 @@ impl Stage {
         true
     }
 
-    fn damage(&self, node: NodeId, fault: &GroupFault, down: Duration) -> bool {
+    fn damage(&self, machine: &str, fate: DiskFate, down: Duration) -> bool {
         let world = &self.world;
-        let disk = self.world.disk(node);
-        let oldest = disk.peek_names(Path::new(LOG)).first().map(|name| Path::new(LOG).join(name));
-        let is_possible = match fault {
-            GroupFault::FirstRecordRots { .. } => self.watch().has_confirmed(),
-            GroupFault::OldestSegmentLost { .. } => {
-                log_length(world, node) > self.clients.config.mapped_file_size_commit_log
-            }
-            _ => true,
-        };
-        if !is_possible || *self.watch().damaged.get_or_insert(node) != node {
-            return false;
-        }
+        let Some(node) = world.find(machine).filter(|node| self.may_damage(*node, fate)) else { return false };
         if world.is_alive(node) {
             world.kill(node);
         }
-        match (fault, oldest) {
-            (GroupFault::FirstRecordRots { .. }, Some(path)) => drop(disk.flip_bit(&path, BODY_CRC_AT as u64, 0)),
-            (GroupFault::OldestSegmentLost { .. }, Some(path)) => drop(disk.lose_file(&path)),
-            _ => disk.wipe(),
-        }
-        sometimes!("a member lost synced data");
+        fate.damage(world, node);
         world.later(down, move |world| world.boot(node));
         true
     }

@@ -11,20 +11,17 @@ use super::book::{Fate, Lag, Life, Place};
 use super::content::{is_hopeless, Content};
 use super::{App, QUEUES, QUEUES_MAX};
 use crate::checkers::{one_lock_holder, Violation};
-use crate::client::sdk::KEEP_ALIVE;
-use crate::client::stubborn::POLL_EVERY;
 use crate::cluster::AUDITORS;
 use crate::history::Message;
 use crate::kit::requests::{self, Pull};
+use crate::manual::{GRPC_GOES_ON, REMOTING_GOES_ON, REMOTING_GOES_ON_AFTER_WRONG_NAMES};
 use crate::plan::Plan;
 use crate::scenarios::Verdict;
-use crate::stage::failover::RECOVERY;
 use crate::stage::lasting::Phase;
 use crate::workload::pop::checkers;
 use crate::workload::{Consumes, Via};
 
-/// Clients get 25 s. Remoting clients get two route polls more, or three after wrong names. gRPC clients get their
-/// keep-alive more.
+/// The bounds are those of [`crate::manual`].
 pub(crate) const SENDS: &str = "sends go on in the documented time";
 /// Deliveries get 10 s more than sends, and ordered ones one lease more.
 pub(crate) const DELIVERIES: &str = "deliveries go on in the documented time";
@@ -32,16 +29,18 @@ pub(crate) const DELIVERIES: &str = "deliveries go on in the documented time";
 pub(crate) const FINISHED: &str = "every owed message ends as consumed or as a dead letter";
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// For a call's time-out, and for a timed message or a back-check.
+/// For a timed message or a back-check.
 const MARGIN: Duration = Duration::from_secs(10);
 /// The longest that a lost lease or lock hides a message.
 const LEASE: Duration = Duration::from_secs(60);
 
-/// How long after a fault a client may need to reach the master again (docs/failover.md, "What clients see").
-fn finds_master_within(via: Via, plan: &Plan) -> Duration {
-    // A connection from the time of wrong names can lead to the silent NameServer a second time.
-    let polls = 2 + u32::from(plan.faults.iter().any(|timed| timed.fault.kind().name == "stale_names"));
-    RECOVERY + if via == Via::Remoting { polls * POLL_EVERY } else { KEEP_ALIVE }
+/// How long after a fault a client may need to get a request through to the master.
+fn goes_on_within(via: Via, plan: &Plan) -> Duration {
+    match via {
+        Via::Grpc | Via::Proxy => GRPC_GOES_ON,
+        Via::Remoting if plan.has_fault("stale_names") => REMOTING_GOES_ON_AFTER_WRONG_NAMES,
+        Via::Remoting => REMOTING_GOES_ON,
+    }
 }
 
 pub(super) async fn judge(app: &App) -> Verdict {
@@ -52,9 +51,9 @@ pub(super) async fn judge(app: &App) -> Verdict {
         let progress = stage.progress();
         (progress.struck_at, progress.settled_at)
     };
-    let sends_limit = finds_master_within(flow.sends_via, &stage.plan) + MARGIN;
+    let sends_limit = goes_on_within(flow.sends_via, &stage.plan);
     let waits = if matches!(flow.consumes, Consumes::Orderly | Consumes::Fifo) { LEASE } else { Duration::ZERO };
-    let deliveries_limit = sends_limit.max(finds_master_within(flow.consumes_via, &stage.plan)) + MARGIN + waits;
+    let deliveries_limit = (sends_limit + MARGIN).max(goes_on_within(flow.consumes_via, &stage.plan)) + waits;
     let is_late = |life: &Life| life.sent_at >= settled_at && life.delivered_at.is_some();
 
     while !stage.may_have_lost() {

@@ -16,9 +16,9 @@ use crate::checkers::Violation;
 use crate::client::sdk::Sdk;
 use crate::faults::{Fault, SiteFault};
 use crate::kit::{calls, requests};
+use crate::manual::RECOVERY;
 use crate::scenarios::Verdict;
 use crate::sometimes;
-use crate::stage::failover::RECOVERY;
 use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 

@@ -1,12 +1,17 @@
 //! What a send, a decision and a recall get.
 
+use std::time::Duration;
+
 use metaq::proto::grpc::kinds::{message_type, permission};
 use metaq::proto::grpc::{code, Bytes, Message, Resource, Time};
 
 use super::Client;
+use crate::checkers::Violation;
+use crate::client::Routes;
 use crate::kit::{calls, requests};
+use crate::plan::broker_name;
 use crate::scenarios::Verdict;
-use crate::workload::changes::is_routed;
+use crate::stage::{Bounds, Stage};
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -77,4 +82,28 @@ pub(super) async fn decisions(c: &mut Client<'_>) -> Verdict {
     c.gets("after the delivery time", c.receive(10_000), [(number, 1)]).await?;
     let is_ok = c.sdk.is_ok(&calls::recall(topic, &kept.recall_handle)).await;
     c.expect("a recall after the delivery succeeds", is_ok, false)
+}
+
+async fn is_routed(stage: &Stage, topic: &str, queues: u32) -> Verdict {
+    let world = &stage.world;
+    let deadline = stage.world.now() + Bounds::of(&stage.plan).registered;
+    for (address, _) in
+        stage.nameservers().into_iter().zip(&stage.controllers).filter(|(_, node)| stage.is_spared(**node))
+    {
+        let mut routes = Routes::new(world.env(stage.clients.admin), std::slice::from_ref(&address));
+        loop {
+            let all = routes.route(topic).await.map(|route| route.queue_datas).unwrap_or_default();
+            match all.iter().find(|it| it.broker_name == broker_name(0)).map(|it| it.write_queue_nums as u32) {
+                told if told == Some(queues) => break,
+                told if world.now() > deadline => {
+                    return Err(Violation::new(
+                        "routes match the brokers' topics",
+                        format!("{topic} has {queues} queues, and {address} tells {told:?}"),
+                    ));
+                }
+                _ => world.sleep(Duration::from_secs(1)).await,
+            }
+        }
+    }
+    Ok(())
 }

@@ -50,11 +50,12 @@ impl Book {
     /// whether the message is lost.
     pub(super) fn on_pull(&mut self, queue: Queue, mut passed: Range<u64>, records: Records) -> Verdict {
         if let Some(offset) = passed.find(|offset| !records.contains_key(offset)) {
-            self.skipped.get_or_insert(format!("a reader was moved past offset {offset} of {queue:?}"));
+            let finding = format!("a reader was moved past {}", self.words(queue, offset));
+            self.skipped.get_or_insert(finding);
         }
         for (offset, bytes) in records {
             if *self.read.entry((queue, offset)).or_insert_with(|| bytes.clone()) != bytes {
-                return Err(Violation::new(SAME, format!("offset {offset} of {queue:?} has changed")));
+                return Err(Violation::new(SAME, format!("{} has changed", self.words(queue, offset))));
             }
         }
         Ok(())
@@ -66,6 +67,12 @@ impl Book {
             return Err(Violation::new(KEPT, format!("#{message} has outlived the deletion of its topic")));
         }
         self.on_pull(queue, 0..0, records)
+    }
+
+    /// An offset with its message, for `sim replay --message`.
+    pub(super) fn words(&self, queue: Queue, offset: u64) -> String {
+        let message = self.sent.get(&(queue, offset)).map_or(String::new(), |sent| format!("#{} at ", sent.message));
+        format!("{message}offset {offset} of {queue:?}")
     }
 
     pub(super) fn nothing_was_skipped(&self) -> Verdict {

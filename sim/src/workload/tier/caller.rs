@@ -5,7 +5,7 @@ use std::time::Duration;
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::{response, Command};
 
-use super::book::{Queue, Records};
+use super::book::{Book, Queue, Records};
 use crate::client::Remote;
 use crate::kit::requests::Pull;
 use crate::stage::Stage;
@@ -51,7 +51,7 @@ impl Caller {
     }
 
     /// All that a queue has, from offset 0 on.
-    pub(super) async fn read_all(&mut self, (topic, id): Queue) -> Result<Records, String> {
+    pub(super) async fn read_all(&mut self, book: &Book, (topic, id): Queue) -> Result<Records, String> {
         let mut all = Records::new();
         let mut from = 0;
         let deadline = self.stage.world.now() + PATIENCE;
@@ -65,7 +65,7 @@ impl Caller {
                 }
                 _ if self.stage.world.now() > deadline => {
                     let said = answer.map(|answer| (answer.code, answer.remark));
-                    return Err(format!("offset {from} of {topic}/{id} cannot be read: {said:?}"));
+                    return Err(format!("{} cannot be read: {said:?}", book.words((topic, id), from)));
                 }
                 _ => self.stage.world.sleep(PAUSE).await,
             }

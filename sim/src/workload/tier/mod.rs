@@ -3,7 +3,7 @@
 
 mod book;
 mod caller;
-mod restores;
+pub(crate) mod restores;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -89,7 +89,7 @@ pub(super) async fn run(stage: &Stage, tiering: Tiering) -> Verdict {
     let mut book = book.into_inner();
     let mut caller = Caller::of_master(stage);
     for queue in YEARLY.into_iter().chain(book.knows_renewed.then_some(RENEWED)) {
-        let records = caller.read_all(queue).await.map_err(|finding| Violation::new(KEPT, finding))?;
+        let records = caller.read_all(&book, queue).await.map_err(|finding| Violation::new(KEPT, finding))?;
         book.on_last_reading(queue, records)?;
     }
     book.nothing_was_skipped()?;

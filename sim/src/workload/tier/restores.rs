@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures::channel::oneshot;
+use madsim::task::JoinHandle;
 use metaq::actors::broker::BrokerHandle;
 use metaq::config::broker::{BrokerRole, BrokerSettings};
 use metaq::env::Env;
@@ -97,46 +98,77 @@ fn settings(stage: &Stage) -> BrokerSettings {
 }
 
 /// The store has to have what was acknowledged below the log position `end`.
-async fn restore(
-    stage: &Stage,
-    node: NodeId,
-    (content, backup): (&Content, &FoundBackup),
-    book: &Book,
-    end: u64,
-) -> Verdict {
-    let world = &stage.world;
-    let env = env_with(stage, node, content);
-    let mut settings = settings(stage);
-    world.disk(node).make_steady();
-    world.shift_clock(node, world.oscillator(stage.clients.admin).now().0 - world.oscillator(node).now().0);
-    let backups = Backups::find(&env, &settings).await.map_err(failed(COMPLETE))?;
-    backups.restore(backup, false, &mut |_| {}).await.map_err(failed(COMPLETE))?;
-    // Before the start, which would correct an offset beyond its queue's end.
-    let offsets = world.disk(node).peek_cached(&Path::new(STORE).join("config/consumerOffset.json"), 0, usize::MAX);
-    let committed = committed(&offsets.unwrap_or_default());
-
-    security::apply(world, node, &mut settings).map_err(failed(RESTORED))?;
-    let (started, serves) = oneshot::channel();
-    let (stop, asked_to_stop) = oneshot::channel::<()>();
-    let address = SocketAddr::new(world.ip(node).into(), BROKER_PORT);
-    let process = world.spawn(node, async move {
-        let running = BrokerHandle::start_with(&env, settings, address).await?;
-        let _ = (started.send(()), asked_to_stop.await);
-        running.stop(STOP_LIMIT).await
-    });
-    if serves.await.is_ok() {
-        let mut caller = Caller::of(stage, node);
-        for queue in YEARLY {
-            let records = caller.read_all(queue).await.map_err(|finding| Violation::new(COMPLETE, finding))?;
-            book.has_all(queue, &records, end).map_err(|finding| Violation::new(RESTORED, finding))?;
-            book.on_copy(queue, &records)?;
-            if queue == YEARLY[0] && committed > records.len() as u64 {
-                return Err(Violation::new(RESTORED, format!("the group is at {committed} of {}", records.len())));
-            }
+async fn restore(stage: &Stage, node: NodeId, backup: (&Content, &FoundBackup), book: &Book, end: u64) -> Verdict {
+    let restored = Restored::start(stage, node, backup).await?;
+    let mut caller = Caller::of(stage, node);
+    for queue in YEARLY {
+        let records = caller.read_all(book, queue).await.map_err(|finding| Violation::new(COMPLETE, finding))?;
+        book.has_all(queue, &records, end).map_err(|finding| Violation::new(RESTORED, finding))?;
+        book.on_copy(queue, &records)?;
+        let committed = restored.committed;
+        if queue == YEARLY[0] && committed > records.len() as u64 {
+            return Err(Violation::new(RESTORED, format!("the group is at {committed} of {}", records.len())));
         }
     }
-    drop(stop);
-    process.await.expect("no fault reaches this machine").map_err(failed(RESTORED))
+    restored.stop().await
+}
+
+/// Restores the first broker's newest backup on a new machine.
+pub(crate) async fn start_newest(stage: &Stage) -> Result<Restored, Violation> {
+    let content = stage.world.bucket().seen().content;
+    let env = env_with(stage, stage.clients.admin, &content);
+    let settings = settings(stage);
+    let backups = Backups::find(&env, &settings).await.map_err(failed(COMPLETE))?;
+    let newest = backups.choose(None, None).map_err(failed(COMPLETE))?;
+    Restored::start(stage, stage.world.add_node("restored"), (&content, newest)).await
+}
+
+/// A broker that runs on a restored store.
+pub(crate) struct Restored {
+    pub node: NodeId,
+    /// The offset of [`GROUP`] in the backup.
+    committed: u64,
+    stop: oneshot::Sender<()>,
+    process: JoinHandle<anyhow::Result<()>>,
+}
+
+impl Restored {
+    async fn start(
+        stage: &Stage,
+        node: NodeId,
+        (content, backup): (&Content, &FoundBackup),
+    ) -> Result<Restored, Violation> {
+        let world = &stage.world;
+        let env = env_with(stage, node, content);
+        let mut settings = settings(stage);
+        world.disk(node).make_steady();
+        world.shift_clock(node, world.oscillator(stage.clients.admin).now().0 - world.oscillator(node).now().0);
+        let backups = Backups::find(&env, &settings).await.map_err(failed(COMPLETE))?;
+        backups.restore(backup, false, &mut |_| {}).await.map_err(failed(COMPLETE))?;
+        // Before the start, which would correct an offset beyond its queue's end.
+        let offsets = world.disk(node).peek_cached(&Path::new(STORE).join("config/consumerOffset.json"), 0, usize::MAX);
+        let committed = committed(&offsets.unwrap_or_default());
+
+        security::apply(world, node, &mut settings).map_err(failed(RESTORED))?;
+        let (started, serves) = oneshot::channel();
+        let (stop, asked_to_stop) = oneshot::channel::<()>();
+        let address = SocketAddr::new(world.ip(node).into(), BROKER_PORT);
+        let process = world.spawn(node, async move {
+            let running = BrokerHandle::start_with(&env, settings, address).await?;
+            let _ = (started.send(()), asked_to_stop.await);
+            running.stop(STOP_LIMIT).await
+        });
+        let restored = Restored { node, committed, stop, process };
+        match serves.await {
+            Ok(()) => Ok(restored),
+            Err(_) => restored.stop().await.and(Err(Violation::new(RESTORED, "the restored broker does not start"))),
+        }
+    }
+
+    pub(crate) async fn stop(self) -> Verdict {
+        drop(self.stop);
+        self.process.await.expect("no fault reaches this machine").map_err(failed(RESTORED))
+    }
 }
 
 /// The group's one offset in `consumerOffset.json`.

@@ -210,6 +210,7 @@ impl Parts {
             manual_slaves: replication.group.get().slaves,
             log_min: log.store.min().0,
             log_end: log.store.end().0,
+            canaries: node.env.canaries(),
         };
         if start.lost_before() > 0 {
             tracing::warn!(

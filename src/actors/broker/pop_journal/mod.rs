@@ -15,7 +15,7 @@ use crate::actors::log_writer::{Appended, Durability};
 use crate::actors::state::{store_failure, DeadLetter, Gathered, JournalMessage, Log, Node, Replication, Tables};
 use crate::broker::pop::{bury_record, records, Number, Op, Turn};
 use crate::broker::{BrokerError, Effect, Report};
-use crate::env::{offload, Canary};
+use crate::env::{offload, pause_point, Canary, Point};
 use crate::proto::message::{encode_record, system, NewRecord};
 use crate::proto::PhysicalOffset;
 use crate::store::{AppendBatch, ConsumeQueue, GroupId, TagsCode, Trouble};
@@ -183,7 +183,9 @@ impl State {
         crate::sometimes!(!letters.is_empty(), "a dead letter of a POP message is written");
         let (appended, own) = match self.batch(&turn, &letters) {
             Ok((batch, own)) => {
-                (log.writer.append_regardless(batch).await.map_err(|_| failed("the log writer has stopped")), own)
+                pause_point!(node.env, PopJournal);
+                let appended = log.writer.append_regardless(Point::PopJournal, batch).await;
+                (appended.map_err(|_| failed("the log writer has stopped")), own)
             }
             Err(error) => (Err(error), 0),
         };

@@ -19,7 +19,7 @@ use crate::actors::offloaded::Offloaded;
 use crate::actors::state::tier::{Concern, TierMessage};
 use crate::actors::state::{Log, Node, Replication, Tables};
 use crate::broker::tier::{must_rewrite_state, LogFacts};
-use crate::env::{Canary, Millis};
+use crate::env::{pause_point, Canary, Millis, Point};
 use crate::proto::tier::{Catalog, Change};
 use crate::store::tier::{journal, Follower, TierError};
 
@@ -203,10 +203,12 @@ impl State {
     /// Appends a change and applies it. What it allows waits until it is confirmed and fsynced.
     async fn write(&mut self, id: u64, change: &Change) -> Result<(), TierError> {
         let TierParts { node, log, .. } = &self.parts;
+        tracing::debug!(target: "metaq::catalog", "the catalog changes: {change}");
         let mut written = Ok(());
         for batch in journal::batches(&log.store, node.advertised, id, change)? {
             let stopped = |_| TierError::Other("the log writer has stopped".to_owned());
-            let appended = log.writer.append_regardless(batch).await.map_err(stopped)?;
+            pause_point!(node.env, Catalog);
+            let appended = log.writer.append_regardless(Point::Catalog, batch).await.map_err(stopped)?;
             written = appended.results.into_iter().try_for_each(|stored| stored.map(drop));
             if written.is_err() {
                 break;

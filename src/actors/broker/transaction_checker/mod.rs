@@ -24,7 +24,7 @@ use crate::actors::state::{store_failure, Log, Node, Peers, QueueCache, Tables};
 use crate::broker::offsets::Who;
 use crate::broker::transaction::{op_body, Decision, HalfLedger, Place, Progress, OP_PROPERTIES, OP_TAG};
 use crate::broker::BrokerError;
-use crate::env::{debug_invariant, Canary, Millis};
+use crate::env::{debug_invariant, pause_point, Canary, Millis, Point};
 use crate::proto::message::{hash, system, NewRecord};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{AppendBatch, GroupId, StoreError, Stored, Trouble};
@@ -365,7 +365,8 @@ impl State {
 
     /// Stores a batch. The outcome of each item is asked of what comes back.
     async fn append(&mut self, batch: AppendBatch) -> Outcomes {
-        let appended = self.log.writer.append(batch, true).await.ok();
+        pause_point!(self.node.env, Transaction);
+        let appended = self.log.writer.append_at(Point::Transaction, batch).await.ok();
         let stored = appended.iter().flat_map(|appended| appended.results.iter().flatten());
         stored.for_each(|stored| self.progress.on_written(stored.end));
         Outcomes(appended)

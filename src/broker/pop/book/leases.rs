@@ -147,7 +147,8 @@ impl Book {
     fn lease_one(&mut self, pick: &Pick, terms: &Terms, token: Token, now: Millis) -> Option<Vec<u32>> {
         let number = pick.number;
         let is_ordered = terms.is_ordered;
-        let ledger = self.numbered(number).filter(|ledger| pick.holds(ledger, terms, now))?;
+        let is_unchecked = !is_ordered && self.canaries.has(Canary::PopPickNotRechecked);
+        let ledger = self.numbered(number).filter(|ledger| is_unchecked || pick.holds(ledger, terms, now))?;
         pick.check(ledger, terms, token, now);
         let offsets: Vec<u64> = pick.due.iter().chain(&pick.new).copied().collect();
         let attempts: Vec<u32> =

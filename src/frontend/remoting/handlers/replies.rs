@@ -9,7 +9,7 @@ use super::{Call, Refused};
 use crate::actors::state::{store_failure, Settings};
 use crate::broker::topics::FirstSend;
 use crate::broker::{BrokerError, Effect};
-use crate::env::{Canary, Millis};
+use crate::env::{Canary, Millis, Point};
 use crate::frontend::remoting::responses::send_refusal;
 use crate::frontend::remoting::send::message;
 use crate::ops::send::tags_code;
@@ -34,7 +34,9 @@ pub async fn reply(call: &Call) -> Result<Response, Refused> {
     backend.tables.apply(effects).await?;
     let (batch, queue_id) = encoded.map_err(|error| Refused(send_refusal(&settings.send, &error)))?;
 
-    let storing = OptionFuture::from(settings.config.store_reply_message_enable.then(|| backend.log.append_one(batch)));
+    let storing = OptionFuture::from(
+        settings.config.store_reply_message_enable.then(|| backend.log.append_one(Point::Reply, batch)),
+    );
     let (pushed, stored) = join(push(call, &header, &text), storing).await;
     let mut answer = match pushed {
         Ok(()) => Response::success(),

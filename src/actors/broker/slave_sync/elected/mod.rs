@@ -25,7 +25,7 @@ use crate::broker::log_progress::{HeldProgress, LogProgress};
 use crate::broker::metadata_sync::{rest_ms, PROGRESS_EVERY_MS};
 use crate::broker::table_copy::Question;
 use crate::broker::Effect;
-use crate::env::{spawn, Millis};
+use crate::env::{pause_point, spawn, Millis};
 use crate::net::watched::Changes;
 use crate::proto::body::DeletedTopics;
 use crate::proto::PhysicalOffset;
@@ -191,6 +191,7 @@ impl Mirror {
 
     async fn take_and_save(&self, session: &mut Session, fetched: Fetched) -> Result<()> {
         let MetadataSyncArguments { node, tables, .. } = &self.parts;
+        pause_point!(node.env, TableCopy);
         let stamp = fetched.news.stamp;
         let marks = fetched.news.marks;
         // After a failure from here on, everything is fetched and saved again.

@@ -1,0 +1,193 @@
+//! An outage has three parts, which are drawn apart: how the process ends, what happens to its disk, and when it returns.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use metaq::env::{Disk, OpenMode};
+use metaq::proto::message::record::{iterate, BodyCrc, BODY_CRC_AT};
+use serde::{Deserialize, Serialize};
+
+use super::{data, Draw, Fault, Harm, Kind};
+use crate::replicas::{disk_of, LOG};
+use crate::world::{NodeId, World};
+use crate::{marks, sometimes};
+
+/// A process that has not ended so long after SIGTERM is killed, as by a service manager.
+const STOP_GRACE: Duration = Duration::from_secs(3);
+
+/// The one kind of this family.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[non_exhaustive]
+pub enum OutageFault {
+    /// A process is away for a while.
+    Outage {
+        /// Whose.
+        machine: String,
+        /// How it ends.
+        end: End,
+        /// What happens to its disk then.
+        disk: DiskFate,
+        /// Until it is started again.
+        down_us: u64,
+    },
+}
+
+/// How a process ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum End {
+    /// SIGTERM.
+    CleanStop,
+    /// SIGKILL: its connections are closed, and the page cache stays.
+    Kill,
+    /// Peers hear nothing, and unsynced data is gone.
+    OsCrash,
+    /// The same, and writes are torn.
+    PowerCut,
+}
+
+/// What happens to a disk while its process is down.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum DiskFate {
+    /// Nothing more.
+    Kept,
+    /// The machine loses its power.
+    UnsyncedLost,
+    /// A file of a consume queue or of the index is gone.
+    DerivedLost,
+    /// The newer half of the records in the last segment is gone, as from a disk that lied about its fsyncs.
+    LogTailLost,
+    /// The oldest of several segments is gone.
+    OldestSegmentLost,
+    /// A bit of the log's first record flips.
+    FirstRecordRots,
+    /// The disk is replaced.
+    Emptied,
+}
+
+/// Its harm depends on its parts: see [`Fault::harm`].
+pub(super) const KINDS: &[Kind] = &[Kind { name: "outage", harm: Harm::Site, draw }];
+
+fn draw(d: &mut Draw<'_>) -> Fault {
+    use DiskFate::{DerivedLost, Emptied, FirstRecordRots, Kept, LogTailLost, OldestSegmentLost, UnsyncedLost};
+    let machine = d.server();
+    let end = End::draw(d);
+    let fates = [Kept, Kept, UnsyncedLost, DerivedLost, LogTailLost, OldestSegmentLost, FirstRecordRots, Emptied];
+    let disk = *d.random.pick(&fates);
+    Fault::Outage(OutageFault::Outage { machine, end, disk, down_us: d.us_up_to(5_000) })
+}
+
+impl End {
+    pub(crate) const ALL: [End; 4] = [End::CleanStop, End::Kill, End::OsCrash, End::PowerCut];
+
+    fn draw(d: &mut Draw<'_>) -> End {
+        *d.random.pick(&End::ALL)
+    }
+}
+
+impl OutageFault {
+    pub(super) fn lasts_us(&self) -> u64 {
+        let OutageFault::Outage { end, down_us, .. } = self;
+        down_us + if *end == End::CleanStop { STOP_GRACE.as_micros() as u64 } else { 0 }
+    }
+
+    pub(super) fn harm(&self) -> Harm {
+        let OutageFault::Outage { end, disk, .. } = self;
+        // Synced data is only taken where the cluster has another copy.
+        match matches!(end, End::OsCrash | End::PowerCut) || *disk == DiskFate::UnsyncedLost {
+            true => Harm::Unsynced,
+            false => Harm::Delay,
+        }
+    }
+
+    pub(super) fn apply(&self, world: &World) -> bool {
+        let &OutageFault::Outage { ref machine, end, disk, down_us } = self;
+        let Some(node) = world.find(machine).filter(|node| world.is_alive(*node)) else { return false };
+        let go_on = move |world: &World| {
+            disk.befall(world, node);
+            world.later(Duration::from_micros(down_us), move |world| world.boot(node));
+        };
+        match end {
+            End::Kill => world.kill(node),
+            End::OsCrash => world.os_crash(node),
+            End::PowerCut => world.power_cut(node),
+            End::CleanStop => {
+                let there = world.clone();
+                world.spawn_here(async move {
+                    if stop(&there, node).await {
+                        go_on(&there);
+                    }
+                });
+            }
+        }
+        if end != End::CleanStop {
+            go_on(world);
+        }
+        marks::mattered("outage");
+        true
+    }
+}
+
+/// SIGTERM, and SIGKILL if that takes too long. `false` if something else has ended the process meanwhile.
+pub(crate) async fn stop(world: &World, node: NodeId) -> bool {
+    let life = world.incarnation(node);
+    let deadline = world.now() + STOP_GRACE;
+    let is_same = || world.is_alive(node) && world.incarnation(node) == life;
+    let is_asked = world.ask_to_stop(node);
+    while is_asked && is_same() && !world.has_stopped(node) && world.now() + STOP_GRACE / 100 < deadline {
+        world.sleep(STOP_GRACE / 300).await;
+    }
+    let is_ours = is_same();
+    if is_ours {
+        world.kill(node);
+    }
+    is_ours
+}
+
+impl DiskFate {
+    /// The machine's process is down. Nothing happens if the fate would take the last copy of something.
+    fn befall(self, world: &World, node: NodeId) {
+        match self {
+            DiskFate::Kept => {}
+            DiskFate::UnsyncedLost => world.power_cut(node),
+            DiskFate::DerivedLost => {
+                let number = world.random("derived file").draw();
+                data::derived_file(world, node, number).iter().for_each(|path| drop(world.disk(node).lose_file(path)));
+            }
+            _ if world.operator().is_some_and(|operator| operator.may_damage(node, self)) => self.damage(world, node),
+            _ => {}
+        }
+    }
+
+    /// Takes synced data.
+    pub(crate) fn damage(self, world: &World, node: NodeId) {
+        let disk = world.disk(node);
+        let segments = Vec::from_iter(disk.peek_names(Path::new(LOG)).iter().map(|name| Path::new(LOG).join(name)));
+        match (self, segments.first()) {
+            (DiskFate::FirstRecordRots, Some(path)) => drop(disk.flip_bit(path, BODY_CRC_AT as u64, 0)),
+            (DiskFate::OldestSegmentLost, Some(path)) => drop(disk.lose_file(path)),
+            (DiskFate::LogTailLost, _) => drop(segments.iter().rev().find_map(|path| lose_tail(world, node, path))),
+            _ => disk.wipe(),
+        }
+        sometimes!("a member lost synced data");
+    }
+}
+
+/// `None` if the segment has no record.
+fn lose_tail(world: &World, node: NodeId, segment: &PathBuf) -> Option<()> {
+    let drive = world.disk(node);
+    let bytes = drive.peek_cached(segment, 0, usize::MAX)?;
+    let lengths = Vec::from_iter(iterate(&bytes, BodyCrc::Trust).map_while(Result::ok).map(|it| it.bytes().len()));
+    lengths.first()?;
+    let kept: usize = lengths[..lengths.len() / 2].iter().sum();
+    world.note(node, "disk lost a file", &[], &format!("{} from byte {kept} on", segment.display()));
+    drive.ledger().on_file_lost(segment);
+    let file = disk_of(world, node).open(segment, OpenMode::Write).ok()?;
+    let written = file.write_at(kept as u64, &vec![0; bytes.len() - kept]);
+    drive.settle();
+    written.ok()
+}

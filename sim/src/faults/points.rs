@@ -1,0 +1,65 @@
+//! Short windows that are held open, and appends that are refused, at the product's [`Point`]s on all machines.
+
+use std::time::Duration;
+
+use metaq::env::Point;
+use serde::{Deserialize, Serialize};
+
+use super::{Draw, Fault, Harm, Kind};
+use crate::world::World;
+
+/// Each is armed for `for_us`, and befalls every second visit of its points.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[allow(missing_docs, reason = "the variants describe their fields")]
+#[non_exhaustive]
+pub enum PointFault {
+    /// A task stands still for up to `pause_us`.
+    PauseAt { points: Vec<Point>, pause_us: u64, for_us: u64 },
+    /// An append is refused, as when the next segment cannot be made.
+    RefuseAppends { points: Vec<Point>, for_us: u64 },
+}
+
+/// The kinds.
+pub(super) const KINDS: &[Kind] = &[
+    Kind {
+        name: "pause_at",
+        harm: Harm::Site,
+        draw: |d| {
+            let points = some(d, Point::PAUSES);
+            let pause_us = *d.random.pick(&[3_000, 100_000, 1_000_000]);
+            Fault::Point(PointFault::PauseAt { points, pause_us, for_us: d.random.between(1_000_000, 6_000_000) })
+        },
+    },
+    Kind {
+        name: "refuse_appends",
+        harm: Harm::Site,
+        draw: |d| {
+            let points = some(d, Point::APPENDS);
+            Fault::Point(PointFault::RefuseAppends { points, for_us: d.random.between(1_000_000, 6_000_000) })
+        },
+    },
+];
+
+/// A few, since a run reaches only those of its own requests.
+fn some(d: &mut Draw<'_>, all: &[Point]) -> Vec<Point> {
+    let one = *d.random.pick(all);
+    all.iter().copied().filter(|point| d.random.chance(300) || *point == one).collect()
+}
+
+impl PointFault {
+    pub(super) fn lasts_us(&self) -> u64 {
+        match self {
+            PointFault::PauseAt { pause_us, for_us, .. } => for_us + pause_us,
+            PointFault::RefuseAppends { for_us, .. } => *for_us,
+        }
+    }
+
+    pub(super) fn apply(&self, world: &World) -> bool {
+        let (PointFault::PauseAt { for_us, .. } | PointFault::RefuseAppends { for_us, .. }) = self;
+        let fault = self.clone();
+        world.inside().arm(fault.clone());
+        world.later(Duration::from_micros(*for_us), move |world| world.inside().disarm(|armed| *armed == fault));
+        true
+    }
+}

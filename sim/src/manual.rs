@@ -1,0 +1,37 @@
+//! The bounds that the manual promises and the simulator enforces. To change one, change it here and on its page.
+
+use std::time::Duration;
+
+/// INV-FO-10: sends succeed, and elections stop, this long after the last fault.
+pub(crate) const RECOVERY: Duration = Duration::from_secs(15);
+/// A remoting client with Java's habits sends again: the recovery, two route polls, and 10 s for the calls that time out.
+pub(crate) const REMOTING_GOES_ON: Duration = Duration::from_secs(85);
+/// A connection from the time of wrong names can lead to the silent NameServer a second time, which costs a third poll.
+pub(crate) const REMOTING_GOES_ON_AFTER_WRONG_NAMES: Duration = Duration::from_secs(115);
+/// The same for a gRPC client, which has its keep-alive of 30 s in place of the polls.
+pub(crate) const GRPC_GOES_ON: Duration = Duration::from_secs(55);
+/// The pause of sends while a full master hands over. The controllers may have to elect a leader first, in several rounds, and
+/// the master waits longer after each hand-over that fails meanwhile.
+pub(crate) const HAND_OVER: Duration = Duration::from_secs(9);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FAILOVER: &str = include_str!("../../docs/failover.md");
+    const RETENTION: &str = include_str!("../../docs/retention.md");
+
+    #[test]
+    fn sm_4_each_bound_stands_in_the_manual() {
+        for (bound, page, sentence) in [
+            (RECOVERY, FAILOVER, "| the group takes sends | {} s |"),
+            (REMOTING_GOES_ON, FAILOVER, "| a Java client with default settings sends | {} s,"),
+            (REMOTING_GOES_ON_AFTER_WRONG_NAMES, FAILOVER, "or {} s if names led to the wrong machines"),
+            (GRPC_GOES_ON, FAILOVER, "| a gRPC client with Java's keep-alive sends | {} s |"),
+            (HAND_OVER, RETENTION, "and up to {} s if"),
+        ] {
+            let sentence = sentence.replace("{}", &bound.as_secs().to_string());
+            assert!(page.contains(&sentence), "the manual lacks `{sentence}`");
+        }
+    }
+}

@@ -1,0 +1,219 @@
+//! Before the steps, the topics and groups are made. After them, the model is compared with all that the brokers have.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use metaq::proto::body::permission::{READ, WRITE};
+
+use super::client::{Client, Taken, IN_TIME, TENANT};
+use super::intent::Intent;
+use super::model::{Call, Fact, Model, Name, KEPT, LEASES, NEVER};
+use super::rows::members::VISITORS;
+use super::rows::popping::{self, Use};
+use super::rows::sending::{DEAD_LETTERS, RETRIES};
+use super::rows::{groups, members, offsets, operator, reading, servers, topics, GROUPS, POPPERS};
+use super::{Setting, QUEUES};
+use crate::checkers::Violation;
+use crate::cluster::AUDITORS;
+use crate::history::Message;
+use crate::kit::requests::{self, Pull};
+use crate::kit::users;
+use crate::scenarios::Verdict;
+use crate::security::Security;
+use crate::sometimes;
+
+/// After the loss of a master, a FIFO queue may stay closed for a minute.
+const DRAINED: Duration = Duration::from_secs(80);
+
+/// Before any fault.
+pub(super) async fn set_up(c: &mut Client) -> Verdict {
+    let stage = c.run.stage.clone();
+    stage.insist_everywhere(requests::make_group(VISITORS)).await?;
+    if stage.plan.security != Security::Open {
+        stage.insist_everywhere(users::create(TENANT)).await?;
+        stage.insist_everywhere(users::decide(TENANT, "Allow", &["Sub"], &[format!("Group:{AUDITORS}")])).await?;
+    }
+    for broker in c.run.brokers() {
+        for topic in c.run.topics(broker) {
+            c.topic = topic;
+            must(c, async |c| topics::put(c, 2, READ | WRITE).await).await?;
+        }
+        for name in GROUPS {
+            must(c, async |c| groups::put(c, Name { broker, name }, 2, true).await).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Repeats a request of the set-up until it succeeds.
+async fn must(c: &mut Client, mut attempt: impl AsyncFnMut(&mut Client) -> Taken) -> Verdict {
+    let deadline = c.now() + crate::manual::RECOVERY;
+    while c.insist(&mut attempt).await?.is_none() {
+        if c.now() > deadline {
+            return Err(Violation::new(IN_TIME, "a topic or a group cannot be made before any fault"));
+        }
+        c.sleep(super::LOOK_EVERY).await;
+    }
+    Ok(())
+}
+
+pub(super) async fn judge(c: &mut Client) -> Verdict {
+    await_due(c).await;
+    compare_tables(c).await?;
+    c.run.subscribers_get_all().await?;
+    if Setting::Alone.fits(&c.run.stage.plan, &c.run.script) && c.dice.chance(600) {
+        // Controllers make waiting dear.
+        if c.run.stage.plan.failover.is_none() {
+            c.sleep(operator::save_time(c) + super::LOOK_EVERY).await;
+        }
+        c.topic.broker = 0;
+        c.insist(operator::restart).await?;
+        await_due(c).await;
+        compare_tables(c).await?;
+    }
+    for name in c.run.topics(0).map(|topic| topic.name).chain([RETRIES.1, DEAD_LETTERS.1]) {
+        compare_messages(c, name).await?;
+    }
+    for topic in Vec::from_iter(c.run.brokers().flat_map(|broker| c.run.topics(broker))) {
+        for name in POPPERS {
+            c.topic = topic;
+            drain(c, Name { name, ..topic }).await?;
+        }
+    }
+    sometimes!("the model has judged all state");
+    Ok(())
+}
+
+async fn await_due(c: &Client) {
+    let calm = c.run.calm_since().unwrap_or_default();
+    let due = c.model(|model| model.all_due_at(calm));
+    c.sleep(due.saturating_sub(c.now()) + Duration::from_millis(1)).await;
+}
+
+async fn compare_tables(c: &mut Client) -> Verdict {
+    for broker in c.run.brokers() {
+        for topic in c.run.topics(broker) {
+            c.topic = topic;
+            c.insist(topics::read_topic).await?;
+            c.insist(topics::route).await?;
+            if c.run.stage.plan.security != Security::Open {
+                c.insist(reading::pull_as_tenant).await?;
+            }
+        }
+        c.insist(groups::read_all_groups).await?;
+        c.insist(offsets::read_all_offsets).await?;
+        c.insist(members::list_members).await?;
+        c.insist(servers::read_settings).await?;
+    }
+    Ok(())
+}
+
+/// Opens all queues of a topic at every broker, and reads them.
+async fn compare_messages(c: &mut Client, name: &'static str) -> Verdict {
+    if c.model(|model| model.sent_to(name).next().is_none()) {
+        return Ok(());
+    }
+    let first = Call { answered: NEVER, ..c.run.look(0) };
+    let mut found = BTreeSet::new();
+    for broker in 0..c.run.stage.members.len() {
+        c.topic = Name { broker, name };
+        let is_own = !name.starts_with('%');
+        if is_own {
+            c.insist(async |c| topics::put(c, QUEUES, READ | WRITE).await).await?;
+        } else if c.model(|model| model.owed(c.topic, &first).next().is_none()) {
+            continue;
+        }
+        for queue in 0..if is_own { QUEUES } else { 1 } {
+            match read_queue(c, queue, is_own).await? {
+                Some(messages) => found.extend(messages),
+                None => return Ok(()),
+            }
+        }
+    }
+    let everywhere = 0..c.run.stage.members.len();
+    let is_owed = |model: &Model, number, sent: &super::model::Sent| {
+        let mut brokers = everywhere.clone().filter(|broker| sent.broker.is_none_or(|own| own == *broker));
+        brokers.all(|broker| model.must_show(Name { broker, name }, number, sent, &first))
+    };
+    match c.model(|model| {
+        model.sent_to(name).find(|(it, sent)| !found.contains(it) && is_owed(model, *it, sent)).map(|it| it.0)
+    }) {
+        Some(lost) => Err(Violation::new(KEPT, format!("#{lost} is in no queue of {name}"))),
+        None => Ok(()),
+    }
+}
+
+/// `None` if a change that got no response may have closed the queue.
+async fn read_queue(c: &mut Client, queue: u32, is_own: bool) -> Result<Option<Vec<Message>>, Violation> {
+    let topic = c.topic;
+    let mut all = Vec::new();
+    let mut from = Some(0);
+    while let Some(offset) = from {
+        let readable =
+            || Intent::new().needs_readable(topic, Name { name: AUDITORS, ..topic }).assumes_queue(topic, queue);
+        let intent = || if is_own { readable() } else { Intent::new() };
+        let pull = Pull::new(AUDITORS, topic.name, queue, offset);
+        let Some((_, messages, next)) = c.insist(async |c| reading::pull_with(c, intent(), pull).await).await? else {
+            return Ok(None);
+        };
+        all.extend(messages);
+        from = next;
+    }
+    Ok(Some(all))
+}
+
+/// A POP group that has received from the topic gets every message that it has not finished, or that has become a dead letter.
+async fn drain(c: &mut Client, group: Name) -> Verdict {
+    let topic = c.topic;
+    if !c.model(|model| model.deliveries.iter().any(|it| (it.group, it.topic) == (group, topic.name))) {
+        return Ok(());
+    }
+    c.insist(async |c| groups::put(c, group, 3, true).await).await?;
+    c.insist(async |c| groups::set_ban(c, group, Some(false)).await).await?;
+    let deadline = c.now() + DRAINED;
+    let mut dead = BTreeSet::new();
+    loop {
+        let look = c.look();
+        let Some(open) = c.model(|model| unfinished(model, (topic, group), &look).find(|it| !dead.contains(it))) else {
+            return Ok(());
+        };
+        if c.now() > deadline {
+            return Err(Violation::new(LEASES, format!("{group:?} does not get #{open} of {}", topic.name)));
+        }
+        let Some(batch) = c.insist(async |c| popping::receive_as(c, group, 1_000).await).await? else { return Ok(()) };
+        for index in &batch {
+            c.insist(async |c| popping::use_handle(c, *index, Use::Ack).await).await?;
+        }
+        if batch.is_empty() {
+            dead = dead_letters(c, group).await?;
+        }
+    }
+}
+
+fn unfinished<'a>(
+    model: &'a Model,
+    (topic, group): (Name, Name),
+    look: &'a Call,
+) -> impl Iterator<Item = Message> + 'a {
+    let owed = model.owed(topic, look).filter(move |(number, sent)| {
+        let mut deliveries = model.deliveries.iter().enumerate();
+        let is_acked =
+            deliveries.any(|(at, it)| (it.group, it.number) == (group, *number) && model.acks(at).next().is_some());
+        !is_acked && !model.may_change(&Fact::Reset(group, topic.name), model.calls[sent.call].asked, NEVER)
+    });
+    owed.map(|(number, _)| number)
+}
+
+async fn dead_letters(c: &Client, group: Name) -> Result<BTreeSet<Message>, Violation> {
+    use metaq::proto::remoting::response::{PULL_NOT_FOUND, SUCCESS, TOPIC_NOT_EXIST};
+    let topic = format!("%DLQ%{}", group.name);
+    let mut all = Vec::new();
+    loop {
+        let pull = Pull::new(AUDITORS, &topic, 0, all.len() as u64).command();
+        let answer = c.run.stage.insist_on(group.broker, pull, &[SUCCESS, PULL_NOT_FOUND, TOPIC_NOT_EXIST]).await?;
+        if answer.code != SUCCESS {
+            return Ok(BTreeSet::from_iter(all));
+        }
+        all.extend(reading::records(group.broker, &answer)?.into_iter().map(|(number, _)| number));
+    }
+}

@@ -1,0 +1,260 @@
+//! What a queue holds. A message *may* be there from its request on, and *must* be there from its acknowledgement on, until its
+//! topic is deleted.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use super::{exactly, Call, Fact, Model, Name, Outcome};
+use crate::checkers::Violation;
+use crate::history::Message;
+use crate::scenarios::Verdict;
+
+/// A delayed message may come twice after the loss of a master.
+pub(crate) const SHOWN: &str = "a queue shows only what was sent to it, is due, and was not taken back or deleted";
+/// A message that waits gets [`LATE`] after its time, or after the last fault.
+pub(crate) const KEPT: &str = "a queue shows all that was acknowledged, each at its one offset";
+
+/// The timer counts in seconds, and a refused delivery is tried again after a pause.
+const LATE: Duration = Duration::from_secs(6);
+/// Two machines' clocks differ by this much at most.
+const CLOCKS_DIFFER: Duration = Duration::from_secs(1);
+
+/// A message's tag follows from its number.
+pub(in super::super) fn tag_of(message: Message) -> &'static str {
+    ["red", "green", "blue"][message as usize % 3]
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in super::super) struct Place {
+    pub broker: usize,
+    pub queue: u32,
+    pub offset: u64,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(in super::super) enum Kind {
+    #[default]
+    Plain,
+    /// Its producer sends it again after a failure.
+    Retried,
+    /// It waits so long in a delay level.
+    Delayed(Duration),
+    /// It waits so long in the timer.
+    Timed(Duration),
+    /// It waits for its commit.
+    Half,
+}
+
+/// A message that was sent.
+#[derive(Clone, Debug, Default)]
+pub(in super::super) struct Sent {
+    pub call: usize,
+    pub kind: Kind,
+    /// `None` if the client has left the choice to others.
+    pub broker: Option<usize>,
+    pub queue: Option<u32>,
+    /// Where it was seen.
+    pub places: Vec<Place>,
+    /// Where its record lies in the commit log, and which queue offset its acknowledgement named.
+    pub position: Option<u64>,
+    pub told_offset: u64,
+    /// A recall handle, or gRPC's transaction id.
+    pub handle: String,
+}
+
+/// The response to a pull.
+pub(in super::super) struct Pulled {
+    pub queue: u32,
+    /// The offsets that it has passed. It ends at `u64::MAX` if the broker said that there is no more.
+    pub passed: std::ops::Range<u64>,
+    pub tag: Option<&'static str>,
+    pub messages: Vec<(u64, Message)>,
+}
+
+impl Model {
+    /// The messages that were sent to a topic's name, at any broker.
+    pub fn sent_to(&self, topic: &'static str) -> impl Iterator<Item = (Message, &Sent)> {
+        self.messages.range((topic, 0)..=(topic, Message::MAX)).map(|((_, number), sent)| (*number, sent))
+    }
+
+    /// Why `read` cannot show a message; `None` if it may.
+    pub fn objection(&self, topic: Name, number: Message, sent: &Sent, read: &Call) -> Option<&'static str> {
+        let send = &self.calls[sent.call];
+        let mut stored_by = send.ended;
+        match sent.kind {
+            _ if send.outcome == Outcome::Refused => return Some("its send was refused"),
+            _ if sent.broker.is_some_and(|broker| broker != topic.broker) => return Some("it is another broker's"),
+            Kind::Plain | Kind::Retried => {}
+            Kind::Delayed(wait) | Kind::Timed(wait) if read.answered + CLOCKS_DIFFER < send.asked + wait => {
+                return Some("it is not due");
+            }
+            Kind::Delayed(_) | Kind::Timed(_) => {
+                if self.writers(&Fact::Recall(number)).any(|(call, _)| call.outcome == Outcome::Done) {
+                    return Some("it was recalled");
+                }
+            }
+            Kind::Half if self.decisions(number, false).any(|call| call.outcome == Outcome::Done) => {
+                return Some("it was rolled back");
+            }
+            Kind::Half => match self.decisions(number, true).map(|call| call.ended).max() {
+                Some(ended) => stored_by = ended,
+                None => return Some("nobody has committed it"),
+            },
+        }
+        self.has_changed(&Fact::Deletion(topic), stored_by, read).then_some("its topic was deleted since")
+    }
+
+    /// Whether `read` has to show a message, at one of the brokers that it may have gone to.
+    pub fn must_show(&self, topic: Name, number: Message, sent: &Sent, read: &Call) -> bool {
+        let send = &self.calls[sent.call];
+        // A new master shows its log only once that is confirmed again.
+        let is_visible = |stored: &Call| {
+            let is_confirmed = read.calm_since.is_some() || stored.master == read.master;
+            stored.outcome == Outcome::Done && stored.answered < read.shows_from() && is_confirmed
+        };
+        let has_come = match sent.kind {
+            Kind::Plain | Kind::Retried => is_visible(send),
+            Kind::Half => self.decisions(number, true).any(is_visible),
+            Kind::Delayed(wait) | Kind::Timed(wait) => {
+                let is_recalled = self.writers(&Fact::Recall(number)).next().is_some();
+                let is_overdue = |calm: Duration| calm.max(send.answered + wait) + LATE < read.shows_from();
+                is_visible(send) && !is_recalled && read.calm_since.is_some_and(is_overdue)
+            }
+        };
+        let is_here = sent.broker.is_none_or(|broker| broker == topic.broker);
+        has_come && is_here && !self.may_change(&Fact::Deletion(topic), send.asked, read.answered)
+    }
+
+    /// The messages that `read` has to show of a topic at its broker.
+    pub fn owed<'a>(&'a self, topic: Name, read: &'a Call) -> impl Iterator<Item = (Message, &'a Sent)> {
+        let at_this_broker = self.sent_to(topic.name).filter(move |(_, sent)| sent.broker == Some(topic.broker));
+        at_this_broker.filter(move |(number, sent)| self.must_show(topic, *number, sent, read))
+    }
+
+    /// The time from which [`Model::must_show`] holds for all that waits now, in a cluster that is calm since `calm`.
+    pub fn all_due_at(&self, calm: Duration) -> Duration {
+        let due = |sent: &Sent| match (sent.kind, &self.calls[sent.call]) {
+            (Kind::Delayed(wait) | Kind::Timed(wait), send) if send.outcome == Outcome::Done => {
+                Some(calm.max(send.answered + wait) + LATE)
+            }
+            _ => None,
+        };
+        self.messages.values().filter_map(due).max().unwrap_or_default()
+    }
+
+    /// Where `read` may see a queue end.
+    pub fn ends(&self, topic: Name, queue: u32, read: &Call) -> RangeInclusive<u64> {
+        let places = self.owed(topic, read).flat_map(|(_, sent)| &sent.places);
+        let known = places.filter(|place| place.queue == queue && place.broker == topic.broker);
+        let least = known.map(|place| place.offset + 1).max().unwrap_or(0);
+        let mut most = 0_u64;
+        for (number, sent) in self.sent_to(topic.name) {
+            if sent.queue.is_none_or(|own| own == queue) && self.objection(topic, number, sent, read).is_none() {
+                most = most.saturating_add(if self.may_repeat(sent) { u64::MAX } else { 1 });
+            }
+        }
+        least..=most
+    }
+
+    /// A response has said where a queue ends.
+    pub fn saw_end(&self, read: &Call, topic: Name, queue: u32, end: u64) -> Verdict {
+        let ends = self.ends(topic, queue, read);
+        let finding = format!("queue {queue} of {topic:?} ends at {end}");
+        match end {
+            _ if end < *ends.start() => Err(Violation::new(KEPT, format!("{finding}, below {}", ends.start()))),
+            _ if end > *ends.end() => Err(Violation::new(SHOWN, format!("{finding}, above {}", ends.end()))),
+            _ => Ok(()),
+        }
+    }
+
+    /// A response has shown a message at a place, or has acknowledged it there.
+    pub fn saw_message(&mut self, read: &Call, topic: &'static str, number: Message, place: Place) -> Verdict {
+        let at = Name { broker: place.broker, name: topic };
+        let seen = format!("#{number} is at offset {} of queue {} of {at:?}", place.offset, place.queue);
+        let object = |checker, why: &str| Err(Violation::new(checker, format!("{seen}, but {why}")));
+        let Some(sent) = self.messages.get(&(topic, number)) else { return object(SHOWN, "nobody sent it there") };
+        if let Some(why) = self.objection(at, number, sent, read) {
+            return object(SHOWN, why);
+        }
+        if sent.places.contains(&place) {
+            return Ok(());
+        }
+        if sent.queue.is_some_and(|queue| queue != place.queue) {
+            return object(SHOWN, "it was sent to another queue");
+        }
+        if let Some(other) = sent.places.first().filter(|_| !self.may_repeat(sent)) {
+            return object(KEPT, &format!("it was at {other:?} before"));
+        }
+        let send = self.calls[sent.call];
+        for (rival, theirs) in self.sent_to(topic) {
+            let Some(other) = theirs.places.iter().find(|it| (it.broker, it.queue) == (place.broker, place.queue))
+            else {
+                continue;
+            };
+            let earlier = &self.calls[theirs.call];
+            if self.may_change(&Fact::Deletion(at), send.asked.min(earlier.asked), read.answered) {
+                continue;
+            }
+            let are_plain = sent.kind == Kind::Plain && theirs.kind == Kind::Plain;
+            if other.offset == place.offset {
+                return object(KEPT, &format!("so is #{rival}"));
+            } else if are_plain && other.offset > place.offset && earlier.ended < send.asked {
+                return object(KEPT, &format!("#{rival} was stored before it, at offset {}", other.offset));
+            }
+        }
+        // Offsets have no gaps, and begin at 0 after a deletion.
+        let since_sent = Call { asked: send.asked, master: send.master.or(read.master), ..*read };
+        let most = *self.ends(at, place.queue, &since_sent).end();
+        if place.offset >= most {
+            return object(SHOWN, &format!("that queue has {most} messages at most"));
+        }
+        let may_repeat = self.may_repeat(sent);
+        let sent = self.messages.get_mut(&(topic, number)).expect("it was found above");
+        sent.places.push(place);
+        sent.broker = sent.broker.or((!may_repeat).then_some(place.broker));
+        Ok(())
+    }
+
+    /// A pull has returned these messages, and has left out no other.
+    pub fn saw_pull(&mut self, read: &Call, topic: Name, pulled: &Pulled) -> Verdict {
+        let Pulled { queue, passed, tag, messages } = pulled;
+        let matches = |number: Message| tag.is_none_or(|tag| tag == tag_of(number));
+        for &(offset, number) in messages {
+            self.saw_message(read, topic.name, number, Place { broker: topic.broker, queue: *queue, offset })?;
+            if !matches(number) || !passed.contains(&offset) {
+                let finding = format!("a pull of {passed:?} for the tag {tag:?} has #{number} at offset {offset}");
+                return Err(Violation::new(SHOWN, finding));
+            }
+        }
+        for (number, sent) in self.owed(topic, read).filter(|(number, _)| matches(*number)) {
+            let is_passed =
+                |it: &&Place| it.broker == topic.broker && it.queue == *queue && passed.contains(&it.offset);
+            if let Some(Place { offset, .. }) = sent.places.iter().find(is_passed) {
+                if !messages.contains(&(*offset, number)) {
+                    let finding = format!("a pull of queue {queue} of {topic:?} lacks #{number} at offset {offset}");
+                    return Err(Violation::new(KEPT, finding));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// A decision was acknowledged. The first one stands (INV-TXN-1).
+    pub fn saw_decision(&self, number: Message) -> Verdict {
+        let is_done = |commits| self.decisions(number, commits).any(|call| call.outcome == Outcome::Done);
+        let was_seen = self.messages.iter().any(|((_, it), sent)| *it == number && !sent.places.is_empty());
+        match is_done(false) && (is_done(true) || was_seen) {
+            true => Err(Violation::new(SHOWN, format!("#{number} was both committed and rolled back"))),
+            false => Ok(()),
+        }
+    }
+
+    pub fn decisions(&self, number: Message, commits: bool) -> impl Iterator<Item = &Call> {
+        let all = self.writers(&Fact::Decision(number)).filter(move |(_, value)| **value == exactly(commits));
+        all.map(|(call, _)| call)
+    }
+
+    fn may_repeat(&self, sent: &Sent) -> bool {
+        sent.kind == Kind::Retried || matches!(sent.kind, Kind::Delayed(_)) && self.has_lost_a_master
+    }
+}

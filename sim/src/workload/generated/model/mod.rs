@@ -1,0 +1,111 @@
+//! The reference model: what the manual allows a cluster to respond, given the requests so far. It does no I/O.
+//!
+//! Requests overlap, and some get no response, so the model does not know one state. It keeps each [`Call`] with its times,
+//! and each [`Fact`] with the calls that wrote it. From those follows what a response *can* show and what it *must* show:
+//!
+//! - [`facts`]: topics, groups, offsets, members, settings and rights
+//! - [`messages`]: what a queue holds
+//! - [`leases`]: POP deliveries and queue locks
+
+mod facts;
+mod leases;
+mod messages;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use self::facts::Write;
+pub(super) use self::facts::{exactly, Fact, Hold, Values, ABSENT, ANY, PRESENT};
+pub(crate) use self::facts::{FACTS, VALID};
+pub(super) use self::leases::{Delivery, DEFAULT_RETRIES};
+pub(crate) use self::leases::{LEASES, LOCKS};
+pub(super) use self::messages::{tag_of, Kind, Place, Pulled, Sent};
+pub(crate) use self::messages::{KEPT, SHOWN};
+use crate::history::Message;
+
+/// A time that never comes.
+pub(super) const NEVER: Duration = Duration::MAX;
+
+/// A topic or a consumer group at one broker.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Name {
+    pub broker: usize,
+    pub name: &'static str,
+}
+
+impl std::fmt::Debug for Name {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "broker-{}/{}", self.broker, self.name)
+    }
+}
+
+/// What a client knows of a request's effect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Outcome {
+    /// It is under way, or has failed in a way that says nothing.
+    Unknown,
+    Done,
+    /// It has had no effect.
+    Refused,
+}
+
+/// One request.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Call {
+    /// Its place in [`Model::calls`].
+    pub id: usize,
+    pub asked: Duration,
+    pub answered: Duration,
+    /// It has no effect after this time. A request without a response may still be on its way.
+    pub ended: Duration,
+    pub outcome: Outcome,
+    /// The master's process that served it. `None` if another member may have, or the master changed meanwhile.
+    pub master: Option<u64>,
+    /// Since when a healthy majority had been left alone, if that lasted until the response.
+    pub calm_since: Option<Duration>,
+    /// What it wrote with [`Hold::Lazy`] has been saved since.
+    pub is_saved: bool,
+}
+
+impl Call {
+    /// The response shows the state of some moment between this time and [`Call::answered`].
+    pub fn shows_from(&self) -> Duration {
+        if self.master.is_some() {
+            self.asked
+        } else {
+            Duration::ZERO
+        }
+    }
+}
+
+/// All that clients have asked and seen.
+#[derive(Default)]
+pub(super) struct Model {
+    pub calls: Vec<Call>,
+    facts: BTreeMap<Fact, Vec<Write>>,
+    /// By the name of their topic. A message that is sent back has a second entry, under the retry topic.
+    pub messages: BTreeMap<(&'static str, Message), Sent>,
+    pub deliveries: Vec<Delivery>,
+    /// A master has ended or was replaced.
+    pub has_lost_a_master: bool,
+}
+
+impl Model {
+    /// Enters a request before it is sent.
+    pub fn begin(&mut self, now: Duration) -> Call {
+        let call = Call {
+            id: self.calls.len(),
+            asked: now,
+            answered: NEVER,
+            ended: NEVER,
+            outcome: Outcome::Unknown,
+            master: None,
+            calm_since: None,
+            is_saved: false,
+        };
+        self.calls.push(call);
+        call
+    }
+}

@@ -1,0 +1,277 @@
+//! The operations of `admin/`, by their command lines. They have the rules of the requests that they stand for.
+
+use metaq::proto::body::permission::{READ, WRITE};
+use serde_json::Value;
+
+use super::super::client::{Client, Stop, Taken, TENANT};
+use super::super::intent::Intent;
+use super::super::model::{exactly, Call, Fact, Hold, Kind, Name, Place, ABSENT, FACTS, KEPT};
+use super::super::QUEUES;
+use super::reading::saw_lookup;
+use super::sending::{self, key_of, DEAD_LETTERS};
+use super::servers::{is_damaged, setting_value, SETTING, SETTING_BASE};
+use super::{groups, offsets, topics, GROUPS, POPPERS, PULLERS};
+use crate::checkers::Violation;
+use crate::history::Message;
+use crate::kit::calls;
+use crate::plan::broker_name;
+
+fn rows(result: &Value) -> impl Iterator<Item = &Value> {
+    result.as_array().into_iter().flatten()
+}
+
+fn number(value: &Value) -> i64 {
+    value.as_i64().unwrap_or(ABSENT)
+}
+
+/// A message of a result, by its key.
+fn message_of(row: &Value) -> Option<Message> {
+    row["key"].as_str()?.strip_prefix('K')?.parse().ok()
+}
+
+/// Commands find a topic by its route, and read only queues that can be read.
+fn of_readable(c: &Client) -> Intent {
+    Intent::new().needs_readable(c.topic, Name { name: "nobody", ..c.topic })
+}
+
+pub async fn change_topic(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let name = topic.name;
+    let queues = c.dice.between(1, QUEUES.into()) as u32;
+    let puts = topics::puts(topic, queues, READ | WRITE);
+    match c.dice.below(3) {
+        0 => c.command(puts, "topic create", &format!("{name} -q {queues} --replace")).await?,
+        1 => {
+            c.command(puts.needs_topic(topic), "topic update", &format!("{name} -q {queues} --perm rw --force")).await?
+        }
+        _ => {
+            // A definition removes no queue.
+            let text = format!(r#"{{"topics":[{{"name":"{name}","queues":{QUEUES},"perm":"rw"}}]}}"#);
+            c.command(topics::puts(topic, QUEUES, READ | WRITE), "cluster apply", &text).await?
+        }
+    };
+    Ok(())
+}
+
+pub async fn delete_topic(c: &mut Client) -> Taken {
+    c.command(topics::deletes(c.topic).needs_topic(c.topic), "topic delete", c.topic.name).await.map(drop)
+}
+
+pub async fn show_topic(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let (call, shown) = c.command(Intent::new().needs_topic(topic), "topic show", topic.name).await?;
+    let mut ends = rows(&shown["queues"]).map(|row| (number(&row["queue"]) as u32, number(&row["end"]) as u64));
+    Ok(c.model(|model| ends.try_for_each(|(queue, end)| model.saw_end(&call, topic, queue, end)))?)
+}
+
+pub async fn change_group(c: &mut Client) -> Taken {
+    let group = c.group(&GROUPS);
+    let retries = c.dice.between(1, 3) as i32;
+    let is_ordered = Some(&group.name) == POPPERS.last();
+    let words = format!("{} --retries {retries} --consume true --orderly {is_ordered}", group.name);
+    let puts = groups::puts(group, retries, true);
+    match c.dice.below(4) {
+        0 => c.command(groups::deletes(group, true).assumes_group(group), "group delete", group.name).await?,
+        1 => c.command(puts.assumes_group(group), "group update", &words).await?,
+        _ => c.command(puts, "group create", &format!("{words} --replace")).await?,
+    };
+    Ok(())
+}
+
+pub async fn show_group(c: &mut Client) -> Taken {
+    let group = c.group(&GROUPS);
+    let (call, shown) = c.command(Intent::new().assumes_group(group), "group show", group.name).await?;
+    Ok(c.model(|model| model.saw(&call, &Fact::Retries(group), number(&shown["retriesMax"])))?)
+}
+
+pub async fn move_group(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    if c.dice.chance(300) {
+        let (source, to, intent) = offsets::clones(c);
+        let words = format!("{} {} --topic {}", source.name, to.name, topic.name);
+        let (call, _) = c.command(intent, "group clone", &words).await?;
+        offsets::settle_clone(c, &call, source, to);
+        return Ok(());
+    }
+    let group = c.group(&GROUPS);
+    let intent = offsets::resets(topic, group, 0..QUEUES).needs_readable(topic, Name { name: "nobody", ..topic });
+    let (call, _) = c.command(intent, "group reset", &format!("{} {} --to begin", group.name, topic.name)).await?;
+    for queue in 0..QUEUES {
+        let hold = if queue == 0 { Hold::Saved } else { Hold::Perhaps };
+        c.model(|model| model.write(&call, Fact::Offset(group, topic.name, queue), exactly(0), hold));
+    }
+    Ok(())
+}
+
+pub async fn lag(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let group = c.group(&PULLERS);
+    let intent = Intent::new().needs_topic(topic).assumes_group(group);
+    let (call, queues) = c.command(intent, "group lag", &format!("{} --topic {}", group.name, topic.name)).await?;
+    for row in rows(&queues).filter(|row| row["topic"] == topic.name) {
+        let queue = number(&row["queue"]) as u32;
+        c.model(|model| model.saw_end(&call, topic, queue, number(&row["end"]) as u64))?;
+        c.model(|model| model.saw(&call, &Fact::Offset(group, topic.name, queue), number(&row["committed"])))?;
+    }
+    Ok(())
+}
+
+fn saw_messages(c: &Client, call: &Call, topic: &'static str, result: &Value) -> Taken<Vec<Message>> {
+    let mut seen = Vec::new();
+    for row in rows(result) {
+        let it = message_of(row).ok_or_else(|| Violation::new(FACTS, format!("a message has lost its key: {row}")))?;
+        let place = Place {
+            broker: c.topic.broker,
+            queue: number(&row["queue"]) as u32,
+            offset: number(&row["offset"]) as u64,
+        };
+        c.model(|model| model.saw_message(call, topic, it, place))?;
+        seen.push(it);
+    }
+    Ok(seen)
+}
+
+pub async fn tail(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let (call, result) = c.command(of_readable(c), "tail", &format!("{} --from begin", topic.name)).await?;
+    let seen = saw_messages(c, &call, topic.name, &result)?;
+    // Every topic has its first queue, whatever the route says of the others.
+    let in_first = |places: &[Place]| places.iter().any(|place| place.queue == 0 && place.broker == topic.broker);
+    let lacking = c.model(|model| {
+        model.owed(topic, &call).find(|(it, sent)| in_first(&sent.places) && !seen.contains(it)).map(|it| it.0)
+    });
+    lacking.map_or(Ok(()), |it| Err(Violation::new(KEPT, format!("`metaq tail` lacks #{it} of {topic:?}")).into()))
+}
+
+pub async fn find(c: &mut Client) -> Taken {
+    let Some((wanted, _)) = sending::choose(c, |_, sent| sent.kind == Kind::Plain) else { return Ok(()) };
+    let words = format!("{} --key {}", c.topic.name, key_of(wanted));
+    let look = c.look();
+    let is_owed = c.model(|model| model.owed(c.topic, &look).any(|(owed, _)| owed == wanted));
+    let (call, found) = c.command(of_readable(c).may_fail(!is_owed), "message find", &words).await?;
+    let is_found = rows(&found).any(|row| message_of(row) == Some(wanted));
+    saw_lookup(c, &call, wanted, is_found)
+}
+
+pub async fn decide(c: &mut Client) -> Taken {
+    let Some((it, _)) = sending::choose(c, |_, sent| sent.kind == Kind::Half && sent.broker.is_some()) else {
+        return Ok(());
+    };
+    let commits = c.dice.chance(700);
+    let command = if commits { "txn commit" } else { "txn rollback" };
+    c.command(sending::decides(c, it, commits), command, &calls::id_of(it)).await?;
+    Ok(c.model(|model| model.saw_decision(it))?)
+}
+
+/// Each dead letter is listed as open, as redriven or as discarded.
+pub async fn dead_letters(c: &mut Client) -> Taken {
+    let (group, name) = DEAD_LETTERS;
+    let topic = Name { name, ..c.topic };
+    let look = c.look();
+    if c.model(|model| model.owed(topic, &look).next().is_none()) {
+        return Ok(());
+    }
+    let undrained = || Intent::new().assumes(Fact::IsDrained(topic.broker), ABSENT..=0);
+    match c.dice.below(4) {
+        0 => c.command(undrained(), "dlq redrive", group).await.map(drop),
+        1 => c.command(undrained(), "dlq discard", group).await.map(drop),
+        _ => {
+            // A letter that is discarded meanwhile is in the second list.
+            let (call, kept) = c.command(Intent::new(), "dlq show", &format!("{group} --max 500")).await?;
+            let words = format!("{group} --max 500 --state discarded");
+            let (later, discarded) = c.command(Intent::new(), "dlq show", &words).await?;
+            let seen = [saw_messages(c, &call, name, &kept)?, saw_messages(c, &later, name, &discarded)?].concat();
+            let lacking = c.model(|model| model.owed(topic, &call).map(|(it, _)| it).find(|it| !seen.contains(it)));
+            lacking.map_or(Ok(()), |it| Err(Violation::new(KEPT, format!("`metaq dlq show` lacks #{it}")).into()))
+        }
+    }
+}
+
+pub async fn configure(c: &mut Client) -> Taken {
+    let broker = broker_name(c.topic.broker);
+    let master = c.run.stage.present_master(c.topic.broker);
+    if c.dice.chance(500) {
+        let value = c.dice.below(100) as i64;
+        // With failover it changes every member.
+        let members = c.run.stage.members[c.topic.broker].iter();
+        let intent = members.fold(Intent::new(), |intent, node| intent.may_set(Fact::Setting(*node), exactly(value)));
+        let intent = intent.sets(Fact::Setting(master), value).may_fail(!c.run.stage.plan.lasting.is_empty());
+        let change = format!("{SETTING}={}", SETTING_BASE + value);
+        return c.command_with(intent, "cluster config set", &[&broker, &change]).await.map(drop);
+    }
+    let (call, settings) = c.command_with(Intent::new(), "cluster config", &[&broker, "--key", SETTING]).await?;
+    let value = setting_value(rows(&settings).find(|row| row["key"] == SETTING).and_then(|row| row["value"].as_str()));
+    match is_damaged(c, master) || call.master.is_none() {
+        true => Ok(()),
+        false => Ok(c.model(|model| model.saw(&call, &Fact::Setting(master), value))?),
+    }
+}
+
+pub async fn grant(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let allows = c.dice.chance(600);
+    let words = format!("{TENANT} Pub,Sub Topic:{}", topic.name);
+    if c.dice.chance(400) {
+        let (call, decisions) = c.command(Intent::new(), "acl check", &words).await?;
+        let is_allowed = rows(&decisions).all(|row| row["allowed"] == true);
+        return Ok(c.model(|model| model.saw(&call, &Fact::Right(topic), is_allowed.into()))?);
+    }
+    let words = if allows { words } else { format!("{words} --deny") };
+    c.command(Intent::new().sets(Fact::Right(topic), allows), "acl create", &words).await.map(drop)
+}
+
+/// A cluster in which nothing is broken comes to be healthy, and one with a broken member does not say that all is well.
+pub async fn health(c: &mut Client) -> Taken {
+    let (call, findings) = c.command_with(Intent::new(), "cluster health", &[]).await?;
+    let stage = &c.run.stage;
+    let is_broken = stage.servers().into_iter().any(|node| !stage.is_spared(node) && !stage.world.is_up(node));
+    let failed = rows(&findings).find(|row| row["state"] == "failed");
+    let what = match failed {
+        _ if call.calm_since.is_none() => return Ok(()),
+        Some(row) if stage.plan.lasting.is_empty() => format!("`cluster health` fails: {}", row["what"]),
+        None if is_broken && rows(&findings).all(|row| row["state"] == "ok") => {
+            "`cluster health` misses a dead server".to_owned()
+        }
+        _ => return Ok(()),
+    };
+    Err(Stop::Failed { what, patience: Some(c.run.route_patience()) })
+}
+
+/// Commands that change nothing, and of which only the success is judged. `{t}`, `{g}` and `{b}` stand for a topic, a group and
+/// a broker.
+const REPORTS: [(&str, &str); 18] = [
+    ("topic list", ""),
+    ("topic stats", "{t}"),
+    ("topic brokers", "{t}"),
+    ("group list", ""),
+    ("group explain", "{g}"),
+    ("group mode", "{g}"),
+    ("message search", "{t} --contains x --from begin"),
+    ("offset search", "{t} --time 1h"),
+    ("dlq list", ""),
+    ("txn list", ""),
+    ("cluster list", ""),
+    ("cluster stats", ""),
+    ("cluster export", ""),
+    ("broker lag", "{b}"),
+    ("broker producers", "{b}"),
+    ("broker remaining", "{b}"),
+    ("broker clean", "{b} unused-topics"),
+    ("tier status", ""),
+];
+
+pub async fn report(c: &mut Client) -> Taken {
+    let group = c.group(&GROUPS);
+    let (command, words) = *c.dice.pick(&REPORTS);
+    let broker = broker_name(group.broker);
+    let words = words.replace("{t}", c.topic.name).replace("{g}", group.name).replace("{b}", &broker);
+    let all = c.run.brokers().map(|broker| Name { broker, ..c.topic });
+    let intent =
+        all.fold(Intent::new(), |intent, topic| intent.needs_readable(topic, Name { name: "nobody", ..topic }));
+    c.command_with(intent.assumes_group(group), command, &Vec::from_iter(words.split_whitespace())).await.map(drop)
+}
+
+pub async fn report_on_users(c: &mut Client) -> Taken {
+    let command = *c.dice.pick(&["user list", "acl list"]);
+    c.command(Intent::new(), command, "").await.map(drop)
+}

@@ -1,0 +1,214 @@
+//! The client library, which goes by routes: a producer that has just started, and push consumers that stay.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::ready;
+use metaq::client::{self, Action, ConsumeFrom, Durability, OrderlyAction, PushConsumer, Received};
+
+use super::super::client::{Client, Taken};
+use super::super::model::{exactly, tag_of, Call, Fact, Kind, Name, Outcome, Place, Sent, NEVER};
+use super::super::{Run, LOOK_EVERY, QUEUES, TOPICS};
+use super::sending::{key_of, needs_any_broker};
+use super::topics;
+use crate::client::body_of;
+use crate::history::Message;
+use crate::plan::broker_name;
+use crate::scenarios::Verdict;
+use crate::world::NodeId;
+
+/// It counts from when the consumer has all queues, and only in a topic that no client has changed since its start.
+pub(crate) const OWED: &str = "a push consumer gets every message that is sent while it runs";
+
+const SUBSCRIBERS_MAX: usize = 3;
+/// A consumer has chosen its offset in a queue so long after it took that queue.
+const STARTED: Duration = Duration::from_secs(1);
+/// A route, a rebalance, a lock of a lost master, and a long poll.
+const DELIVERY: Duration = Duration::from_secs(120);
+
+/// A push consumer of all topics, alone in its group.
+pub(in super::super) struct Subscriber {
+    group: String,
+    /// Its machine, and the life of its process.
+    process: (NodeId, u64),
+    started: Duration,
+    /// By topic: from when on it has had all queues.
+    since: BTreeMap<&'static str, Duration>,
+    got: BTreeSet<Message>,
+}
+
+pub async fn produce(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let world = c.run.stage.world.clone();
+    let number = world.next_message();
+    let all = Vec::from_iter(c.run.brokers().map(|broker| Name { broker, ..topic }));
+    let intent =
+        needs_any_broker(c).lenient().sends(topic.name, number, Sent { kind: Kind::Retried, ..Sent::default() });
+    let intent = all.iter().fold(intent, |intent, topic| topics::may_create(intent, *topic));
+    let (nameservers, options) = c.run.connection();
+    let library =
+        client::Client::with_options(&world.env(c.node), &nameservers, options).expect("the addresses are fine");
+    let message = client::Message::new(topic.name, body_of(number, 20)).tag(tag_of(number)).key(key_of(number));
+
+    let pending = c.begin(intent, None);
+    let sent = library.producer("shop").start().expect("it is the only one").send(message).await;
+    library.close().await;
+    let is_done = sent.as_ref().is_ok_and(|sent| sent.durability == Durability::AsAsked);
+    let outcome = if is_done { Outcome::Done } else { Outcome::Unknown };
+    let what = format!(
+        "the library's send ends with {:?}",
+        sent.as_ref().map(|sent| sent.durability).map_err(ToString::to_string)
+    );
+    // An attempt that it has given up may still be on its way.
+    let has_ended = is_done && c.run.calm_since().is_some_and(|since| since <= pending.call.asked);
+    let call = c.end(pending, outcome, (has_ended, false), (what, c.run.route_patience()))?;
+
+    let sent = sent.expect("it is done");
+    let place = place_of(&c.run, &sent.queue, sent.offset);
+    world.note(c.node, "acknowledged", &[number, place.offset], topic.name);
+    if has_ended {
+        all.iter().for_each(|topic| topics::settle_creation(c, &call, *topic, false));
+    }
+    // The broker that took it may be another one than the step's.
+    let call = Call { master: None, ..call };
+    c.model(|model| {
+        model.saw_message(&call, topic.name, number, place)?;
+        if has_ended {
+            let sent = model.messages.get_mut(&(topic.name, number)).expect("its intent has entered it");
+            sent.kind = Kind::Plain;
+            sent.broker = Some(place.broker);
+        }
+        Ok(())
+    })
+}
+
+fn place_of(run: &Run, queue: &client::MessageQueue, offset: i64) -> Place {
+    let broker = (0..run.stage.members.len()).find(|broker| broker_name(*broker) == queue.broker_name);
+    Place { broker: broker.expect("there are no other brokers"), queue: queue.queue_id as u32, offset: offset as u64 }
+}
+
+pub async fn subscribe(c: &mut Client) -> Taken {
+    let run = c.run.clone();
+    let world = &c.run.stage.world;
+    let node = c.node;
+    let index = run.shared().subscribers.len();
+    if index < SUBSCRIBERS_MAX {
+        let style = *c.dice.pick(&[Style::Broadcasting, Style::Broadcasting, Style::Concurrent, Style::Orderly]);
+        let group = format!("{style:?}-{index}");
+        let process = (node, world.incarnation(node));
+        let subscriber =
+            Subscriber { group, process, started: world.now(), since: BTreeMap::new(), got: BTreeSet::new() };
+        run.shared().subscribers.push(subscriber);
+        world.spawn_local(node, move || async move { run.consume(index, style).await });
+    }
+    Ok(())
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Style {
+    Broadcasting,
+    Concurrent,
+    Orderly,
+}
+
+impl Run {
+    async fn consume(&self, index: usize, style: Style) {
+        let world = &self.stage.world;
+        let (node, _) = self.shared().subscribers[index].process;
+        let (nameservers, options) = self.connection();
+        let library =
+            client::Client::with_options(&world.env(node), &nameservers, options).expect("the addresses are fine");
+        let mut consumer = None;
+        while !self.shared().is_over {
+            match &consumer {
+                None => consumer = self.start(&library, index, style).await,
+                Some(consumer) => self.note_queues(index, consumer),
+            }
+            world.sleep(2 * LOOK_EVERY).await;
+        }
+        library.close().await;
+    }
+
+    async fn start(&self, library: &client::Client, index: usize, style: Style) -> Option<PushConsumer> {
+        let builder =
+            library.push_consumer(self.shared().subscribers[index].group.clone()).consume_from(ConsumeFrom::Last);
+        let builder = self.topics(0).fold(builder, |builder, topic| builder.subscribe(topic.name, "*"));
+        let run = self.clone();
+        let take = move |message: Arc<Received>| run.stage.object(run.got(index, &message));
+        let builder = match style {
+            Style::Broadcasting => builder.broadcasting(),
+            Style::Concurrent => builder,
+            Style::Orderly => {
+                let listener = move |message| {
+                    take(message);
+                    ready(OrderlyAction::Done)
+                };
+                return builder.orderly(listener).await.ok();
+            }
+        };
+        let listener = move |message| {
+            take(message);
+            ready(Action::Done)
+        };
+        builder.concurrently(listener).await.ok()
+    }
+
+    fn got(&self, index: usize, message: &Received) -> Verdict {
+        let Some(topic) = TOPICS.into_iter().find(|name| *name == message.queue.topic) else { return Ok(()) };
+        let number = message.body.first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
+        let place = place_of(self, &message.queue, message.offset);
+        let read = Call { master: None, ..self.look(0) };
+        self.note_masters();
+        let shared = &mut *self.shared();
+        self.stage.world.note(shared.subscribers[index].process.0, "consumed", &[number, place.offset], topic);
+        shared.subscribers[index].got.insert(number);
+        shared.model.saw_message(&read, topic, number, place)
+    }
+
+    fn note_queues(&self, index: usize, consumer: &PushConsumer) {
+        let look = self.look(0);
+        let queues = consumer.queues();
+        let shared = &mut *self.shared();
+        for name in self.topics(0).map(|topic| topic.name).filter(|_| look.calm_since.is_some()) {
+            let has_all = self.brokers().all(|broker| {
+                let own = queues.iter().filter(|it| it.topic == name && it.broker_name == broker_name(broker)).count();
+                own <= QUEUES as usize
+                    && shared.model.is_surely(&Fact::Queues(Name { broker, name }), &exactly(own), &look)
+            });
+            if has_all {
+                shared.subscribers[index].since.entry(name).or_insert(look.asked + STARTED);
+            }
+        }
+    }
+
+    /// Waits until every subscriber has what it is owed.
+    pub(in super::super) async fn subscribers_get_all(&self) -> Verdict {
+        self.stage.wait(DELIVERY, OWED, || self.lacking().map_or(Ok(()), Err)).await
+    }
+
+    fn lacking(&self) -> Option<String> {
+        let world = &self.stage.world;
+        let look = self.look(0);
+        let shared = self.shared();
+        let model = &shared.model;
+        let is_running =
+            |it: &&Subscriber| world.is_alive(it.process.0) && world.incarnation(it.process.0) == it.process.1;
+        for subscriber in shared.subscribers.iter().filter(is_running) {
+            for (&name, since) in &subscriber.since {
+                let at = |broker| Name { broker, name };
+                let may_change = |broker| model.may_change(&Fact::Queues(at(broker)), subscriber.started, NEVER);
+                if self.brokers().any(may_change) {
+                    continue;
+                }
+                for (number, sent) in model.sent_to(name).filter(|(number, _)| !subscriber.got.contains(number)) {
+                    let is_owed = model.must_show(at(sent.broker.unwrap_or(0)), number, sent, &look);
+                    if is_owed && model.calls[sent.call].asked >= *since {
+                        return Some(format!("the group {} lacks #{number} of {name}", subscriber.group));
+                    }
+                }
+            }
+        }
+        None
+    }
+}

@@ -1,0 +1,155 @@
+//! Consumer offsets are committed, read, reset and cloned.
+
+use metaq::proto::body::{ConsumerOffsetSerializeWrapper, ResetOffsetBody};
+use metaq::proto::remoting::{request, response, Command};
+
+use super::super::client::{Client, Taken};
+use super::super::intent::{Intent, To};
+use super::super::model::{exactly, Call, Fact, Hold, Name, ABSENT, ANY, FACTS, PRESENT, VALID};
+use super::super::QUEUES;
+use super::reading::{pull_with, somewhere};
+use super::{body, number, GROUPS, PULLERS};
+use crate::checkers::Violation;
+use crate::kit::requests::{self, Pull};
+
+/// No queue of a run gets so long.
+const BEYOND: u64 = 5_000;
+
+pub async fn commit(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let group = c.group(&PULLERS);
+    let (queue, offset) = somewhere(c);
+    if c.dice.chance(50) {
+        c.ask(Intent::new().may_fail(true), requests::commit(group.name, topic.name, queue, BEYOND)).await?;
+        return Err(
+            Violation::new(VALID, format!("{group:?} has committed an offset beyond the end of {topic:?}")).into()
+        );
+    }
+    let fact = Fact::Offset(group, topic.name, queue);
+    let intent = Intent::new().needs_topic(topic).assumes_queue(topic, queue).assumes_group(group);
+    let intent = intent.writes(fact.clone(), exactly(offset), Hold::Lazy);
+    let (call, answer) = c.ask(intent, requests::commit(group.name, topic.name, queue, offset)).await?;
+    // After a reset, commits count again once the group has pulled from there (INV-ORD-3).
+    if answer.remark.is_some() {
+        c.model(|model| model.write(&call, fact, exactly(offset), Hold::Perhaps));
+    }
+    Ok(())
+}
+
+async fn query(c: &mut Client, group: Name, queue: u32) -> Taken<i64> {
+    let intent = Intent::new().answered_by(&[response::QUERY_NOT_FOUND]);
+    let (call, answer) = c.ask(intent, requests::query_offset(group.name, c.topic.name, queue, false)).await?;
+    let offset = number(&answer, "offset");
+    c.model(|model| model.saw(&call, &Fact::Offset(group, c.topic.name, queue), offset))?;
+    Ok(offset)
+}
+
+pub async fn read_offsets(c: &mut Client) -> Taken {
+    if c.dice.chance(200) {
+        return read_all_offsets(c).await;
+    }
+    let group = c.group(&PULLERS);
+    let (queue, _) = somewhere(c);
+    query(c, group, queue).await.map(drop)
+}
+
+pub async fn read_all_offsets(c: &mut Client) -> Taken {
+    let (call, answer) = c.ask(Intent::new(), Command::request(request::GET_ALL_CONSUMER_OFFSET)).await?;
+    let table = body::<ConsumerOffsetSerializeWrapper>(&answer)?.offset_table;
+    for (topic, name) in c.run.topics(c.topic.broker).flat_map(|topic| PULLERS.map(|name| (topic, name))) {
+        let offsets = table.get(&ConsumerOffsetSerializeWrapper::key(topic.name, name));
+        for queue in 0..QUEUES {
+            let offset = offsets.and_then(|all| all.get(&(queue as i32))).map_or(ABSENT, |offset| *offset);
+            c.model(|model| model.saw(&call, &Fact::Offset(Name { name, ..topic }, topic.name, queue), offset))?;
+        }
+    }
+    Ok(())
+}
+
+/// A round of a pulling consumer: it asks for its offset, and pulls from there with a commit.
+pub async fn consume(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let group = c.group(&PULLERS);
+    let (queue, _) = somewhere(c);
+    let from = query(c, group, queue).await?.max(0) as u64;
+    let fact = Fact::Offset(group, topic.name, queue);
+    let intent = Intent::new().needs_readable(topic, group).assumes_queue(topic, queue).may_set(fact.clone(), PRESENT);
+    let pull = Pull { commit: Some(from), ..Pull::new(group.name, topic.name, queue, from) };
+    let (call, _, next) = pull_with(c, intent, pull).await?;
+    // A pull outside of its queue may have made the broker correct the offset.
+    if next.is_some() {
+        c.model(|model| model.write(&call, fact, exactly(from), Hold::Perhaps));
+    }
+    Ok(())
+}
+
+/// What a reset of these queues does, before its response tells the offsets.
+pub fn resets(topic: Name, group: Name, queues: std::ops::Range<u32>) -> Intent {
+    let intent = Intent::new().needs_topic(topic).assumes_group(group);
+    let intent = intent.may_set(Fact::Reset(group, topic.name), ANY).may_set(Fact::Leases(group, topic.name), ANY);
+    queues.fold(intent, |intent, queue| intent.may_set(Fact::Offset(group, topic.name, queue), PRESENT))
+}
+
+pub async fn reset(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let group = c.group(&GROUPS);
+    let (queue, offset) = somewhere(c);
+    // Without a target, it goes to the end.
+    let (request, queues, target) = match c.dice.below(3) {
+        0 => (requests::reset(group.name, topic.name, queue as i32, Some(offset), 0), queue..queue + 1, Some(offset)),
+        1 => (requests::reset(group.name, topic.name, -1, None, 0), 0..QUEUES, Some(0)),
+        _ => (requests::reset(group.name, topic.name, -1, None, -1), 0..QUEUES, None),
+    };
+    let intent = resets(topic, group, queues.clone()).assumes_queue(topic, queues.start);
+    let (call, answer) = c.ask(intent, request).await?;
+    let moved = body::<ResetOffsetBody>(&answer)?.offset_table;
+    for queue in queues {
+        let fact = Fact::Offset(group, topic.name, queue);
+        let Some((_, &offset)) = moved.iter().find(|(it, _)| it.queue_id == queue as i32) else {
+            c.model(|model| model.retract(&call, &fact));
+            continue;
+        };
+        c.model(|model| model.write(&call, fact, exactly(offset), Hold::Saved));
+        match target {
+            None => c.model(|model| model.saw_end(&call, topic, queue, offset as u64))?,
+            Some(target) if target == offset as u64 => {}
+            Some(target) => {
+                return Err(Violation::new(FACTS, format!("a reset to {target} has gone to {offset}")).into())
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The source and the destination of a clone, and what it does before that is known.
+pub fn clones(c: &mut Client) -> (Name, Name, Intent) {
+    let topic = c.topic;
+    let source = c.group(&PULLERS);
+    let to = Name { name: PULLERS[usize::from(source.name == PULLERS[0])], ..source };
+    let intent = Intent::new().assumes_queue(topic, 0).assumes_group(source).assumes_group(to);
+    (source, to, (0..QUEUES).fold(intent, |intent, queue| intent.may_set(Fact::Offset(to, topic.name, queue), PRESENT)))
+}
+
+/// The destination has what the source had, where that had an offset.
+pub fn settle_clone(c: &Client, call: &Call, source: Name, to: Name) {
+    let topic = c.topic;
+    c.model(|model| {
+        for queue in 0..QUEUES {
+            let values = model.values(&Fact::Offset(source, topic.name, queue), call);
+            let least = values.iter().map(|it| *it.start()).min().unwrap_or(ABSENT);
+            let most = values.iter().map(|it| *it.end()).max().unwrap_or(ABSENT);
+            let has_queue = model.is_surely(&Fact::Queues(topic), &(i64::from(queue) + 1..=i64::MAX), call);
+            let hold = if least > ABSENT && has_queue { Hold::Saved } else { Hold::Perhaps };
+            model.write(call, Fact::Offset(to, topic.name, queue), least.max(0)..=most.max(0), hold);
+        }
+    });
+}
+
+pub async fn clone_offsets(c: &mut Client) -> Taken {
+    let (source, to, intent) = clones(c);
+    let request =
+        Command::request(request::CLONE_GROUP_OFFSET).with("srcGroup", source.name).with("destGroup", to.name);
+    let (call, _) = c.ask(intent.to(To::Master), request.with("topic", c.topic.name).with("offline", "true")).await?;
+    settle_clone(c, &call, source, to);
+    Ok(())
+}

@@ -1,0 +1,270 @@
+//! What an operator does to a cluster that works: restarts, promotions, drains, a replacement, and the bucket's commands.
+
+use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::pin::pin;
+use std::rc::Rc;
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use metaq::proto::body::permission::WRITE;
+use metaq::proto::body::TopicRouteData;
+use metaq::proto::remoting::response;
+
+use super::super::client::{Client, Stop, Taken, IN_TIME};
+use super::super::intent::{Intent, To};
+use super::super::model::{Call, Fact, Kind, Name, Outcome, ANY, KEPT, NEVER};
+use super::super::{LOOK_EVERY, QUEUES, TOPICS};
+use super::{body, reading, POPPERS};
+use crate::checkers::Violation;
+use crate::client::Remote;
+use crate::cluster::{AUDITORS, TOPIC};
+use crate::faults::{stop, DiskFate, End, Fault, OutageFault};
+use crate::kit::replication::slaves::{all_follow, has_been_promoted, in_sync, replication_at};
+use crate::kit::requests::{self, Pull};
+use crate::manual::RECOVERY;
+use crate::plan::broker_name;
+use crate::scenarios::Verdict;
+use crate::workload::{all_take_messages, tier};
+use crate::{marks, sometimes};
+
+/// A slave has its master's offsets and tables after so long.
+const COPIED: Duration = Duration::from_secs(3);
+/// `broker replace` waits a minute for clients, and has a few steps more.
+pub const REPLACEMENT: Duration = Duration::from_secs(70);
+
+/// Takes the operator's one turn.
+async fn operate(c: &mut Client, work: impl AsyncFnOnce(&mut Client) -> Taken) -> Taken {
+    if std::mem::replace(&mut c.run.shared().is_operating, true) {
+        return Ok(());
+    }
+    let result = work(c).await;
+    c.run.shared().is_operating = false;
+    result
+}
+
+/// Nothing has to succeed from the beginning of `work` until the broker takes sends again.
+async fn disturb(c: &mut Client, work: impl AsyncFnOnce(&mut Client) -> Verdict) -> Taken {
+    operate(c, async |c| {
+        let stage = c.run.stage.clone();
+        note_saved(c);
+        c.run.shared().disturbed_until = NEVER;
+        work(c).await?;
+        if stage.plan.failover.is_some() {
+            stage.become_whole().await?;
+        }
+        all_take_messages(&stage.cluster(), &[c.topic.broker], c.run.route_patience(), IN_TIME).await?;
+        c.run.shared().disturbed_until = c.now();
+        Ok(())
+    })
+    .await
+}
+
+/// How long the broker may take to save a commit, and its slaves to copy it.
+pub fn save_time(c: &Client) -> Duration {
+    Duration::from_millis(c.run.stage.clients.config.flush_consumer_offset_interval) + COPIED
+}
+
+fn note_saved(c: &Client) {
+    let look = c.look();
+    let saved_before = look.asked.saturating_sub(save_time(c));
+    if look.calm_since.is_some_and(|since| since < saved_before) {
+        let is_saved = |call: &&mut Call| call.master == look.master && call.answered < saved_before;
+        c.model(|model| model.calls.iter_mut().filter(is_saved).for_each(|call| call.is_saved = true));
+    }
+}
+
+/// The master ends in any way that the layout promises to survive, and starts again.
+pub async fn restart(c: &mut Client) -> Taken {
+    disturb(c, async |c| {
+        let stage = c.run.stage.clone();
+        let survives_all = stage.plan.failover.is_some() || stage.plan.is_sync_flush();
+        let end = *c.dice.pick(&End::ALL[..if survives_all { 4 } else { 2 }]);
+        let machine = stage.world.name(stage.present_master(c.topic.broker));
+        let down_us = c.dice.between(1, 2_000_000);
+        let outage = Fault::Outage(OutageFault::Outage { machine, end, disk: DiskFate::Kept, down_us });
+        outage.apply(&stage.world);
+        c.sleep(outage.lasts() + LOOK_EVERY).await;
+        sometimes!("an operator restarted a master under the model");
+        Ok(())
+    })
+    .await
+}
+
+/// A command that has to succeed although the cluster is not calm.
+async fn order(c: &mut Client, intent: impl Fn() -> Intent, command: &'static str, words: &[&str]) -> Verdict {
+    let deadline = c.now() + c.run.route_patience();
+    loop {
+        match c.command_with(intent(), command, words).await {
+            Ok(_) => return Ok(()),
+            Err(Stop::Broken(violation)) => return Err(violation),
+            Err(Stop::Failed { what, .. }) if c.now() > deadline => return Err(Violation::new(IN_TIME, what)),
+            Err(Stop::Failed { .. }) => c.sleep(4 * LOOK_EVERY).await,
+        }
+    }
+}
+
+pub async fn switch_over(c: &mut Client) -> Taken {
+    let broker = broker_name(c.topic.broker);
+    disturb(c, async |c| order(c, Intent::new, "broker promote", &[&broker]).await).await
+}
+
+/// The master of a SYNC_MASTER's group stops, a slave takes its place, and it comes back as a slave.
+pub async fn promote_by_hand(c: &mut Client) -> Taken {
+    disturb(c, async |c| {
+        let stage = c.run.stage.clone();
+        let world = &stage.world;
+        let broker = c.topic.broker;
+        let old = stage.present_master(broker);
+        let copied = c.now().saturating_sub(COPIED);
+        in_sync(&stage.cluster()).await?;
+        stage.clients.quorum().set_promoting(true);
+        if c.dice.chance(500) {
+            stop(world, old).await;
+        } else {
+            world.kill(old);
+        }
+        c.model(|model| model.on_promotion_by_hand(copied));
+
+        let leases =
+            || POPPERS.into_iter().flat_map(|name| TOPICS.map(|topic| Fact::Leases(Name { broker, name }, topic)));
+        let ends_leases = || leases().fold(Intent::new(), |intent, fact| intent.may_set(fact, ANY));
+        order(c, ends_leases, "broker promote", &[&broker_name(broker)]).await?;
+        for slave in stage.cluster().slaves.into_iter().filter(|slave| slave.broker == broker) {
+            if replication_at(&stage.clients, slave.node).await.is_some_and(|state| state.master) {
+                stage.clients.masters(broker).promoting(slave.node);
+                has_been_promoted(&mut stage.roles(), slave);
+            }
+        }
+        world.boot(old);
+        let mut group = stage.cluster();
+        group.brokers = vec![group.brokers[broker]];
+        group.slaves.retain(|slave| slave.broker == broker);
+        sometimes!("an operator promoted a slave under the model");
+        all_follow(&group).await
+    })
+    .await
+}
+
+async fn undrain(c: &mut Client) -> Verdict {
+    let broker = c.topic.broker;
+    order(c, || Intent::new().sets(Fact::IsDrained(broker), false), "broker undrain", &[&broker_name(broker)]).await
+}
+
+/// Once the command is through, no route leads a producer to the broker.
+pub async fn drain(c: &mut Client) -> Taken {
+    operate(c, async |c| {
+        let broker = c.topic.broker;
+        let name = broker_name(broker);
+        order(c, || Intent::new().sets(Fact::IsDrained(broker), true), "broker drain", &[&name]).await?;
+        c.insist(async |c| {
+            let route =
+                body::<TopicRouteData>(&c.ask(Intent::new().to(To::NameServer(0)), requests::route(TOPIC)).await?.1)?;
+            match route.queue_datas.iter().any(|it| it.broker_name == name && it.perm & WRITE != 0) {
+                true => Err(Stop::Failed {
+                    what: format!("{name} is drained, and writable"),
+                    patience: Some(c.run.route_patience()),
+                }),
+                false => Ok(()),
+            }
+        })
+        .await?;
+        c.sleep(4 * LOOK_EVERY).await;
+        Ok(undrain(c).await?)
+    })
+    .await
+}
+
+/// Moves the first broker's traffic to the spare one. Groups here leave their lag, so the operator does not wait for that.
+pub async fn replace(c: &mut Client) -> Taken {
+    let old = broker_name(0);
+    let new = broker_name(c.run.brokers().end);
+    let file = "/move.json";
+    if c.run.shared().has_replaced {
+        return Ok(());
+    }
+    operate(c, async |c| {
+        c.topic.broker = 0;
+        c.run.shared().has_replaced = true;
+        let world = c.run.stage.world.clone();
+        let is_watching = Rc::new(Cell::new(false));
+        let (teller, told, node) = (world.clone(), Rc::clone(&is_watching), c.node);
+        let note = move |line: &str| {
+            teller.note(node, "history", &[], line);
+            told.set(told.get() || line.starts_with("watching"));
+        };
+        let words = [&old, "--with", &new, "--plan", file, "--ordered", "ignore"];
+        let command = metaq::simulated::run(world.env(node), c.run.connection(), ("broker replace", &words), note);
+        let has_moved =
+            || is_watching.get().then_some(()).ok_or_else(|| "`broker replace` has not drained the broker".to_owned());
+
+        let pending = c.begin(Intent::new().may_set(Fact::IsDrained(0), ANY), None);
+        match select(pin!(command), pin!(c.run.stage.wait(3 * REPLACEMENT, IN_TIME, has_moved))).await {
+            // Clients may have given the two brokers tables that contradict each other.
+            Either::Left((Err(error), _)) => c.tell(&format!("`broker replace` fails with {error:#}")),
+            Either::Left((Ok(_), _)) => {}
+            Either::Right((moved, _)) => moved?,
+        }
+        c.end(pending, Outcome::Done, (true, false), (String::new(), RECOVERY))?;
+        if is_watching.get() {
+            marks::reach("broker replace");
+            sometimes!("a broker was replaced under the model");
+        }
+        Ok(undrain(c).await?)
+    })
+    .await
+}
+
+/// No object is missing or corrupt once the bucket works again.
+pub async fn check_bucket(c: &mut Client) -> Taken {
+    let words = if c.dice.chance(500) { "--deep" } else { "" };
+    operate(c, async |c| c.command(Intent::new(), "tier check", words).await.map(drop)).await
+}
+
+/// A backup has all that was acknowledged before its flush.
+pub async fn restore(c: &mut Client) -> Taken {
+    if c.run.shared().has_restored {
+        return Ok(());
+    }
+    operate(c, async |c| {
+        c.topic.broker = 0;
+        let (flush, _) = c.command(Intent::new(), "tier flush", "").await?;
+        c.run.shared().has_restored = true;
+        let stage = c.run.stage.clone();
+        let restored = tier::restores::start_newest(&stage).await?;
+        let mut remote = Remote::new(stage.world.env(c.node), stage.address(restored.node));
+        let read = Call { answered: c.now(), ..flush };
+        for topic in c.run.topics(0) {
+            let found = read_restored(&mut remote, topic).await?;
+            let is_lacking = |number, kind| kind == Kind::Plain && !found.contains(&number);
+            if let Some(number) =
+                c.model(|model| model.owed(topic, &read).find(|(it, sent)| is_lacking(*it, sent.kind)).map(|it| it.0))
+            {
+                return Err(Violation::new(KEPT, format!("the restored broker lacks #{number} of {topic:?}")).into());
+            }
+        }
+        sometimes!("a restored broker was compared with the model");
+        Ok(restored.stop().await?)
+    })
+    .await
+}
+
+async fn read_restored(remote: &mut Remote, topic: Name) -> Result<BTreeSet<u64>, Violation> {
+    let mut call = async |request| {
+        let answer = remote.call(request, RECOVERY).await;
+        answer.map_err(|error| Violation::new(IN_TIME, format!("the restored broker does not respond: {error}")))
+    };
+    call(requests::make_topic(topic.name, QUEUES)).await?;
+    let mut found = BTreeSet::new();
+    for queue in 0..QUEUES {
+        let mut from = 0;
+        loop {
+            let answer = call(Pull::new(AUDITORS, topic.name, queue, from).command()).await?;
+            let records = reading::records(0, &answer)?;
+            let Some((_, last)) = records.last().filter(|_| answer.code == response::SUCCESS) else { break };
+            from = last.offset + 1;
+            found.extend(records.iter().map(|(number, _)| *number));
+        }
+    }
+    Ok(found)
+}

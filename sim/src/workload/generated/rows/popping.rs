@@ -1,0 +1,196 @@
+//! POP consumers receive, acknowledge, hide and give up, on either protocol.
+
+use std::time::Duration;
+
+use metaq::proto::grpc::{code, ReceiveMessageRequest};
+use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::remoting::{request, response, Command};
+use serde_json::json;
+
+use super::super::client::{Client, Taken};
+use super::super::intent::{Intent, To};
+use super::super::model::{Delivery, Fact, Name, Outcome, Place, ABSENT};
+use super::reading::records;
+use super::POPPERS;
+use crate::client::sdk::Sdk;
+use crate::kit::calls;
+use crate::kit::requests::{self, Pop};
+use crate::plan::broker_name;
+use crate::sometimes;
+
+const INVISIBLE_MS: [u64; 2] = [2_000, 4_000];
+/// The field with which metaq says that a remoting ack has had no effect.
+const STALE: &str = "staleHandle";
+
+/// Returns the indexes of the new deliveries.
+pub async fn receive_as(c: &mut Client, group: Name, poll_ms: u64) -> Taken<Vec<usize>> {
+    let topic = c.topic;
+    let is_ordered = Some(&group.name) == POPPERS.last();
+    let invisible_ms = *c.dice.pick(&INVISIBLE_MS);
+    let most = *c.dice.pick(&[1, 4, 32]);
+    let pop = Pop { most, poll_ms, is_ordered, ..Pop::new(group.name, topic.name, invisible_ms) };
+    let intent = Intent::new().to(To::AnyMember).needs_readable(topic, group).answered_by(&[response::POLLING_TIMEOUT]);
+    let (call, answer) = c.ask(intent, pop.command()).await?;
+
+    let terms = ["popTime", "invisibleTime", "reviveQid"].map(|name| answer.ext(name).unwrap_or("0")).join(" ");
+    let retries = iterate(&answer.body, BodyCrc::Trust).flatten().map(|record| i64::from(record.reconsume_times()));
+    let batch = records(topic.broker, &answer)?.into_iter().zip(retries).map(|((number, place), retries)| {
+        let Place { queue, offset, .. } = place;
+        let handle = format!("{offset} {terms} 0 {} {queue} {offset}", broker_name(topic.broker));
+        let invisible = Duration::from_millis(invisible_ms);
+        let attempts = retries + 1;
+        Delivery {
+            call,
+            group,
+            topic: topic.name,
+            number,
+            place,
+            attempts,
+            invisible,
+            handle,
+            is_ordered,
+            is_grpc: false,
+        }
+    });
+    got(c, batch.collect())
+}
+
+fn got(c: &Client, batch: Vec<Delivery>) -> Taken<Vec<usize>> {
+    let first = c.model(|model| model.deliveries.len());
+    let count = batch.len();
+    for delivery in batch {
+        c.run.stage.world.note(c.node, "consumed", &[delivery.number, delivery.place.offset], delivery.topic);
+        sometimes!(delivery.attempts > 1, "a POP message came again");
+        c.model(|model| model.saw_delivery(delivery))?;
+    }
+    Ok((first..first + count).collect())
+}
+
+pub async fn receive(c: &mut Client) -> Taken {
+    let group = c.group(&[POPPERS[0], POPPERS[0], POPPERS[0], POPPERS[1]]);
+    let poll_ms = *c.dice.pick(&[0, 0, 1_000]);
+    receive_as(c, group, poll_ms).await.map(drop)
+}
+
+pub async fn receive_fifo(c: &mut Client) -> Taken {
+    let group = c.group(&POPPERS[2..]);
+    let poll_ms = *c.dice.pick(&[0, 0, 1_000]);
+    receive_as(c, group, poll_ms).await.map(drop)
+}
+
+pub async fn receive_grpc(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let group = c.group(&POPPERS[..1]);
+    let invisible_ms = *c.dice.pick(&INVISIBLE_MS);
+    let poll_ms = *c.dice.pick(&[0, 0, 1_000]);
+    let request = calls::receive(group.name, topic.name, &broker_name(topic.broker), Some(invisible_ms), poll_ms);
+    // A forwarded receive that its master's loss cuts short ends without messages, and without an error.
+    let intent = Intent::new().needs_readable(topic, group).lenient().assumes_group(group);
+    let receive = async |sdk: &mut Sdk| Some((code::OK, sdk.receive(&request).await?));
+    let (call, _, messages) = c.over_grpc::<ReceiveMessageRequest, _>(intent, receive).await?;
+
+    let batch = messages.iter().map(|message| {
+        let system = message.system_properties.clone().unwrap_or_default();
+        Delivery {
+            call,
+            group,
+            topic: topic.name,
+            number: calls::number_of(message),
+            place: Place { broker: topic.broker, queue: system.queue_id as u32, offset: system.queue_offset() as u64 },
+            attempts: system.delivery_attempt().into(),
+            invisible: Duration::from_millis(invisible_ms),
+            handle: system.receipt_handle.unwrap_or_default(),
+            is_ordered: false,
+            is_grpc: true,
+        }
+    });
+    got(c, batch.collect()).map(drop)
+}
+
+/// What is done with a handle.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Use {
+    Ack,
+    BatchAck,
+    Hide(u64),
+    /// gRPC only.
+    GiveUp,
+}
+
+/// A handle works during its lease, and no longer.
+pub async fn use_handle(c: &mut Client, index: usize, action: Use) -> Taken {
+    let Delivery { group, topic, number, place, handle, is_grpc, .. } =
+        c.model(|model| model.deliveries[index].clone());
+    let Place { queue, offset, .. } = place;
+    let fact = Fact::Handle(index);
+    let value = if let Use::Hide(ms) = action { ms as i64 } else { ABSENT };
+    let intent = Intent::new().to(To::AnyMember).assumes_queue(c.topic, queue).assumes_group(group);
+    let intent = intent.sets(fact.clone(), value);
+    c.tell(&format!("uses a handle of #{number}"));
+    let (call, is_stale) = if is_grpc {
+        let intent = intent.answered_by(&[code::INVALID_RECEIPT_HANDLE]);
+        let (call, code) = match action {
+            Use::Ack | Use::BatchAck => c.call(intent, calls::ack(group.name, topic, [&*handle])).await?,
+            Use::Hide(ms) => c.call(intent, calls::change(group.name, topic, &handle, ms)).await?,
+            Use::GiveUp => c.call(intent, calls::give_up(group.name, topic, &handle)).await?,
+        };
+        (call, code != code::OK)
+    } else {
+        let request = match action {
+            Use::Hide(ms) => requests::change_invisible_time(group.name, topic, queue, offset, &handle, ms),
+            Use::BatchAck => batch_ack(group, topic, place, &handle),
+            Use::Ack | Use::GiveUp => requests::ack(group.name, topic, queue, offset, &handle),
+        };
+        let (call, answer) = c.ask(intent.answered_by(&[response::NO_MESSAGE]), request).await?;
+        if action == Use::BatchAck {
+            // Its response does not say whether it has counted.
+            c.model(|model| model.calls[call.id].outcome = Outcome::Unknown);
+        }
+        (call, answer.code != response::SUCCESS || answer.ext(STALE).is_some())
+    };
+    if is_stale {
+        c.model(|model| model.retract(&call, &fact));
+        c.model(|model| model.saw_stale(&call, index))?;
+    }
+    Ok(())
+}
+
+fn batch_ack(group: Name, topic: &str, place: Place, handle: &str) -> Command {
+    let terms: Vec<i64> = handle.split(' ').map_while(|part| part.parse().ok()).collect();
+    let ack = json!({ "b": "AQ==", "c": group.name, "t": topic, "r": "0", "q": place.queue, "so": place.offset,
+        "pt": terms[1], "it": terms[2], "rq": terms[3] });
+    Command::request(request::BATCH_ACK_MESSAGE).with_body(json!({ "acks": [ack] }).to_string())
+}
+
+async fn use_any(c: &mut Client, action: Use) -> Taken {
+    let topic = c.topic;
+    let is_here = |(_, it): &(usize, &Delivery)| (it.topic, it.place.broker) == (topic.name, topic.broker);
+    let candidates = c.model(|model| model.deliveries.iter().enumerate().filter(is_here).map(|(at, _)| at).collect());
+    match c.recent(candidates) {
+        Some(index) => use_handle(c, index, action).await,
+        None => Ok(()),
+    }
+}
+
+pub async fn ack(c: &mut Client) -> Taken {
+    let action = *c.dice.pick(&[Use::Ack, Use::Ack, Use::Ack, Use::BatchAck, Use::GiveUp]);
+    use_any(c, action).await
+}
+
+pub async fn hide(c: &mut Client) -> Taken {
+    let action = Use::Hide(*c.dice.pick(&[1, 500, 4_000]));
+    use_any(c, action).await
+}
+
+/// These change nothing.
+pub async fn peek(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let group = c.group(&POPPERS[..2]);
+    let code = *c.dice.pick(&[request::PEEK_MESSAGE, request::NOTIFICATION, request::POLLING_INFO]);
+    let request = Command { code, ..Pop::new(group.name, topic.name, 1_000).command() };
+    let empty = [response::POLLING_TIMEOUT, response::NO_MESSAGE, response::PULL_NOT_FOUND];
+    let (call, answer) =
+        c.ask(Intent::new().needs_readable(topic, group).lenient().answered_by(&empty), request).await?;
+    let mut found = records(topic.broker, &answer)?.into_iter();
+    Ok(c.model(|model| found.try_for_each(|(number, place)| model.saw_message(&call, topic.name, number, place)))?)
+}

@@ -1,0 +1,158 @@
+//! Settings, rights, a NameServer's entries, and the reports of tools.
+
+use metaq::proto::remoting::{own_request, request, response, Command};
+use serde_json::json;
+
+use super::super::client::{Client, Taken, TENANT};
+use super::super::intent::{Intent, To};
+use super::super::model::{Fact, ABSENT};
+use super::{number, PULLERS};
+use crate::kit::{requests, users};
+use crate::plan::broker_name;
+use crate::world::NodeId;
+
+/// No run comes near any of its values here.
+pub const SETTING: &str = "popOpenMax";
+pub const SETTING_BASE: i64 = 700_000;
+
+/// What a machine has saved is gone with its disk.
+pub fn is_damaged(c: &Client, node: NodeId) -> bool {
+    c.run.stage.watch().damaged == Some(node)
+}
+
+/// The value of [`Fact::Setting`] for the text of the setting.
+pub fn setting_value(text: Option<&str>) -> i64 {
+    let value = text.and_then(|text| text.parse::<i64>().ok()).map_or(ABSENT, |value| value - SETTING_BASE);
+    Some(value).filter(|value| (0..100).contains(value)).unwrap_or(ABSENT)
+}
+
+pub async fn configure(c: &mut Client) -> Taken {
+    let master = c.run.stage.present_master(c.topic.broker);
+    let value = c.dice.below(100) as i64;
+    let request = requests::configure(format!("{SETTING}={}", SETTING_BASE + value));
+    c.ask(Intent::new().sets(Fact::Setting(master), value), request).await.map(drop)
+}
+
+pub async fn read_settings(c: &mut Client) -> Taken {
+    let master = c.run.stage.present_master(c.topic.broker);
+    let (call, answer) = c.ask(Intent::new(), Command::request(request::GET_BROKER_CONFIG)).await?;
+    let text = String::from_utf8_lossy(&answer.body);
+    let value = setting_value(text.lines().find_map(|line| line.strip_prefix(SETTING)?.strip_prefix('=')));
+    match is_damaged(c, master) {
+        true => Ok(()),
+        false => Ok(c.model(|model| model.saw(&call, &Fact::Setting(master), value))?),
+    }
+}
+
+pub async fn grant(c: &mut Client) -> Taken {
+    let allows = c.dice.chance(600);
+    let resources = [format!("Topic:{}", c.topic.name)];
+    let request = users::decide(TENANT, if allows { "Allow" } else { "Deny" }, &["Pub", "Sub"], &resources);
+    c.ask(Intent::new().sets(Fact::Right(c.topic), allows), request).await.map(drop)
+}
+
+pub async fn entry(c: &mut Client) -> Taken {
+    let index = c.dice.below(c.run.stage.controllers.len() as u64) as usize;
+    let node = c.run.stage.controllers[index];
+    let fact = Fact::Entry(node);
+    let intent = Intent::new().to(To::NameServer(index));
+    let about = |code| Command::request(code).with("namespace", "generated").with("key", "key");
+    match c.dice.below(5) {
+        0 => c.ask(intent.sets(fact, ABSENT), about(request::DELETE_KV_CONFIG)).await.map(drop),
+        1 | 2 => {
+            let value = c.dice.below(100);
+            c.ask(intent.sets(fact, value), about(request::PUT_KV_CONFIG).with("value", &value.to_string()))
+                .await
+                .map(drop)
+        }
+        _ => {
+            let (call, answer) =
+                c.ask(intent.answered_by(&[response::QUERY_NOT_FOUND]), about(request::GET_KV_CONFIG)).await?;
+            match is_damaged(c, node) {
+                true => Ok(()),
+                false => Ok(c.model(|model| model.saw(&call, &fact, number(&answer, "value")))?),
+            }
+        }
+    }
+}
+
+/// Requests to a broker that change nothing, and of which only the success is judged.
+const BROKER_REPORTS: [i32; 24] = [
+    request::GET_BROKER_RUNTIME_INFO,
+    request::GET_EARLIEST_MSG_STORETIME,
+    request::GET_ALL_DELAY_OFFSET,
+    request::GET_TIMER_CHECK_POINT,
+    request::GET_TIMER_METRICS,
+    request::GET_CONSUME_STATS,
+    request::QUERY_TOPIC_CONSUME_BY_WHO,
+    request::QUERY_CONSUME_TIME_SPAN,
+    request::GET_SYSTEM_TOPIC_LIST_FROM_BROKER,
+    request::QUERY_CORRECTION_OFFSET,
+    request::GET_BROKER_CONSUME_STATS,
+    request::GET_ALL_PRODUCER_INFO,
+    request::QUERY_TOPICS_BY_CONSUMER,
+    request::QUERY_SUBSCRIPTION_BY_CONSUMER,
+    request::GET_BROKER_HA_STATUS,
+    request::EXCHANGE_BROKER_HA_INFO,
+    request::CHECK_CLIENT_CONFIG,
+    own_request::GET_STANDING,
+    own_request::GET_RESUMED_TRANSACTIONS,
+    own_request::GET_GROUP_SUMMARIES,
+    own_request::GET_GROUP_REPORT,
+    own_request::GET_TOPIC_REPORTS,
+    own_request::GET_TIER_STATUS,
+    own_request::GET_DELETED_TOPICS,
+];
+
+/// The same of a NameServer.
+const NAMESERVER_REPORTS: [i32; 10] = [
+    request::GET_BROKER_CLUSTER_INFO,
+    request::GET_ALL_TOPIC_LIST_FROM_NAMESERVER,
+    request::GET_TOPICS_BY_CLUSTER,
+    request::GET_SYSTEM_TOPIC_LIST_FROM_NS,
+    request::GET_UNIT_TOPIC_LIST,
+    request::GET_HAS_UNIT_SUB_TOPIC_LIST,
+    request::GET_HAS_UNIT_SUB_UNUNIT_TOPIC_LIST,
+    request::GET_NAMESRV_CONFIG,
+    request::GET_BROKER_MEMBER_GROUP,
+    own_request::GET_UNROUTED_BROKERS,
+];
+
+/// A request with the fields of all reports.
+fn report(c: &mut Client, code: i32) -> Command {
+    let cluster = &c.run.stage.clients.config.broker_cluster_name;
+    let broker = broker_name(c.topic.broker);
+    let group = PULLERS[0];
+    let fields = [
+        ("topic", c.topic.name),
+        ("queueId", "0"),
+        ("group", group),
+        ("consumerGroup", group),
+        ("compareGroup", group),
+        ("cluster", cluster),
+        ("clusterName", cluster),
+        ("brokerName", &broker),
+    ];
+    let request = fields.into_iter().fold(Command::request(code), |request, (name, value)| request.with(name, value));
+    let subscription = json!({ "topic": c.topic.name, "subString": "red", "expressionType": "TAG" });
+    match code {
+        request::CHECK_CLIENT_CONFIG => {
+            request.with_body(json!({ "group": group, "subscriptionData": subscription }).to_string())
+        }
+        _ => request,
+    }
+}
+
+pub async fn broker_report(c: &mut Client) -> Taken {
+    let code = *c.dice.pick(&BROKER_REPORTS);
+    let request = report(c, code);
+    let group = c.group(&PULLERS[..1]);
+    c.ask(Intent::new().assumes_queue(c.topic, 0).assumes_group(group), request).await.map(drop)
+}
+
+pub async fn nameserver_report(c: &mut Client) -> Taken {
+    let code = *c.dice.pick(&NAMESERVER_REPORTS);
+    let request = report(c, code);
+    let index = c.dice.below(c.run.stage.controllers.len() as u64) as usize;
+    c.ask(Intent::new().to(To::NameServer(index)), request).await.map(drop)
+}

@@ -1,0 +1,199 @@
+//! The table of operations, and the list of what the servers serve beside them.
+
+use std::time::Duration;
+
+use futures::future::{FutureExt, LocalBoxFuture};
+use metaq::config::broker::BrokerRole;
+use metaq::proto::grpc::Method;
+use metaq::proto::remoting::{own_request, request};
+
+use super::client::{Client, Taken};
+use super::rows::{commands, groups, library, members, offsets, operator, popping, reading, sending, servers, topics};
+use super::Script;
+use crate::plan::Plan;
+use crate::security::Security;
+use crate::workload::Work;
+
+/// One kind of operation.
+pub(super) struct Row {
+    pub name: &'static str,
+    /// Its share of the steps, among the rows that are on.
+    pub weight: u64,
+    /// The rows without which it has nothing to act on, or leaves nothing to see. They are on whenever it is.
+    pub with: &'static [&'static str],
+    pub setting: Setting,
+    pub take: for<'a> fn(&'a mut Client) -> LocalBoxFuture<'a, Taken>,
+}
+
+/// What a plan needs for a row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Setting {
+    Any,
+    Users,
+    /// The others are an operator's, who waits until the servers have settled.
+    Bucket,
+    /// No other workload runs, and no fault lasts. So do the next three.
+    Alone,
+    Failover,
+    SyncMaster,
+    SpareBroker,
+}
+
+macro_rules! rows {
+    ($($name:literal, $weight:literal, $setting:ident, [$($with:literal),*], $take:path;)+) => {
+        pub(super) const ROWS: &[Row] = &[$(
+            Row { name: $name, weight: $weight, with: &[$($with),*], setting: Setting::$setting, take: |c| $take(c).boxed_local() },
+        )+];
+    };
+}
+
+// Name, weight, setting, the rows that come with it, and its function.
+rows! {
+    "send", 12, Any, [], sending::send;
+    "send_batch", 4, Any, [], sending::send_batch;
+    "send_creating", 4, Any, ["delete_topic"], sending::send_creating;
+    "send_delayed", 6, Any, [], sending::send_delayed;
+    "send_timed", 6, Any, [], sending::send_timed;
+    "send_half", 6, Any, ["decide"], sending::send_half;
+    "send_grpc", 8, Any, [], sending::send_grpc;
+    "send_as_tenant", 6, Users, ["grant"], sending::send_as_tenant;
+    "recall", 4, Any, ["send_timed"], sending::recall;
+    "decide", 8, Any, ["send_half"], sending::decide;
+    "send_back", 5, Any, ["send"], sending::send_back;
+    "produce", 8, Any, [], library::produce;
+    "subscribe", 2, Any, ["produce"], library::subscribe;
+
+    "pull", 8, Any, [], reading::pull;
+    "pull_at_slave", 4, Any, ["send"], reading::pull_at_slave;
+    "pull_as_tenant", 5, Users, ["grant"], reading::pull_as_tenant;
+    "ends", 4, Any, [], reading::ends;
+    "find", 4, Any, ["send"], reading::find;
+    "search", 2, Any, ["send"], reading::search;
+
+    "commit", 8, Any, ["send", "read_offsets"], offsets::commit;
+    "consume", 5, Any, ["send"], offsets::consume;
+    "read_offsets", 5, Any, [], offsets::read_offsets;
+    "reset", 3, Any, ["read_offsets"], offsets::reset;
+    "clone_offsets", 2, Any, ["commit"], offsets::clone_offsets;
+
+    "receive", 12, Any, ["send", "ack"], popping::receive;
+    "receive_fifo", 8, Any, ["send", "ack"], popping::receive_fifo;
+    "receive_grpc", 8, Any, ["send", "ack"], popping::receive_grpc;
+    "ack", 10, Any, [], popping::ack;
+    "hide", 5, Any, ["receive"], popping::hide;
+    "peek", 3, Any, ["receive"], popping::peek;
+
+    "join", 4, Any, ["leave", "list_members"], members::join;
+    "leave", 3, Any, [], members::leave;
+    "list_members", 4, Any, [], members::list_members;
+    "lock", 6, Any, ["unlock"], members::lock;
+    "unlock", 4, Any, [], members::unlock;
+    "visit_grpc", 3, Any, [], members::visit_grpc;
+
+    "make_topic", 5, Any, [], topics::make_topic;
+    "restrict_topic", 2, Any, ["make_topic"], topics::restrict_topic;
+    "delete_topic", 2, Any, ["make_topic"], topics::delete_topic;
+    "read_topic", 3, Any, ["make_topic"], topics::read_topic;
+    "route", 2, Any, ["make_topic"], topics::route;
+    "route_grpc", 2, Any, [], topics::route_grpc;
+    "clean", 2, Any, ["send"], topics::clean;
+    "make_group", 4, Any, [], groups::make_group;
+    "delete_group", 2, Any, ["make_group"], groups::delete_group;
+    "read_groups", 3, Any, ["make_group"], groups::read_groups;
+    "ban", 3, Any, ["consume"], groups::ban;
+    "mode", 4, Any, [], groups::mode;
+
+    "configure", 2, Any, ["read_settings"], servers::configure;
+    "read_settings", 2, Any, [], servers::read_settings;
+    "grant", 4, Users, ["send_as_tenant"], servers::grant;
+    "entry", 4, Any, [], servers::entry;
+    "broker_report", 6, Any, [], servers::broker_report;
+    "nameserver_report", 3, Any, [], servers::nameserver_report;
+
+    "command_change_topic", 3, Any, [], commands::change_topic;
+    "command_delete_topic", 1, Any, ["command_change_topic"], commands::delete_topic;
+    "command_show_topic", 2, Any, ["send"], commands::show_topic;
+    "command_change_group", 3, Any, ["command_show_group"], commands::change_group;
+    "command_show_group", 2, Any, [], commands::show_group;
+    "command_move_group", 2, Any, ["commit"], commands::move_group;
+    "command_lag", 2, Any, ["commit"], commands::lag;
+    "command_tail", 1, Any, ["send"], commands::tail;
+    "command_find", 2, Any, ["send"], commands::find;
+    "command_decide", 3, Any, ["send_half"], commands::decide;
+    "command_dead_letters", 3, Any, ["send_back"], commands::dead_letters;
+    "command_configure", 2, Any, [], commands::configure;
+    "command_grant", 3, Users, ["send_as_tenant"], commands::grant;
+    "command_health", 1, Any, [], commands::health;
+    "command_report", 5, Any, [], commands::report;
+    "command_report_on_users", 1, Users, [], commands::report_on_users;
+
+    "restart", 2, Alone, [], operator::restart;
+    "drain", 1, Alone, ["produce"], operator::drain;
+    "switch_over", 2, Failover, [], operator::switch_over;
+    "promote_by_hand", 2, SyncMaster, [], operator::promote_by_hand;
+    "replace", 3, SpareBroker, ["subscribe"], operator::replace;
+    "check_bucket", 2, Bucket, [], operator::check_bucket;
+    "restore", 2, Bucket, ["send"], operator::restore;
+}
+
+pub(super) fn find(name: &str) -> Option<&'static Row> {
+    ROWS.iter().find(|row| row.name == name)
+}
+
+impl Row {
+    /// How long the other clients should go on after it has begun.
+    pub fn lasts(&self) -> Duration {
+        if self.setting == Setting::SpareBroker {
+            operator::REPLACEMENT
+        } else {
+            Duration::ZERO
+        }
+    }
+}
+
+impl Setting {
+    pub(super) fn fits(self, plan: &Plan, script: &Script) -> bool {
+        let is_alone = plan.workloads.len() == 1 && plan.clients.is_empty() && plan.lasting.is_empty();
+        let is_sync_master = || plan.config().is_ok_and(|config| config.broker_role == BrokerRole::SyncMaster);
+        match self {
+            Setting::Any => true,
+            Setting::Users => plan.security != Security::Open,
+            Setting::Bucket => plan.workloads.iter().any(|work| matches!(work, Work::Tier(_))),
+            Setting::Alone => is_alone,
+            Setting::Failover => is_alone && plan.failover.is_some(),
+            Setting::SyncMaster => is_alone && plan.failover.is_none() && plan.slaves > 0 && is_sync_master(),
+            Setting::SpareBroker => is_alone && script.has_spare,
+        }
+    }
+
+    pub(crate) fn is_operation(self) -> bool {
+        !matches!(self, Setting::Any | Setting::Users)
+    }
+
+    pub(super) fn words(self) -> &'static str {
+        match self {
+            Setting::Any => "",
+            Setting::Users => "users",
+            Setting::Bucket => "the workload `tier`",
+            Setting::Alone => "no other workload, and no lasting fault",
+            Setting::Failover => "the same, and failover",
+            Setting::SyncMaster => "the same, and a SYNC_MASTER with slaves",
+            Setting::SpareBroker => "the same, and `has_spare`",
+        }
+    }
+}
+
+/// The names of all remoting requests, gRPC methods and commands. A run's report has those that succeeded among its marks.
+pub fn served() -> Vec<String> {
+    let remoting = (0..=request::BATCH_ACK_MESSAGE).filter_map(|code| request::name(code).or(own_request::name(code)));
+    let grpc = Method::ALL.iter().map(|method| method.name());
+    let reference = include_str!("../../../../docs/reference/commands.md");
+    let headings =
+        Vec::from_iter(reference.lines().filter_map(|line| line.split_once("# `metaq ")?.1.strip_suffix('`')));
+    let is_noun =
+        |name: &str| name != "cluster config" && headings.iter().any(|other| other.starts_with(&format!("{name} ")));
+    remoting.chain(grpc).chain(headings.iter().copied().filter(|name| !is_noun(name))).map(str::to_owned).collect()
+}
+
+/// What no row asks for: the reason, and the names. One that ends in `*` stands for all that begin so.
+pub const UNDRAWN: &[(&str, &[&str])] = &[];

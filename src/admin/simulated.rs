@@ -1,0 +1,176 @@
+//! The operations by their command lines, for the simulator.
+
+use std::future::Future;
+use std::rc::Rc;
+
+use anyhow::{bail, Result};
+use clap::{Args, Command, FromArgMatches};
+use serde::Serialize;
+use serde_json::Value;
+
+use super::brokers::{clean, controllers, drain, health, inspect, list, promote, settings, stats, tier};
+use super::cluster::{Caller, Limits, ScopeArgs, Session};
+use super::definition::{self, ApplyArgs};
+use super::messages::{self, read, search};
+use super::{dead_letters, groups, moving, offsets, rights, topics, transactions, users, Cluster, NoArgs, Plan};
+use crate::client::ClientOptions;
+use crate::env::Env;
+
+struct Notes<F>(F);
+
+impl<F: Fn(&str)> Caller for Notes<F> {
+    fn note(&self, text: &str) {
+        (self.0)(text);
+    }
+}
+
+/// One command line, and where it runs.
+struct Line<'a> {
+    env: Env,
+    nameservers: String,
+    options: ClientOptions,
+    words: &'a [&'a str],
+    caller: Rc<dyn Caller>,
+}
+
+#[derive(Args)]
+struct ApplyText {
+    /// The definition itself, in place of its file
+    text: String,
+    #[command(flatten)]
+    args: ApplyArgs,
+}
+
+/// Runs a command such as `topic create` with these arguments, without asking, and returns its result as JSON. `note` gets
+/// its other lines.
+///
+/// # Errors
+/// Those of the command.
+pub async fn run(
+    env: Env,
+    (nameservers, options): (String, ClientOptions),
+    (command, words): (&str, &[&str]),
+    note: impl Fn(&str) + 'static,
+) -> Result<Value> {
+    dispatch(command, Line { env, nameservers, options, words, caller: Rc::new(Notes(note)) }).await
+}
+
+/// [`run`] for `broker replace`.
+///
+/// # Errors
+/// Those of the command.
+pub async fn replace(
+    env: Env,
+    connection: (String, ClientOptions),
+    words: &[&str],
+    note: impl Fn(&str) + 'static,
+) -> Result<()> {
+    run(env, connection, ("broker replace", words), note).await.map(drop)
+}
+
+async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
+    match command {
+        "acl check" => line.run(rights::check::check).await,
+        "acl create" => line.run(rights::create).await,
+        "acl list" => line.run(rights::list).await,
+        "broker clean" => line.apply(clean::clean).await,
+        "broker drain" => line.run(drain::drain).await,
+        "broker lag" => line.run(inspect::lag).await,
+        "broker producers" => line.run(inspect::producers).await,
+        "broker promote" => line.apply(promote::promote).await,
+        "broker remaining" => line.run(async |it, args| moving::remaining::remaining(&it, &args).await).await,
+        "broker replace" => line.apply(moving::replace::replace).await,
+        "broker undrain" => line.run(drain::undrain).await,
+        "cluster apply" => {
+            line.apply(async |it, ApplyText { text, args }| definition::apply_text(it, "the text", &text, args).await)
+                .await
+        }
+        "cluster config" => line.run(settings::show).await,
+        "cluster config set" => line.run(settings::set::set).await,
+        "cluster controllers" => line.run(|it, _: NoArgs| controllers::list(it)).await,
+        "cluster export" => line.run(definition::export::export).await,
+        "cluster health" => line.run(async |it, args| Ok(health::check(&it, &args).await)).await,
+        "cluster list" => line.run(list::list).await,
+        "cluster stats" => line.run(stats::stats).await,
+        "dlq discard" => line.apply(dead_letters::discard::discard).await,
+        "dlq list" => line.run(dead_letters::list).await,
+        "dlq redrive" => line.run(redrive).await,
+        "dlq show" => line.run(dead_letters::show).await,
+        "group clone" => line.apply(groups::reset::clone).await,
+        "group create" => line.run(groups::change::create).await,
+        "group delete" => line.apply(groups::remove::delete).await,
+        "group explain" => line.run(groups::explain::explain).await,
+        "group lag" => line.run(async |it, args| Ok(groups::lag::lag(it, args).await?.queues)).await,
+        "group list" => line.run(groups::list).await,
+        "group mode" => line.run(groups::mode::mode).await,
+        "group reset" => line.apply(groups::reset::reset).await,
+        "group show" => line.run(groups::show).await,
+        "group update" => line.run(groups::change::update).await,
+        "message find" => line.run(async |it, args| messages::find(it, args).await?.complete()).await,
+        "message search" => line.run(search::search).await,
+        "message show" => line.run(messages::show).await,
+        "offset entries" => line.run(offsets::entries).await,
+        "offset search" => line.run(offsets::search).await,
+        "tail" => line.run(tail).await,
+        "tier check" => line.run(async |it, args| tier::check(it, args).await?.complete()).await,
+        "tier flush" => line.run(tier::flush).await,
+        "tier status" => line.run(tier::status).await,
+        "topic brokers" => line.run(topics::brokers).await,
+        "topic create" => line.run(topics::change::create).await,
+        "topic delete" => line.apply(topics::change::delete).await,
+        "topic list" => line.run(topics::list).await,
+        "topic show" => line.run(topics::show).await,
+        "topic stats" => line.run(topics::stats).await,
+        "topic update" => line.run(topics::change::update).await,
+        "txn commit" => line.apply(transactions::commit).await,
+        "txn list" => line.run(transactions::list).await,
+        "txn rollback" => line.apply(transactions::rollback).await,
+        "user list" => line.run(users::list).await,
+        _ => bail!("the simulator has no command `{command}`"),
+    }
+}
+
+async fn tail(cluster: Cluster, args: read::ReadMessages) -> Result<Vec<messages::records::Message>> {
+    let mut all = Vec::new();
+    let take = |message| {
+        all.push(message);
+        Ok(())
+    };
+    read::each(&cluster, &args, take).await?;
+    Ok(all)
+}
+
+async fn redrive(cluster: Cluster, args: dead_letters::redrive::RedriveArgs) -> Result<()> {
+    let done = dead_letters::redrive::redrive(cluster, args).await?.apply.await?;
+    done.map_or(Ok(()), |done| done.outcome)
+}
+
+impl Line<'_> {
+    async fn run<A: Args, R: Serialize, F: Future<Output = Result<R>>>(
+        self,
+        operation: impl FnOnce(Cluster, A) -> F,
+    ) -> Result<Value> {
+        let (cluster, matches) = self.open(A::augment_args(Command::new("metaq")))?;
+        let args = A::from_arg_matches(&matches)?;
+        let outcome = Box::pin(operation(cluster.clone(), args)).await.inspect(|_| cluster.finish());
+        cluster.client.close().await;
+        Ok(serde_json::to_value(outcome?)?)
+    }
+
+    async fn apply<A: Args, C, D: Serialize, F: Future<Output = Result<Plan<C, D>>>>(
+        self,
+        operation: impl FnOnce(Cluster, A) -> F,
+    ) -> Result<Value> {
+        self.run(async |cluster, args| operation(cluster, args).await?.apply.await).await
+    }
+
+    fn open(self, command: Command) -> Result<(Cluster, clap::ArgMatches)> {
+        let Line { env, nameservers, options, words, caller } = self;
+        let matches = ScopeArgs::augment_args(command).no_binary_name(true).try_get_matches_from(words)?;
+        let scope = ScopeArgs::from_arg_matches(&matches)?;
+        let hint_flags = String::new();
+        let session =
+            Session { nameservers, options, scope, awaits_brokers: false, hint_flags, limits: Limits::NONE, caller };
+        Ok((session.open(env)?, matches))
+    }
+}

@@ -1,0 +1,90 @@
+//! Short windows and error branches that a simulation can force. The shipped build has neither the pauses nor the refusals.
+
+/// A place between a check and its use, or an append that the broker makes by itself.
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "sim", derive(Debug, serde::Serialize, serde::Deserialize), serde(rename_all = "snake_case"))]
+#[cfg_attr(not(feature = "sim"), allow(dead_code, reason = "only a simulation has pauses"))]
+#[non_exhaustive]
+pub enum Point {
+    /// A receive has chosen its messages, and has not read them.
+    ReceiveChosen,
+    /// A receive has read its messages, and has not leased them.
+    ReceiveRead,
+    /// A reset has found its targets, and has not moved the group.
+    Reset,
+    /// The broker knows that it is still the master, and has not granted the lock.
+    Lock,
+    /// With failover, a topic has left the table, and its queues are still there.
+    TopicDeletion,
+    /// A slave has fetched its master's tables, and has not taken them over.
+    TableCopy,
+    /// A truncation has lowered the checkpoint, and has not cut the queues.
+    Truncation,
+    /// A POP message has been copied for its dead letter.
+    DeadLetter,
+    /// The append of a message that a consumer has sent back.
+    SendBack,
+    /// The append of a recall's marker.
+    Recall,
+    /// The append of a reply.
+    Reply,
+    /// The append of a send that creates its topic.
+    FirstSend,
+    /// The append of retries that follow their group between pulling and POP.
+    RetryMove,
+    /// The append of delayed or timed messages that are due.
+    Delivery,
+    /// The append of a transaction's op, committed message or given-up copy.
+    Transaction,
+    /// The append to the POP journal.
+    PopJournal,
+    /// The append of a change of the bucket's catalog.
+    Catalog,
+}
+
+#[cfg(feature = "sim")]
+impl Point {
+    /// Those at which a task can be paused.
+    pub const PAUSES: &[Point] = &[
+        Point::ReceiveChosen,
+        Point::ReceiveRead,
+        Point::Reset,
+        Point::Lock,
+        Point::TopicDeletion,
+        Point::TableCopy,
+        Point::Truncation,
+        Point::DeadLetter,
+        Point::SendBack,
+        Point::Recall,
+        Point::RetryMove,
+        Point::Delivery,
+        Point::Transaction,
+        Point::PopJournal,
+        Point::Catalog,
+    ];
+
+    /// Those whose append can be refused.
+    pub const APPENDS: &[Point] = &[
+        Point::SendBack,
+        Point::Recall,
+        Point::Reply,
+        Point::FirstSend,
+        Point::RetryMove,
+        Point::Delivery,
+        Point::Transaction,
+        Point::PopJournal,
+        Point::Catalog,
+    ];
+}
+
+/// Lets a simulation hold this task up: `pause_point!(env, Reset)`. Use it only where the task may wait for the disk or
+/// lose its CPU anyway, and never under a lock.
+macro_rules! pause_point {
+    ($env:expr, $point:ident) => {
+        #[cfg(feature = "sim")]
+        $env.pause_at($crate::env::Point::$point).await;
+        #[cfg(not(feature = "sim"))]
+        let _ = &$env;
+    };
+}
+pub(crate) use pause_point;
