@@ -27,7 +27,6 @@ pub const ALL: &[&str] = &[
     "a batch was refused",
     "a tool's change failed at the disk",
     "forced cleaning took half of all messages",
-    "a broker died while it deleted a topic",
     "a client found no route",
     "a message was looked for before it was indexed",
     "a consumer got a message twice",

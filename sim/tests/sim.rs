@@ -12,6 +12,7 @@ use sim::plan::Plan;
 use sim::scenarios;
 use sim::shrink::{shrink, Effort};
 use sim::sweep::{child, child_of_plan, sweep, ChildRun};
+use sim::workload::generated::{served, UNDRAWN};
 
 const JOBS: usize = 2;
 
@@ -47,6 +48,27 @@ fn every_seed_replays() {
         let different: BTreeSet<_> = first.iter().map(|run| &run.line).collect();
         assert_eq!(different.len(), first.len(), "every seed of {scenario} is a run of its own");
     }
+}
+
+#[test]
+fn every_request_and_command_is_drawn_or_listed_with_a_reason() {
+    const SEEDS_MAX: u64 = 24;
+    let listed = Vec::from_iter(UNDRAWN.iter().flat_map(|(_, names)| names.split(", ")));
+    let fits = |entry: &str, name: &str| entry.strip_suffix('*').map_or(entry == name, |start| name.starts_with(start));
+    let mut open = served();
+    let outdated = Vec::from_iter(listed.iter().filter(|entry| !open.iter().any(|name| fits(entry, name))));
+    assert!(outdated.is_empty(), "UNDRAWN lists what is not served: {outdated:?}");
+
+    open.retain(|name| !listed.iter().any(|entry| fits(entry, name)));
+    for seed in 0..SEEDS_MAX {
+        let run = child(binary(), "every_row", seed, &BTreeSet::new());
+        assert!(run.passed, "{run:?}");
+        open.retain(|name| !run.report.marks.contains_key(name));
+        if open.is_empty() {
+            return;
+        }
+    }
+    panic!("these never succeeded; give each a row in sim/src/workload/generated/table.rs, or a reason: {open:?}");
 }
 
 #[test]

@@ -8,11 +8,11 @@ use clap::{Args, Command, FromArgMatches};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::brokers::{clean, controllers, drain, health, inspect, list, promote, settings, stats, tier};
+use super::brokers::{clean, drain, health, inspect, list, promote, settings, stats, tier};
 use super::cluster::{Caller, Limits, ScopeArgs, Session};
 use super::definition::{self, ApplyArgs};
 use super::messages::{self, read, search};
-use super::{dead_letters, groups, moving, offsets, rights, topics, transactions, users, Cluster, NoArgs, Plan};
+use super::{dead_letters, groups, moving, offsets, rights, topics, transactions, users, Cluster, Plan};
 use crate::client::ClientOptions;
 use crate::env::Env;
 
@@ -87,7 +87,6 @@ async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
         }
         "cluster config" => line.run(settings::show).await,
         "cluster config set" => line.run(settings::set::set).await,
-        "cluster controllers" => line.run(|it, _: NoArgs| controllers::list(it)).await,
         "cluster export" => line.run(definition::export::export).await,
         "cluster health" => line.run(async |it, args| Ok(health::check(&it, &args).await)).await,
         "cluster list" => line.run(list::list).await,
@@ -108,8 +107,6 @@ async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
         "group update" => line.run(groups::change::update).await,
         "message find" => line.run(async |it, args| messages::find(it, args).await?.complete()).await,
         "message search" => line.run(search::search).await,
-        "message show" => line.run(messages::show).await,
-        "offset entries" => line.run(offsets::entries).await,
         "offset search" => line.run(offsets::search).await,
         "tail" => line.run(tail).await,
         "tier check" => line.run(async |it, args| tier::check(it, args).await?.complete()).await,

@@ -16,17 +16,16 @@ mod administered;
 mod lost_data;
 mod lost_masters;
 pub(crate) mod names;
-mod new_topics;
 mod operations;
 pub(crate) mod order;
 pub(crate) mod owed;
 pub(crate) mod service_address;
 mod sets;
 mod stale_routes;
-mod tables;
 mod waiting;
 mod voter;
 
+use super::production::presets;
 use super::Subject;
 use crate::stage::failover::steps;
 
@@ -60,7 +59,7 @@ pub const SUBJECT: Subject = Subject {
         (owed::OWED, 3),
         (owed::SILENT_GROUP, 2),
         (order::ORDER, 2),
-        (tables::CHANGES, 3),
+        (presets::TABLES, 32),
         (administered::ADMINISTERED, 2),
         (waiting::WAITING, 2),
         (operations::ADOPT, 2),
@@ -69,7 +68,7 @@ pub const SUBJECT: Subject = Subject {
         (operations::FORCED, 2),
         (sets::LATECOMER, 2),
         (lost_data::DAMAGED, 4),
-        (new_topics::NEW_TOPICS, 2),
+        (presets::NEW_TOPICS, 8),
         (full_disks::FULL_MASTER, 6),
         (full_disks::ALL_FULL, 1),
         (full_disks::ALL_REFUSE, 1),
@@ -93,8 +92,6 @@ pub const MARKS: &[&str] = &[
     "faults of several members took confirmed messages",
     "a member lost synced data",
     "a controller was replaced, one added and one removed",
-    "a master was lost right after a send had made its topic",
-    "an acknowledged change was found at the next master",
     "a drain was found at the next master",
     "a master was cut off right after a slow probe",
     "all members were restarted in turn",

@@ -1,6 +1,5 @@
 //! Consumer groups at the broker: members, offsets, locks, retries.
 
-mod bystanders;
 mod clients;
 mod filters;
 mod heartbeats;
@@ -12,6 +11,7 @@ mod requests;
 mod resets;
 mod saves;
 
+use super::production::presets;
 use super::Subject;
 
 pub const SUBJECT: Subject = Subject {
@@ -21,7 +21,7 @@ pub const SUBJECT: Subject = Subject {
         (heartbeats::HEARTBEATS, 6),
         (offsets::COMMITS, 6),
         (offsets::TOOLS, 4),
-        (bystanders::SCENARIO, 4),
+        (presets::BYSTANDERS, 16),
         (saves::FAILING, 1),
         (saves::AHEAD, 2),
         (leases::LEASES, 6),
@@ -43,7 +43,6 @@ pub const MARKS: &[&str] = &[
     "a member without heartbeats expired while the others stayed",
     "a restart had to keep exactly the last commit",
     "a restart came right after a tool changed offsets",
-    "a group kept its other offsets when a topic was deleted",
     "a lock was refused just before its lease ended",
     "a held pull stayed held behind a message of another tag",
     "a message was handed back for the last time",

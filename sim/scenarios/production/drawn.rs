@@ -6,7 +6,7 @@ use super::{JUDGED, MODELLED};
 use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::faults::role::{self, LAST_SLAVE, LEADER, MASTER};
-use crate::faults::{bucket_kinds, kinds, DiskFate, DiskFault, End, Fault, Harm, OutageFault, ProcessFault, SiteFault};
+use crate::faults::{bucket_kinds, kinds, outage, DiskFate, DiskFault, End, Fault, Harm, ProcessFault, SiteFault};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::security::Security;
@@ -34,20 +34,48 @@ pub const GENERATED: Scenario = Scenario::new(
     "generated",
     "any layout, security and faults under requests of every kind, judged by the model",
     |d| {
-        let setting = focus_of(d.plan().seed);
         let random = &mut d.random("combination");
+        // A spare broker and a bucket have few rows, and many paths.
+        let setting = match (focus_of(d.plan().seed), d.plan().seed % 20) {
+            (Setting::Any, 0 | 10) => Setting::SpareBroker,
+            (Setting::Any, 5) => Setting::Bucket,
+            (setting, _) => setting,
+        };
         layout_for(d, setting, random);
         d.generated(Choice::Drawn, setting == Setting::SpareBroker);
         if setting == Setting::Bucket {
             d.work(Work::Retention).work(Work::Tier(Tiering::Plain)).faults(0..=2, &bucket_kinds());
         }
         faults(d, random);
-        if let Some(fault) = survivable(d, random).filter(|_| !setting.is_operation() && random.chance(600)) {
+        if let Some(fault) = survivable(d, random).filter(|_| !setting.is_operation() && random.chance(700)) {
             d.never_heals(fault);
         }
     },
 )
 .reaches(MODELLED);
+
+/// Drawn faults leave most combinations out in a few dozen runs. Here seeds take them in turn.
+pub const FAULT_MATRIX: Scenario =
+    Scenario::new("fault_matrix", "each kind of outage in a group that lacks a member, then each lasting fault", |d| {
+        let seed = d.plan().seed as usize;
+        let in_turn = |count: usize, step: usize| seed / step % count;
+        d.flush(&[[AsyncFlush, SyncFlush][in_turn(2, 2 * LASTING.len())]]).failover();
+        d.generated(Choice::Drawn, false).faults(0..=1, &["pause_at"]);
+
+        let members = d.plan().targets();
+        let mut members = [members.brokers, members.slaves].concat();
+        members.rotate_left(in_turn(3, DiskFate::ALL.len()));
+        d.push(500_000, None, outage(members[0].clone(), End::Kill, DiskFate::Kept, 6_000_000));
+        for (index, end) in End::ALL.into_iter().enumerate() {
+            let disk = DiskFate::ALL[(seed + index) % DiskFate::ALL.len()];
+            d.push(2_500_000 + index as u64 * 1_000_000, None, outage(members[1].clone(), end, disk, 200_000));
+        }
+
+        let machine = [MASTER, LAST_SLAVE][in_turn(2, LASTING.len())];
+        let fault = lasting(d, LASTING[in_turn(LASTING.len(), 1)], machine.to_owned(), &mut d.random("combination"));
+        d.never_heals(fault);
+    })
+    .reaches(MODELLED);
 
 /// It shows that each request and command is drawn. Seeds take the settings of the rows in turn.
 pub const EVERY_ROW: Scenario =
@@ -146,7 +174,11 @@ fn faults(d: &mut Draft, random: &mut Stream) {
         0..=2,
         &["kill", "power_cut", "pause", "restart", "promote", "cut_from_servers", "stale_names", "disk_fills"],
     );
-    d.faults(0..=2, &["outage"]).faults(0..=2, &["pause_at", "pause_at", "refuse_appends"]).outages_in_windows(0..=1);
+    d.faults(0..=2, &["pause_at"]).faults(0..=1, &["refuse_appends"]);
+    d.faults(0..=1, &["outage"]).outages_in_windows(0..=1);
+    if random.chance(500) {
+        d.outages_of_one(2..=8);
+    }
     if random.chance(100) {
         d.faults(1..=1, &["rolling_restart", "disk_emptied"]);
     }
@@ -161,6 +193,19 @@ fn faults(d: &mut Draft, random: &mut Stream) {
     d.aimed(0..=2, &["kill", "power_cut", "cut_from_servers"], &moments);
 }
 
+/// What can befall a machine for good.
+#[derive(Clone, Copy)]
+enum Lasting {
+    Outage,
+    Pause,
+    Cut,
+    Stall,
+    Full,
+}
+
+/// Without failover the first two are survivable, and at the leading controller the first three.
+const LASTING: [Lasting; 5] = [Lasting::Outage, Lasting::Pause, Lasting::Cut, Lasting::Stall, Lasting::Full];
+
 /// A fault that leaves a healthy majority, if the layout has a machine to spare.
 fn survivable(d: &Draft, random: &mut Stream) -> Option<Fault> {
     let plan = d.plan();
@@ -168,24 +213,26 @@ fn survivable(d: &Draft, random: &mut Stream) -> Option<Fault> {
     let master = role::of(MASTER, broker);
     let slave = role::of(LAST_SLAVE, broker);
     let (machine, kinds) = match plan.failover {
-        Some(_) if random.chance(100) => (LEADER.to_owned(), 4),
-        Some(_) => (if random.chance(600) { master } else { slave }, 8),
-        None if plan.slaves == 2 => (slave, 3),
-        None if plan.nameservers == 2 => ("ns-0".to_owned(), 3),
+        Some(_) if random.chance(100) => (LEADER.to_owned(), 3),
+        Some(_) => (if random.chance(500) { master } else { slave }, LASTING.len()),
+        None if plan.slaves == 2 => (slave, 2),
+        None if plan.nameservers == 2 => ("ns-0".to_owned(), 2),
         None => return None,
     };
-    Some(match random.below(kinds) {
-        0 | 1 => Fault::Outage(OutageFault::Outage {
-            machine,
-            end: *random.pick(&End::ALL),
-            disk: DiskFate::Kept,
-            down_us: 0,
-        }),
-        2 => Fault::Process(ProcessFault::Pause { machine, for_us: 0 }),
-        3 | 4 => Fault::Site(SiteFault::CutFromServers { machine, for_us: 0 }),
-        5 | 6 if plan.is_sync_flush() || !machine.starts_with(MASTER) => {
+    Some(lasting(d, *random.pick(&LASTING[..kinds]), machine, random))
+}
+
+fn lasting(d: &Draft, kind: Lasting, machine: String, random: &mut Stream) -> Fault {
+    match kind {
+        Lasting::Outage => outage(machine, *random.pick(&End::ALL), DiskFate::Kept, 0),
+        Lasting::Pause => Fault::Process(ProcessFault::Pause { machine, for_us: 0 }),
+        Lasting::Cut => Fault::Site(SiteFault::CutFromServers { machine, for_us: 0 }),
+        // Under ASYNC_FLUSH a master does not notice that its disk stalls.
+        Lasting::Stall if d.plan().is_sync_flush() || !machine.starts_with(MASTER) => {
             Fault::Disk(DiskFault::Stall { machine, for_us: 0 })
         }
-        _ => Fault::Site(SiteFault::DiskFills { machine, percent: *random.pick(&[94, 100]), for_us: 0 }),
-    })
+        Lasting::Stall | Lasting::Full => {
+            Fault::Site(SiteFault::DiskFills { machine, percent: *random.pick(&[94, 100]), for_us: 0 })
+        }
+    }
 }

@@ -1,6 +1,7 @@
 //! All features together, with clients that behave like the foreign ones. These scenarios are only drafts.
 
 mod drawn;
+pub(super) mod presets;
 
 use super::{Scenario, Subject};
 use crate::faults::role::MASTER;
@@ -13,6 +14,7 @@ pub const SUBJECT: Subject = Subject {
     about: "All features together",
     scenarios: &[
         (drawn::GENERATED, 1_232),
+        (drawn::FAULT_MATRIX, 320),
         (drawn::EVERY_ROW, 4),
         (drawn::PRODUCTION, 400),
         (drawn::FLOWS, 150),

@@ -1,14 +1,12 @@
 //! Topics, groups and other tables of a broker.
 
-mod deleted_topic;
 mod journal;
 mod many_groups;
 mod many_topics;
-mod model;
-mod registers;
 pub(crate) mod replace;
 mod told_again;
 
+use super::production::presets;
 use super::Subject;
 
 pub const SUBJECT: Subject = Subject {
@@ -17,20 +15,15 @@ pub const SUBJECT: Subject = Subject {
     scenarios: &[
         (many_topics::MANY_TOPICS, 2),
         (many_groups::MANY_GROUPS, 6),
-        (model::MODEL, 3),
-        (registers::REGISTERS, 6),
+        (presets::MODEL, 16),
+        (presets::REGISTERS, 16),
         (told_again::TOLD_AGAIN, 8),
-        (deleted_topic::DELETED, 6),
+        (presets::DELETED_TOPIC, 64),
         (replace::REPLACE, 19),
         (replace::REPLACE_FAILOVER, 12),
     ],
 };
 
 /// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[
-    "a broker restarted with changes in a journal",
-    "offsets were compared with the model after a crash",
-    replace::MOVED,
-    "a replacement was undone",
-    "two clients used one register at once",
-];
+pub const MARKS: &[&str] =
+    &["a broker restarted with changes in a journal", replace::MOVED, "a replacement was undone"];

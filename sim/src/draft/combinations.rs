@@ -1,7 +1,7 @@
 //! The words that combine a layout with security, workloads and faults that never heal.
 
 use super::Draft;
-use crate::faults::{kind, role, Fault, Harm, OutageFault, PAUSED};
+use crate::faults::{kind, role, Draw, Fault, Harm, OutageFault, PAUSED};
 use crate::security::Security;
 use crate::triggers::{Moment, Trigger};
 use crate::workload::generated::{Choice, Script};
@@ -58,6 +58,22 @@ impl Draft {
             let event = random.pick(&moments).clone();
             let nth = random.between(1, 4) as u32;
             timed.after = Some(Trigger { event, on: None, nth, delay_us: random.below(SYNC_MIN_US), within_us: 0 });
+        }
+        self
+    }
+
+    /// So many outages of one machine or role, over all the time of the faults. Only one machine of a run may lose synced data.
+    pub(crate) fn outages_of_one(&mut self, times: std::ops::RangeInclusive<u64>) -> &mut Draft {
+        let first = self.plan.faults.len();
+        self.fault(times, "series", kind("outage").expect("a kind of fault").draw);
+        let roster = self.plan.targets();
+        let mut draw = Draw::new(self.random("series"), &roster);
+        let victim = draw.member();
+        for timed in &mut self.plan.faults[first..] {
+            timed.at_us = draw.random.below(FAULTS_WITHIN_S * 1_000_000);
+            if let Fault::Outage(OutageFault::Outage { machine, .. }) = &mut timed.fault {
+                machine.clone_from(&victim);
+            }
         }
         self
     }

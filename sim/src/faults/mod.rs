@@ -37,7 +37,7 @@ pub use group::{GroupFault, Operator};
 pub use inside::SimFaults;
 pub(crate) use inside::{PAUSED, REFUSED};
 pub use net::NetFault;
-pub(crate) use outage::stop;
+pub(crate) use outage::{outage, stop};
 pub use outage::{DiskFate, End, OutageFault};
 pub use points::PointFault;
 pub use process::ProcessFault;

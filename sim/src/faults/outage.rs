@@ -73,12 +73,17 @@ pub enum DiskFate {
 pub(super) const KINDS: &[Kind] = &[Kind { name: "outage", harm: Harm::Site, draw }];
 
 fn draw(d: &mut Draw<'_>) -> Fault {
-    use DiskFate::{DerivedLost, Emptied, FirstRecordRots, Kept, LogTailLost, OldestSegmentLost, UnsyncedLost};
     let machine = d.server();
     let end = End::draw(d);
-    let fates = [Kept, Kept, UnsyncedLost, DerivedLost, LogTailLost, OldestSegmentLost, FirstRecordRots, Emptied];
-    let disk = *d.random.pick(&fates);
-    Fault::Outage(OutageFault::Outage { machine, end, disk, down_us: d.us_up_to(5_000) })
+    let disk = *d.random.pick(&DiskFate::ALL);
+    outage(machine, end, disk, d.us_up_to(5_000))
+}
+
+/// An outage within what the manual promises.
+pub(crate) fn outage(machine: String, end: End, disk: DiskFate, down_us: u64) -> Fault {
+    // docs/limits.md: a record that is corrupt and has lost its queue entry may stay without one.
+    let end = if disk == DiskFate::FirstRecordRots { End::CleanStop } else { end };
+    Fault::Outage(OutageFault::Outage { machine, end, disk, down_us })
 }
 
 impl End {
@@ -149,6 +154,16 @@ pub(crate) async fn stop(world: &World, node: NodeId) -> bool {
 }
 
 impl DiskFate {
+    pub(crate) const ALL: [DiskFate; 7] = [
+        DiskFate::Kept,
+        DiskFate::UnsyncedLost,
+        DiskFate::DerivedLost,
+        DiskFate::LogTailLost,
+        DiskFate::OldestSegmentLost,
+        DiskFate::FirstRecordRots,
+        DiskFate::Emptied,
+    ];
+
     /// The machine's process is down. Nothing happens if the fate would take the last copy of something.
     fn befall(self, world: &World, node: NodeId) {
         match self {

@@ -28,7 +28,7 @@ pub(super) const KINDS: &[Kind] = &[
         draw: |d| {
             let points = some(d, Point::PAUSES);
             let pause_us = *d.random.pick(&[3_000, 100_000, 1_000_000]);
-            Fault::Point(PointFault::PauseAt { points, pause_us, for_us: d.random.between(1_000_000, 6_000_000) })
+            Fault::Point(PointFault::PauseAt { points, pause_us, for_us: d.random.between(3_000_000, 6_000_000) })
         },
     },
     Kind {

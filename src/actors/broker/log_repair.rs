@@ -21,6 +21,8 @@ use crate::store::{Opened, Store};
 const LIMIT: Duration = Duration::from_secs(3);
 /// How often a record is asked for before it is given up.
 const TRIES: u32 = 3;
+/// The same with failover, where the other members have every confirmed record, but may be away for an election or a restart.
+const TRIES_AS_MEMBER: u32 = 30;
 /// Questions in a row that a broker leaves unanswered before a round goes on without it.
 const FAILURES_MAX: u32 = 2;
 /// Pause before the others are asked again: one of them may be about to come back.
@@ -82,7 +84,11 @@ impl Actor for LogRepair {
                 continue;
             }
             let tries = before.get(&at).map_or(1, |tries| tries + 1);
-            if tries < TRIES && !others.0.is_empty() {
+            let may_come = match node.member() {
+                Some(_) => tries < TRIES_AS_MEMBER,
+                None => tries < TRIES && !others.0.is_empty(),
+            };
+            if may_come {
                 tried.insert(at, tries);
                 continue;
             }

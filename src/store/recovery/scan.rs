@@ -180,13 +180,14 @@ impl<'a> Scanner<'a> {
     }
 }
 
-/// Whether a part of the record's properties, which no checksum covers, was never written: a sector, which a power cut
+/// Whether a part of the record's topic or properties, which no checksum covers, was never written: a sector, which a power cut
 /// leaves out, or the end, which a write that broke off does. `at` is where the record begins in its file.
 ///
-/// Files are zeros before they are written, and a client's properties hold no zero byte. A tear anywhere else shows: in
+/// Files are zeros before they are written, and topics and properties hold no zero byte. A tear anywhere else shows: in
 /// the body by its checksum, in a length or the head because the lengths do not add up any more.
 fn is_torn(record: &RecordView<'_>, at: u64) -> bool {
-    if record.properties_bytes().last() == Some(&0) {
+    // Without properties a record ends with its topic and a length of 0, which a tear leaves as it is.
+    if [record.topic_bytes(), record.properties_bytes()].iter().any(|field| field.last() == Some(&0)) {
         return true;
     }
     let bytes = record.bytes();

@@ -80,8 +80,11 @@ impl Follower {
     pub(crate) fn publish(&mut self, store: &Store, is_master: bool, creates: bool) {
         let safe = store.confirmed().min(store.flushed()).0;
         let is_early = store.env.canary(Canary::CatalogReleasesEarly);
-        while let Some(&(_, hold)) = self.holds.front().filter(|(at, _)| *at <= safe || is_early) {
-            debug_invariant!(hold <= safe, "INV-TIER-1: the catalog releases log that is not confirmed and fsynced");
+        while let Some(&(at, hold)) = self.holds.front().filter(|(at, _)| *at <= safe || is_early) {
+            debug_invariant!(
+                at.max(hold) <= safe,
+                "INV-TIER-1: a change of the catalog releases log before it is safe"
+            );
             self.hold = hold;
             self.holds.pop_front();
         }

@@ -202,6 +202,20 @@ async fn a_record_whose_write_broke_off_in_its_last_bytes_is_torn() {
     assert_eq!(world.open().await.firsts("T", 0), bodies(0..3));
 }
 
+/// The broker's own records have no properties, so their topic comes last.
+#[tokio::test]
+async fn a_record_whose_write_broke_off_in_its_topic_is_torn() {
+    let world = World::new(FlushMode::Async);
+    let mut running = world.open().await;
+    send(&mut running, 0, 0..3).await;
+    let whole = running.store.end();
+    running.send_with(&message("journal", 0, &[3; 50], "")).await.unwrap();
+    let end = running.store.end().0;
+    kill(running);
+    overwrite(&world, "commitlog/00000000000000000000", end - 5, &[0; 5]);
+    assert_eq!(world.open().await.store.end(), whole);
+}
+
 /// A disk that is not mounted, or a slip in `storePathCommitLog`.
 #[tokio::test]
 async fn a_store_does_not_begin_anew_because_its_log_is_elsewhere() {

@@ -13,7 +13,7 @@ use crate::cluster::TOPIC;
 use crate::history::{Event, Timed};
 use crate::inspect::same_log;
 use crate::judge::judge_promised;
-use crate::manual::RECOVERY;
+use crate::manual::{RECOVERY, REPAIR_AGAIN};
 use crate::plan::{broker_name, Expect, Send};
 use crate::replicas::files;
 use crate::replicas::log_index::segments;
@@ -100,7 +100,7 @@ impl Stage {
     }
 
     /// No trusted member is left, and the election would wait for one that is gone for good.
-    fn needs_force(&self, group: &Group) -> bool {
+    pub(super) fn needs_force(&self, group: &Group) -> bool {
         let there: Vec<u64> = group.set.iter().copied().filter(|id| !self.is_gone(group, *id)).collect();
         let is_enough = there.len() == group.set.len() || self.plan.is_sync_flush() && there.len() >= 2;
         !is_enough && !there.iter().any(|id| group.trusts(*id))
@@ -114,7 +114,8 @@ impl Stage {
         // What is missing after that is for the checkers to name.
         let _ = self.wait(DELIVERY, LIVELY, || self.all_is_consumed()).await;
         let logs = || (0..self.members.len()).try_for_each(|broker| self.logs_are_equal(broker));
-        self.wait(WHOLE_WITHIN, "slaves get their master's log", logs).await?;
+        let limit = WHOLE_WITHIN + if self.watch().damaged.is_some() { REPAIR_AGAIN } else { Duration::ZERO };
+        self.wait(limit, "slaves get their master's log", logs).await?;
         self.cut_tails_are_parked()?;
         let (_, has_losses) = self.promised();
         if has_losses {

@@ -208,7 +208,12 @@ impl Stage {
     async fn roll(&self, down: Duration) -> Verdict {
         let _turn = self.failover.turn.lock().await;
         for node in self.servers() {
-            self.become_whole().await?;
+            let whole = self.become_whole().await;
+            // Other faults have left a group to the operator, who forces an election when they have ended.
+            if (0..self.members.len()).filter_map(|broker| self.group(broker)).any(|group| self.needs_force(&group)) {
+                return Ok(());
+            }
+            whole?;
             self.restart(node, down).await?;
             self.world.sleep(LOOK_EVERY).await;
         }

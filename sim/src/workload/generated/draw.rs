@@ -34,6 +34,18 @@ fn focus(seed: u64) -> &'static Row {
     &ROWS[(seed % ROWS.len() as u64) as usize]
 }
 
+/// One kind of send at least. Few plans fit an operator's rows, so most of those are on.
+fn some_rows(random: &mut Stream) -> Vec<&'static Row> {
+    let sends = Vec::from_iter(ROWS.iter().filter(|row| row.name.starts_with("send")));
+    let mut on = vec![*random.pick(&sends)];
+    for family in ROWS.chunk_by(|one, next| one.family == next.family) {
+        let per_mille = *random.pick(&[30, 150, 500]);
+        let is_rare = |row: &Row| row.setting.is_operation() && row.setting != Setting::Alone;
+        on.extend(family.iter().filter(|row| random.chance(if is_rare(row) { 700 } else { per_mille })));
+    }
+    on
+}
+
 impl Script {
     /// Its machines and topics. Faults can hit them before it has steps.
     pub(crate) fn without_steps(random: &mut Stream, has_spare: bool) -> Script {
@@ -47,7 +59,7 @@ impl Script {
         let rows = self.rows(plan, choice, &mut random);
         let count = match choice {
             Choice::All => 500,
-            _ => *random.pick(&[40, 80, 160]),
+            _ => *random.pick(&[60, 120, 240]),
         };
         let lasts = rows.iter().map(|(row, _)| row.lasts()).max().unwrap_or_default();
         let has_lasting = !plan.lasting.is_empty();
@@ -66,12 +78,9 @@ impl Script {
     /// Each with its weight in this run.
     fn rows(&self, plan: &Plan, choice: Choice, random: &mut Stream) -> Vec<(&'static Row, u64)> {
         let fits = |row: &&Row| row.setting.fits(plan, self);
-        let per_mille = *random.pick(&[50, 100, 200]);
         let focus = matches!(choice, Choice::Drawn).then(|| focus(plan.seed).name);
         let mut on: BTreeSet<&str> = match choice {
-            Choice::Drawn => {
-                ROWS.iter().filter(fits).filter(|_| random.chance(per_mille)).map(|row| row.name).chain(focus).collect()
-            }
+            Choice::Drawn => some_rows(random).into_iter().filter(fits).map(|row| row.name).chain(focus).collect(),
             Choice::Only(names) => names.iter().copied().collect(),
             Choice::All => ROWS.iter().map(|row| row.name).collect(),
         };
@@ -109,12 +118,16 @@ impl Script {
                 dice: random.draw() as u32,
             };
             // Races need steps that are close together, and about the same topic.
-            if let Some(last) = last.filter(|_| random.chance(500)) {
+            if let Some(last) = last.as_ref().filter(|_| random.chance(500)) {
                 let within = *random.pick(&[100, 2_000, 50_000]);
                 step =
                     Step { at_us: last.at_us + random.below(within), broker: last.broker, topic: last.topic, ..step };
             }
-            if !row.lasts().is_zero() {
+            // And often the same request from two clients.
+            if let Some(last) = last.as_ref().filter(|_| random.chance(120)) {
+                step = Step { client: step.client, ..last.clone() };
+            }
+            if table::find(&step.row).is_some_and(|row| !row.lasts().is_zero()) {
                 step.at_us %= SETTLED.as_micros() as u64;
             }
             last = Some(step.clone());

@@ -22,7 +22,7 @@ use crate::scenarios::Verdict;
 use crate::security::Security;
 use crate::sometimes;
 
-/// After the loss of a master, a FIFO queue may stay closed for a minute.
+/// A group finishes its next message within this time. After the loss of a master, a FIFO queue may stay closed for a minute.
 const DRAINED: Duration = Duration::from_secs(80);
 
 /// Before any fault.
@@ -170,15 +170,16 @@ async fn drain(c: &mut Client, group: Name) -> Verdict {
     }
     c.insist(async |c| groups::put(c, group, 3, true).await).await?;
     c.insist(async |c| groups::set_ban(c, group, Some(false)).await).await?;
-    let deadline = c.now() + DRAINED;
     let mut dead = BTreeSet::new();
+    let mut fewest = (usize::MAX, c.now());
     loop {
         let look = c.look();
-        let Some(open) = c.model(|model| unfinished(model, (topic, group), &look).find(|it| !dead.contains(it))) else {
-            return Ok(());
-        };
-        if c.now() > deadline {
-            return Err(Violation::new(LEASES, format!("{group:?} does not get #{open} of {}", topic.name)));
+        let open: Vec<Message> =
+            c.model(|model| unfinished(model, (topic, group), &look).filter(|it| !dead.contains(it)).collect());
+        let Some(first) = open.first() else { return Ok(()) };
+        fewest = fewest.min((open.len(), c.now()));
+        if c.now() > fewest.1 + DRAINED {
+            return Err(Violation::new(LEASES, format!("{group:?} does not get #{first} of {}", topic.name)));
         }
         let Some(batch) = c.insist(async |c| popping::receive_as(c, group, 1_000).await).await? else { return Ok(()) };
         for index in &batch {

@@ -17,6 +17,8 @@ use crate::workload::Work;
 /// One kind of operation.
 pub(super) struct Row {
     pub name: &'static str,
+    /// Rows of one family act on the same state, so a run has many of them or few.
+    pub family: &'static str,
     /// Its share of the steps, among the rows that are on.
     pub weight: u64,
     /// The rows without which it has nothing to act on, or leaves nothing to see. They are on whenever it is.
@@ -40,100 +42,117 @@ pub(crate) enum Setting {
 }
 
 macro_rules! rows {
-    ($($name:literal, $weight:literal, $setting:ident, [$($with:literal),*], $take:path;)+) => {
-        pub(super) const ROWS: &[Row] = &[$(
-            Row { name: $name, weight: $weight, with: &[$($with),*], setting: Setting::$setting, take: |c| $take(c).boxed_local() },
-        )+];
+    ($($family:literal { $($name:literal, $weight:literal, $setting:ident, [$($with:literal),*], $take:path;)+ })+) => {
+        pub(super) const ROWS: &[Row] = &[$($(
+            Row {
+                name: $name,
+                family: $family,
+                weight: $weight,
+                with: &[$($with),*],
+                setting: Setting::$setting,
+                take: |c| $take(c).boxed_local(),
+            },
+        )+)+];
     };
 }
 
-// Name, weight, setting, the rows that come with it, and its function.
+// By family: name, weight, setting, the rows that come with it, and its function.
 rows! {
-    "send", 12, Any, [], sending::send;
-    "send_batch", 4, Any, [], sending::send_batch;
-    "send_creating", 4, Any, ["delete_topic"], sending::send_creating;
-    "send_delayed", 6, Any, [], sending::send_delayed;
-    "send_timed", 6, Any, [], sending::send_timed;
-    "send_half", 6, Any, ["decide"], sending::send_half;
-    "send_grpc", 8, Any, [], sending::send_grpc;
-    "send_as_tenant", 6, Users, ["grant"], sending::send_as_tenant;
-    "recall", 4, Any, ["send_timed"], sending::recall;
-    "decide", 8, Any, ["send_half"], sending::decide;
-    "send_back", 5, Any, ["send"], sending::send_back;
-    "produce", 8, Any, [], library::produce;
-    "subscribe", 2, Any, ["produce"], library::subscribe;
-
-    "pull", 8, Any, [], reading::pull;
-    "pull_at_slave", 4, Any, ["send"], reading::pull_at_slave;
-    "pull_as_tenant", 5, Users, ["grant"], reading::pull_as_tenant;
-    "ends", 4, Any, [], reading::ends;
-    "find", 4, Any, ["send"], reading::find;
-    "search", 2, Any, ["send"], reading::search;
-
-    "commit", 8, Any, ["send", "read_offsets"], offsets::commit;
-    "consume", 5, Any, ["send"], offsets::consume;
-    "read_offsets", 5, Any, [], offsets::read_offsets;
-    "reset", 3, Any, ["read_offsets"], offsets::reset;
-    "clone_offsets", 2, Any, ["commit"], offsets::clone_offsets;
-
-    "receive", 12, Any, ["send", "ack"], popping::receive;
-    "receive_fifo", 8, Any, ["send", "ack"], popping::receive_fifo;
-    "receive_grpc", 8, Any, ["send", "ack"], popping::receive_grpc;
-    "ack", 10, Any, [], popping::ack;
-    "hide", 5, Any, ["receive"], popping::hide;
-    "peek", 3, Any, ["receive"], popping::peek;
-
-    "join", 4, Any, ["leave", "list_members"], members::join;
-    "leave", 3, Any, [], members::leave;
-    "list_members", 4, Any, [], members::list_members;
-    "lock", 6, Any, ["unlock"], members::lock;
-    "unlock", 4, Any, [], members::unlock;
-    "visit_grpc", 3, Any, [], members::visit_grpc;
-
-    "make_topic", 5, Any, [], topics::make_topic;
-    "restrict_topic", 2, Any, ["make_topic"], topics::restrict_topic;
-    "delete_topic", 2, Any, ["make_topic"], topics::delete_topic;
-    "read_topic", 3, Any, ["make_topic"], topics::read_topic;
-    "route", 2, Any, ["make_topic"], topics::route;
-    "route_grpc", 2, Any, [], topics::route_grpc;
-    "clean", 2, Any, ["send"], topics::clean;
-    "make_group", 4, Any, [], groups::make_group;
-    "delete_group", 2, Any, ["make_group"], groups::delete_group;
-    "read_groups", 3, Any, ["make_group"], groups::read_groups;
-    "ban", 3, Any, ["consume"], groups::ban;
-    "mode", 4, Any, [], groups::mode;
-
-    "configure", 2, Any, ["read_settings"], servers::configure;
-    "read_settings", 2, Any, [], servers::read_settings;
-    "grant", 4, Users, ["send_as_tenant"], servers::grant;
-    "entry", 4, Any, [], servers::entry;
-    "broker_report", 6, Any, [], servers::broker_report;
-    "nameserver_report", 3, Any, [], servers::nameserver_report;
-
-    "command_change_topic", 3, Any, [], commands::change_topic;
-    "command_delete_topic", 1, Any, ["command_change_topic"], commands::delete_topic;
-    "command_show_topic", 2, Any, ["send"], commands::show_topic;
-    "command_change_group", 3, Any, ["command_show_group"], commands::change_group;
-    "command_show_group", 2, Any, [], commands::show_group;
-    "command_move_group", 2, Any, ["commit"], commands::move_group;
-    "command_lag", 2, Any, ["commit"], commands::lag;
-    "command_tail", 1, Any, ["send"], commands::tail;
-    "command_find", 2, Any, ["send"], commands::find;
-    "command_decide", 3, Any, ["send_half"], commands::decide;
-    "command_dead_letters", 3, Any, ["send_back"], commands::dead_letters;
-    "command_configure", 2, Any, [], commands::configure;
-    "command_grant", 3, Users, ["send_as_tenant"], commands::grant;
-    "command_health", 1, Any, [], commands::health;
-    "command_report", 5, Any, [], commands::report;
-    "command_report_on_users", 1, Users, [], commands::report_on_users;
-
-    "restart", 2, Alone, [], operator::restart;
-    "drain", 1, Alone, ["produce"], operator::drain;
-    "switch_over", 2, Failover, [], operator::switch_over;
-    "promote_by_hand", 2, SyncMaster, [], operator::promote_by_hand;
-    "replace", 3, SpareBroker, ["subscribe"], operator::replace;
-    "check_bucket", 2, Bucket, [], operator::check_bucket;
-    "restore", 2, Bucket, ["send"], operator::restore;
+    "sending" {
+        "send", 12, Any, [], sending::send;
+        "send_batch", 4, Any, [], sending::send_batch;
+        "send_creating", 4, Any, ["delete_topic"], sending::send_creating;
+        "send_delayed", 6, Any, [], sending::send_delayed;
+        "send_timed", 6, Any, [], sending::send_timed;
+        "send_half", 6, Any, ["decide"], sending::send_half;
+        "send_grpc", 8, Any, [], sending::send_grpc;
+        "send_as_tenant", 6, Users, ["grant"], sending::send_as_tenant;
+        "recall", 4, Any, ["send_timed"], sending::recall;
+        "decide", 8, Any, ["send_half"], sending::decide;
+        "send_back", 5, Any, ["send"], sending::send_back;
+        "produce", 8, Any, [], library::produce;
+        "subscribe", 2, Any, ["produce"], library::subscribe;
+    }
+    "reading" {
+        "pull", 8, Any, [], reading::pull;
+        "pull_at_slave", 4, Any, ["send"], reading::pull_at_slave;
+        "pull_as_tenant", 5, Users, ["grant"], reading::pull_as_tenant;
+        "ends", 4, Any, [], reading::ends;
+        "find", 4, Any, ["send"], reading::find;
+        "search", 2, Any, ["send"], reading::search;
+    }
+    "offsets" {
+        "commit", 8, Any, ["send", "read_offsets"], offsets::commit;
+        "consume", 5, Any, ["send"], offsets::consume;
+        "read_offsets", 5, Any, [], offsets::read_offsets;
+        "reset", 3, Any, ["read_offsets"], offsets::reset;
+        "clone_offsets", 2, Any, ["commit"], offsets::clone_offsets;
+    }
+    "popping" {
+        "receive", 12, Any, ["send", "ack"], popping::receive;
+        "receive_fifo", 8, Any, ["send", "ack"], popping::receive_fifo;
+        "receive_grpc", 8, Any, ["send", "ack"], popping::receive_grpc;
+        "ack", 10, Any, [], popping::ack;
+        "hide", 5, Any, ["receive"], popping::hide;
+        "peek", 3, Any, ["receive"], popping::peek;
+    }
+    "members" {
+        "join", 4, Any, ["leave", "list_members"], members::join;
+        "leave", 3, Any, [], members::leave;
+        "list_members", 4, Any, [], members::list_members;
+        "lock", 6, Any, ["unlock"], members::lock;
+        "unlock", 4, Any, [], members::unlock;
+        "visit_grpc", 3, Any, [], members::visit_grpc;
+    }
+    "tables" {
+        "make_topic", 5, Any, [], topics::make_topic;
+        "restrict_topic", 2, Any, ["make_topic"], topics::restrict_topic;
+        "delete_topic", 2, Any, ["make_topic"], topics::delete_topic;
+        "read_topic", 3, Any, ["make_topic"], topics::read_topic;
+        "route", 2, Any, ["make_topic"], topics::route;
+        "route_grpc", 2, Any, [], topics::route_grpc;
+        "clean", 2, Any, ["send"], topics::clean;
+        "make_group", 4, Any, [], groups::make_group;
+        "delete_group", 2, Any, ["make_group"], groups::delete_group;
+        "read_groups", 3, Any, ["make_group"], groups::read_groups;
+        "ban", 3, Any, ["consume"], groups::ban;
+        "mode", 4, Any, [], groups::mode;
+    }
+    "servers" {
+        "configure", 2, Any, ["read_settings"], servers::configure;
+        "read_settings", 2, Any, [], servers::read_settings;
+        "grant", 4, Users, ["send_as_tenant"], servers::grant;
+        "entry", 4, Any, [], servers::entry;
+        "broker_report", 6, Any, [], servers::broker_report;
+        "nameserver_report", 3, Any, [], servers::nameserver_report;
+    }
+    "commands" {
+        "command_change_topic", 3, Any, [], commands::change_topic;
+        "command_delete_topic", 1, Any, ["command_change_topic"], commands::delete_topic;
+        "command_show_topic", 2, Any, ["send"], commands::show_topic;
+        "command_change_group", 3, Any, ["command_show_group"], commands::change_group;
+        "command_show_group", 2, Any, [], commands::show_group;
+        "command_move_group", 2, Any, ["commit"], commands::move_group;
+        "command_lag", 2, Any, ["commit"], commands::lag;
+        "command_tail", 1, Any, ["send"], commands::tail;
+        "command_find", 2, Any, ["send"], commands::find;
+        "command_decide", 3, Any, ["send_half"], commands::decide;
+        "command_dead_letters", 3, Any, ["send_back"], commands::dead_letters;
+        "command_configure", 2, Any, [], commands::configure;
+        "command_grant", 3, Users, ["send_as_tenant"], commands::grant;
+        "command_health", 1, Any, [], commands::health;
+        "command_report", 5, Any, [], commands::report;
+        "command_report_on_users", 1, Users, [], commands::report_on_users;
+    }
+    "operator" {
+        "restart", 2, Alone, [], operator::restart;
+        "drain", 1, Alone, ["produce"], operator::drain;
+        "switch_over", 2, Failover, [], operator::switch_over;
+        "promote_by_hand", 2, SyncMaster, [], operator::promote_by_hand;
+        "replace", 3, SpareBroker, ["subscribe"], operator::replace;
+        "check_bucket", 2, Bucket, [], operator::check_bucket;
+        "restore", 2, Bucket, ["send"], operator::restore;
+    }
 }
 
 pub(super) fn find(name: &str) -> Option<&'static Row> {
@@ -195,5 +214,48 @@ pub fn served() -> Vec<String> {
     remoting.chain(grpc).chain(headings.iter().copied().filter(|name| !is_noun(name))).map(str::to_owned).collect()
 }
 
-/// What no row asks for: the reason, and the names. One that ends in `*` stands for all that begin so.
-pub const UNDRAWN: &[(&str, &[&str])] = &[];
+/// What no row asks for: the reason, and the names, with commas between them. A `*` at the end stands for any rest.
+pub const UNDRAWN: &[(&str, &str)] = &[
+    (
+        "servers send it to each other, or the commands of a row do",
+        "REGISTER_BROKER, UNREGISTER_BROKER, QUERY_DATA_VERSION, BROKER_HEARTBEAT, NOTIFY_MIN_BROKER_ID_CHANGE, WAIT_*, \
+         GET_KEPT_OFFSETS, PROMOTE_BROKER, LEAVE_MASTER, SUPERSEDE, GET_EXPIRED_QUEUES, REPORT_FENCED, CHECK_ACCESS, \
+         CONTROLLER_*, CHANGE_GROUP, ORDER_GROUP, GET_CONTROLLERS, REPEAT_ACCESS_CHANGE, RELAY_*, GET_QUEUE_LOCKS, \
+         CHECK_MASTER, COPY_USERS, ORDER_TIER, DELETE_TOPIC_IN_NAMESRV, QUERY_CONSUME_QUEUE, VIEW_BROKER_STATS_DATA",
+    ),
+    (
+        "a broker sends it to a client",
+        "CHECK_TRANSACTION_STATE, NOTIFY_CONSUMER_IDS_CHANGED, RESET_CONSUMER_CLIENT_OFFSET, \
+         GET_CONSUMER_STATUS_FROM_CLIENT, PUSH_REPLY_MESSAGE_TO_CLIENT",
+    ),
+    (
+        "it is refused by name",
+        "UPDATE_AND_CREATE_ACL_CONFIG, DELETE_ACL_CONFIG, GET_BROKER_CLUSTER_ACL_*, UPDATE_GLOBAL_WHITE_ADDRS_CONFIG, \
+         RESET_MASTER_FLUSH_OFFSET, POP_ROLLBACK, SyncLiteSubscription, PullMessage, UpdateOffset, GetOffset, QueryOffset",
+    ),
+    (
+        "the workload `rights` changes users and policies, and has its own model of them",
+        "AUTH_*, ROTATE_SECRET, user *, acl grant, acl revoke, acl delete",
+    ),
+    (
+        "it takes routes or voters away, or needs a client that responds; a scripted scenario has it",
+        "WIPE_WRITE_PERM_OF_BROKER, ADD_WRITE_PERM_OF_BROKER, UPDATE_NAMESRV_CONFIG, CHANGE_CONTROLLERS, \
+         RESUME_CHECK_HALF_MESSAGE, SEND_REPLY_MESSAGE*, store restore",
+    ),
+    (
+        "it only passes on a client's response, or is another form of a request that is drawn",
+        "SEND_MESSAGE, INVOKE_BROKER_TO_GET_CONSUMER_STATUS, GET_CONSUMER_RUNNING_INFO, CONSUME_MESSAGE_DIRECTLY, \
+         GET_PRODUCER_CONNECTION_LIST, GET_KVLIST_BY_NAMESPACE, REGISTER_TOPIC_IN_NAMESRV, GET_BROKER_EPOCH_CACHE, \
+         CLEAN_BROKER_DATA",
+    ),
+    (
+        "the command makes requests that are drawn or listed here",
+        "send, message show, message trace, message resend, message recall, topic order, group producers, txn show, \
+         offset entries, dlq export, broker forget, broker manual, cluster controllers, cluster forget, cluster import, cluster kv *, mqadmin",
+    ),
+    (
+        "it starts a server, measures, or works on local files",
+        "up, nameserver, console, broker init, secure init, context *, audit run, bench *, store check, store parked, \
+         completions, man",
+    ),
+];

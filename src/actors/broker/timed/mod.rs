@@ -100,7 +100,7 @@ pub struct State {
     status: Arc<TimerStatus>,
     deliveries: Deliveries,
     recovered: Recovered,
-    /// With failover: where the log ended when this broker became the master.
+    /// Where the log ended when this broker became the master.
     inherited: Option<PhysicalOffset>,
     /// With failover: what this broker has noted as a slave.
     copies: copies::Copies,

@@ -68,13 +68,9 @@ impl State {
             }
             return;
         }
-        if self.node.member().is_some() {
-            // An acknowledged recall may lie in the part of the log that the new in-sync set has yet to confirm.
-            let store = &self.log.store;
-            if store.confirmed() < *self.inherited.get_or_insert(store.end()) {
-                let at = self.node.now().plus(CONFIRMED_LOOK_MS);
-                return self.wake_at(myself, at);
-            }
+        if self.may_miss_a_recall() {
+            let at = self.node.now().plus(CONFIRMED_LOOK_MS);
+            return self.wake_at(myself, at);
         }
         let mut result = self.try_round(myself).await;
         while result.as_ref().is_err_and(|error| self.log.store.shed_ballast(error)) {
@@ -85,6 +81,15 @@ impl State {
             let at = self.node.now().plus(RETRY_MS);
             self.wake_at(myself, at);
         }
+    }
+
+    /// An acknowledged recall may lie in the part of the inherited log that slaves have yet to confirm again.
+    fn may_miss_a_recall(&mut self) -> bool {
+        let store = &self.log.store;
+        let inherited = *self.inherited.get_or_insert(store.end());
+        let has_hidden_records =
+            || store.queue(system::TIMER_TOPIC, TIMER_QUEUE).is_some_and(|queue| queue.max() < queue.stored_end());
+        store.confirmed() < inherited && (self.node.member().is_some() || has_hidden_records())
     }
 
     fn note_copies(&mut self, myself: &ActorRef<TimerMessage>) {

@@ -73,6 +73,8 @@ pub(in super::super) enum Fact {
 pub(in super::super) enum Hold {
     /// It may not have happened.
     Perhaps,
+    /// A send has created the topic, if that was deleted before.
+    Creation,
     /// For as long as the client's connection, which only a calm cluster keeps for certain.
     Connected,
     /// For as long as its master, unless that has saved it.
@@ -151,7 +153,9 @@ impl Model {
     pub fn on_promotion_by_hand(&mut self, copied: Duration) {
         let is_in_log = |fact: &Fact| matches!(fact, Fact::Decision(_) | Fact::Recall(_));
         let writes = self.facts.iter_mut().filter(|(fact, _)| !is_in_log(fact)).flat_map(|(_, writes)| writes);
-        writes.filter(|write| self.calls[write.call].answered > copied).for_each(|write| write.hold = Hold::Perhaps);
+        writes
+            .filter(|write| write.hold != Hold::Creation && self.calls[write.call].answered > copied)
+            .for_each(|write| write.hold = Hold::Perhaps);
     }
 
     /// Whether a write that began after `after` has surely taken effect for `read`.
@@ -161,7 +165,15 @@ impl Model {
 
     fn writes(&self, fact: &Fact) -> impl Iterator<Item = (&Call, &Write)> {
         let all = self.facts.get(fact).into_iter().flatten().map(|write| (&self.calls[write.call], write));
-        all.filter(|(call, _)| call.outcome != Outcome::Refused)
+        let was_deleted = match *fact {
+            Fact::Queues(topic) | Fact::RefusesSends(topic) | Fact::RefusesReads(topic) => {
+                self.facts.contains_key(&Fact::Deletion(topic))
+            }
+            _ => false,
+        };
+        all.filter(move |(call, write)| {
+            call.outcome != Outcome::Refused && (write.hold != Hold::Creation || was_deleted)
+        })
     }
 }
 
@@ -169,7 +181,7 @@ impl Model {
 fn binds(write: &Call, hold: Hold, read: &Call) -> bool {
     let has_same_master = write.master.is_some() && write.master == read.master;
     let holds = match hold {
-        Hold::Perhaps => false,
+        Hold::Perhaps | Hold::Creation => false,
         Hold::Connected => {
             let stayed_calm = write.calm_since.is_some() && write.calm_since == read.calm_since;
             has_same_master && stayed_calm && read.answered < write.asked + MEMBERSHIP

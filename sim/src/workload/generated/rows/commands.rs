@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::super::client::{Client, Stop, Taken, TENANT};
 use super::super::intent::Intent;
-use super::super::model::{exactly, Call, Fact, Hold, Kind, Name, Place, ABSENT, FACTS, KEPT};
+use super::super::model::{exactly, Call, Fact, Hold, Kind, Name, Outcome, Place, ABSENT, FACTS, KEPT};
 use super::super::QUEUES;
 use super::reading::saw_lookup;
 use super::sending::{self, key_of, DEAD_LETTERS};
@@ -53,8 +53,16 @@ pub async fn change_topic(c: &mut Client) -> Taken {
     Ok(())
 }
 
+/// It deletes the topic at every broker that the NameServers know.
 pub async fn delete_topic(c: &mut Client) -> Taken {
-    c.command(topics::deletes(c.topic).needs_topic(c.topic), "topic delete", c.topic.name).await.map(drop)
+    let brokers = c.run.stage.members.len();
+    let all = (0..brokers).map(|broker| Name { broker, ..c.topic });
+    let intent = all.fold(Intent::new().needs_topic(c.topic), topics::deletes);
+    let (call, _) = c.command_with(intent, "topic delete", &[c.topic.name]).await?;
+    if brokers > 1 {
+        c.model(|model| model.calls[call.id].outcome = Outcome::Unknown);
+    }
+    Ok(())
 }
 
 pub async fn show_topic(c: &mut Client) -> Taken {

@@ -40,6 +40,10 @@ pub(in super::super) struct Subscriber {
 
 pub async fn produce(c: &mut Client) -> Taken {
     let topic = c.topic;
+    // Without a route it would create the topic at the spare broker, of which consumers learn too late.
+    if c.run.script.has_spare && c.run.calm_since().is_none() {
+        return Ok(());
+    }
     let world = c.run.stage.world.clone();
     let number = world.next_message();
     let all = Vec::from_iter(c.run.brokers().map(|broker| Name { broker, ..topic }));

@@ -22,7 +22,7 @@ use crate::checkers::Violation;
 /// Groups that pull and commit.
 pub(super) const PULLERS: [&str; 2] = ["pullers", "copiers"];
 /// Groups that receive by POP. The last one does so in order.
-pub(super) const POPPERS: [&str; 3] = ["poppers", "helpers", "fifo"];
+pub(super) const POPPERS: [&str; 3] = ["poppers", "helpers", "fifo-poppers"];
 pub(super) const GROUPS: [&str; 5] = [PULLERS[0], PULLERS[1], POPPERS[0], POPPERS[1], POPPERS[2]];
 
 /// A field of a response; `ABSENT` without it.

@@ -189,8 +189,9 @@ pub async fn peek(c: &mut Client) -> Taken {
     let code = *c.dice.pick(&[request::PEEK_MESSAGE, request::NOTIFICATION, request::POLLING_INFO]);
     let request = Command { code, ..Pop::new(group.name, topic.name, 1_000).command() };
     let empty = [response::POLLING_TIMEOUT, response::NO_MESSAGE, response::PULL_NOT_FOUND];
-    let (call, answer) =
-        c.ask(Intent::new().needs_readable(topic, group).lenient().answered_by(&empty), request).await?;
+    let (call, answer) = c
+        .ask(Intent::new().needs_readable(topic, group).lenient().assumes_group(group).answered_by(&empty), request)
+        .await?;
     let mut found = records(topic.broker, &answer)?.into_iter();
     Ok(c.model(|model| found.try_for_each(|(number, place)| model.saw_message(&call, topic.name, number, place)))?)
 }

@@ -52,6 +52,10 @@ pub async fn grant(c: &mut Client) -> Taken {
 }
 
 pub async fn entry(c: &mut Client) -> Taken {
+    // Such a name leads to another NameServer, which has other entries.
+    if c.run.stage.plan.has_fault("stale_names") {
+        return Ok(());
+    }
     let index = c.dice.below(c.run.stage.controllers.len() as u64) as usize;
     let node = c.run.stage.controllers[index];
     let fact = Fact::Entry(node);

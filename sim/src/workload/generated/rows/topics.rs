@@ -19,9 +19,9 @@ pub fn puts(topic: Name, queues: u32, perm: i32) -> Intent {
 }
 
 /// A deletion takes the topic's messages, and all that groups have in it.
-pub fn deletes(topic: Name) -> Intent {
+pub fn deletes(intent: Intent, topic: Name) -> Intent {
     let facts = [Fact::Queues, Fact::RefusesSends, Fact::RefusesReads, Fact::Deletion];
-    let mut intent = facts.into_iter().fold(Intent::new(), |intent, fact| intent.sets(fact(topic), ABSENT));
+    let mut intent = facts.into_iter().fold(intent, |intent, fact| intent.sets(fact(topic), ABSENT));
     for name in PULLERS {
         let group = Name { name, ..topic };
         intent = (0..QUEUES).fold(intent, |intent, queue| intent.sets(Fact::Offset(group, topic.name, queue), ABSENT));
@@ -35,7 +35,7 @@ pub fn deletes(topic: Name) -> Intent {
 /// A send that names a template creates a missing topic.
 pub fn may_create(intent: Intent, topic: Name) -> Intent {
     let intent = intent.assumes_no_deletion(topic);
-    created(topic).into_iter().fold(intent, |intent, (fact, value)| intent.may_set(fact, exactly(value)))
+    created(topic).into_iter().fold(intent, |intent, (fact, value)| intent.writes(fact, exactly(value), Hold::Creation))
 }
 
 /// After [`may_create`]. `has_stored`: the message went to this broker.
@@ -44,7 +44,7 @@ pub fn settle_creation(c: &Client, call: &Call, topic: Name, has_stored: bool) {
         created(topic).iter().for_each(|(fact, _)| model.retract(call, fact));
         if !model.is_surely(&Fact::Queues(topic), &PRESENT, call) {
             let is_new = has_stored && model.is_surely(&Fact::Queues(topic), &exactly(ABSENT), call);
-            let hold = if is_new { Hold::Saved } else { Hold::Perhaps };
+            let hold = if is_new { Hold::Saved } else { Hold::Creation };
             created(topic).into_iter().for_each(|(fact, value)| model.write(call, fact, exactly(value), hold));
         }
     });
@@ -87,7 +87,7 @@ pub async fn restrict_topic(c: &mut Client) -> Taken {
 }
 
 pub async fn delete_topic(c: &mut Client) -> Taken {
-    c.ask(deletes(c.topic), requests::delete_topic(c.topic.name)).await.map(drop)
+    c.ask(deletes(Intent::new(), c.topic), requests::delete_topic(c.topic.name)).await.map(drop)
 }
 
 pub async fn read_topic(c: &mut Client) -> Taken {
