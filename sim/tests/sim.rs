@@ -167,3 +167,13 @@ fn a_failure_becomes_a_small_plan() {
     let good = scenarios::find("calm").expect("a scenario").plan(2);
     assert!(shrink(&good, &effort, &|_, _| {}).is_none(), "a plan that passes cannot be shrunk");
 }
+
+#[test]
+fn a_failure_of_the_generated_workload_becomes_two_steps() {
+    let mut plan = scenarios::find("deleted_topic").expect("a scenario").plan(0);
+    plan.canaries.insert(Canary::DueIntoDeletedTopic);
+    let effort = Effort { binary: binary().to_owned(), jobs: JOBS, runs_max: 300, cpu_ms_max: 120_000, schedules: 2 };
+    let small = shrink(&plan, &effort, &|_, _| {}).expect("this plan fails");
+    assert_eq!((small.plan.faults.len(), small.plan.operations()), (0, 2), "{}", small.plan.text());
+    assert!(small.plan.text().contains("delete_topic"), "{}", small.plan.text());
+}

@@ -59,7 +59,7 @@ pub const SUBJECT: Subject = Subject {
         (owed::OWED, 3),
         (owed::SILENT_GROUP, 2),
         (order::ORDER, 2),
-        (presets::TABLES, 32),
+        (presets::TABLES, 160),
         (administered::ADMINISTERED, 2),
         (waiting::WAITING, 2),
         (operations::ADOPT, 2),

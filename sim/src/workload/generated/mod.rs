@@ -139,8 +139,10 @@ pub(super) async fn run(Prepared(run): Prepared) -> Verdict {
     let world = &run.stage.world;
     for (index, name) in run.script.machines().iter().enumerate() {
         let node = world.find(name).expect("it was added when the run was prepared");
-        // Other workloads may have let hours pass.
-        world.shift_clock(node, world.oscillator(run.stage.clients.admin).now().0 - world.oscillator(node).now().0);
+        // That workload has let hours pass, perhaps before this machine was added.
+        if run.stage.plan.workloads.contains(&super::Work::Retention) {
+            world.shift_clock(node, world.oscillator(run.stage.clients.admin).now().0 - world.oscillator(node).now().0);
+        }
         let run = run.clone();
         world.set_program(node, move |world| {
             let run = run.clone();

@@ -45,8 +45,7 @@ pub const ELECTED: &str = "only force elects outside the rules";
 /// INV-FO-7. Exempt: messages that were not synced at that member, or that lie behind a hole that a crash has left in
 /// its log.
 pub const PARKED: &str = "what a forced election cuts is quarantined";
-/// INV-FO-8. Only scenarios and workloads that change tables check it. Workloads exempt a name with a failed change,
-/// and a reset whose response says that it stopped at offset 0.
+/// INV-FO-8. Only scenarios that change tables check it. The generated workload has its model for that.
 pub const TABLES: &str = "an acknowledged change of a table survives";
 /// INV-FO-9. Entries that a later leader may have cut are exempt.
 pub const VOTERS: &str = "a voter remembers what it has answered";
