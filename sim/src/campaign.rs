@@ -279,7 +279,8 @@ impl Summary {
         for (name, effect) in &self.faults {
             let _ = writeln!(text, "{name:<24} {:>7} {:>9}", effect.fired, effect.mattered);
         }
-        let _ = writeln!(text, "\n{} of {} marks reached", self.marks.len(), marks::all().count());
+        let reached = marks::all().filter(|mark| self.marks.contains_key(*mark)).count();
+        let _ = writeln!(text, "\n{reached} of {} marks reached", marks::all().count());
         for mark in &self.never_reached {
             let _ = writeln!(text, "  never: {mark}");
         }

@@ -238,7 +238,12 @@ const LINE_MAX: usize = 110;
 impl Plan {
     /// Reads the text form.
     pub fn parse(text: &str) -> anyhow::Result<Plan> {
-        let plan: Plan = serde_json::from_str(text).context("this is no plan")?;
+        let plan: Plan = serde_json::from_str(text)
+            .map_err(|error| {
+                let misspelt = serde_json::from_str(text).ok().and_then(|json| crate::faults::misspelt(&json));
+                misspelt.map_or_else(|| error.into(), anyhow::Error::msg)
+            })
+            .context("this is no plan")?;
         plan.scenario()?;
         plan.config()?;
         plan.nameserver_config()?;
@@ -248,7 +253,7 @@ impl Plan {
             .iter()
             .map(|timed| &timed.fault)
             .chain(&plan.lasting)
-            .try_for_each(crate::faults::role::validate)?;
+            .try_for_each(|fault| fault.validate(plan.brokers))?;
         Ok(plan)
     }
 

@@ -39,6 +39,8 @@ pub(crate) struct Damage {
 enum State {
     /// Somebody may have it.
     Wanted,
+    /// Nobody had it before. It is asked for again, and readers do not wait.
+    WantedAgain,
     /// Nobody had it then.
     Lost(Millis),
 }
@@ -58,7 +60,7 @@ impl Store {
     /// Where damaged records begin that are wanted.
     pub fn damaged(&self) -> Vec<PhysicalOffset> {
         let records = self.damage.records();
-        let wanted = records.iter().filter(|(_, state)| **state == State::Wanted);
+        let wanted = records.iter().filter(|(_, state)| matches!(state, State::Wanted | State::WantedAgain));
         wanted.map(|(at, _)| PhysicalOffset(*at)).collect()
     }
 
@@ -169,17 +171,29 @@ impl Store {
         let mut records = self.damage.records();
         let wants = match records.get(&at.0) {
             Some(State::Wanted) => return true,
+            Some(State::WantedAgain) => return false,
             Some(State::Lost(since)) => now.since(*since) >= AGAIN_MS,
             None => records.len() < KNOWN_MAX,
         };
         if !wants {
             return false;
         }
-        let was_lost = records.insert(at.0, State::Wanted).is_some();
+        let was_lost = records.contains_key(&at.0);
+        records.insert(at.0, if was_lost { State::WantedAgain } else { State::Wanted });
         drop(records);
         told();
         // Who has waited once does not wait again.
         !was_lost
+    }
+
+    /// Why the record at `at` could not be read: [`StoreError::Damaged`] while it may still be repaired.
+    pub(crate) fn explain_missing(&self, at: PhysicalOffset, error: StoreError) -> StoreError {
+        match error {
+            StoreError::NoRecord { .. } if self.damage.records().get(&at.0) == Some(&State::Wanted) => {
+                StoreError::Damaged { at }
+            }
+            error => error,
+        }
     }
 
     /// Whether a record there may come from the device, and is to be compared with its checksum.

@@ -67,7 +67,9 @@ impl Faults for SimFaults {
         let most_us = most_us.filter(|_| random.chance(500))?;
         marks::mattered("pause_at");
         metaq::env::reached(PAUSED);
-        Some(Duration::from_micros(random.between(1, most_us.max(1))))
+        let pause = Duration::from_micros(random.between(1, most_us.max(1)));
+        tracing::info!(target: "metaq", "pause_at: a task stands still at {point:?} for {pause:?}");
+        Some(pause)
     }
 
     fn refuses(&self, point: Point) -> bool {
@@ -75,6 +77,9 @@ impl Faults for SimFaults {
         let is_armed =
             |fault: &PointFault| matches!(fault, PointFault::RefuseAppends { points, .. } if points.contains(&point));
         let refuses = armed.iter().any(is_armed) && random.chance(500);
+        if refuses {
+            tracing::info!(target: "metaq", "refuse_appends: the append at {point:?} is refused");
+        }
         if refuses {
             marks::mattered("refuse_appends");
             metaq::env::reached(REFUSED);

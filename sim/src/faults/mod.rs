@@ -152,6 +152,22 @@ pub fn kind(name: &str) -> Option<&'static Kind> {
     kinds().find(|kind| kind.name == name)
 }
 
+/// What is wrong with the first fault in a plan's JSON that cannot be read, with an example of its kind.
+pub(crate) fn misspelt(plan: &serde_json::Value) -> Option<String> {
+    let mut all = ["faults", "lasting"].into_iter().filter_map(|list| plan[list].as_array()).flatten();
+    all.find_map(|entry| {
+        let mut fields = entry.as_object()?.clone();
+        fields.retain(|name, _| !["at_us", "after"].contains(&name.as_str()));
+        serde_json::from_value::<Fault>(fields.clone().into()).err()?;
+        let Some(kind) = fields.keys().find_map(|name| kind(name)) else {
+            return Some(format!("{entry} has no kind of fault; `sim faults` names them"));
+        };
+        let roster = Roster { brokers: vec!["broker-0".into()], nameservers: vec!["ns-0".into()], ..Roster::default() };
+        let example = (kind.draw)(&mut Draw::new(crate::random::Stream::new(0, "example"), &roster));
+        Some(format!("{entry} has a wrong field or value; this is one of its kind: {}", serde_json::json!(example)))
+    })
+}
+
 impl Fault {
     /// The kind of this fault.
     pub fn kind(&self) -> &'static Kind {
@@ -231,6 +247,16 @@ impl Fault {
         };
         if happened {
             marks::fired(self.kind().name);
+        } else {
+            tracing::info!(target: "metaq", "that fault does nothing: its machine is down or unknown, or has no target");
+        }
+    }
+
+    /// Refuses what could never happen in a plan with so many brokers.
+    pub(crate) fn validate(&self, brokers: usize) -> anyhow::Result<()> {
+        match self {
+            Fault::Point(fault) => fault.validate(),
+            _ => role::validate(self, brokers),
         }
     }
 

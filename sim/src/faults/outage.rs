@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use metaq::env::{Disk, OpenMode};
 use metaq::proto::message::record::{iterate, BodyCrc, BODY_CRC_AT};
+use metaq::proto::message::system::{is_system_topic, SCHEDULE_TOPIC, TIMER_TOPIC};
 use serde::{Deserialize, Serialize};
 
 use super::{data, Draw, Fault, Harm, Kind};
@@ -174,7 +175,27 @@ impl DiskFate {
                 data::derived_file(world, node, number).iter().for_each(|path| drop(world.disk(node).lose_file(path)));
             }
             _ if world.operator().is_some_and(|operator| operator.may_damage(node, self)) => self.damage(world, node),
-            _ => {}
+            _ => {
+                tracing::info!(target: "metaq", "outage: the disk is kept, since the cluster could not make up for it")
+            }
+        }
+    }
+
+    /// Whether this machine's log has the record that the fate takes, and docs/limits.md promises to get it back.
+    pub(crate) fn is_repairable(self, world: &World, node: NodeId) -> bool {
+        let disk = world.disk(node);
+        let names = disk.peek_names(Path::new(LOG));
+        let first_topic = |segment: usize| {
+            let bytes = disk.peek_cached(&Path::new(LOG).join(names.get(segment)?), 0, usize::MAX)?;
+            let topic = iterate(&bytes, BodyCrc::Trust).next()?.ok()?.topic().into_owned();
+            Some(topic)
+        };
+        match self {
+            DiskFate::FirstRecordRots => {
+                first_topic(0).is_some_and(|it| !is_system_topic(&it) || [TIMER_TOPIC, SCHEDULE_TOPIC].contains(&&*it))
+            }
+            DiskFate::OldestSegmentLost => first_topic(1).is_some(),
+            _ => true,
         }
     }
 
@@ -199,7 +220,7 @@ fn lose_tail(world: &World, node: NodeId, segment: &PathBuf) -> Option<()> {
     let lengths = Vec::from_iter(iterate(&bytes, BodyCrc::Trust).map_while(Result::ok).map(|it| it.bytes().len()));
     lengths.first()?;
     let kept: usize = lengths[..lengths.len() / 2].iter().sum();
-    world.note(node, "disk lost a file", &[], &format!("{} from byte {kept} on", segment.display()));
+    world.note(node, "disk lost a file", &[], &segment.display().to_string());
     drive.ledger().on_file_lost(segment);
     let file = disk_of(world, node).open(segment, OpenMode::Write).ok()?;
     let written = file.write_at(kept as u64, &vec![0; bytes.len() - kept]);

@@ -48,9 +48,20 @@ fn some(d: &mut Draw<'_>, all: &[Point]) -> Vec<Point> {
 }
 
 impl PointFault {
+    /// Refuses a point that the product would never ask about for this kind.
+    pub(super) fn validate(&self) -> anyhow::Result<()> {
+        let (points, all) = match self {
+            PointFault::PauseAt { points, .. } => (points, Point::PAUSES),
+            PointFault::RefuseAppends { points, .. } => (points, Point::APPENDS),
+        };
+        let fits = !points.is_empty() && points.iter().all(|point| all.contains(point));
+        anyhow::ensure!(fits, "`points` has to name some of {}", serde_json::json!(all));
+        Ok(())
+    }
+
     pub(super) fn lasts_us(&self) -> u64 {
         match self {
-            PointFault::PauseAt { pause_us, for_us, .. } => for_us + pause_us,
+            PointFault::PauseAt { pause_us, for_us, .. } => for_us.saturating_add(*pause_us),
             PointFault::RefuseAppends { for_us, .. } => *for_us,
         }
     }

@@ -31,12 +31,16 @@ pub fn of(role: &str, broker: usize) -> String {
 }
 
 /// Refuses a misspelt role, which nobody would ever have.
-pub(crate) fn validate(fault: &Fault) -> anyhow::Result<()> {
+pub(super) fn validate(fault: &Fault, brokers: usize) -> anyhow::Result<()> {
     const ALL: [&str; 7] = [MASTER, FORMER, SLAVE, LAST_SLAVE, LEADER, FOLLOWER, HERE];
     let mut unknown = None;
     fault.with_values(&mut |_, value| {
-        let role = value.as_str().filter(|name| name.starts_with('@')).and_then(|name| name.split('/').next());
-        unknown = role.filter(|role| !ALL.contains(role)).map(str::to_owned).or(unknown.take());
+        let exists = |name: &str| {
+            let (role, broker) = name.split_once('/').unwrap_or((name, "0"));
+            ALL.contains(&role) && broker.parse().is_ok_and(|broker: usize| broker < brokers)
+        };
+        let wrong = value.as_str().filter(|name| name.starts_with('@') && !exists(name));
+        unknown = wrong.map(str::to_owned).or(unknown.take());
     });
     unknown.map_or(Ok(()), |role| Err(anyhow::anyhow!("there is no role {role:?}; the roles are {}", ALL.join(", "))))
 }

@@ -123,14 +123,17 @@ impl QuorumWatch {
         best
     }
 
-    /// Whether a fault has destroyed data since then: the loss of a disk, or under ASYNC_FLUSH of a page cache.
+    /// Whether a fault has destroyed data since then: the loss of a disk or a segment, or under ASYNC_FLUSH of a page cache.
     fn may_have_lost_a_copy(&self, world: &World, since: Duration) -> bool {
-        let destroys = |what: &str| match what {
+        let destroys = |what: &str, words: &str| match what {
+            "disk lost a file" => words.starts_with(super::LOG),
             "power cut" | "os crash" | "disk sync failed" => !self.is_sync_flush,
             what => matches!(what, "disk replaced" | "disks swapped"),
         };
         let is_hit = |node: &NodeId| {
-            !world.noted(*node, |noted| (noted.at >= since && destroys(noted.what)).then_some(())).is_empty()
+            !world
+                .noted(*node, |noted| (noted.at >= since && destroys(noted.what, &noted.words)).then_some(()))
+                .is_empty()
         };
         self.brokers.iter().flatten().any(is_hit)
     }

@@ -10,8 +10,9 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use super::members;
 use crate::actors::state::{as_written, Log, Node};
 use crate::config::broker::BrokerConfig;
-use crate::env::{Canary, Env};
+use crate::env::{Canary, Env, Millis};
 use crate::net::{Remote, RemoteLimits};
+use crate::proto::controller::Group;
 use crate::proto::remoting::requests::ViewMessageById;
 use crate::proto::remoting::{request, response, Command};
 use crate::proto::PhysicalOffset;
@@ -21,8 +22,10 @@ use crate::store::{Opened, Store};
 const LIMIT: Duration = Duration::from_secs(3);
 /// How often a record is asked for before it is given up.
 const TRIES: u32 = 3;
-/// The same with failover, where the other members have every confirmed record, but may be away for an election or a restart.
-const TRIES_AS_MEMBER: u32 = 30;
+/// With failover the other members have every confirmed record, but may be away for an election or a restart. They are awaited
+/// for so long, and only once in the second time, since readers wait too.
+const PATIENCE_MS: u64 = 60_000;
+const PATIENCE_EVERY_MS: u64 = 600_000;
 /// Questions in a row that a broker leaves unanswered before a round goes on without it.
 const FAILURES_MAX: u32 = 2;
 /// Pause before the others are asked again: one of them may be about to come back.
@@ -43,6 +46,8 @@ pub(crate) struct State {
     log: Arc<Log>,
     /// Records that were asked for in vain, and how often. While there are some, one `Retry` is on its way.
     tried: BTreeMap<PhysicalOffset, u32>,
+    /// Since when a member that does not respond was last awaited.
+    patient_since: Option<Millis>,
 }
 
 impl Actor for LogRepair {
@@ -59,14 +64,14 @@ impl Actor for LogRepair {
             // An actor that is gone means that the broker is stopping.
             let _ = myself.cast(RepairMessage::Scan);
         });
-        Ok(State { node, log, tried: BTreeMap::new() })
+        Ok(State { node, log, tried: BTreeMap::new(), patient_since: None })
     }
 
     async fn handle(
         &self,
         myself: ActorRef<Self::Msg>,
         message: Self::Msg,
-        State { node, log, tried }: &mut Self::State,
+        State { node, log, tried, patient_since }: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         let before = match message {
             RepairMessage::Scan => BTreeMap::new(),
@@ -84,11 +89,8 @@ impl Actor for LogRepair {
                 continue;
             }
             let tries = before.get(&at).map_or(1, |tries| tries + 1);
-            let may_come = match node.member() {
-                Some(_) => tries < TRIES_AS_MEMBER,
-                None => tries < TRIES && !others.0.is_empty(),
-            };
-            if may_come {
+            let awaits_a_member = others.lack_a_member(node) && is_patient(patient_since, node.now());
+            if awaits_a_member || tries < TRIES && !others.0.is_empty() {
                 tried.insert(at, tries);
                 continue;
             }
@@ -105,6 +107,11 @@ impl Actor for LogRepair {
     }
 }
 
+fn is_patient(since: &mut Option<Millis>, now: Millis) -> bool {
+    since.take_if(|since| now.since(*since) >= PATIENCE_EVERY_MS);
+    now.since(*since.get_or_insert(now)) < PATIENCE_MS
+}
+
 /// The other brokers during one round. A bad sector may hold hundreds of records: a connection serves for all of them, and a
 /// broker that fails twice in a row is not waited for again. Once may be the fault of one record.
 struct Others(Vec<Other>);
@@ -118,6 +125,13 @@ impl Others {
     fn at(env: &Env, addresses: impl IntoIterator<Item = String>) -> Others {
         let remote = |address: String| Remote::new(env, &address, RemoteLimits::connect_within(members::LIMIT));
         Others(addresses.into_iter().map(|address| Other { remote: remote(address), failures: 0 }).collect())
+    }
+
+    /// Whether a member of this broker's group has not responded to the last question.
+    fn lack_a_member(&self, node: &Node) -> bool {
+        let responding = self.0.iter().filter(|other| other.failures == 0).count();
+        let has_more = |group: &Group| responding + 1 < group.members.len();
+        node.member().is_some_and(|member| member.standing().group.as_deref().is_none_or(has_more))
     }
 
     /// Asks one after the other for the record at a position, and writes it again. Gives its length in bytes.

@@ -22,12 +22,13 @@ pub(super) enum Unmoved {
 /// Reads the record at `position` into `bytes`. A damaged body must not be copied under a checksum that fits.
 pub(super) fn read<'a>(log: &Log, position: PhysicalOffset, bytes: &'a mut Vec<u8>) -> Result<RecordView<'a>, Unmoved> {
     bytes.clear();
-    log.store.stored_record_at(position, bytes).map_err(|error| match error {
+    log.store.stored_record_at(position, bytes).map_err(|error| match log.store.explain_missing(position, error) {
         StoreError::NoRecord { .. } => Unmoved::Ever(DueError::Gone),
         error => Unmoved::Now(error),
     })?;
     match parse(bytes, BodyCrc::Verify) {
         Ok(Parsed::Record(record)) => Ok(record),
+        _ if log.store.note_damage(position) => Err(Unmoved::Now(StoreError::Damaged { at: position })),
         _ => Err(Unmoved::Ever(DueError::Damaged)),
     }
 }

@@ -83,7 +83,9 @@ pub async fn apply_text(
 /// It fails if there is no master.
 async fn survey(cluster: &Cluster) -> Result<Vec<Surveyed>> {
     let mut surveyed = Vec::new();
-    for (broker, address) in cluster.admin.every_master().await? {
+    for (mut broker, address) in cluster.admin.every_master().await? {
+        // A slave's copy may have a change that its master has lost, and the plan would then leave it out.
+        broker.broker_addrs.retain(|_, it| *it == address);
         let has = Inventory::of(cluster, &broker).await?;
         surveyed.push(Surveyed { broker, address, has });
     }

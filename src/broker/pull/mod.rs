@@ -158,6 +158,14 @@ pub(crate) fn filter_before_heartbeat(
     Ok(Arc::new(Filter::ALL))
 }
 
+/// A pull that has waited reads only if its group still may.
+pub(crate) fn check_again(group: &GroupView, topic: &str) -> Result<(), BrokerError> {
+    match group.consume_enabled() {
+        true => check_topic_allowed(group, topic),
+        false => Err(BrokerError::GroupDisabled { group: group.name().to_string() }),
+    }
+}
+
 fn check_topic_allowed(group: &GroupView, topic: &str) -> Result<(), BrokerError> {
     match group.is_read_forbidden(topic) {
         true => Err(BrokerError::GroupTopicForbidden { group: group.name().to_string(), topic: topic.to_owned() }),

@@ -322,4 +322,6 @@ fn a_ban_holds_for_a_pull_with_its_own_filter() {
     let request = PullRequest { subscription: Some("*"), ..request(flag::SUBSCRIPTION) };
     let banned = groups.get("g").map(|group| &**group);
     assert_eq!(refusal(checked(&rules(), &request, banned, Some(&topic(6)), &nobody)), (16, Some(5)));
+    assert_eq!(check_again(banned.unwrap(), "t").unwrap_err().forbidden_type(), Some(5), "and for one that has waited");
+    assert_eq!(check_again(banned.unwrap(), "other"), Ok(()));
 }

@@ -49,9 +49,12 @@ pub(crate) fn range_to_cut(catalog: &Catalog, log: &LogFacts, now: Millis) -> Op
 
 /// Whether nothing but the State at `state_at` keeps its segment from retention, which wants the log below `unwanted`.
 ///
-/// The oldest segment is always wanted. A full slave tells by that segment whether it waits for the bucket.
+/// The oldest segment is always wanted. A full slave tells by that segment whether it waits for the bucket. The State
+/// also has to lie in the log of the next backup, or the restored broker would not know its catalog.
 pub(crate) fn must_rewrite_state(catalog: &Catalog, log: &LogFacts, state_at: u64, unwanted: u64) -> bool {
-    log.segment_end(state_at) <= unwanted.max(log.segment_end(log.min)).min(catalog.to)
+    let start = backup_start(catalog, log);
+    let is_before_backup = state_at < start && start <= log.safe;
+    is_before_backup || log.segment_end(state_at) <= unwanted.max(log.segment_end(log.min)).min(catalog.to)
 }
 
 /// Where a backup's log begins. Another master may have dropped packs of ranges that this log still has.

@@ -111,3 +111,10 @@ fn the_state_leaves_the_oldest_segment_once_that_is_packed() {
     assert!(!must_rewrite_state(&catalog(3), &log, SEGMENT + 10, 0));
     assert!(must_rewrite_state(&catalog(3), &log, SEGMENT + 10, 2 * SEGMENT));
 }
+
+#[test]
+fn the_state_lies_in_the_log_of_the_next_backup() {
+    let expired = Catalog { whole_from: 3 * SEGMENT, ..catalog(4) };
+    assert!(must_rewrite_state(&expired, &log(5 * SEGMENT, 5 * SEGMENT), 2 * SEGMENT + 10, 0));
+    assert!(!must_rewrite_state(&expired, &log(5 * SEGMENT, 5 * SEGMENT), 3 * SEGMENT, 0));
+}

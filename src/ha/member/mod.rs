@@ -51,7 +51,8 @@ struct Mastership {
     epoch: i32,
     /// A request for a change of the in-sync set is under way.
     is_altering: bool,
-    /// An operator's order to hand over is followed once, however often the controllers repeat it.
+    /// An operator's order to hand over is followed once, however often the controllers repeat it. They end it before the
+    /// command returns, so the next order counts again.
     has_taken_order: bool,
 }
 
@@ -285,10 +286,12 @@ impl Member {
         self.leader = (start == self.standing.start).then_some(answer);
         let Some(HeartbeatAnswer { refusal, hand_over, .. }) = &self.leader else { return };
         out.extend(refusal.clone().map(|refusal| Command::Fail { refusal }));
-        let Some((epoch, to)) = *hand_over else { return };
-        if let Some(mastership) = self.mastership().filter(|it| it.epoch == epoch && !it.has_taken_order) {
-            mastership.has_taken_order = true;
-            self.hand_over(Some(to), out);
+        let order = *hand_over;
+        let Some(mastership) = self.mastership() else { return };
+        let to = order.filter(|(epoch, _)| *epoch == mastership.epoch).map(|(_, to)| to);
+        let was_taken = std::mem::replace(&mut mastership.has_taken_order, to.is_some());
+        if to.is_some() && !was_taken {
+            self.hand_over(to, out);
         }
     }
 

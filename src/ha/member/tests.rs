@@ -284,6 +284,8 @@ fn an_operator_s_order_to_hand_over_counts_once_and_for_its_epoch() {
     assert!(driver.on(order(2)).contains(&Command::HandOver { to: Some(2) }));
     driver.on(Event::HandOverEnded);
     assert_eq!(driver.on(order(2)), []);
+    driver.on(responded(HeartbeatAnswer::default()));
+    assert!(driver.on(order(2)).contains(&Command::HandOver { to: Some(2) }), "the operator tries again");
 }
 
 #[test]

@@ -23,6 +23,9 @@ impl Pull {
         if timed_out {
             self.deadline = None;
         }
+        if let Some(group) = reader.tables.group_directory.get(self.group.name()) {
+            pull::check_again(&group, self.topic.name())?;
+        }
         self.reset = self.reset_meanwhile(reader);
         self.renew_filter(reader.tables);
         self.attempt(reader, records, true)

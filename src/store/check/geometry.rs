@@ -73,7 +73,10 @@ fn search(file: &dyn File, len: u64, header: &[u8; HEADER_SIZE]) -> io::Result<O
             let Some(geometry) = with_slots(len, slots / SLOT_SIZE as u64) else { continue };
             let Ok(decoded) = IndexHeader::decode(header, geometry) else { continue };
             let entry: &[u8; ENTRY_SIZE] = chunk.try_into().expect("a chunk has the size of an entry");
-            if begins(&IndexEntry::decode(entry), &decoded) && fits(file, header, geometry)? {
+            let entry = IndexEntry::decode(entry);
+            // A slot with empty ones behind it would pass for an entry of the log's first record too.
+            let may_be_slot = entry.phy_offset == 0 && entry.key_hash < decoded.index_count;
+            if !may_be_slot && begins(&entry, &decoded) && fits(file, header, geometry)? {
                 return Ok(Some(geometry));
             }
         }

@@ -20,6 +20,8 @@ use crate::store::{ConsumeQueue, Store, StoreError};
 pub(crate) struct Follower {
     /// The offset of the next record.
     next: u64,
+    /// The truncations of the log that it knows of.
+    cuts: u64,
     /// The parts of the change that is being read, how many they are, and where the first lies.
     parts: Vec<u8>,
     part_count: u32,
@@ -53,9 +55,10 @@ impl Follower {
     /// Reads the new records. It waits for the device.
     pub(crate) fn follow(&mut self, store: &Store, is_master: bool) -> Result<(), StoreError> {
         let Some(queue) = store.queue(system::TIER_TOPIC, 0) else { return Ok(()) };
-        if !(queue.min().0..=queue.stored_end().0).contains(&self.next) {
-            // A slave's log has begun anew.
-            *self = Follower { next: queue.min().0, ..Follower::default() };
+        let cuts = store.tier.cuts.load(Ordering::Acquire);
+        if cuts != self.cuts || !(queue.min().0..=queue.stored_end().0).contains(&self.next) {
+            // A slave's log was truncated, or has begun anew.
+            *self = Follower { next: queue.min().0, cuts, ..Follower::default() };
             store.tier.change(|view| *view = Default::default());
         }
         let end = if is_master { queue.stored_end() } else { queue.max() };

@@ -47,6 +47,8 @@ pub(crate) struct Tiering {
     view: RwLock<View>,
     /// INV-TIER-1: no segment that reaches above this is deleted, however full the disk is.
     hold: AtomicU64,
+    /// How often the log was truncated. A start reads the catalog before it is known which records are unconfirmed.
+    cuts: AtomicU64,
     cache: Mutex<Cache>,
 }
 
@@ -59,11 +61,22 @@ struct View {
 
 impl Default for Tiering {
     fn default() -> Tiering {
-        Tiering { mode: OnceLock::new(), view: RwLock::default(), hold: u64::MAX.into(), cache: Mutex::default() }
+        Tiering {
+            mode: OnceLock::new(),
+            view: RwLock::default(),
+            hold: u64::MAX.into(),
+            cuts: AtomicU64::new(0),
+            cache: Mutex::default(),
+        }
     }
 }
 
 impl Tiering {
+    /// The log has lost its tail, so the catalog is read anew.
+    pub(crate) fn on_log_cut(&self) {
+        self.cuts.fetch_add(1, Ordering::AcqRel);
+    }
+
     /// Before retention begins.
     pub(crate) fn start(&self, mode: Mode, cache_bytes: usize) {
         let _ = self.mode.set(mode);

@@ -154,6 +154,7 @@ impl LogWriter {
         pause_point!(self.store.env, Truncation);
         self.confirm_limit = Some(confirmed);
         self.cut_queues(end)?;
+        self.store.tier.on_log_cut();
         self.cut_log(end).await.map_err(StoreError::io("truncate the commit log"))?;
         if let Some(index) = &self.store.index {
             index.feed.cut(end);

@@ -18,7 +18,7 @@ use crate::client::Remote;
 use crate::cluster::STOP_LIMIT;
 use crate::faults::{role, DiskFate, GroupFault, Operator};
 use crate::plan::broker_name;
-use crate::replicas::{disk_of, log_length};
+use crate::replicas::disk_of;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Stage;
@@ -79,10 +79,8 @@ impl Operator for Stage {
         let Some(broker) = self.broker_of(node) else { return false };
         let is_possible = match fate {
             _ if self.plan.failover.is_none() && node == self.present_master(broker) => false,
-            DiskFate::FirstRecordRots => self.watch().has_confirmed(),
-            DiskFate::OldestSegmentLost => {
-                log_length(&self.world, node) > self.clients.config.mapped_file_size_commit_log
-            }
+            DiskFate::FirstRecordRots => self.watch().has_confirmed() && fate.is_repairable(&self.world, node),
+            DiskFate::OldestSegmentLost => fate.is_repairable(&self.world, node),
             _ => true,
         };
         is_possible && *self.watch().damaged.get_or_insert(node) == node

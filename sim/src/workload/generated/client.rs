@@ -103,6 +103,7 @@ impl Client {
         let plan = &self.run.stage.plan;
         // A shrunk plan may have lost what the row needs.
         if !row.setting.fits(plan, &self.run.script) || row.setting.is_operation() && step.phase != Phase::Settled {
+            self.tell(&format!("leaves out the step {}, whose needs `sim rows` lists", row.name));
             return Ok(());
         }
         self.topic = Name { broker: step.broker % self.run.brokers().end, name: TOPICS[step.topic] };
@@ -354,12 +355,13 @@ impl Client {
         let world = &self.run.stage.world;
         let master = self.run.stage.present_master(self.topic.broker);
         let connection = (master, world.incarnation(master), To::Session);
-        let new = (format!("{}/{}", self.id(), self.now().as_micros()), connection);
-        let session = self.sessions.entry(self.topic.broker).or_insert_with(|| new.clone());
-        if session.1 != connection {
-            *session = new;
+        if self.sessions.get(&self.topic.broker).is_none_or(|(_, own)| *own != connection) {
+            let id = format!("{}/{}", self.id(), self.now().as_micros());
+            self.sessions.insert(self.topic.broker, (id, connection));
+            // A broker knows a connection by its first client id.
+            self.connections.remove(&connection);
         }
-        session.0.clone()
+        self.sessions[&self.topic.broker].0.clone()
     }
 
     /// Closes the connection of its session at the step's broker, and returns that client id.

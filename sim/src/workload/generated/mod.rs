@@ -195,6 +195,8 @@ impl Run {
             self.shared().progress[index].0 += 1;
             if stage.phase() == step.phase && !self.shared().is_over {
                 client.take(step).await?;
+            } else {
+                client.tell(&format!("leaves out the step {}, whose phase is over", step.row));
             }
         }
         stage.reach(Phase::Settled).await;

@@ -193,11 +193,11 @@ impl Setting {
         match self {
             Setting::Any => "",
             Setting::Users => "users",
-            Setting::Bucket => "the workload `tier`",
-            Setting::Alone => "no other workload, and no lasting fault",
-            Setting::Failover => "the same, and failover",
-            Setting::SyncMaster => "the same, and a SYNC_MASTER with slaves",
-            Setting::SpareBroker => "the same, and `has_spare`",
+            Setting::Bucket => "the settled phase, and the workload `tier`",
+            Setting::Alone => "the settled phase, no other workload, and no lasting fault",
+            Setting::Failover => "what `restart` needs, and failover",
+            Setting::SyncMaster => "what `restart` needs, and a SYNC_MASTER with slaves",
+            Setting::SpareBroker => "what `restart` needs, and `has_spare`",
         }
     }
 }

@@ -163,24 +163,29 @@ impl State {
             tracing::info!(id = format!("{:016x}", catalog.id), "beginning a catalog of tiered storage");
             self.write(catalog.id, &Change::State(Box::new(catalog))).await?;
         }
-        let Some((id, state_at)) = self.follower.id().zip(self.follower.state_at()) else { return Ok(()) };
-        let facts = self.facts();
-        let unwanted = log.store.unwanted().0;
-        let state = |it: &Catalog| must_rewrite_state(it, &facts, state_at, unwanted).then(|| Box::new(it.clone()));
-        if let Some(state) = log.store.tier.catalog(state).flatten() {
-            crate::sometimes!("the catalog's State was written again");
-            self.write(id, &Change::State(state)).await?;
-        }
+        let Some((id, _)) = self.follower.id().zip(self.follower.state_at()) else { return Ok(()) };
         loop {
             while let Some(change) = self.unwritten.pop_front() {
                 self.write(id, &change).await.inspect_err(|_| self.unwritten.push_front(change))?;
             }
+            self.rewrite_state(id).await?;
             let facts = self.facts();
             let writes = self.writes();
             let Some(worker) = self.worker.as_mut().filter(|_| writes) else { return Ok(()) };
             let Some(change) = worker.next(id, &facts).await else { return Ok(()) };
             self.unwritten.push_back(change);
         }
+    }
+
+    async fn rewrite_state(&mut self, id: u64) -> Result<(), TierError> {
+        let Some(state_at) = self.follower.state_at() else { return Ok(()) };
+        let store = &self.parts.log.store;
+        let facts = self.facts();
+        let unwanted = store.unwanted().0;
+        let state = |it: &Catalog| must_rewrite_state(it, &facts, state_at, unwanted).then(|| Box::new(it.clone()));
+        let Some(state) = store.tier.catalog(state).flatten() else { return Ok(()) };
+        crate::sometimes!("the catalog's State was written again");
+        self.write(id, &Change::State(state)).await
     }
 
     /// Whether this broker may change the bucket, once it is the master.

@@ -100,8 +100,8 @@ pub struct State {
     status: Arc<TimerStatus>,
     deliveries: Deliveries,
     recovered: Recovered,
-    /// Where the log ended when this broker became the master.
-    inherited: Option<PhysicalOffset>,
+    /// The whole log when this broker became the master.
+    inherited: Option<Recovered>,
     /// With failover: what this broker has noted as a slave.
     copies: copies::Copies,
     /// Once it could be opened.

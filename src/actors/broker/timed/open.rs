@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
-use crate::broker::timer::record::copied_number;
+use crate::broker::timer::record::{copied_number, TIMER_QUEUE};
 use crate::broker::timer::Timer;
 use crate::env::Canary;
+use crate::proto::message::system;
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::{LogScan, Pending, TimerLog, Unit, UnitLog, UnitPosition};
 use crate::store::{ConsumeQueue, Store};
@@ -19,6 +20,14 @@ pub struct Recovered {
     pub end: PhysicalOffset,
     /// Records in the timer topic's queue.
     pub next: QueueOffset,
+}
+
+impl Recovered {
+    /// All that the store has now.
+    pub fn with_unconfirmed(store: &Store) -> Recovered {
+        let queue = store.queue(system::TIMER_TOPIC, TIMER_QUEUE);
+        Recovered { end: store.end(), next: queue.map_or(QueueOffset(0), |queue| queue.stored_end()) }
+    }
 }
 
 /// Opens the timer of a store whose timer topic has this queue. The caller knows the copies below `known_to`.

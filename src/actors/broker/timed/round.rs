@@ -8,7 +8,8 @@ use ractor::ActorRef;
 
 use super::apache::Apache;
 use super::{
-    open, OpenTimer, State, TimerMessage, Trims, NOTHING, RETRY_MS, SETTLE_EVERY_MS, TRIM_EVERY_MS, TRIM_GROWTH,
+    open, OpenTimer, Recovered, State, TimerMessage, Trims, NOTHING, RETRY_MS, SETTLE_EVERY_MS, TRIM_EVERY_MS,
+    TRIM_GROWTH,
 };
 use crate::actors::broker::deliveries::{Due, Outcome};
 use crate::actors::state::Log;
@@ -68,7 +69,10 @@ impl State {
             }
             return;
         }
-        if self.may_miss_a_recall() {
+        let store = &self.log.store;
+        let inherited = *self.inherited.get_or_insert_with(|| Recovered::with_unconfirmed(store));
+        // Recalls and delivered copies may lie in the part of the log that the new in-sync set has yet to confirm.
+        if self.node.member().is_some() && store.confirmed() < inherited.end {
             let at = self.node.now().plus(CONFIRMED_LOOK_MS);
             return self.wake_at(myself, at);
         }
@@ -83,13 +87,10 @@ impl State {
         }
     }
 
-    /// An acknowledged recall may lie in the part of the inherited log that slaves have yet to confirm again.
-    fn may_miss_a_recall(&mut self) -> bool {
-        let store = &self.log.store;
-        let inherited = *self.inherited.get_or_insert(store.end());
-        let has_hidden_records =
-            || store.queue(system::TIMER_TOPIC, TIMER_QUEUE).is_some_and(|queue| queue.max() < queue.stored_end());
-        store.confirmed() < inherited && (self.node.member().is_some() || has_hidden_records())
+    /// An acknowledged recall may be among the inherited records that slaves have yet to confirm again.
+    fn may_miss_a_recall(&self) -> bool {
+        let open = self.open.as_ref().zip(self.inherited);
+        open.is_some_and(|(open, inherited)| open.queue.max() < inherited.next.min(open.queue.stored_end()))
     }
 
     fn note_copies(&mut self, myself: &ActorRef<TimerMessage>) {
@@ -108,6 +109,7 @@ impl State {
             self.open = Some(OpenTimer { timer, queue, apache });
         }
         let now = Now { wall: self.node.wall(), monotonic: self.node.now() };
+        let waits = self.may_miss_a_recall();
         // Whoever takes a message back after this is told that it is too late; whoever did before is seen below.
         self.status.begin(DueSecond::last_begun(now.wall));
         if !self.take_in(now.wall)? {
@@ -117,7 +119,10 @@ impl State {
         // What the timer has handed out before an error it does not hand out again.
         let mut due = Vec::new();
         let mut again = Vec::new();
-        let found = self.due(now, &mut due).and_then(|()| self.for_retention(now, &mut again));
+        let found = match waits {
+            true => Ok(()),
+            false => self.due(now, &mut due).and_then(|()| self.for_retention(now, &mut again)),
+        };
         let is_full = due.len() >= DELIVER_MAX;
         let is_busy = !due.is_empty() || !again.is_empty();
         if !due.is_empty() {
@@ -140,7 +145,11 @@ impl State {
             self.wake_at(myself, now.monotonic.plus(self.retention_every_ms()));
         }
         let Some(OpenTimer { timer, .. }) = &self.open else { return Ok(()) };
-        let wake = if is_full { Some(now.monotonic) } else { timer.wake_at(now) };
+        let wake = match (waits, is_full) {
+            (true, _) => Some(now.monotonic.plus(CONFIRMED_LOOK_MS)),
+            (_, true) => Some(now.monotonic),
+            _ => timer.wake_at(now),
+        };
         if let Some(at) = wake {
             self.wake_at(myself, at);
         }
@@ -331,7 +340,7 @@ fn read_into<T>(
     bytes: &mut Vec<u8>,
     use_it: impl FnOnce(&RecordView<'_>) -> T,
 ) -> Result<T, ReadError> {
-    log.store.stored_record_at(at, bytes).map_err(|error| match error {
+    log.store.stored_record_at(at, bytes).map_err(|error| match log.store.explain_missing(at, error) {
         StoreError::NoRecord { .. } => ReadError::Never(DueError::Gone),
         error => ReadError::Later(error),
     })?;

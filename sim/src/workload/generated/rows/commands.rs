@@ -40,17 +40,22 @@ pub async fn change_topic(c: &mut Client) -> Taken {
     let queues = c.dice.between(1, QUEUES.into()) as u32;
     let puts = topics::puts(topic, queues, READ | WRITE);
     match c.dice.below(3) {
-        0 => c.command(puts, "topic create", &format!("{name} -q {queues} --replace")).await?,
+        0 => c.command(puts, "topic create", &format!("{name} -q {queues} --replace")).await.map(drop),
         1 => {
-            c.command(puts.needs_topic(topic), "topic update", &format!("{name} -q {queues} --perm rw --force")).await?
+            let words = format!("{name} -q {queues} --perm rw --force");
+            c.command(puts.needs_topic(topic), "topic update", &words).await.map(drop)
         }
         _ => {
             // A definition removes no queue.
             let text = format!(r#"{{"topics":[{{"name":"{name}","queues":{QUEUES},"perm":"rw"}}]}}"#);
-            c.command(topics::puts(topic, QUEUES, READ | WRITE), "cluster apply", &text).await?
+            let (call, changes) = c.command(topics::puts(topic, QUEUES, READ | WRITE), "cluster apply", &text).await?;
+            // With nothing to change it saves nothing, so an earlier change that failed can still be lost.
+            if rows(&changes).next().is_none() {
+                c.model(|model| model.calls[call.id].outcome = Outcome::Unknown);
+            }
+            Ok(())
         }
-    };
-    Ok(())
+    }
 }
 
 /// It deletes the topic at every broker that the NameServers know.

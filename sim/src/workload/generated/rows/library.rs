@@ -21,6 +21,8 @@ use crate::world::NodeId;
 /// It counts from when the consumer has all queues, and only in a topic that no client has changed since its start.
 pub(crate) const OWED: &str = "a push consumer gets every message that is sent while it runs";
 
+/// The library gives no attempt up sooner.
+const ONE_ATTEMPT: Duration = Duration::from_millis(500);
 const SUBSCRIBERS_MAX: usize = 3;
 /// A consumer has chosen its offset in a queue so long after it took that queue.
 const STARTED: Duration = Duration::from_secs(1);
@@ -64,8 +66,9 @@ pub async fn produce(c: &mut Client) -> Taken {
         "the library's send ends with {:?}",
         sent.as_ref().map(|sent| sent.durability).map_err(ToString::to_string)
     );
-    // An attempt that it has given up may still be on its way.
-    let has_ended = is_done && c.run.calm_since().is_some_and(|since| since <= pending.call.asked);
+    // An attempt that it has given up may be stored too, or still be on its way.
+    let is_first_attempt = c.now() < pending.call.asked + ONE_ATTEMPT;
+    let has_ended = is_done && is_first_attempt && c.run.calm_since().is_some_and(|since| since <= pending.call.asked);
     let call = c.end(pending, outcome, (has_ended, false), (what, c.run.route_patience()))?;
 
     let sent = sent.expect("it is done");

@@ -51,6 +51,11 @@ pub async fn pull_with(
     request.code = *c.dice.pick(&[request::PULL_MESSAGE, request::PULL_MESSAGE, request::LITE_PULL_MESSAGE]);
     let (call, answer) = c.ask(intent.answered_by(&ANSWERS), request).await?;
 
+    // A member that has relayed the pull makes this response up, so that the client pulls again.
+    if answer.remark.as_deref().is_some_and(|remark| remark.starts_with("the master was lost")) {
+        let patience = call.calm_since.map(|_| RECOVERY);
+        return Err(Stop::Failed { what: "a relayed pull has lost its master".to_owned(), patience });
+    }
     let next = number(&answer, "nextBeginOffset") as u64;
     let found = records(topic.broker, &answer)?;
     found.iter().for_each(|(it, place)| c.run.stage.world.note(c.node, "consumed", &[*it, place.offset], topic.name));
