@@ -186,14 +186,9 @@ impl Store {
         !was_lost
     }
 
-    /// Why the record at `at` could not be read: [`StoreError::Damaged`] while it may still be repaired.
-    pub(crate) fn explain_missing(&self, at: PhysicalOffset, error: StoreError) -> StoreError {
-        match error {
-            StoreError::NoRecord { .. } if self.damage.records().get(&at.0) == Some(&State::Wanted) => {
-                StoreError::Damaged { at }
-            }
-            error => error,
-        }
+    /// Whether the record at `at` is known to be corrupt, and readers should wait for it.
+    pub(crate) fn awaits_repair(&self, at: PhysicalOffset) -> bool {
+        self.damage.records().get(&at.0) == Some(&State::Wanted)
     }
 
     /// Whether a record there may come from the device, and is to be compared with its checksum.

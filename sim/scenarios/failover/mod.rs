@@ -25,8 +25,8 @@ mod stale_routes;
 mod waiting;
 mod voter;
 
-use super::production::presets;
 use super::Subject;
+use crate::kit::presets;
 use crate::stage::failover::steps;
 
 pub const SUBJECT: Subject = Subject {

@@ -11,8 +11,8 @@ mod requests;
 mod resets;
 mod saves;
 
-use super::production::presets;
 use super::Subject;
+use crate::kit::presets;
 
 pub const SUBJECT: Subject = Subject {
     name: "groups",

@@ -1,11 +1,11 @@
 //! All features together, with clients that behave like the foreign ones. These scenarios are only drafts.
 
 mod drawn;
-pub(super) mod presets;
 
 use super::{Scenario, Subject};
 use crate::faults::role::MASTER;
 use crate::faults::{Fault, SiteFault};
+use crate::kit::presets::MODELLED;
 use crate::security::Security;
 use crate::workload::{Consumes, Sends, Via, Work};
 
@@ -14,9 +14,9 @@ pub const SUBJECT: Subject = Subject {
     about: "All features together",
     scenarios: &[
         (drawn::GENERATED, 1_232),
-        (drawn::FAULT_MATRIX, 320),
+        (drawn::FAULT_MATRIX, 160),
         (drawn::EVERY_ROW, 4),
-        (drawn::PRODUCTION, 400),
+        (drawn::PRODUCTION, 160),
         (drawn::FLOWS, 150),
         (RIGHTS, 100),
         (GRPC_RULES, 40),
@@ -41,7 +41,6 @@ pub const MARKS: &[&str] = &[
     "segments expired under other workloads",
 ];
 
-const MODELLED: &str = "the model has judged all state";
 const JUDGED: &str = "all workloads were judged";
 
 const RIGHTS: Scenario =

@@ -6,8 +6,8 @@ mod many_topics;
 pub(crate) mod replace;
 mod told_again;
 
-use super::production::presets;
 use super::Subject;
+use crate::kit::presets;
 
 pub const SUBJECT: Subject = Subject {
     name: "topics",

@@ -105,7 +105,7 @@ mod tests {
     #[test]
     fn a_misspelt_role_is_refused() {
         let is_valid =
-            |name: &str| validate(&Fault::Process(ProcessFault::Kill { machine: name.into(), down_us: 1 })).is_ok();
-        assert_eq!(["@master/1", "broker-0", "@mastr"].map(is_valid), [true, true, false]);
+            |name: &str| validate(&Fault::Process(ProcessFault::Kill { machine: name.into(), down_us: 1 }), 2).is_ok();
+        assert_eq!(["@master/1", "broker-0", "@mastr", "@master/2"].map(is_valid), [true, true, false, false]);
     }
 }

@@ -6,6 +6,7 @@ pub(crate) mod exact;
 pub(crate) mod library;
 pub(crate) mod operator;
 pub(crate) mod peer;
+pub(crate) mod presets;
 pub(crate) mod promises;
 pub(crate) mod replication;
 pub mod requests;

@@ -140,7 +140,7 @@ impl Deliveries {
             }
             Unmoved::Ever(error) => Outcome::Never(error),
         };
-        let record = restore::read(&self.log, due.position(), &mut self.record).map_err(unmoved)?;
+        let record = restore::read_patiently(&self.log, due.position(), &mut self.record).map_err(unmoved)?;
         self.added.clear();
         let message = due.resolve(&record, &mut self.added).map_err(Outcome::Never)?;
         let properties = record.properties();

@@ -22,15 +22,29 @@ pub(super) enum Unmoved {
 /// Reads the record at `position` into `bytes`. A damaged body must not be copied under a checksum that fits.
 pub(super) fn read<'a>(log: &Log, position: PhysicalOffset, bytes: &'a mut Vec<u8>) -> Result<RecordView<'a>, Unmoved> {
     bytes.clear();
-    log.store.stored_record_at(position, bytes).map_err(|error| match log.store.explain_missing(position, error) {
+    log.store.stored_record_at(position, bytes).map_err(|error| match error {
         StoreError::NoRecord { .. } => Unmoved::Ever(DueError::Gone),
         error => Unmoved::Now(error),
     })?;
     match parse(bytes, BodyCrc::Verify) {
         Ok(Parsed::Record(record)) => Ok(record),
-        _ if log.store.note_damage(position) => Err(Unmoved::Now(StoreError::Damaged { at: position })),
         _ => Err(Unmoved::Ever(DueError::Damaged)),
     }
+}
+
+/// [`read`] for a message that can wait while its record is being repaired.
+pub(super) fn read_patiently<'a>(
+    log: &Log,
+    position: PhysicalOffset,
+    bytes: &'a mut Vec<u8>,
+) -> Result<RecordView<'a>, Unmoved> {
+    read(log, position, bytes).map_err(|unmoved| match unmoved {
+        Unmoved::Ever(DueError::Damaged) if log.store.note_damage(position) => {
+            Unmoved::Now(StoreError::Damaged { at: position })
+        }
+        Unmoved::Ever(_) if log.store.awaits_repair(position) => Unmoved::Now(StoreError::Damaged { at: position }),
+        unmoved => unmoved,
+    })
 }
 
 /// The queue that a message for `queue_id` goes to now: the topic may have lost queues while the message waited.

@@ -340,7 +340,8 @@ fn read_into<T>(
     bytes: &mut Vec<u8>,
     use_it: impl FnOnce(&RecordView<'_>) -> T,
 ) -> Result<T, ReadError> {
-    log.store.stored_record_at(at, bytes).map_err(|error| match log.store.explain_missing(at, error) {
+    log.store.stored_record_at(at, bytes).map_err(|error| match error {
+        StoreError::NoRecord { .. } if log.store.awaits_repair(at) => ReadError::Later(StoreError::Damaged { at }),
         StoreError::NoRecord { .. } => ReadError::Never(DueError::Gone),
         error => ReadError::Later(error),
     })?;

@@ -2,13 +2,15 @@
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use super::MODELLED;
 use crate::draft::Draft;
 use crate::faults::{outage, role, DiskFate, End};
 use crate::scenarios::Scenario;
 use crate::triggers::Moment;
 use crate::workload::generated::Choice;
 use crate::workload::CHANGED;
+
+/// The mark of a run with the generated workload.
+pub const MODELLED: &str = "the model has judged all state";
 
 pub const MODEL: Scenario = Scenario::new("model", "plain requests to one broker, which an operator restarts", |d| {
     let rows = &["send", "pull", "ends", "delete_topic", "commit", "consume", "lock", "join", "restart"];
