@@ -1,6 +1,6 @@
 //! An outage has three parts, which are drawn apart: how the process ends, what happens to its disk, and when it returns.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use metaq::env::{Disk, OpenMode};
@@ -214,7 +214,7 @@ impl DiskFate {
 }
 
 /// `None` if the segment has no record.
-fn lose_tail(world: &World, node: NodeId, segment: &PathBuf) -> Option<()> {
+fn lose_tail(world: &World, node: NodeId, segment: &Path) -> Option<()> {
     let drive = world.disk(node);
     let bytes = drive.peek_cached(segment, 0, usize::MAX)?;
     let lengths = Vec::from_iter(iterate(&bytes, BodyCrc::Trust).map_while(Result::ok).map(|it| it.bytes().len()));

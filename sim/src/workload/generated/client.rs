@@ -347,7 +347,7 @@ impl Client {
 
     /// A group at the step's broker.
     pub fn group(&mut self, names: &[&'static str]) -> Name {
-        Name { broker: self.topic.broker, name: *self.dice.pick(names) }
+        Name { broker: self.topic.broker, name: self.dice.pick::<&str>(names) }
     }
 
     /// Its id in groups. Each session has another one, so that a stale member is not taken for the new one.
