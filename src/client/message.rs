@@ -117,7 +117,7 @@ impl Message {
     }
 
     /// Whether it can be sent at all.
-    pub(super) fn check(&self, body_max: usize) -> Result<(), Error> {
+    pub(crate) fn check(&self, body_max: usize) -> Result<(), Error> {
         let invalid = |what: String| Err(Error::Invalid(what));
         validate_topic(&self.topic).or_else(|error| invalid(error.to_string()))?;
         if self.body.is_empty() {

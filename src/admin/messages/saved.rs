@@ -111,6 +111,10 @@ impl Content {
         Ok(Content { body, tag: saved.tag.or(tag), keys, properties: own, flag: saved.flag.unwrap_or(0) })
     }
 
+    pub fn message_group(&self) -> Option<&str> {
+        self.properties.iter().find(|(name, _)| name == properties::SHARDING_KEY).map(|(_, group)| &**group)
+    }
+
     /// `template` with this content added.
     pub(crate) fn fill(self, template: &Message) -> Message {
         let message = template.clone().with_body(self.body).flag(self.flag);

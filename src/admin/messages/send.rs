@@ -3,15 +3,19 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{ensure, Result};
 use clap::Args;
+use tokio::sync::Mutex;
 
 use super::delay;
 use super::range::named;
 use super::saved::Content;
 use crate::admin::text::{duration_of, words, When};
+use crate::admin::topics::order;
 use crate::admin::{note, record, Cluster, Failure};
 use crate::client::{CompressionType, Durability, Message, MessageQueue, Producer, SendError};
+use crate::proto::grpc::inbound::queue_of_group;
+use crate::proto::message::hash::java_hash;
 
 /// The longest body that is sent.
 pub const BODY_MAX: usize = 4 * 1024 * 1024;
@@ -106,6 +110,26 @@ pub struct SendOptions {
     pub bodies_have_keys: bool,
 }
 
+/// What chooses the queue of an ordered message.
+enum Order {
+    /// The hash of its message group, which goes where a gRPC send would.
+    Group(i32),
+    Key(String),
+}
+
+/// A message that has not been sent yet.
+pub struct Prepared {
+    message: Message,
+    order: Option<Order>,
+}
+
+impl Prepared {
+    /// The error says why no broker would be asked to take it.
+    pub fn checked(self) -> Result<Prepared, String> {
+        self.message.check(BODY_MAX).map(|()| self).map_err(|error| error.to_string())
+    }
+}
+
 /// For bodies that come one by one.
 pub struct Sender<'a> {
     cluster: &'a Cluster,
@@ -114,6 +138,10 @@ pub struct Sender<'a> {
     template: Message,
     /// Where all go, if that was said.
     queue: Option<MessageQueue>,
+    /// Bodies with keys of their own are then sent by key.
+    is_topic_ordered: bool,
+    /// Whether the last ordered send has failed. Its lock is held during one.
+    has_failed: Mutex<bool>,
     has_warned_of_spaces: Cell<bool>,
 }
 
@@ -145,7 +173,18 @@ impl<'a> Sender<'a> {
             Some(name) => named(cluster, &args.topic, producer.queues(&args.topic).await?, name)?.into_iter().next(),
             None => None,
         };
-        let sender = Sender { cluster, args, producer, template, queue, has_warned_of_spaces: Cell::new(false) };
+        let is_topic_ordered = options.bodies_have_keys && order::is_ordered_anywhere(cluster, &args.topic).await;
+        let has_failed = Mutex::new(false);
+        let sender = Sender {
+            cluster,
+            args,
+            producer,
+            template,
+            queue,
+            is_topic_ordered,
+            has_failed,
+            has_warned_of_spaces: Cell::new(false),
+        };
         args.keys.iter().for_each(|key| sender.warn_of_spaces(key));
         Ok(sender)
     }
@@ -157,16 +196,36 @@ impl<'a> Sender<'a> {
         Ok(())
     }
 
-    /// The content's first key orders it.
     pub async fn send(&self, content: Content) -> Result<SentMessage> {
+        self.send_prepared(self.prepare(content)).await
+    }
+
+    /// A message group orders the content, and otherwise its first key does if keys are to.
+    pub fn prepare(&self, content: Content) -> Prepared {
         content.keys.iter().for_each(|key| self.warn_of_spaces(key));
-        let key = content.keys.first().or(self.args.keys.first()).cloned();
-        let message = content.fill(&self.template);
-        let sent = match (&self.queue, &key) {
-            (Some(queue), _) => self.producer.send_to(message, queue).await?,
-            (None, Some(key)) if self.args.ordered => self.producer.send_ordered(message, key).await?,
-            _ => self.producer.send(message).await?,
+        let group = content.message_group().map(|group| Order::Group(java_hash(group)));
+        let key = content.keys.first().or(self.args.keys.first()).cloned().map(Order::Key);
+        let order = match self.args.ordered {
+            true => key.or(group),
+            false => group.or(key.filter(|_| self.is_topic_ordered)),
         };
+        Prepared { message: content.fill(&self.template), order }
+    }
+
+    /// Ordered messages wait for each other, in the order of the calls. None overtakes one that has failed.
+    pub async fn send_prepared(&self, Prepared { message, order }: Prepared) -> Result<SentMessage> {
+        let mut has_failed = if order.is_some() { Some(self.has_failed.lock().await) } else { None };
+        ensure!(has_failed.as_deref() != Some(&true), "an earlier ordered message was not sent");
+        let sent = match (&self.queue, order) {
+            (Some(queue), _) => self.producer.send_to(message, queue).await,
+            (None, Some(Order::Key(key))) => self.producer.send_ordered(message, &key).await,
+            (None, Some(Order::Group(hash))) => {
+                self.producer.send_with(message, |queues, _| queue_of_group(hash, queues.len())).await
+            }
+            (None, None) => self.producer.send(message).await,
+        };
+        has_failed.iter_mut().for_each(|has_failed| **has_failed = sent.is_err());
+        let sent = sent?;
         Ok(SentMessage {
             topic: sent.queue.topic.clone(),
             broker: sent.queue.broker_name.clone(),

@@ -4,11 +4,12 @@ use anyhow::Result;
 use clap::Args;
 
 use super::copy::{copy, missing};
-use super::rules::{is_ordered, named};
+use super::rules::named;
 use super::side::Side;
 use crate::admin::definition::change::Change;
 use crate::admin::definition::inventory::{is_applications, users_of, Inventory};
 use crate::admin::definition::{keep_backlogs, summary, Difference, Secrets};
+use crate::admin::topics::order::is_ordered;
 use crate::admin::{note, Cluster, Failure, Plan};
 
 #[derive(Debug, Args)]

@@ -8,7 +8,6 @@ use super::side::Side;
 use crate::admin::definition::change::Change;
 use crate::admin::definition::inventory::{is_applications, Inventory};
 use crate::admin::text::words;
-use crate::admin::topics::message_type;
 use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::body::TopicConfig;
 
@@ -22,10 +21,6 @@ pub fn named<T: AsRef<str>>(all: impl IntoIterator<Item = T>) -> String {
         0 => first,
         more => format!("{first} and {more} more"),
     }
-}
-
-pub fn is_ordered(topic: &TopicConfig) -> bool {
-    topic.order || message_type(topic).as_deref() == Some("fifo")
 }
 
 /// Why the clients of `old` would fare differently at `new`.

@@ -9,6 +9,7 @@ use clap::Args;
 use crate::admin::text::words;
 use crate::admin::{note, record, Cluster, Failure};
 use crate::broker::topics::QUEUES_MAX;
+use crate::proto::body::TopicConfig;
 
 /// How long NameServers may take to show a change.
 const ROUTE_LIMIT: Duration = Duration::from_secs(2);
@@ -54,6 +55,21 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
         return Err(failure.hint(format!("{fix} pins them")).into());
     };
     Ok(Some(queues.into_iter().map(|(broker, queues)| PinnedQueues { broker, queues }).collect()))
+}
+
+pub fn is_ordered(topic: &TopicConfig) -> bool {
+    topic.order || super::message_type(topic).as_deref() == Some("fifo")
+}
+
+/// `false` also if the topic does not exist yet, or this user may not look at it.
+pub async fn is_ordered_anywhere(cluster: &Cluster, topic: &str) -> bool {
+    let Ok(route) = cluster.admin.route(topic).await else { return false };
+    for broker in &route.broker_datas {
+        if let Ok(reports) = cluster.admin.topic_reports(broker, Some(topic), None).await {
+            return reports.rows.iter().any(|report| is_ordered(&report.config));
+        }
+    }
+    false
 }
 
 /// Fixes a topic's queues, and says if the NameServers keep that to themselves.

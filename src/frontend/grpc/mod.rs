@@ -12,6 +12,7 @@ mod client;
 mod connection;
 mod exchange;
 mod forwarded_receive;
+mod keys;
 mod links;
 mod listener;
 mod members;

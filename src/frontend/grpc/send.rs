@@ -150,7 +150,7 @@ pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<
     let is_ordered = messages.iter().any(|message| message.group_hash.is_some());
     let route = places::route_to_send(call.backend(), topic, is_ordered).await?;
     let holders = places::holders(&route);
-    let targets = Targets::of(&call, topic, &holders)?;
+    let targets = Targets::of(&call, topic, &route, &holders)?;
     if let Some(only) = places::topic_type(&call, topic, &holders).await? {
         if let Some(other) = messages.iter().find(|message| message.kind != only) {
             let [only, other] = [only, other.kind].map(message_type::name);

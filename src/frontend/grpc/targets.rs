@@ -8,13 +8,19 @@ use futures::future::{select, Either};
 
 use super::avoided::Health;
 use super::calls::Call;
+use super::keys;
 use super::links::Link;
 use super::places::{Holder, Place};
+use crate::access::shown;
 use crate::env::{spawn, Canary};
-use crate::proto::grpc::{code, inbound, Status};
+use crate::proto::body::TopicRouteData;
+use crate::proto::grpc::{code, Status};
 
 /// A master that takes longer for a send counts as silent. That has to be known before the client's next attempt.
 const PATIENCE_MS: u64 = 1_000;
+
+/// The link to a master, or `None` if that is this broker.
+type Way = Result<Option<Arc<Link>>, Status>;
 
 /// The writable queues of one master.
 struct Target<'a> {
@@ -28,11 +34,17 @@ struct Target<'a> {
 pub(super) struct Targets<'a> {
     call: &'a Call,
     topic: &'a str,
+    route: &'a TopicRouteData,
     all: Vec<Target<'a>>,
 }
 
 impl<'a> Targets<'a> {
-    pub(super) fn of(call: &'a Call, topic: &'a str, holders: &[Holder<'a>]) -> Result<Targets<'a>, Status> {
+    pub(super) fn of(
+        call: &'a Call,
+        topic: &'a str,
+        route: &'a TopicRouteData,
+        holders: &[Holder<'a>],
+    ) -> Result<Targets<'a>, Status> {
         let node = call.node();
         let mut all = Vec::new();
         let has_choice = holders.len() > 1 && !node.env.canary(Canary::SendsKeepSilentMaster);
@@ -42,7 +54,7 @@ impl<'a> Targets<'a> {
             all.push(Target { broker_name, place, queues: holder.writable() as usize, health });
         }
         if !all.is_empty() {
-            Ok(Targets { call, topic, all })
+            Ok(Targets { call, topic, route, all })
         } else if holders.iter().any(|holder| holder.awaits_election(node)) {
             Err(Status::refusal(code::HA_NOT_AVAILABLE, format!("the brokers of topic `{topic}` have no master")))
         } else {
@@ -52,32 +64,48 @@ impl<'a> Targets<'a> {
 
     /// A message's master and queue, and the link there unless that is this broker. A message group keeps its queue whatever
     /// state its master is in.
-    pub(super) async fn pick(
-        &self,
-        group_hash: Option<i32>,
-        turn: usize,
-    ) -> (&'a str, i32, Result<Option<Arc<Link>>, Status>) {
+    pub(super) async fn pick(&self, group_hash: Option<i32>, turn: usize) -> (&'a str, i32, Way) {
+        let Some((broker_name, queue_id)) = group_hash.and_then(|hash| keys::queue_of(self.route, hash)) else {
+            return self.pick_in_turn(turn).await;
+        };
+        let way = match self.all.iter().find(|target| target.broker_name == broker_name) {
+            Some(target) => self.way_to(target).await,
+            None => {
+                let why = format!(
+                    "the message group's queue is at broker `{}`, which takes no sends now",
+                    shown(broker_name)
+                );
+                Err(Status::refusal(code::HA_NOT_AVAILABLE, why))
+            }
+        };
+        (broker_name, queue_id, way)
+    }
+
+    /// Among the healthiest masters, and then any that can be reached.
+    async fn pick_in_turn(&self, turn: usize) -> (&'a str, i32, Way) {
         let best = self.all.iter().map(|target| target.health).min();
-        let usable =
-            |target: &Target<'_>| if group_hash.is_some() || Some(target.health) == best { target.queues } else { 0 };
-        let queues = self.all.iter().map(usable).sum();
+        let usable = |target: &Target<'_>| if Some(target.health) == best { target.queues } else { 0 };
         let mut at = 0;
-        let mut index = group_hash.map_or(turn % queues, |hash| inbound::queue_of_group(hash, queues));
+        let mut index = turn % self.all.iter().map(usable).sum::<usize>();
         while index >= usable(&self.all[at]) {
             (at, index) = (at + 1, index - usable(&self.all[at]));
         }
-        let mut others = if group_hash.is_some() { 0 } else { self.all.len() - 1 };
+        let mut others = self.all.len() - 1;
         loop {
             let target = &self.all[at % self.all.len()];
-            let link = match &target.place {
-                Place::Here => Ok(None),
-                Place::There(master) => Box::pin(self.call.client.link(master)).await.map(Some),
-            };
-            if link.is_ok() || others == 0 {
-                return (target.broker_name, (index % target.queues) as i32, link);
+            let way = self.way_to(target).await;
+            if way.is_ok() || others == 0 {
+                return (target.broker_name, (index % target.queues) as i32, way);
             }
             at += 1;
             others -= 1;
+        }
+    }
+
+    async fn way_to(&self, target: &Target<'_>) -> Way {
+        match &target.place {
+            Place::Here => Ok(None),
+            Place::There(master) => Box::pin(self.call.client.link(master)).await.map(Some),
         }
     }
 

@@ -66,6 +66,8 @@ fn saved_messages_keep_their_content_and_a_bad_line_stops_the_load() {
         ("A", r#"{"body":"x","tga":"t"}"#, "unknown key `tga`"),
         ("B", "{", "EOF"),
         ("C", r#"{"body":{"base64":"*"}}"#, "not base64"),
+        ("D", r#"{"body":"x","properties":{"note":""}}"#, "the property `note`"),
+        ("E", &json!({ "body": "x".repeat(5 << 20) }).to_string(), "more than 4194304"),
     ] {
         let ran = server.run_with(&format!("send {topic} --input json -q"), format!("{good}{bad}\n{good}"));
         assert!(
@@ -77,6 +79,31 @@ fn saved_messages_keep_their_content_and_a_bad_line_stops_the_load() {
         );
         assert_eq!(server.json(&format!("topic show {topic}"))["messages"], 100);
     }
+}
+
+#[test]
+fn ev_3_a_load_keeps_each_message_group_and_in_an_ordered_topic_each_key_in_order() {
+    let server = Server::start();
+    server.done("topic create Fifo -q 8 --type fifo");
+    server.done("topic create Mixed -q 8");
+    let load = |topic: &str, more: Value| {
+        let line = |number: u32| {
+            let mut line = more.clone();
+            line["body"] = number.to_string().into();
+            format!("{line}\n")
+        };
+        let ran = server.run_with(&format!("send {topic} --input json -q"), (0..100).map(line).collect::<String>());
+        assert_eq!(ran.code, Some(0), "{ran:?}");
+        let copies = lines(&server.done(&format!("tail {topic} --from begin --json")));
+        assert_eq!(copies.len(), 100);
+        for copy in &copies {
+            assert_eq!((&copy["queue"], &copy["body"]), (&copies[0]["queue"], &json!(copy["offset"].to_string())));
+        }
+        copies[0]["queue"].clone()
+    };
+    load("Fifo", json!({ "keys": ["order-1"] }));
+    // Of eight queues, a gRPC send gives this message group the same one.
+    assert_eq!(load("Mixed", json!({ "properties": { "__SHARDINGKEY": "order-1" } })), 3);
 }
 
 #[test]

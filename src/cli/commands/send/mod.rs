@@ -14,7 +14,7 @@ use tokio::io::BufReader;
 
 use self::input::{lines, read_file, Line};
 use crate::admin::messages::saved::Content;
-use crate::admin::messages::send::{SendMessages, SendOptions, Sender, SentMessage, STORED};
+use crate::admin::messages::send::{Prepared, SendMessages, SendOptions, Sender, SentMessage, STORED};
 use crate::admin::text::{count, seconds};
 use crate::admin::{Cluster, Failure};
 use crate::cli::support::connect::ClusterArgs;
@@ -142,19 +142,21 @@ async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> 
     let is_json = args.input == Input::Json;
     let counts = |line: &Line| ready(args.split.is_none() && !is_json || !line.text.trim_ascii().is_empty());
     let lines = lines(BufReader::new(tokio::io::stdin()), is_json).try_filter(counts);
-    let contents =
-        lines.and_then(|line| ready(if is_json { saved(&line, args) } else { split(line, args.split.as_deref()) }));
-    // No line behind a bad one is sent.
-    let until_error = |has_failed: &mut bool, content: Result<Content>| {
-        ready((!std::mem::replace(has_failed, content.is_err())).then_some(content))
+    let prepare = |line: Line| {
+        let number = line.number;
+        let content = if is_json { saved(&line, args) } else { split(line, args.split.as_deref()) }?;
+        sender.prepare(content).checked().map_err(|reason| Failure::usage(format!("line {number}: {reason}")).into())
     };
-    let mut lines = Box::pin(contents.scan(false, until_error));
-    let send_line = async |content: Result<Content>| sender.send(content?).await;
+    // No line behind a bad one is sent.
+    let until_error = |has_failed: &mut bool, message: Result<Prepared>| {
+        ready((!std::mem::replace(has_failed, message.is_err())).then_some(message))
+    };
+    let mut lines = Box::pin(lines.and_then(|line| ready(prepare(line))).scan(false, until_error));
+    let send_line = async |message: Result<Prepared>| sender.send_prepared(message?).await;
     // The first may have to make the topic, and the others would overtake it.
     let Some(first) = lines.next().await else { return Ok(()) };
     results.print(send_line(first).await?);
-    // Ordered ones wait for each other: a failed one must not be overtaken.
-    let mut sends = Box::pin(lines.map(&send_line).buffered(if args.send.ordered { 1 } else { IN_FLIGHT }));
+    let mut sends = Box::pin(lines.map(&send_line).buffered(IN_FLIGHT));
     while let Some(sent) = sends.next().await {
         results.print(sent?);
     }
@@ -163,7 +165,7 @@ async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> 
 
 fn saved(Line { number, text }: &Line, args: &SendArgs) -> Result<Content> {
     let content = Content::parse(text).map_err(|reason| Failure::usage(format!("line {number}: {reason}")))?;
-    if args.send.ordered && args.send.keys.is_empty() && content.keys.is_empty() {
+    if args.send.ordered && args.send.keys.is_empty() && content.keys.is_empty() && content.message_group().is_none() {
         return Err(Failure::usage(format!("line {number} has no key, which `--ordered` needs")).into());
     }
     Ok(content)
