@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use crate::inspect::{DURABLE_FIRST, LOOKED_UP, OLDEST_GO, PUNCTUAL};
 use crate::kit::promises::{RENEWED, UNTOUCHED};
-use crate::ledger::{NEEDLESS, SYNCED_IN_TIME, VOUCHED};
+use crate::ledger::{NEEDLESS, OWED, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
 use crate::scenarios::failover::owed;
@@ -173,9 +173,9 @@ pub const ALL: &[Planted] = &[
     row(Canary::TimerForgetsRecalls, "timers_calm", &["what is taken back does not come"]),
     row(Canary::TimerForgetsCopies, "timers_power_cut", &["timed messages come once"]),
     row(Canary::TimerGivesUp, "timers_full_disk", &["timed messages are kept"]),
-    row(Canary::RetentionTakesTimers, "timers_retention", &["timed messages are kept"]),
-    row(Canary::RetentionTakesDelayed, "delays_retention", &["delayed messages are kept and on time"]),
-    row(Canary::RetentionTakesDelayed, "disk_too_small_long_level", &["delayed messages are kept and on time"]),
+    row(Canary::RetentionTakesTimers, "timers_retention", &["timed messages are kept", OWED]),
+    row(Canary::RetentionTakesDelayed, "delays_retention", &["delayed messages are kept and on time", OWED]),
+    row(Canary::RetentionTakesDelayed, "disk_too_small_long_level", &["delayed messages are kept and on time", OWED]),
     row(Canary::DueIntoRemovedQueue, "queues_removed", &["due messages go to queues that are read"]),
     row(Canary::LockNotExclusive, "locks", &[HOLDER]),
     row(Canary::LockNotRenewed, "locks", &[HOLDER]),
@@ -319,6 +319,8 @@ pub const ALL: &[Planted] = &[
     row(Canary::UnconfirmedUploaded, "tier", &[tier::SAME]),
     row(Canary::BucketFailureMovesOffset, "tier", &[tier::STAYS]),
     row(Canary::ObjectsDeletedEarly, "tier", &[tier::COMPLETE]),
+    row(Canary::ShortenedAtOnce, "tier", &[tier::KEPT]),
+    row(Canary::OwnClockTrusted, "production", &["timed messages are kept"]),
     row(Canary::BackupOffsetsLate, "tier", &[tier::RESTORED]),
     row(Canary::StartWaitsForBucket, "tier_unreachable", &["a broker starts", failover::LIVELY]),
     row(Canary::DeleteYoungFiles, "generated", &[model::KEPT]),

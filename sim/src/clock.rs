@@ -21,6 +21,8 @@ pub struct Oscillator {
 struct State {
     /// What the wall clock was set to be wrong by, in milliseconds.
     error_ms: i64,
+    /// The part of that which stands for time that has passed, as in a machine's sleep.
+    passed_ms: i64,
     /// Parts per million by which it is too fast.
     drift_ppm: i64,
     /// Simulated and own monotonic time when the drift was set.
@@ -57,7 +59,7 @@ impl Oscillator {
     /// A good one whose wall clock is wrong by `error_ms`.
     pub fn new(agenda: Arc<Agenda>, error_ms: i64) -> Oscillator {
         let since = (agenda.now(), agenda.now());
-        let state = State { error_ms, drift_ppm: 0, since, swing: None, frozen: None };
+        let state = State { error_ms, passed_ms: 0, drift_ppm: 0, since, swing: None, frozen: None };
         Oscillator { agenda, state: Mutex::new(state) }
     }
 
@@ -68,6 +70,13 @@ impl Oscillator {
         if let Some(frozen) = &mut state.frozen {
             *frozen = frozen.plus(millis);
         }
+    }
+
+    /// Lets time pass that no wait notices.
+    pub fn pass(&self, millis: i64) {
+        self.shift(millis);
+        let mut state = self.lock();
+        state.passed_ms = state.passed_ms.saturating_add(millis);
     }
 
     /// From now on it is too fast by so many parts per million, or too slow.
@@ -170,6 +179,11 @@ impl SimClock {
 impl Clock for SimClock {
     fn now(&self) -> Millis {
         self.oscillator.now()
+    }
+
+    fn steady(&self) -> Millis {
+        let passed_ms = self.oscillator.lock().passed_ms;
+        self.monotonic_ms().plus(passed_ms)
     }
 
     fn monotonic(&self) -> Duration {

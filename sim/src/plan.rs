@@ -427,9 +427,13 @@ impl Plan {
         self.of_masters().filter(holds_up).map(Fault::lasts).sum()
     }
 
-    /// True if a master's clock is set or goes wrong.
+    /// True if a master goes by a clock that is set or goes wrong.
     pub fn moves_clocks(&self) -> bool {
-        self.harms().any(|harm| harm == Harm::Time)
+        self.of_masters().any(|fault| fault.harm() == Harm::Time && !self.outvotes(fault))
+    }
+
+    fn outvotes(&self, fault: &Fault) -> bool {
+        self.failover.is_some() && matches!(fault, Fault::Clock(fault) if fault.is_outvoted())
     }
 
     fn harms(&self) -> impl Iterator<Item = Harm> + '_ {

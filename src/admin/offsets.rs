@@ -3,6 +3,8 @@
 use anyhow::Result;
 use clap::Args;
 
+use crate::admin::messages::place::Place;
+use crate::admin::messages::range::{ends, Range};
 use crate::admin::text::When;
 use crate::admin::{record, Cluster};
 use crate::proto::remoting::requests::QueryConsumeQueue;
@@ -84,11 +86,10 @@ record! {
 pub async fn search(cluster: Cluster, args: SearchArgs) -> Result<Vec<OffsetAtTime>> {
     cluster.route(&args.topic).await?;
     let time = cluster.start_time(args.time)?;
+    let wholes = ends(&cluster, cluster.admin.queues(&args.topic).await?).await?;
+    let offsets = Place::Time(time).offsets_in(&cluster, &wholes).await?;
     let mut rows = Vec::new();
-    for queue in cluster.admin.queues(&args.topic).await? {
-        let begin = cluster.admin.min_offset(&queue).await?;
-        let end = cluster.admin.max_offset(&queue).await?;
-        let offset = cluster.admin.search_offset(&queue, time).await?;
+    for (Range { queue, from: begin, to: end }, offset) in wholes.into_iter().zip(offsets) {
         rows.push(OffsetAtTime {
             broker: queue.broker_name,
             queue: queue.queue_id,

@@ -250,6 +250,10 @@ pub enum BrokerError {
     NoQueue { topic: String, queue_id: i32 },
     #[error("Index {index} of {queue_id}@{topic} is not exist!")]
     NoQueueEntry { topic: String, queue_id: i32, index: i64 },
+    #[error(
+        "message {index} of {queue_id}@{topic} is in the bucket; the consume queue's entries begin at {local_min}"
+    )]
+    EntryInBucket { topic: String, queue_id: i32, index: i64, local_min: u64 },
 }
 
 impl BrokerError {
@@ -350,6 +354,7 @@ impl BrokerError {
             | PopMasterInDoubt
             | NoQueue { .. }
             | NoQueueEntry { .. }
+            | EntryInBucket { .. }
             | NoMessageAtOffset { .. } => code::SYSTEM_ERROR,
         }
     }

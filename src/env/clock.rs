@@ -26,6 +26,12 @@ pub trait Clock: Send + Sync + 'static {
     /// Wall-clock time. It may jump in both directions; measure waits with [`Clock::monotonic`].
     fn now(&self) -> Millis;
 
+    /// A time that runs like [`Clock::now`], also while the machine sleeps, and does not jump when somebody sets the clock. Its
+    /// start is arbitrary. With the default, every jump counts as time that has passed.
+    fn steady(&self) -> Millis {
+        self.now()
+    }
+
     /// Time since an arbitrary start; never goes backwards.
     fn monotonic(&self) -> Duration;
 

@@ -395,6 +395,10 @@ pub enum Canary {
     BucketFailureMovesOffset,
     /// Dropped objects are deleted although kept backups need them.
     ObjectsDeletedEarly,
+    /// A broker goes by its machine's clock alone.
+    OwnClockTrusted,
+    /// A shorter retention is in force in the bucket at once.
+    ShortenedAtOnce,
     /// A backup takes the offsets after the log's end.
     BackupOffsetsLate,
     /// A broker's start waits until the bucket responds.

@@ -5,6 +5,7 @@
 //! what is written to the log within bounds.
 
 mod bucket;
+mod checked_clock;
 mod clock;
 mod descriptors;
 mod dial;
@@ -30,6 +31,7 @@ use std::sync::Arc;
 pub use bucket::{Bucket, BucketCall, BucketError, Listed};
 #[cfg(not(feature = "sim"))]
 pub(crate) use bucket::{Bucket, BucketCall, BucketError, Listed};
+pub(crate) use checked_clock::{CheckedClock, Doubt, SKEW_MS_MAX};
 pub use clock::{Clock, Millis};
 pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
 pub(crate) use disk::offload;
@@ -71,6 +73,8 @@ pub struct Env {
     bucket: Option<Arc<dyn Bucket>>,
     /// What fails at present. Each broker has a list of its own.
     pub(crate) failures: Failures,
+    /// At a broker, this is `clock`.
+    pub(crate) checked_clock: Option<Arc<CheckedClock>>,
     descriptors: Arc<Descriptors>,
     names: Arc<names::Names>,
     /// Without one, connections are plain and requests unsigned.
@@ -88,6 +92,7 @@ impl Env {
             faults: None,
             bucket: None,
             failures: Failures::default(),
+            checked_clock: None,
             descriptors: Descriptors::new(|| usize::MAX),
             names: Arc::default(),
             identity: None,
@@ -125,6 +130,20 @@ impl Env {
     /// The same environment with an empty list of failures, for one of several brokers in a process.
     pub(crate) fn with_own_failures(&self) -> Self {
         Env { failures: Failures::default(), ..self.clone() }
+    }
+
+    /// The same environment with a [`CheckedClock`], for one broker.
+    pub(crate) fn with_checked_clock(self) -> Self {
+        if self.canary(Canary::OwnClockTrusted) {
+            return self;
+        }
+        let clock = Arc::new(CheckedClock::new(self.clock));
+        Env { clock: clock.clone(), checked_clock: Some(clock), ..self }
+    }
+
+    /// The wall-clock time by which things expire. It lags behind a clock that was set forward.
+    pub(crate) fn expiry_time(&self) -> Millis {
+        self.checked_clock.as_ref().map_or_else(|| self.clock.now(), |clock| clock.expiry_time())
     }
 
     /// True in a simulation, where one thread runs everything. Constant `false` in the shipped build.

@@ -189,6 +189,8 @@ pub enum Fitness {
     Fit,
     /// Its disk is just below the limit of forced cleaning.
     Tight,
+    /// Its clock differs from those of most controllers. Releases before 0.4.0 take this for `Refusing`.
+    WrongClock,
     /// Its disk is above that limit: as the master, it deletes messages before they expire.
     Full,
     /// It refuses writes, or is about to. A value of a later release counts as this.
@@ -198,13 +200,14 @@ pub enum Fitness {
 
 impl Fitness {
     pub(crate) fn is_unfit(self) -> bool {
-        self >= Fitness::Full
+        self >= Fitness::WrongClock
     }
 
     /// Whether a master of this fitness would be clearly better than `master`.
     pub(crate) fn relieves(self, master: Fitness) -> bool {
         match master {
             Fitness::Fit | Fitness::Tight => false,
+            Fitness::WrongClock => self < Fitness::WrongClock,
             Fitness::Full => self == Fitness::Fit,
             Fitness::Refusing => self < Fitness::Refusing,
         }
@@ -217,6 +220,7 @@ impl std::fmt::Display for Fitness {
         f.write_str(match self {
             Fitness::Fit => "has room",
             Fitness::Tight => "has little room",
+            Fitness::WrongClock => "has a wrong clock",
             Fitness::Full => "has a disk above diskSpaceCleanForciblyRatio",
             Fitness::Refusing => "has a full disk or cannot write",
         })
@@ -285,6 +289,9 @@ pub struct HeartbeatAnswer {
     /// Whom to catch up with, so that the group can be adopted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub running_master: Option<RunningMaster>,
+    /// The wall-clock time at this controller, in ms. Followers tell it too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub time: Option<i64>,
 }
 
 /// The master of a group that is not adopted yet. It serves in the role of its settings.

@@ -54,7 +54,7 @@ impl BrokerHandle {
         address: SocketAddr,
         grpc: Option<Box<dyn Listener>>,
     ) -> Result<Self> {
-        let env = &env.with_own_failures();
+        let env = &env.with_own_failures().with_checked_clock();
         settings.check().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         settings.check_role().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         if settings.extra.enable_failover {

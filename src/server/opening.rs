@@ -14,7 +14,7 @@ use crate::broker::locks::QueueLocks;
 use crate::broker::modes::ModeTable;
 use crate::broker::offsets::{lower_to_ends, Lowered};
 use crate::broker::topics::{deduplication_ms, TopicTable};
-use crate::config::broker::BrokerConfig;
+use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{Canary, Env};
 use crate::proto::body::{
     ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, SubscriptionGroupWrapper, TopicConfig,
@@ -25,6 +25,7 @@ use crate::proto::PhysicalOffset;
 use crate::store::deduplication::Windows;
 use crate::store::epoch::EpochFile;
 use crate::store::recovery::{self, LogOwner};
+use crate::store::tier::Origin;
 use crate::store::{paths, Opened};
 
 /// The config files, each with what it holds.
@@ -55,8 +56,20 @@ pub(super) fn refuse_unfinished_restore(env: &Env, config: &BrokerConfig) -> Res
     let is_unfinished = env.disk.exists(&paths::restoring(root));
     anyhow::ensure!(
         !is_unfinished,
-        "the restore into {} was not finished: empty it, and restore again",
+        "the restore into {} was not finished: run the same `metaq store restore` again",
         root.display()
+    );
+    Ok(())
+}
+
+/// A backup has no users, so its store would serve everybody.
+pub(super) fn refuse_open_copy(env: &Env, settings: &BrokerSettings) -> Result<()> {
+    let root = Path::new(&settings.config.store_path_root_dir);
+    anyhow::ensure!(
+        settings.access.is_on() || !Origin::of_store(&*env.disk, root).has_access_control,
+        "this store was restored from a broker with access control: start it with --secure or authenticationEnabled=true, or \
+         delete {} to let it serve everybody",
+        paths::config_dir(root).join(Origin::FILE).display()
     );
     Ok(())
 }

@@ -15,7 +15,7 @@ use crate::proto::tier::{Change, Name, Object};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::{Epochs, Parting};
 use crate::store::tier::restore::Restore;
-use crate::store::tier::{Backup, Objects, TierError};
+use crate::store::tier::{Backup, Objects, Origin, TierError};
 
 /// How long each call outlasts a bucket that is unavailable.
 const PATIENCE: Duration = Duration::from_secs(300);
@@ -31,6 +31,8 @@ pub struct FoundBackup {
     pub start: u64,
     /// Where its log ends.
     pub end: u64,
+    /// The default in a backup of 0.3.0.
+    pub(crate) origin: Origin,
     epochs: Epochs,
 }
 
@@ -57,6 +59,14 @@ impl FoundBackup {
     }
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Copy,
+    TakeOver,
+    /// A copy without the packs that are missing or corrupt.
+    Salvage,
+}
+
 /// The backups of one broker name.
 pub struct Backups {
     env: Env,
@@ -81,8 +91,9 @@ impl Backups {
             };
             let object = Object { name, len: listed.len };
             match read(&objects.of(id).with_patience(PATIENCE), object).await {
-                Ok(Backup { time, start, end, epochs, .. }) => {
-                    all.push(FoundBackup { id, object, time, start, end, epochs: Epochs::decode(epochs.as_bytes())? });
+                Ok(backup @ Backup { time, start, end, .. }) => {
+                    let epochs = Epochs::decode(backup.epochs.as_bytes())?;
+                    all.push(FoundBackup { id, object, time, start, end, origin: backup.origin(), epochs });
                 }
                 Err(TierError::Flawed { flaw, .. }) => {
                     unusable.push((listed.name.replace("backup/", ""), flaw.to_string()))
@@ -136,6 +147,18 @@ impl Backups {
         takes_over: bool,
         progress: &mut (dyn FnMut(u64) + Send),
     ) -> Result<()> {
+        self.restore_as(found, if takes_over { Purpose::TakeOver } else { Purpose::Copy }, progress).await.map(drop)
+    }
+
+    /// Returns what was skipped, in words.
+    pub(crate) async fn restore_as(
+        &self,
+        found: &FoundBackup,
+        purpose: Purpose,
+        progress: &mut (dyn FnMut(u64) + Send),
+    ) -> Result<Vec<String>> {
+        let takes_over = purpose == Purpose::TakeOver;
+        let skips_damage = purpose == Purpose::Salvage;
         let env = &self.env;
         let objects = self.objects.of(found.id).with_patience(PATIENCE);
         let backup = read(&objects, found.object).await?;
@@ -148,9 +171,17 @@ impl Backups {
         );
         let restored =
             Change::Restored { is_read_only: !takes_over, paused_until: env.clock.now().plus(RESTORE_PAUSE_MS) };
-        Ok(Restore { env, options: &options, objects: &objects, id: found.id, name: found.name(), backup: &backup }
-            .run(&restored, progress)
-            .await?)
+        Ok(Restore {
+            env,
+            options: &options,
+            objects: &objects,
+            id: found.id,
+            name: found.name(),
+            backup: &backup,
+            skips_damage,
+        }
+        .run(&restored, progress)
+        .await?)
     }
 }
 

@@ -81,6 +81,7 @@ impl Run {
         let modules = modules::load(&*env.disk, &settings.config.filter_modules_dir)?;
         let protection = setup.protection.clone();
         opening::refuse_unfinished_restore(env, &settings.config)?;
+        opening::refuse_open_copy(env, &settings)?;
         let objects = tier::open_objects(env, &settings)?;
         let (file, stage) = membership::settle(env, &mut settings).await?;
         let is_member = membership::is_member(stage);

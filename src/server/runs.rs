@@ -77,6 +77,9 @@ impl Runs {
         run.agent.hand_over().await;
         run.children.owner.registrar.unregister(DRAIN_LIMIT).await;
         self.front.drain(DRAIN_LIMIT).await;
+        if let Some(tier) = run.backend.log.tier.get().filter(|_| run.backend.node.role.takes_writes()) {
+            run.backend.tier.back_up_last(tier).await;
+        }
         let file = run.agent.stop().await;
         self.setup.failover.iter().for_each(Failover::stop);
         run.stop(limit, file).await

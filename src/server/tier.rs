@@ -156,18 +156,23 @@ pub(super) async fn open_catalog(
     is_master: bool,
 ) -> Result<Option<Follower>> {
     let store = Arc::clone(writer.store());
-    let url = url_of(settings)?;
+    let mut url = url_of(settings)?;
     let mut follower = Follower::default();
     if url == BucketUrl::Off {
         follower.follow(&store, true)?;
-        if !follower.is_empty() {
+        if follower.is_empty() {
+            return Ok(None);
+        }
+        // A slave cannot know what its master uploads next.
+        let is_unused = store.tier.catalog(|catalog| catalog.objects().next().is_none()) == Some(true);
+        if !is_unused || !is_master || follower.flaw().is_some() {
             bail!(
                 "the store in {} has messages in a bucket, which its groups would skip: set tieredStoreUrl as before, or \
                  tieredStoreUrl=forget to give the bucket up",
                 store.root().display()
             );
         }
-        return Ok(None);
+        url = BucketUrl::Forget;
     }
     let mode = if url == BucketUrl::Forget { Mode::Forget } else { Mode::Bucket };
     store.tier.start(mode, settings.extra.tiered_store_cache_bytes);

@@ -17,7 +17,7 @@ impl Store {
     /// One pass of retention: shows `guard` the disk and carries out what it decides. To be called every 10 s, from one
     /// task. It blocks its thread while it reads queues and frees files.
     pub async fn clean(&self, guard: &mut DiskGuard) -> Result<(), StoreError> {
-        let mut now = self.env.clock.now();
+        let mut now = self.env.expiry_time();
         if self.env.canary(Canary::DeleteYoungFiles) {
             now = now.plus(i64::from(u32::MAX));
         }
@@ -45,6 +45,7 @@ impl Store {
                     kept_from = self.pinned().map(|at| at.0),
                     "deleted segments"
                 );
+                self.holds.on_deleted(self);
             }
             let (log, queues) = self.spaces();
             guard.decide_writes(&Observation { log, queues, ..seen }, &mut effects);

@@ -19,7 +19,12 @@ impl Store {
             return Fitness::Refusing;
         }
         let (log, queues) = self.spaces();
-        policy.fitness([log, queues], self.options.segment_size)
+        let of_disk = policy.fitness([log, queues], self.options.segment_size);
+        // The ages of segments come from the machine's clock, whatever the controllers say.
+        match self.env.checked_clock.as_ref().and_then(|clock| clock.skew_ms()) {
+            Some(_) => of_disk.max(Fitness::WrongClock),
+            None => of_disk,
+        }
     }
 
     /// A member of this fitness is ready to take over, or soon will be. While it [relieves](Fitness::relieves) this store,

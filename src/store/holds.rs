@@ -31,6 +31,9 @@ pub(crate) trait Promises: Send + Sync {
 
     /// The topics that have a reserve time, with that time in milliseconds.
     fn reserve_times(&self) -> Vec<(Arc<str>, i64)>;
+
+    /// Segments have been deleted.
+    fn on_deleted(&self, store: &Store);
 }
 
 /// The reserve times and delayed messages that keep segments from expiring.
@@ -71,6 +74,10 @@ impl Holds {
     /// The first call counts.
     pub(crate) fn on_wanted_halves(&self, roll: Box<dyn Fn() + Send + Sync>) {
         let _ = self.roll_halves.set(roll);
+    }
+
+    pub(super) fn on_deleted(&self, store: &Store) {
+        self.promises.get().inspect(|promises| promises.on_deleted(store));
     }
 
     /// Delayed and half messages below this position are to be moved.

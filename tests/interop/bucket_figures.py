@@ -6,7 +6,7 @@ import tempfile
 from pathlib import Path
 
 from harness import process, toolchain
-from harness.bucket import costs, scale
+from harness.bucket import costs, readers, scale
 
 
 def main() -> None:
@@ -25,6 +25,8 @@ def main() -> None:
         if options.what == "costs":
             print("| what | figure | target |\n| --- | --- | --- |")
             for row in costs.measure(binary, directory, options.mib, options.rounds):
+                print(f"| {' | '.join(row)} |", flush=True)
+            for row in readers.measure(binary, directory, options.mib):
                 print(f"| {' | '.join(row)} |", flush=True)
         else:
             few, many = scale.measure(binary, directory, options.messages, options.minutes, options.rounds)

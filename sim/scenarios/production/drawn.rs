@@ -6,7 +6,9 @@ use super::{JUDGED, MODELLED};
 use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::faults::role::{self, LAST_SLAVE, LEADER, MASTER};
-use crate::faults::{bucket_kinds, kinds, outage, DiskFate, DiskFault, End, Fault, Harm, ProcessFault, SiteFault};
+use crate::faults::{
+    bucket_kinds, kinds, outage, ClockFault, DiskFate, DiskFault, End, Fault, Harm, ProcessFault, SiteFault,
+};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::security::Security;
@@ -23,6 +25,7 @@ pub const PRODUCTION: Scenario =
         other_workloads(d, random);
         bucket(d);
         faults(d, random);
+        wrong_clock(d);
         if let Some(fault) = survivable(d, random).filter(|_| random.chance(700)) {
             d.never_heals(fault);
         }
@@ -162,6 +165,21 @@ fn bucket(d: &mut Draft) {
             d.work(Work::Retention);
         }
         d.work(Work::Tier(Tiering::Plain)).faults(0..=2, &bucket_kinds());
+    }
+}
+
+/// One member's machine gets a clock that is days ahead. In half of the runs it is corrected.
+fn wrong_clock(d: &mut Draft) {
+    let random = &mut d.random("wrong clock");
+    if d.plan().failover.is_some() && random.chance(400) {
+        let roster = d.plan().roster();
+        let machine = random.pick(&[roster.brokers, roster.slaves].concat()).clone();
+        let ahead_ms = random.between(2, 30) as i64 * 86_400_000;
+        let at_us = random.between(0, 3_000_000);
+        let correction = (at_us + random.between(500_000, 5_000_000), -ahead_ms);
+        for (at_us, by_ms) in std::iter::once((at_us, ahead_ms)).chain(random.chance(500).then_some(correction)) {
+            d.push(at_us, None, Fault::Clock(ClockFault::ClockJump { machine: machine.clone(), by_ms }));
+        }
     }
 }
 

@@ -118,6 +118,7 @@ impl Draft {
         }
         let is_encrypted = self.plan.security == Security::Tls;
         self.retain_faults(|fault| match (fault.kind().name, fault.harm()) {
+            _ if has_failover && matches!(fault, Fault::Clock(fault) if fault.is_outvoted()) => true,
             // The protocol has no checksum, and the checkers of leases and timers count on the clocks.
             ("damage_frames", _) | (_, Harm::Time | Harm::Data) => false,
             (name, _) if name.ends_with("_requests") || name.ends_with("_responses") => !is_encrypted,

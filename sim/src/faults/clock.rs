@@ -82,6 +82,11 @@ fn clock_jump(d: &mut Draw<'_>) -> Fault {
 }
 
 impl ClockFault {
+    /// Whether the controllers of a cluster with failover outvote it, so that no promise about time is off.
+    pub(crate) fn is_outvoted(&self) -> bool {
+        matches!(self, ClockFault::ClockJump { by_ms, .. } if by_ms.abs() >= 86_400_000)
+    }
+
     pub(super) fn lasts_us(&self) -> u64 {
         match self {
             ClockFault::ClockJump { .. } => 0,
@@ -100,7 +105,7 @@ impl ClockFault {
         let oscillator = world.oscillator(node);
         match self {
             ClockFault::ClockJump { by_ms, .. } => {
-                world.shift_clock(node, *by_ms);
+                world.step_clock(node, *by_ms);
                 marks::mattered("clock_jump");
                 return true;
             }

@@ -5,6 +5,7 @@
 //! in [`crate::inspect`] read the ledger after the run.
 
 mod activity;
+mod owed;
 mod tap;
 #[cfg(test)]
 mod tests;
@@ -22,6 +23,7 @@ use metaq::proto::message::record::{parse, BodyCrc, Parsed, RecordView, BLANK_SI
 use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
 
 pub(crate) use activity::Activity;
+pub(crate) use owed::OWED;
 pub(crate) use vouched::{NEEDLESS, SYNCED_IN_TIME, VOUCHED};
 
 use crate::disk::Drive;

@@ -246,6 +246,9 @@ impl Ledger {
         for record in self.present.range(positions.clone()).map(|(_, index)| &self.records[*index]) {
             entry_is_durable(tap, record, false, &claim)?;
         }
+        if !self.claims.has_removed_queues && !process.was_hindered(&tap.world, tap.node, now..=now) {
+            self.owes_nothing_in(positions.clone())?;
+        }
         if excess == 0 {
             let moved = self.unsynced_deliveries().find(|(_, origin)| positions.contains(&origin.position));
             not_durable(&claim, moved.map(|(copy, _)| copy))?;

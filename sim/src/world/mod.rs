@@ -311,8 +311,14 @@ impl World {
         self.spawn(node, async move { drop(madsim::task::spawn_local(start().boxed_local())) });
     }
 
-    /// Moves a node's wall clock.
+    /// Moves a node's wall clock as if the time had passed.
     pub fn shift_clock(&self, node: NodeId, millis: i64) {
+        self.note(node, "clock shifted", &[millis as u64], "");
+        self.oscillator(node).pass(millis);
+    }
+
+    /// Sets a node's wall clock, as a wrong time server does. Its processes can tell that no time has passed.
+    pub fn step_clock(&self, node: NodeId, millis: i64) {
         self.note(node, "clock shifted", &[millis as u64], "");
         self.oscillator(node).shift(millis);
     }

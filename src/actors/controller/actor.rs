@@ -164,7 +164,8 @@ impl State {
     fn respond(&mut self, connection: ConnectionId, turn: &Turn<'_>) {
         if let Some((heartbeat, reply)) = self.polls.remove(&connection) {
             let answer = self.judge.answer(turn.groups, &heartbeat, turn.leads, turn.now);
-            let _ = reply.send(Ok(HeartbeatAnswer { controllers: turn.controllers.to_vec(), ..answer }));
+            let time = Some(self.env.clock.now().0);
+            let _ = reply.send(Ok(HeartbeatAnswer { controllers: turn.controllers.to_vec(), time, ..answer }));
         }
     }
 

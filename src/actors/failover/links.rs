@@ -12,7 +12,7 @@ use serde::Serialize;
 use crate::actors::by_name;
 use crate::actors::locking::lock;
 use crate::actors::published::Published;
-use crate::env::{spawn, Env, Millis};
+use crate::env::{spawn, Env, Millis, SKEW_MS_MAX};
 use crate::net::{ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest};
 use crate::proto::remoting::{own_request, response, Command};
@@ -94,6 +94,7 @@ impl Links {
 
     pub(crate) fn stop(&self) {
         self.heartbeat.send_if_modified(|told| told.take().is_some());
+        self.env.checked_clock.iter().for_each(|clock| clock.forget_readings());
     }
 
     fn all(&self) -> Vec<Arc<Link>> {
@@ -155,6 +156,7 @@ impl Links {
             heartbeat.report.process = *self.process.get_or_init(|| heartbeat.start);
             heartbeat.wait_ms = self.interval.as_millis() as u64;
             let limit = self.interval + LIMIT;
+            let asked_at = self.env.clock.steady();
             let call = self.call::<HeartbeatAnswer>(connection, own_request::CONTROLLER_HEARTBEAT, &heartbeat, limit);
             let mut answer = match select(pin!(call), pin!(heartbeats.changed())).await {
                 Either::Left((Ok(answer), _)) => answer,
@@ -163,6 +165,9 @@ impl Links {
             };
             if lock(&link.trouble).take().is_some() {
                 self.view.send_modify(|view| view.returns += 1);
+            }
+            if let Some(time) = answer.time.take() {
+                self.note_time(link, Millis(time), asked_at, &answer.controllers);
             }
             if let Some(group) = answer.group.take() {
                 self.take(group);
@@ -175,6 +180,15 @@ impl Links {
                 let said = Some((heartbeat.start, answer));
                 self.view.send_if_modified(|view| std::mem::replace(&mut view.leader, said.clone()) != said);
             }
+        }
+    }
+
+    /// A response that has waited for a paused process tells an old time. A controller may have two links, and votes only over
+    /// the one with its own address.
+    fn note_time(&self, link: &Link, time: Millis, asked_at: Millis, controllers: &[String]) {
+        let Some(clock) = &self.env.checked_clock else { return };
+        if self.env.clock.steady().since(asked_at) < SKEW_MS_MAX / 2 && controllers.contains(&link.address) {
+            clock.on_reading(&link.address, time, controllers.len());
         }
     }
 

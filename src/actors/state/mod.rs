@@ -14,6 +14,7 @@ mod cold_reads;
 mod flusher;
 mod ledgers;
 mod log;
+mod losses;
 mod long_polls;
 mod neighbours;
 mod node;

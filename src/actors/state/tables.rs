@@ -12,6 +12,7 @@ use crate::broker::groups::{GroupTable, GroupView};
 use crate::broker::locks::{Holder, QueueLocks};
 use crate::broker::metadata_sync::Marks;
 use crate::broker::modes::ModeTable;
+use crate::broker::offsets::losses::Losses;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::pop::Ledger;
 use crate::broker::table_copy::TableMarks;
@@ -44,7 +45,9 @@ pub(crate) struct Tables {
     has_unconfirmed_topics: Arc<AtomicBool>,
     /// See [`TableMarks::resets`].
     resets: AtomicU64,
-    node: Arc<Node>,
+    /// Locked before `offsets`.
+    pub(super) losses: Mutex<Losses>,
+    pub(super) node: Arc<Node>,
 }
 
 /// The tables that a start reads from files.
@@ -69,6 +72,7 @@ impl Tables {
             lease: futures::lock::Mutex::default(),
             has_unconfirmed_topics: topics.unconfirmed_flag(),
             resets: AtomicU64::new(0),
+            losses: Mutex::default(),
             topic_directory: Arc::clone(topics.directory()),
             group_directory: Arc::clone(groups.directory()),
             topics: Mutex::new(topics),

@@ -12,6 +12,7 @@ mod tests;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use anyhow::Result;
 use clap::Args;
@@ -26,7 +27,9 @@ use super::seats::find_cut_off;
 use super::{survey_of, Broker, Survey};
 use crate::admin::text::count;
 use crate::admin::{record, Cluster};
+use crate::broker::admin::health::{skew_text, CLOCK};
 use crate::client::{Controllers, Error};
+use crate::env::{Millis, SKEW_MS_MAX};
 use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::{BrokerData, ClusterInfo};
 
@@ -84,7 +87,9 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     let controllers = if responding.is_empty() { None } else { cluster.admin.controllers().await.ok().flatten() };
     let best = best_informed(&answers, controllers.as_ref());
     let table = best.map(|info| info.broker_addr_table.clone()).unwrap_or_default();
+    let asked_at = cluster.now();
     let mut survey = survey_of(cluster, table, controllers).await;
+    let clocks = clock_rows(&survey.all, asked_at..cluster.now());
     let known = if responding.is_empty() { None } else { Some(cluster.admin.known_groups().await) };
     let (mut reach, differences, (), warnings) = join4(
         Reach::ask(cluster, &responding, survey.controllers.as_ref()),
@@ -112,11 +117,24 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         rows.extend(roster::rows(known, &rows));
     }
     rows.extend(differences);
+    rows.extend(clocks);
     if let Some(expected) = args.expect_brokers.filter(|expected| survey.all.len() < *expected) {
         let what = format!("{} of {expected} expected brokers are registered", survey.all.len());
         rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));
     }
     rows
+}
+
+/// The brokers whose time lies far outside of `asked`, by this command's clock.
+fn clock_rows(all: &[Broker], asked: Range<Millis>) -> Vec<HealthCheck> {
+    let row = |broker: &Broker| {
+        let time = broker.text(CLOCK)?.parse::<i64>().ok()?;
+        let skew = time.saturating_sub(time.max(asked.start.0).min(asked.end.0));
+        let what = format!("its clock is {} that of this command: set one of them right", skew_text(skew));
+        (skew.unsigned_abs() > SKEW_MS_MAX)
+            .then(|| HealthCheck::new("broker", Some(&broker.name), &broker.address, (State::Warning, what)))
+    };
+    all.iter().filter_map(row).collect()
 }
 
 /// Masters and slaves.

@@ -8,14 +8,19 @@ use clap::Args;
 use super::target::Target;
 use super::tier::masters;
 use crate::admin::each_broker::of_broker;
+use crate::admin::messages::place::search;
 use crate::admin::text::{count, words};
 use crate::admin::{note, record, Cluster, Failure, NoArgs, Plan};
 use crate::broker::tier::{HOUR_MS, SHORTENING_DELAY_MS};
 use crate::env::Millis;
+use crate::proto::body::TopicConfig;
+use crate::proto::message::system::is_system_topic;
 use crate::proto::tier::{TierOrder, TierStatus};
 
 /// How long a master may take to carry an order out.
 const LIMIT: Duration = Duration::from_secs(60);
+/// The configs of some hundred topics.
+const COUNTED_TOPICS_BYTES: usize = 64 << 10;
 
 record! {
     /// A retention that is longer in the bucket than it is set.
@@ -27,7 +32,7 @@ record! {
     new_hours: i64, "NEW HOURS";
     /// When it happens by itself.
     due: Option<Millis>, "DUE";
-    /// The topic's messages that are older than the new retention.
+    /// The messages that are older than the new retention.
     messages: Option<i64>, "MESSAGES";
 }
 
@@ -52,7 +57,7 @@ pub async fn shorten(cluster: Cluster, ShortenArgs { topic }: ShortenArgs) -> Re
         let Some(it) = status.shortenings.into_iter().find(|it| it.topic == topic) else { continue };
         let messages = match &topic {
             Some(topic) => older_than(&cluster, topic, &master.name, it.new_hours).await,
-            None => None,
+            None => older_by_default(&cluster, &master, it.new_hours).await,
         };
         let broker = master.name.clone();
         rows.push(ShortenedRetention {
@@ -124,11 +129,43 @@ pub(in crate::admin) async fn on_topic_shortened(
     Ok(())
 }
 
+/// For a command that has lowered `tieredStoreFileReservedTime` at a master.
+pub(super) async fn on_default_shortened(cluster: &Cluster, master: &Target, hours: i64) {
+    if cluster.admin.tier_status(&master.address).await.is_ok_and(|status| !status.url.is_empty()) {
+        let messages = older_by_default(cluster, master, hours)
+            .await
+            .map_or("some messages".to_owned(), |it| count(it, "message"));
+        let delay = SHORTENING_DELAY_MS / HOUR_MS;
+        note!(
+            cluster,
+            "warning: {messages} are older than {hours} hours; the bucket of {} lets them expire in {delay} hours",
+            master.name
+        );
+        cluster.hint("until then a higher value keeps them; let them go now with", "tier shorten");
+    }
+}
+
+/// Of the topics without a retention of their own; `None` if there are too many to search.
+async fn older_by_default(cluster: &Cluster, master: &Target, hours: i64) -> Option<i64> {
+    let (topics, None) = cluster.admin.first_topics_at(&master.address, COUNTED_TOPICS_BYTES).await.ok()? else {
+        return None;
+    };
+    let mut messages = 0;
+    for topic in topics.values().filter(|it| reserve_hours(it).is_none() && !is_system_topic(&it.topic_name)) {
+        messages += older_than(cluster, &topic.topic_name, &master.name, hours).await.unwrap_or(0);
+    }
+    Some(messages)
+}
+
+pub(in crate::admin) fn reserve_hours(config: &TopicConfig) -> Option<i64> {
+    config.attributes.get("reserve.time")?.parse().ok().filter(|hours| *hours > 0)
+}
+
 async fn older_than(cluster: &Cluster, topic: &str, broker: &str, hours: i64) -> Option<i64> {
     let limit = cluster.now().plus(-hours.saturating_mul(HOUR_MS));
     let mut messages = 0;
     for queue in cluster.admin.queues(topic).await.ok()?.iter().filter(|queue| queue.broker_name == broker) {
-        let first_kept = cluster.admin.search_offset(queue, limit).await.ok()?;
+        let first_kept = search(cluster, queue, limit).await.ok()?;
         messages += (first_kept - cluster.admin.min_offset(queue).await.ok()?).max(0);
     }
     Some(messages)

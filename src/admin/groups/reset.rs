@@ -68,8 +68,8 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueRe
     let mut targets = Vec::new();
     let mut repeated = 0;
     let mut skipped = 0;
-    for whole in wholes {
-        let then = place.offset_in(&cluster, &whole).await?;
+    let offsets = place.offsets_in(&cluster, &wholes).await?;
+    for (whole, then) in wholes.into_iter().zip(offsets) {
         let now = cluster.admin.committed(&args.group, &whole.queue).await?;
         if args.rewind_only && now.is_none_or(|now| then >= now) {
             continue;

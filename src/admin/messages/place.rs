@@ -3,11 +3,14 @@
 use std::str::FromStr;
 
 use anyhow::Result;
+use futures::{stream, StreamExt, TryStreamExt};
 
 use super::range::Range;
 use crate::admin::text::{time_meant_by, zoned_text, When, Zone, TIME_DIGITS_MIN};
 use crate::admin::{Cluster, Failure};
 use crate::env::Millis;
+use crate::proto::body::MessageQueue;
+use crate::proto::remoting::response;
 
 /// A place in every queue of a topic, as it was typed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,9 +96,15 @@ impl Place {
             Place::Begin => whole.from,
             Place::End => whole.to,
             Place::Offset(offset) => offset,
-            Place::Time(time) => cluster.admin.search_offset(&whole.queue, time).await?,
+            Place::Time(time) => search(cluster, &whole.queue, time).await?,
         };
         Ok(offset.clamp(whole.from, whole.to))
+    }
+
+    /// [`Place::offset_in`] each of them.
+    pub async fn offsets_in(self, cluster: &Cluster, wholes: &[Range]) -> Result<Vec<i64>> {
+        let searches = Vec::from_iter(wholes.iter().map(|whole| self.offset_in(cluster, whole)));
+        stream::iter(searches).buffered(SEARCHES_MAX).try_collect().await
     }
 
     /// How it was understood, for a question.
@@ -108,6 +117,24 @@ impl Place {
                 let ahead = if time > cluster.now() { ", which is in the future" } else { "" };
                 format!("the time {}{ahead}", zoned_text(time, Zone::LOCAL))
             }
+        }
+    }
+}
+
+/// A broker runs so many reads from its bucket for one connection.
+const SEARCHES_MAX: usize = 4;
+const SEARCH_PATIENCE: std::time::Duration = std::time::Duration::from_secs(30);
+
+/// A broker whose bucket is slow says that it is busy, and goes on loading.
+pub(in crate::admin) async fn search(cluster: &Cluster, queue: &MessageQueue, time: Millis) -> Result<i64> {
+    let clock = &cluster.env.clock;
+    let deadline = clock.monotonic() + SEARCH_PATIENCE;
+    loop {
+        match cluster.admin.search_offset(queue, time).await {
+            Err(error) if error.code() == Some(response::SYSTEM_BUSY) && clock.monotonic() < deadline => {
+                clock.sleep(SEARCH_PATIENCE / 100).await;
+            }
+            found => return Ok(found?),
         }
     }
 }

@@ -11,7 +11,7 @@ use super::groups_of;
 use super::keys::{at_all_brokers, KeyPlan, OrderedArgs, Wanted};
 use super::order::{configs_at, is_ordered_anywhere};
 use super::shrink::{warn_of_unread_queues, Backlog};
-use crate::admin::brokers::tier_orders::on_topic_shortened;
+use crate::admin::brokers::tier_orders::{on_topic_shortened, reserve_hours};
 use crate::admin::each_broker::only_master;
 use crate::admin::failure::{self, Kind};
 use crate::admin::text::{count, words};
@@ -247,6 +247,12 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
         config.attributes.extend(args.message_type.map(MessageType::attribute));
         wanted.add(broker, Some(old), config);
     }
+    if args.expire_now && configs.iter().any(|(_, config)| reserve_hours(config).is_none()) {
+        let failure = Failure::usage("--expire-now needs a `reserve.time` above 0");
+        return Err(failure
+            .hint(format!("after the update, use {}", cluster.command(&words!("tier shorten {}", args.topic))))
+            .into());
+    }
     let concerns_keys = args.queues.is_some() || args.message_type.is_some() || args.keys.ordered.is_some();
     let wanted = BTreeMap::from_iter(concerns_keys.then(|| (args.topic.clone(), wanted)));
     let keys = KeyPlan::of(&cluster, wanted, &args.keys).await?;
@@ -268,10 +274,9 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
     let changed = keys.carry_out(&cluster, async || cluster.change_every_group(edits, put).await).await?.len() as i64;
     note!(cluster, "updated topic {} on {}", args.topic, count(changed, "broker"));
     // One that had no retention of its own may have had a longer default.
-    let hours_of =
-        |config: &TopicConfig| config.attributes.get("reserve.time")?.parse::<i64>().ok().filter(|hours| *hours > 0);
-    if let Some(hours) = configs.first().and_then(|(_, config)| hours_of(config)) {
-        let shortened = before.iter().filter(|(_, old)| args.expire_now || hours_of(old).is_none_or(|old| hours < old));
+    if let Some(hours) = configs.first().and_then(|(_, config)| reserve_hours(config)) {
+        let shortened =
+            before.iter().filter(|(_, old)| args.expire_now || reserve_hours(old).is_none_or(|old| hours < old));
         let brokers: Vec<&str> = shortened.map(|(broker, _)| broker.as_str()).collect();
         if !brokers.is_empty() {
             on_topic_shortened(&cluster, &args.topic, hours, &brokers, args.expire_now).await?;

@@ -17,6 +17,14 @@ pub(crate) const FREE_OF_ENOUGH: &str = "commitLogDiskFreeOfEnough";
 pub(crate) const TIER_BYTES: &str = "tierBytes";
 pub(crate) const TIER_BACKUP_AGE: &str = "tierBackupAgeMillis";
 
+/// The broker's wall-clock time, in ms.
+pub(crate) const CLOCK: &str = "clockMillis";
+
+/// For a clock that is `skew_ms` ahead of another, whose name follows.
+pub(crate) fn skew_text(skew_ms: i64) -> String {
+    format!("{} s {}", skew_ms.unsigned_abs() / 1_000, if skew_ms > 0 { "ahead of" } else { "behind" })
+}
+
 /// What a broker knows to be wrong with itself.
 #[derive(Debug, Default)]
 pub(crate) struct Health {

@@ -4,6 +4,7 @@
 //! Written to `consumerOffset.json` every few seconds when dirty; what a crash loses of it is consumed again.
 
 mod follow;
+pub(crate) mod losses;
 mod pace;
 mod position;
 mod reset;

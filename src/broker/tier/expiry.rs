@@ -45,9 +45,10 @@ impl Expiry {
     ) -> Option<Expiry> {
         let end_of = |count: usize| count.checked_sub(1).map_or(0, |last| catalog.ranges[last].to);
         let left_to = end_of(catalog.range_after(left_to));
+        let times = catalog.times(now);
         let expired_to = |topic: &str| {
             let limit = now.plus(-retention_ms(topic));
-            end_of(catalog.ranges.partition_point(|range| range.newest <= limit)).min(left_to)
+            end_of(times.partition_point(|time| *time <= limit)).min(left_to)
         };
         let living = catalog.queues.iter().filter(|(_, kept)| !kept.is_empty());
         let mut queues = BTreeMap::new();

@@ -2,12 +2,14 @@
 
 mod charter;
 mod expiry;
+mod readers;
 mod turns;
 
 use std::ops::Range;
 
 pub(crate) use charter::{Wishes, SHORTENING_DELAY_MS};
 pub(crate) use expiry::{deleted_queues, Expiry, RangeContent};
+pub(crate) use readers::Readers;
 pub(crate) use turns::{pause_ms, Turns, Work};
 
 use crate::env::{debug_invariant, Millis};

@@ -121,3 +121,14 @@ fn the_state_lies_in_the_log_of_the_next_backup() {
     assert!(must_rewrite_state(&expired, &log(5 * SEGMENT, 5 * SEGMENT), 2 * SEGMENT + 10, 0));
     assert!(!must_rewrite_state(&expired, &log(5 * SEGMENT, 5 * SEGMENT), 3 * SEGMENT, 0));
 }
+
+#[test]
+fn bk_17_a_range_of_the_future_spoils_no_other() {
+    let [now, year] = [Millis(100 * HOUR_MS), Millis(8_760 * HOUR_MS)];
+    let mut catalog = Catalog::default();
+    for (stored, cut_at) in [(Millis(1), Millis(2)), (year, year), (year, now), (year, now.plus(5))] {
+        let newest = catalog.next_time(stored, cut_at);
+        catalog.ranges.push_back(crate::proto::tier::LogRange { newest, ..Default::default() });
+    }
+    assert_eq!(catalog.times(now), [Millis(1), now, now, now.plus(5)]);
+}

@@ -21,6 +21,20 @@ impl Clock for SystemClock {
         Millis(SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as i64))
     }
 
+    fn steady(&self) -> Millis {
+        #[cfg(target_os = "linux")]
+        const WITH_SLEEP: libc::clockid_t = libc::CLOCK_BOOTTIME;
+        #[cfg(not(target_os = "linux"))]
+        const WITH_SLEEP: libc::clockid_t = libc::CLOCK_MONOTONIC;
+        // SAFETY: clock_gettime writes into the `timespec` we own; an all-zero one is a valid value.
+        let time = unsafe {
+            let mut time: libc::timespec = std::mem::zeroed();
+            libc::clock_gettime(WITH_SLEEP, &mut time);
+            time
+        };
+        Millis(Duration::new(time.tv_sec as u64, time.tv_nsec as u32).as_millis() as i64)
+    }
+
     fn monotonic(&self) -> Duration {
         self.started.elapsed()
     }

@@ -37,6 +37,8 @@ export const SENTENCES = [
   ["Group {} is not behind.", "消费组 {0} 没有落后。"],
   ["{}: a lag of {+}; the oldest is {+} old.", "{0}：堆积 {1}，最早的一条已等待 {2}。"],
   ["Retention has already deleted {+} unread.", "已有 {0}未被消费就因过期被删除。"],
+  ["Deleted in topic {} at {}: {+}.", "{1} 上的主题 {0} 已删除 {2}。"],
+  ["Consume sooner, or keep messages longer. A full disk deletes early: see {}.", "请尽早消费，或延长消息保留时间。磁盘写满会提前删除消息，可用 {0} 查看。"],
   ["Retention can delete unread messages in {+}, or earlier if the disk fills.", "未消费的消息可能在 {0}后过期删除；磁盘写满时会更早。"],
   ["Cannot tell: the members of a broadcasting group keep their offsets themselves.", "无法判断：广播消费的位点由各成员自行保存。"],
   ["Look at each member's own log and metrics.", "请查看各成员自己的日志和监控指标。"],

@@ -119,6 +119,7 @@ impl GroupReporter<'_> {
             queue.in_per_second = Some(stored.map_or(Ok(0.0), |stored| self.arrival_rate(&stored))?);
             queues.push(queue);
         }
+        let lost = tables.losses().of(group, topic.name(), node.now());
         let settings = node.settings();
         let usual_ms = (settings.config.file_reserved_time as i64).saturating_mul(HOUR_MS);
         let in_bucket_ms =
@@ -130,6 +131,7 @@ impl GroupReporter<'_> {
             retention_ms: Some(usual_ms.max(topic.reserve_ms().unwrap_or(in_bucket_ms))),
             barrier: self.barrier(tables.group_directory.get(group).as_deref(), topic),
             bucket_failure: log.tier.get().filter(|_| needs_bucket).and_then(|tier| tier.read_failure()),
+            deleted_unread: lost,
             queues,
         })
     }

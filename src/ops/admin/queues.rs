@@ -67,6 +67,9 @@ pub(crate) fn entries(
     let max = queue.max();
     let inside = |offset: u64| (min.0..max.0).contains(&offset);
     let Some(from) = u64::try_from(index).ok().filter(|offset| inside(*offset)) else {
+        if (store.oldest(&queue).0 as i64..min.0 as i64).contains(&index) {
+            return Err(BrokerError::EntryInBucket { topic: topic.to_owned(), queue_id, index, local_min: min.0 });
+        }
         return Err(BrokerError::NoQueueEntry { topic: topic.to_owned(), queue_id, index });
     };
     let tags = subscription.as_ref().filter(|data| data.expression_type == ExpressionType::Tag);

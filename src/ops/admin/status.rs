@@ -9,10 +9,11 @@ use crate::actors::broker::transaction_checker::HalfMessages;
 use crate::actors::state::tier::Concern;
 use crate::actors::state::{Log, LongPolls, Node, Replication, Tables};
 use crate::broker::admin::digests;
-use crate::broker::admin::health::{Health, TIER_BACKUP_AGE, TIER_BYTES};
+use crate::broker::admin::health::{skew_text, Health, CLOCK, TIER_BACKUP_AGE, TIER_BYTES};
 use crate::broker::admin::timers::TIMER_LAST_DUE;
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::BrokerError;
+use crate::env::{CheckedClock, Doubt};
 use crate::ha::replicas::{SlaveId, SlaveView};
 use crate::ops::offsets;
 use crate::proto::message::system::{TIMER_TOPIC, TRANS_HALF_TOPIC};
@@ -51,6 +52,7 @@ impl Status<'_> {
             timer: self.timer.facts(node.wall(), offsets::max(log, TIMER_TOPIC, TIMER_QUEUE as i32)),
         };
         let mut table = runtime_info(&facts, &log.store, &node.statistics, &self.health());
+        table.insert(CLOCK.to_owned(), facts.wall.0.to_string());
         table.extend(self.timer.last_due().map(|time| (TIMER_LAST_DUE.to_owned(), time.0.to_string())));
         if let Some(status) = log.tier.get().map(|tier| tier.status()) {
             table.insert(TIER_BYTES.to_owned(), status.bytes.to_string());
@@ -95,10 +97,12 @@ impl Status<'_> {
                 let room = half_messages.check_room(halves.max(), settings.config.half_messages_max);
                 health.warnings.extend(room.err().map(|full| full.to_string()));
             }
+            health.warnings.extend(self.tables.losses().warning(node.now()));
         }
         if let Some(fitness) = node.member().map(|member| member.fitness()).filter(|fitness| fitness.is_unfit()) {
             health.warnings.push(format!("{fitness}, so it is the master only while no other member can take over"));
         }
+        health.warnings.extend(node.env.checked_clock.iter().flat_map(|clock| clock_warnings(clock)));
         // No error, even once expired: replicas would stop being ready together, also for clients that do not verify.
         health.warnings.extend(node.entrance.iter().flat_map(|entrance| entrance.expiry().warnings()));
         // Sends and local reads go on until the disk is full. But a store that has lost its bucket must not stay in service.
@@ -111,6 +115,20 @@ impl Status<'_> {
         health.errors.extend(node.env.failures.current());
         health
     }
+}
+
+fn clock_warnings(clock: &CheckedClock) -> impl Iterator<Item = String> {
+    let skew =
+        clock.skew_ms().map(|skew| format!("its clock is {} the controllers', so it goes by theirs", skew_text(skew)));
+    let doubt = clock.doubt().map(|Doubt { step_ms, left_ms }| {
+        format!(
+            "its clock was set forward by {} s, which lets nothing expire for {} more minutes: correct it, or confirm it with \
+             `metaq broker clean all expired-log`",
+            step_ms / 1_000,
+            left_ms.div_ceil(60_000)
+        )
+    });
+    skew.into_iter().chain(doubt)
 }
 
 fn copy(slave: SlaveView) -> Copy {

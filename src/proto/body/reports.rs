@@ -85,6 +85,8 @@ pub(crate) struct TopicProgress {
     pub barrier: Option<Barrier>,
     /// Why reads from the bucket fail, if the group's next messages are there.
     pub bucket_failure: Option<String>,
+    /// Messages that retention has deleted unread, as far as this master has seen lately.
+    pub deleted_unread: i64,
     pub queues: Vec<QueueProgress>,
 }
 

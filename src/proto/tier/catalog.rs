@@ -49,7 +49,7 @@ pub(crate) struct LogRange {
     pub from: u64,
     pub to: u64,
     pub run: u64,
-    /// The latest store time in this range and all before it.
+    /// The latest store time in this range and all before it, unless a clock was wrong: see [`Catalog::times`].
     pub newest: Millis,
     pub head_len: u32,
     pub index_len: u32,
@@ -173,6 +173,11 @@ impl LogRange {
     }
 }
 
+/// By more than a day.
+fn is_of_future(time: Millis, now: Millis) -> bool {
+    time.since(now) > 86_400_000
+}
+
 impl Kept {
     pub(crate) fn is_empty(&self) -> bool {
         self.lowest >= self.next
@@ -193,6 +198,30 @@ impl Catalog {
     /// The ranges that end above `position`.
     pub(crate) fn ranges_from(&self, position: u64) -> impl DoubleEndedIterator<Item = &LogRange> {
         self.ranges.range(self.range_after(position)..)
+    }
+
+    /// For each range a time at or after its store times. They never fall. A range of the future was cut under a wrong clock, and
+    /// gets the time of the next one.
+    pub(crate) fn times(&self, now: Millis) -> Vec<Millis> {
+        let mut times = Vec::from_iter(self.ranges.iter().map(|range| range.newest));
+        let mut next = Millis(i64::MAX);
+        for time in times.iter_mut().rev() {
+            next = if is_of_future(*time, now) { next } else { *time };
+            *time = next;
+        }
+        let mut latest = Millis(i64::MIN);
+        for time in &mut times {
+            latest = latest.max(*time);
+            *time = latest;
+        }
+        times
+    }
+
+    /// [`LogRange::newest`] of the next range, whose last record says that it was `stored` then. Store times stay ahead once a
+    /// clock was, but no record is younger than its range.
+    pub(crate) fn next_time(&self, stored: Millis, now: Millis) -> Millis {
+        let before = self.ranges.iter().rev().map(|range| range.newest).find(|time| !is_of_future(*time, now));
+        before.unwrap_or_default().max(if is_of_future(stored, now) { now } else { stored })
     }
 
     /// Up to where ranges and tails hold the log.

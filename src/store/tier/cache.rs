@@ -63,7 +63,7 @@ impl Cache {
     }
 
     /// The block that a read of a queue from `offset` on begins with.
-    pub(super) fn block(&mut self, serial: u32, offset: u64) -> Option<Arc<Block>> {
+    pub(crate) fn block(&mut self, serial: u32, offset: u64) -> Option<Arc<Block>> {
         let (&key, _) = self.entries.range(Key::Block(serial, offset + 1)..=Key::Block(serial, u64::MAX)).next()?;
         match self.get(key)? {
             Value::Block(block) if block.answers(offset) => Some(block),

@@ -15,10 +15,13 @@ pub(crate) mod fuzzing;
 mod index;
 pub(crate) mod journal;
 mod objects;
+mod origin;
 mod pack;
 mod read;
 #[cfg(feature = "operations")]
 pub(crate) mod restore;
+#[cfg(feature = "operations")]
+mod stand_in;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
@@ -30,6 +33,7 @@ pub(crate) use folder::Folder;
 pub(crate) use follow::Follower;
 pub(crate) use index::{BlockEntry, Head, PositionPage, QueueIndex};
 pub(crate) use objects::{Objects, TierError};
+pub(crate) use origin::Origin;
 pub(crate) use pack::{tail, Packer};
 pub(crate) use read::Block;
 

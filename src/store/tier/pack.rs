@@ -23,8 +23,11 @@ use crate::store::damage::is_whole;
 use crate::store::segment::Segment;
 use crate::store::{Store, StoreError};
 
-/// A block ends before the record that would take it above this. Both sizes are smaller with small segments.
-const BLOCK_BYTES: u64 = 1 << 20;
+/// A block ends before the record that would take it above this. A pull downloads one block at worst, however many others
+/// have evicted it. All sizes are smaller with small segments.
+const BLOCK_BYTES: u64 = 64 << 10;
+/// The content of a block that only a restore reads.
+const PIECES_BYTES: u64 = 1 << 20;
 /// A pack ends after the block that takes it to this.
 const PACK_BYTES: u64 = 8 << 20;
 
@@ -114,16 +117,18 @@ impl Packer {
 
     /// The index, and the change that enters the range into the catalog.
     pub(crate) fn finish(self, cut_at: Millis) -> Result<(Bytes, Added), TierError> {
+        let now = self.store.env.checked_clock.as_ref().map_or(cut_at, |clock| clock.latest_time());
+        let stored = self.blocks.iter().map(|(_, entry)| entry.newest).max().unwrap_or_default();
         let known = self.store.tier.catalog(|catalog| {
             let lengths = catalog.queues.iter().map(|(queue, kept)| (queue.clone(), kept.next)).collect();
-            (lengths, catalog.ranges.back().map(|last| last.newest).unwrap_or_default())
+            (lengths, catalog.next_time(stored, now))
         });
         let (lengths, newest) = known.unwrap_or_default();
         let (bytes, range, queues) = self.finish_with(lengths, newest)?;
         Ok((bytes, Added::of(range, cut_at, &queues)))
     }
 
-    /// The index, its range and its queues. `lengths` and `newest` are those of the ranges before.
+    /// The index, its range and its queues. `lengths` are those of the ranges before.
     pub(crate) fn finish_with(
         mut self,
         lengths: Vec<(QueueName, u64)>,
@@ -137,7 +142,6 @@ impl Packer {
             let index = all.entry(queue.clone()).or_insert_with(new);
             index.next = entry.end;
             index.blocks.push(*entry);
-            self.range.newest = self.range.newest.max(entry.newest);
         }
         let queues: Vec<_> = all.into_values().collect();
         let records = self.records.iter().map(|record| (self.range.from + u64::from(record.at), record.block));
@@ -234,7 +238,7 @@ impl Packer {
 
     /// Appends a block of what no queue has; `false` if nothing is left.
     fn add_rest(&mut self, pack: &mut Vec<u8>) -> Result<bool, StoreError> {
-        let limit = self.size(BLOCK_BYTES, 16);
+        let limit = self.size(PIECES_BYTES, 16);
         let rest = self.rest.get_or_insert_with(|| {
             self.records.sort_unstable_by_key(|record| record.at);
             let from = self.range.from;
@@ -278,8 +282,8 @@ pub(crate) fn tail(store: &Store, wanted: Range<u64>, run: u64) -> Result<(Name,
     let to = wanted.end.min(segment.end()).min(wanted.start + PACK_BYTES);
     let mut bytes = Vec::new();
     let mut content = Vec::new();
-    for at in (wanted.start..to).step_by(BLOCK_BYTES as usize) {
-        let len = (to - at).min(BLOCK_BYTES) as usize;
+    for at in (wanted.start..to).step_by(PIECES_BYTES as usize) {
+        let len = (to - at).min(PIECES_BYTES) as usize;
         content.clear();
         begin_piece(at, len, &mut content);
         read_log(&segment, at, len, &mut content)?;

@@ -80,7 +80,13 @@ impl Block {
         self.from.load(Ordering::Relaxed) <= offset
     }
 
-    pub(super) fn size(&self) -> usize {
+    pub(crate) fn offsets(&self) -> std::ops::Range<u64> {
+        let ends = self.entries.first().zip(self.entries.last());
+        ends.map_or(0..0, |((first, _), (last, _))| first.offset.0..last.offset.0.saturating_add(1))
+    }
+
+    /// In memory.
+    pub(crate) fn size(&self) -> usize {
         self.bytes.len() + self.entries.capacity() * size_of::<(EntryForFilter, u32)>()
     }
 

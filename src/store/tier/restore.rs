@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures::{stream, StreamExt, TryStreamExt};
+use futures::{stream, StreamExt};
 
 use super::block::{take_piece, unseal};
-use super::{journal, Backup, Flaw, Objects, TierError};
+use super::{journal, stand_in, Backup, Flaw, Head, Objects, Origin, QueueIndex, TierError};
 use crate::env::{Env, File, OpenMode};
 use crate::proto::message::{record, BodyCrc};
-use crate::proto::tier::{Change, Object};
+use crate::proto::tier::{Change, Name, Object};
 use crate::proto::PhysicalOffset;
 use crate::store::deleted_topics::DeletedTopics;
 use crate::store::epoch::{EpochFile, Epochs};
@@ -33,28 +33,40 @@ pub(crate) struct Restore<'a> {
     pub id: u64,
     pub name: String,
     pub backup: &'a Backup,
+    /// Go on without packs that are missing or corrupt.
+    pub skips_damage: bool,
 }
 
 impl Restore<'_> {
-    /// `restored` is the first record behind the backup's. `progress` hears how many bytes of the log are written.
-    pub(crate) async fn run(&self, restored: &Change, progress: &mut (dyn FnMut(u64) + Send)) -> Result<(), TierError> {
+    /// `restored` is the first record behind the backup's. `progress` hears how many bytes of the log are written. Returns what
+    /// was skipped.
+    pub(crate) async fn run(
+        &self,
+        restored: &Change,
+        progress: &mut (dyn FnMut(u64) + Send),
+    ) -> Result<Vec<String>, TierError> {
         let disk = &self.env.disk;
         let root = &self.options.root;
         let folders = [root.clone(), self.options.commit_log_dir.clone(), paths::config_dir(root)];
         // It says whose files the folders hold.
-        let marker = format!("{}\n{}\n", self.options.commit_log_dir.display(), self.name);
+        let skips = if self.skips_damage { "may lack objects\n" } else { "" };
+        let marker = format!("{}\n{}\n{skips}", self.options.commit_log_dir.display(), self.name);
         let done = match disk.read_to_end(&paths::restoring(root), MARKER_BYTES_MAX).map(String::from_utf8) {
-            Ok(Ok(found)) if found.lines().next() == marker.lines().next() => self.clear_unfinished(found == marker)?,
+            Ok(Ok(found)) if found.lines().next() == marker.lines().next() => {
+                self.clear_unfinished(found == marker && !self.skips_damage)?
+            }
             _ => self.check_empty(&folders).map(|()| self.backup.start)?,
         };
         disk.create_dir_all(root).map_err(failed(root))?;
         self.write(&paths::restoring(root), marker.as_bytes()).await?;
         folders.iter().try_for_each(|folder| disk.create_dir_all(folder).map_err(failed(folder)))?;
-        self.write_log(done, progress).await?;
-        self.write_tables().await?;
+        let mut skipped = Vec::new();
+        self.write_log(done, progress, &mut skipped).await?;
+        self.write_tables(Origin { lacks_objects: !skipped.is_empty(), ..self.backup.origin() }).await?;
         self.recover(restored).await?;
         disk.remove_file(&paths::restoring(root)).map_err(failed(root))?;
-        disk.sync_dir(root).await.map_err(failed(root))
+        disk.sync_dir(root).await.map_err(failed(root))?;
+        Ok(skipped)
     }
 
     fn check_empty(&self, folders: &[PathBuf]) -> Result<(), TierError> {
@@ -103,7 +115,12 @@ impl Restore<'_> {
         write.await.map_err(failed(path))
     }
 
-    async fn write_log(&self, mut done: u64, progress: &mut (dyn FnMut(u64) + Send)) -> Result<(), TierError> {
+    async fn write_log(
+        &self,
+        mut done: u64,
+        progress: &mut (dyn FnMut(u64) + Send),
+        skipped: &mut Vec<String>,
+    ) -> Result<(), TierError> {
         let Backup { start, end, segment_size, ranges, tails, .. } = self.backup;
         let ranges = ranges
             .iter()
@@ -120,7 +137,7 @@ impl Restore<'_> {
             if stretch.start > done || stretch.start < base || stretch.end > base + segment_size {
                 break;
             }
-            let bytes = self.assemble(stretch.clone(), objects).await?;
+            let bytes = self.assemble(stretch.clone(), objects, skipped).await?;
             let path = self.options.commit_log_dir.join(paths::file_name(base));
             let write = async {
                 let segment = file.take().map_or_else(|| self.env.disk.open(&path, OpenMode::CreateNew), Ok)?;
@@ -142,20 +159,45 @@ impl Restore<'_> {
     }
 
     /// The log's bytes, from objects that hold each of them once. The flag says that an object has pieces, not records.
-    async fn assemble(&self, stretch: Range<u64>, objects: Vec<(Object, bool)>) -> Result<Vec<u8>, TierError> {
+    async fn assemble(
+        &self,
+        stretch: Range<u64>,
+        objects: Vec<(Object, bool)>,
+        skipped: &mut Vec<String>,
+    ) -> Result<Vec<u8>, TierError> {
         let mut log = vec![0; (stretch.end - stretch.start) as usize];
-        let mut placed = 0;
+        let mut placed = Vec::new();
+        let skipped_before = skipped.len();
         let read = |(object, has_pieces): (Object, bool)| async move {
             let verified = |bytes: Bytes| super::verify(&bytes).map(|()| bytes);
-            self.objects.read(object.name, 0..object.len, verified).await.map(|bytes| (object, has_pieces, bytes))
+            (object, has_pieces, self.objects.read(object.name, 0..object.len, verified).await)
         };
         let mut reads = stream::iter(objects).map(read).buffered(READS).boxed();
-        while let Some((object, has_pieces, bytes)) = reads.try_next().await? {
+        while let Some((object, has_pieces, read)) = reads.next().await {
+            let bytes = match read {
+                // A tail may end within a record.
+                Err(error) if error.is_damage() && matches!(object.name, Name::Tail { .. }) => {
+                    return Err(TierError::Other(format!(
+                        "{error}; take a backup whose log ends at or before {}",
+                        stretch.start
+                    )));
+                }
+                Err(error) if error.is_damage() && self.skips_damage => {
+                    skipped.push(format!("{error}; {}", self.content_of(object, has_pieces).await));
+                    continue;
+                }
+                Err(error) if error.is_damage() => {
+                    return Err(TierError::Other(format!(
+                        "{error}; take an earlier backup, or go on with --skip-damaged"
+                    )));
+                }
+                read => read?,
+            };
             let mut place = |(at, bytes): (u64, &[u8])| {
                 log.get_mut(usize::try_from(at.checked_sub(stretch.start)?).ok()?..)?
                     .get_mut(..bytes.len())?
                     .copy_from_slice(bytes);
-                placed += bytes.len();
+                placed.push((at - stretch.start) as usize..(at - stretch.start) as usize + bytes.len());
                 Some(())
             };
             let flawed = |flaw| TierError::Flawed { object: object.name.to_string(), flaw };
@@ -173,15 +215,55 @@ impl Restore<'_> {
         }
         let incomplete =
             || TierError::Other(format!("the objects of the log from {} on are incomplete", stretch.start));
-        (placed == log.len()).then_some(log).ok_or_else(incomplete)
+        if skipped.len() > skipped_before {
+            self.fill_gaps(&mut log, stretch.start, placed).ok_or_else(incomplete)?;
+            return Ok(log);
+        }
+        (placed.iter().map(Range::len).sum::<usize>() == log.len()).then_some(log).ok_or_else(incomplete)
     }
 
-    async fn write_tables(&self) -> Result<(), TierError> {
+    fn fill_gaps(&self, log: &mut [u8], start: u64, mut placed: Vec<Range<usize>>) -> Option<()> {
+        placed.sort_by_key(|part| part.start);
+        let mut covered = 0;
+        for part in placed.into_iter().chain(std::iter::once(log.len()..log.len())) {
+            if covered < part.start {
+                let ends_segment = (start + part.start as u64).is_multiple_of(self.backup.segment_size);
+                stand_in::fill(&mut log[covered..part.start], start + covered as u64, ends_segment)?;
+            }
+            covered = part.end;
+        }
+        Some(())
+    }
+
+    /// What a pack held, in words.
+    async fn content_of(&self, pack: Object, is_rest: bool) -> String {
+        let range = self.backup.ranges.iter().find(|range| range.objects().any(|it| it == pack));
+        let (Some(range), Name::Pack { from, run, number }, false) = (range, pack.name, is_rest) else {
+            return "it had the broker's own records, such as waiting messages and transactions".to_owned();
+        };
+        let decode = move |bytes: Bytes| Head::decode_all(&bytes, from, run);
+        let Ok((_, queues)) = self.objects.read(range.index().name, 0..range.index().len, decode).await else {
+            return "its index cannot be read either".to_owned();
+        };
+        let held = queues.iter().filter_map(|QueueIndex { queue: (topic, id), blocks, .. }| {
+            let mut own = blocks.iter().filter(|block| block.pack == number);
+            let first = own.next()?;
+            Some(format!(
+                "offsets {} to {} of {topic}/{id}",
+                first.first,
+                own.next_back().unwrap_or(first).end.saturating_sub(1)
+            ))
+        });
+        format!("it had {}", Vec::from_iter(held).join(", "))
+    }
+
+    async fn write_tables(&self, origin: Origin) -> Result<(), TierError> {
         let backup = self.backup;
         let root = &self.options.root;
         for (name, bytes) in backup.tables.iter().filter(|(name, _)| paths::is_directory_name(name)) {
             self.write(&paths::config_dir(root).join(name), bytes).await?;
         }
+        self.write(&paths::config_dir(root).join(Origin::FILE), &origin.encode()).await?;
         // The log goes on otherwise than it did, as after a promotion. Brokers that have more of the old one then park that.
         let mut epochs = Epochs::decode(backup.epochs.as_bytes()).map_err(other)?;
         epochs.begin(PhysicalOffset(backup.end), 1, self.env.rng.next_u64());

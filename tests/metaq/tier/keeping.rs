@@ -160,3 +160,131 @@ fn bk_13_a_catalog_begins_once_the_in_sync_set_has_the_url() {
     }
     trio.until("tier flush", |ran| ran.code == Some(0));
 }
+
+#[tokio::test]
+async fn bk_3_a_lower_default_says_what_it_expires() {
+    let site = Site::with_folder();
+    let server = site.filled(&[]).await;
+    fill(&server.client().await, "Logs").await;
+    server.exits("cluster config set broker-a tieredStoreFileReservedTime=0", 0, "100 messages are older than 0 hours");
+    server.exits("topic update Logs --queues 5 --expire-now", 2, "needs a `reserve.time`");
+}
+
+#[tokio::test]
+async fn bk_4_a_restore_goes_past_missing_objects_and_names_their_messages() {
+    let site = Site::with_folder();
+    let server = site.filled(&[]).await;
+    flush(&server);
+    server.stop();
+    // The second segment's messages, and the rest of the third.
+    for lost in ["00000000000000016384-*-0", "00000000000000032768-*-1"] {
+        let (from, number) = lost.split_once('*').unwrap();
+        let is_lost = |path: &&std::path::PathBuf| text(path).contains(from) && text(path).ends_with(number);
+        fs::remove_file(site.objects("pack").iter().find(is_lost).unwrap()).unwrap();
+    }
+    let copy = site.path("copy");
+    assert!(site.restore(&copy, &[]).says("go on with --skip-damaged"));
+    const ONE_FILE: &str = "mappedFileSizeConsumeQueue=4000";
+    let restored = site.restore(&copy, &["--skip-damaged", "--set", ONE_FILE]);
+    let server = Server::spawn(serve::up(&copy, &site.flags(&[ONE_FILE])));
+    let bodies = server.done("tail Orders --from begin --format {body}");
+    let numbers = Vec::from_iter(bodies.lines().map(|body| body.parse::<usize>().unwrap()));
+    let lost = Vec::from_iter((0..super::COUNT).filter(|number| !numbers.contains(number)));
+    let named = format!("offsets {} to {} of Orders/0", lost[0], lost[0] + lost.len() - 1);
+    assert!(restored.says(&named) && restored.says("the broker's own records"), "{restored:?}");
+    server.until("tier take-over --yes", |ran| ran.says("--skip-damaged"));
+}
+
+#[tokio::test]
+async fn a_stop_makes_a_last_backup_which_names_its_broker() {
+    let site = Site::with_folder();
+    let server = site.start(&[]);
+    flush(&server);
+    fill(&server.client().await, "Orders").await;
+    let address = server.rows("cluster list", "{address}");
+    server.stop();
+    assert!(site.restore(&site.path("copy"), &[]).says(&address));
+    let copy = Server::spawn(serve::up(&site.path("copy"), &site.flags(&[])));
+    assert_filled(&read_all(&copy.client().await, "Orders").await);
+}
+
+#[test]
+fn the_copy_of_a_secure_broker_does_not_serve_everybody() {
+    let site = Site::with_folder();
+    let mut secure = site.command(&[]);
+    secure.arg("--secure");
+    let server = Server::spawn(secure);
+    eventually_blocking(|| !site.objects("backup").is_empty());
+    server.stop();
+    let copy = site.path("copy");
+    assert!(site.restore(&copy, &[]).says("start the store with --secure"));
+    assert!(Process::spawn(serve::up(&copy, &site.flags(&[])))
+        .ended()
+        .says("restored from a broker with access control"));
+    Server::spawn(serve::up(&copy, &[&site.flags(&[])[..], &["--secure"]].concat())).stop();
+}
+
+#[test]
+fn a_store_that_never_uploaded_starts_without_its_url() {
+    let (mut site, s3) = with_server();
+    s3.state().failure = Some((403, "AccessDenied"));
+    let server = site.start(&[]);
+    server.until("tier status", |ran| ran.says("AccessDenied"));
+    server.stop();
+    site.bucket.clear();
+    site.start(&[]).done("send Orders x");
+}
+
+#[test]
+fn a_slave_says_that_its_key_fails() {
+    let (site, s3) = with_server();
+    let mut trio = Trio::start(&Vec::from_iter(site.bucket.iter().map(String::as_str)));
+    trio.until("tier flush", |ran| ran.code == Some(0));
+    s3.state().refuses = Some(("STALE", 403, "InvalidAccessKeyId"));
+    let stale = crate::support::put(&site.directory, "stale.key", "STALE\nsecret\n");
+    trio.settings[1] = format!("tieredStoreCredentialsFile={stale}");
+    let slave = (trio.master() + 1) % 3;
+    trio.stop(slave);
+    trio.start_node(slave);
+    trio.until("cluster health", |ran| ran.says("as the master, this slave would fail"));
+}
+
+#[tokio::test]
+async fn entries_below_the_local_log_are_said_to_be_in_the_bucket() {
+    let site = Site::with_folder();
+    site.aged(site.filled(&[]).await, &[]).exits("offset entries Orders --queue 0 --from 0", 1, "is in the bucket");
+}
+
+/// The cache holds 16 blocks, and 32 readers take turns.
+#[tokio::test]
+async fn bk_9_many_readers_download_less_than_three_times_what_they_read() {
+    const QUEUES: usize = 8;
+    const EACH: usize = 1_024;
+    let site = Site::with_folder();
+    let sizes =
+        ["mappedFileSizeCommitLog=4194304", "mappedFileSizeConsumeQueue=60000", "tieredStoreCacheBytes=1100000"];
+    let server = site.start(&sizes);
+    server.done(&*format!("topic create Wide --queues {QUEUES}"));
+    let random = metaq::env::real::env().rng;
+    let line = |_| (0..125).map(|_| format!("{:08x}", random.next_u64() as u32)).collect::<String>() + "\n";
+    assert_eq!(server.run_with("send Wide", (0..QUEUES * EACH).map(line).collect::<String>()).code, Some(0));
+    flush(&server);
+    server.stop();
+    let server = site.start(&[&sizes[..], &EXPIRED].concat());
+    eventually_blocking(|| !site.has_segment(256));
+    let client = server.client().await;
+    let downloaded = || server.json("tier status")[0]["bytesRead"].as_f64().unwrap();
+    let before = downloaded();
+    let mut read = 0;
+    let mut readers = Vec::from_iter((0..QUEUES * 4).map(|reader| (reader % QUEUES, (reader / QUEUES * 200) as i64)));
+    for _ in 0..6 {
+        for (queue, offset) in &mut readers {
+            let pull = crate::support::pull_command("g", "Wide", *offset, std::time::Duration::ZERO);
+            let answer = client.get(pull.with("queueId", &queue.to_string())).await;
+            read += answer.body.len();
+            *offset = crate::support::next_offset(&answer);
+        }
+    }
+    let ratio = (downloaded() - before) / read as f64;
+    assert!((0.5..3.0).contains(&ratio), "{ratio}");
+}

@@ -1,6 +1,7 @@
 //! Brokers with a bucket, as processes: a folder, or a scripted S3 server.
 
 mod accounts;
+mod clocks;
 mod faults;
 mod keeping;
 mod reading;

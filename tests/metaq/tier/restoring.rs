@@ -63,7 +63,18 @@ async fn a_lost_disk_comes_back_with_messages_offsets_timers_and_transactions() 
 
 #[tokio::test]
 async fn a_store_and_a_bucket_of_version_6_open_whole() {
-    let site = Site::around(unpack("6/tier.tar.gz"));
+    opens_whole(Site::around(unpack("6/tier.tar.gz"))).await;
+}
+
+#[tokio::test]
+async fn a_store_and_a_bucket_of_version_7_open_whole_and_the_charter_holds() {
+    opens_whole(Site::around(unpack("7/tier.tar.gz"))).await;
+    let site = Site::around(unpack("7/tier.tar.gz"));
+    let server = site.start(&["fileReservedTime=876000", "tieredStoreFileReservedTime=1"]);
+    server.until("tier status", |ran| ran.says("the default retention is 72 hours"));
+}
+
+async fn opens_whole(site: Site) {
     let settings = [&CHECKS_AT_ONCE[..], &["fileReservedTime=876000", "tieredStoreReadOnly=true"]].concat();
     assert!(!site.has_segment(0));
     let server = site.start(&settings);

@@ -16,6 +16,7 @@ from ..deployment import BUCKET_HOST, LIMIT_SECONDS, Deployment, Plan, hosts_for
 from ..load import AGENTS, JAVA_GRPC, JAVA_REMOTING, start_agents
 from ..trial import TARGET
 from .archive import TOPIC, Archive
+from .rehearsal import delete_and_bring_back
 from .servers import Server
 
 LIBRARIES = (JAVA_REMOTING, JAVA_GRPC)
@@ -182,6 +183,7 @@ def play(plan: Plan, server_name: str, times: float, report: Report, directory: 
             ("outgrows-the-disks", run.fill),
             *((f"{AGENTS[it]}-reads-from-0", partial(run.read_from_start, it)) for it in LIBRARIES),
             *((f"{AGENTS[it]}-resets-by-time", partial(run.reset_by_time, it)) for it in LIBRARIES),
+            ("deleted-topic-comes-back", partial(delete_and_bring_back, deployment, server.settings)),
             ("objects-are-whole", run.check_bucket),
             ("restores-tables", run.lose_all_disks, run.restore),
             ("restores-timer-and-transaction", run.deliver_pending),

@@ -9,7 +9,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures::future::join3;
+use futures::future::join4;
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::{response, Command};
@@ -78,13 +78,17 @@ pub(super) async fn run(stage: &Stage, tiering: Tiering) -> Verdict {
     let world = &stage.world;
     let book = RefCell::<Book>::default();
     let until = world.began() + Duration::from_millis(stage.plan.rest_ms);
+    if tiering == Tiering::Aging {
+        leave_owed(stage).await;
+    }
     let age = async {
         while tiering == Tiering::Aging && world.now() + AGE_EVERY < until {
             world.sleep(AGE_EVERY - Duration::from_millis(1)).await;
             world.nodes_by_name().into_values().for_each(|node| world.shift_clock(node, AGE_MS));
         }
     };
-    let ((), read, ()) = join3(produce(stage, &book, until), consume(stage, &book), age).await;
+    let ((), read, (), ()) =
+        join4(produce(stage, &book, until), consume(stage, &book), age, shorten(stage, tiering)).await;
     read?;
     let mut book = book.into_inner();
     let mut caller = Caller::of_master(stage);
@@ -104,6 +108,30 @@ pub(super) async fn run(stage: &Stage, tiering: Tiering) -> Verdict {
         Tiering::Unreachable => Ok(()),
         _ => restores::judge(stage, &mut caller, &book).await,
     }
+}
+
+/// Their segments expire while they wait. The ledger sees whether they are moved on first.
+async fn leave_owed(stage: &Stage) {
+    let message = || SendMessage::new("owed", 0);
+    let half = message().with("TRAN_MSG", "true").with("PGROUP", "absent");
+    for send in [half, message().with("DELAY", "18"), message().with("TIMER_DELAY_SEC", "172800")] {
+        Caller::of_master(stage).call(send.command(body_of(stage.world.next_message(), 8))).await;
+    }
+}
+
+/// INV-TIER-7: less than a day passes in a run, so the topic has to stay whole. The bucket has to know it first.
+async fn shorten(stage: &Stage, tiering: Tiering) {
+    if tiering != Tiering::Aging || stage.world.random("shortening").chance(500) {
+        return;
+    }
+    let mut caller = Caller::of_master(stage);
+    for _ in 0..2 {
+        let status = restores::flush(stage, &mut caller).await.unwrap_or_default();
+        if status["ranges"].as_u64() <= Some(0) || status["errors"] != serde_json::json!([]) {
+            return;
+        }
+    }
+    caller.call(make_topic(YEARLY[0].0, "+reserve.time=1")).await;
 }
 
 async fn produce(stage: &Stage, book: &RefCell<Book>, until: Duration) {

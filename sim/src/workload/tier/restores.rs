@@ -61,7 +61,8 @@ fn is_deleted_later(seen: &Seen, content: &Content, backup: &FoundBackup) -> boo
     seen.deleted.iter().any(|(deleted, at)| deleted.ends_with(&name) && *at > content.at)
 }
 
-async fn flush(stage: &Stage, master: &mut Caller) -> Verdict {
+/// Returns the status afterwards.
+pub(super) async fn flush(stage: &Stage, master: &mut Caller) -> Result<Value, Violation> {
     let world = &stage.world;
     let deadline = stage.world.now() + PATIENCE;
     let mut asked = Value::Null;
@@ -69,7 +70,7 @@ async fn flush(stage: &Stage, master: &mut Caller) -> Verdict {
     while world.now() < deadline {
         let is_asked = !asked.is_null() && asked["run"] == status["run"];
         if is_asked && status["flushesDone"].as_u64() >= asked["flushesAsked"].as_u64() {
-            return Ok(());
+            return Ok(status);
         }
         let request = match is_asked {
             true => Command::request(own_request::GET_TIER_STATUS),

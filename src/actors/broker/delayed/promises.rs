@@ -8,6 +8,7 @@ use crate::proto::message::system::{TRANS_CONSUMER_GROUP, TRANS_HALF_TOPIC};
 use crate::proto::message::DelayLevels;
 use crate::proto::QueueOffset;
 use crate::store::holds::{DelayProgress, Promises};
+use crate::store::Store;
 
 struct BrokerPromises {
     role: Role,
@@ -37,5 +38,12 @@ impl Promises for BrokerPromises {
     fn reserve_times(&self) -> Vec<(Arc<str>, i64)> {
         let topics = self.tables.topics();
         topics.iter().filter_map(|topic| Some((Arc::clone(topic.name()), topic.reserve_ms()?))).collect()
+    }
+
+    fn on_deleted(&self, store: &Store) {
+        // A slave's offsets lag.
+        if !self.role.is_slave() {
+            self.tables.note_losses(store);
+        }
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::jobs::Job;
 use crate::actors::state::tier::{Concern, KnownCharter};
 use crate::broker::tier::{Wishes, HOUR_MS};
+use crate::env::Canary;
 use crate::proto::tier::{Charter, Name, Object};
 use crate::store::tier::TierError;
 
@@ -17,7 +18,7 @@ impl Job {
         let (known, stale) = match self.read_charter().await {
             Ok(read) => read,
             Err(error) => {
-                let cure = match error.may_pass() && !error.to_string().contains("no listing") {
+                let cure = match error.may_pass() {
                     true => "",
                     false => "; a restore would fail too. The key needs the right to list, and tieredStorePathStyle has to be false exactly \
                               if the URL's host names the bucket",
@@ -37,7 +38,7 @@ impl Job {
         if known.is_none() {
             self.look_for_other_stores().await;
         }
-        let in_force = wishes.applied_to(known.as_ref().map(|it| &*it.in_force), self.parts.node.wall());
+        let in_force = wishes.applied_to(known.as_ref().map(|it| &*it.in_force), self.parts.node.env.expiry_time());
         let mut known = KnownCharter { in_force: Arc::new(in_force), saved: known.and_then(|it| it.saved) };
         self.log_changes(&known.in_force);
         // A full bucket takes no charter, and needs the deletions.
@@ -81,6 +82,9 @@ impl Job {
         governance.is_default_requested |= governance.started_with_hours != hours;
         wishes.is_default_requested = governance.is_default_requested;
         wishes.at_once.clone_from(&governance.at_once);
+        if self.parts.node.env.canary(Canary::ShortenedAtOnce) {
+            wishes.stored.clear();
+        }
         wishes
     }
 

@@ -154,7 +154,7 @@ impl Check {
         for (name, listed) in orphans {
             // An outage can hold up a range for longer than a day.
             let is_open = matches!(name, Name::Pack { from, .. } | Name::Index { from, .. } if from >= packed_to);
-            if !is_open && node.wall().since(listed.modified) >= ORPHAN_AGE_MS {
+            if !is_open && node.env.expiry_time().since(listed.modified) >= ORPHAN_AGE_MS {
                 objects.delete(name).await?;
                 self.report(|report| report.orphans_deleted += 1);
             }

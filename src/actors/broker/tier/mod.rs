@@ -157,6 +157,7 @@ impl State {
         if !is_master || self.follower.flaw().is_some() && self.worker.is_some() {
             self.unwritten.clear();
             self.worker.iter_mut().for_each(Worker::give_up);
+            self.worker.iter_mut().filter(|_| !is_master).for_each(Worker::try_key);
             return Ok(());
         }
         if self.worker.is_none() && !self.follower.is_empty() {
@@ -236,6 +237,9 @@ impl State {
         }
         // If this fails, the next step applies the change. It must not be written twice.
         let _ = self.follower.follow(&log.store, true);
+        if matches!(change, Change::Drop(dropped) if !dropped.raised.is_empty()) {
+            self.parts.tables.note_losses(&log.store);
+        }
         Ok(written?)
     }
 

@@ -14,11 +14,13 @@ use crate::broker::tier::{self as rules, Expiry, LogFacts, Turns, Work};
 use crate::env::{spawn, Canary, Millis};
 use crate::proto::body::config_files::ConfigFile;
 use crate::proto::tier::{Change, Dropped, Shortening};
-use crate::store::tier::{Backup, TierError};
+use crate::store::tier::{Backup, Origin, TierError};
 
 const UNKNOWN_OWNER: &str = "nothing is deleted in the bucket while its charter cannot be read";
 const SHORTENINGS_MAX: usize = 100;
 const NOTICES_MAX: usize = 5;
+const KEY_TRIED_EVERY_MS: u64 = 600_000;
+const KEY_RETRY_MS: u64 = 10_000;
 
 /// What a job has changed in the bucket, and how it has ended.
 type Outcome = (Vec<Change>, Result<(), TierError>);
@@ -42,6 +44,8 @@ pub(super) struct Worker {
     consulted: Option<(u32, u64)>,
     /// Where the log's payload ended at this start.
     first_end: Option<u64>,
+    /// When this broker last tried its key as a slave.
+    key_tried_at: Option<Millis>,
 }
 
 #[derive(Clone, Copy)]
@@ -76,6 +80,7 @@ impl Worker {
             complete_at: Default::default(),
             consulted: None,
             first_end: None,
+            key_tried_at: None,
         }
     }
 
@@ -88,6 +93,21 @@ impl Worker {
         [Concern::Owner, Concern::Charter, Concern::Job(Work::Consult)]
             .into_iter()
             .for_each(|it| self.tier.note(it, None::<&str>));
+    }
+
+    /// At a slave: lists the charters now and then, so that a stale key shows before an election.
+    pub(super) fn try_key(&mut self) {
+        let now = self.parts.node.now();
+        let pause_ms = if self.tier.fails(Concern::Key) { KEY_RETRY_MS } else { KEY_TRIED_EVERY_MS };
+        let is_due = self.key_tried_at.is_none_or(|at| now.since(at) >= pause_ms);
+        let Some(id) = self.parts.log.store.tier.catalog(|catalog| catalog.id).filter(|_| is_due) else { return };
+        self.key_tried_at = Some(now);
+        let tier = Arc::clone(&self.tier);
+        let role = self.parts.node.role.clone();
+        spawn(async move {
+            let failure = tier.objects.of(id).charters().await.err().filter(|_| !role.takes_writes());
+            tier.note(Concern::Key, failure.map(|error| format!("as the master, this slave would fail: {error}")));
+        });
     }
 
     /// Whether the charter may no longer be what the settings and the table ask for.
@@ -124,14 +144,15 @@ impl Worker {
             return None;
         }
         let TierParts { node, log: local, .. } = self.parts.clone();
+        self.tier.note(Concern::Key, None::<&str>);
         let tier = &local.store.tier;
-        let wall = node.wall();
+        let wall = node.env.expiry_time();
         let settings = node.settings();
         let backups = tier.catalog(|it| rules::outdated_backups(it, settings.extra.tiered_backup_hours, wall))?;
         if !backups.is_empty() {
             return Some(Change::Drop(Dropped { backups, ..Dropped::default() }));
         }
-        let cut = tier.catalog(|catalog| rules::range_to_cut(catalog, log, wall))?;
+        let cut = tier.catalog(|catalog| rules::range_to_cut(catalog, log, node.wall()))?;
         let job = Job { parts: self.parts.clone(), tier: Arc::clone(&self.tier), objects: self.tier.objects.of(id) };
         for work in self.turns.ready(node.now()) {
             // Before each Add, since `deletedTopics` forgets a topic once the segment of its deletion is gone.
@@ -257,6 +278,12 @@ impl Worker {
         let groups = tables.groups().snapshot();
         let modes = tables.modes().snapshot();
         backup.tables.extend([file(&topics), file(&groups), file(&modes)]);
+        let origin = Origin {
+            address: node.route_address(),
+            has_access_control: node.settings().access.is_on(),
+            lacks_objects: false,
+        };
+        backup.tables.insert(Origin::FILE.to_owned(), origin.encode());
         backup.epochs = replication.ha.epochs().encode();
         backup.add_queues(&local.store).await;
         self.making = Some(Moment { now: node.now(), wall, start, end: backup.end, marks, flushes });

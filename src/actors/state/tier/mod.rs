@@ -1,10 +1,12 @@
 //! A broker's bucket, as sessions and the `TierActor` share it.
 
+mod ahead;
 mod reader;
 mod search;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use tokio::sync::oneshot;
 
@@ -18,6 +20,7 @@ use crate::store::Store;
 
 /// A read that has failed is reported for so long, unless a later one shows that the bucket is back.
 const READ_FAILURE_MS: u64 = 600_000;
+const LAST_BACKUP_LIMIT: Duration = Duration::from_secs(3);
 
 pub(crate) enum TierMessage {
     Tick,
@@ -58,6 +61,26 @@ impl TierHandle {
         self.tell(TierMessage::TakeOver);
     }
 
+    /// Asks for a backup, and waits a moment for it. A bucket that is known to fail gets no time.
+    pub(crate) async fn back_up_last(&self, tier: &Tier) {
+        if tier.report().backup_age_ms.is_none() || !tier.errors().is_empty() {
+            return;
+        }
+        let asked = {
+            let mut status = tier.report();
+            status.flushes_asked += 1;
+            status.flushes_asked
+        };
+        let deadline = tier.env.clock.monotonic() + LAST_BACKUP_LIMIT;
+        while tier.report().flushes_done < asked {
+            if tier.env.clock.monotonic() >= deadline {
+                return tracing::warn!("stopping without a last backup");
+            }
+            self.wake();
+            tier.env.clock.sleep(LAST_BACKUP_LIMIT / 100).await;
+        }
+    }
+
     /// Gives up what is being uploaded. It never waits for the bucket.
     pub(crate) async fn stop(&self) -> Result<(), Stopping> {
         self.ask(|done| TierMessage::Stop { done }).await
@@ -75,6 +98,8 @@ pub(crate) enum Concern {
     Members,
     Job(Work),
     Charter,
+    /// A slave cannot list the bucket.
+    Key,
     Reads,
     /// An object is missing or corrupt.
     Damage,

@@ -16,22 +16,21 @@ use tokio::sync::Semaphore;
 
 use super::Tier;
 use crate::actors::state::{lock, Lane};
+use crate::broker::tier::Readers;
 use crate::env::{spawn, Millis};
 use crate::proto::tier::{LogRange, Name, QueueName};
 use crate::store::tier::{Block, BlockEntry, Flaw, Head, Key, QueueIndex, TierError, Value};
 use crate::store::{ConsumeQueue, StoreError};
 
 const GETS_MAX: usize = 16;
-/// Loads and searches that run or wait, and of those the most that read ahead.
+/// Loads and searches that run or wait.
 const TASKS_MAX: usize = 256;
-const AHEAD_TASKS_MAX: usize = 64;
 /// Reading ahead leaves some GETs to readers that wait.
 const AHEAD_GETS_MAX: usize = 12;
-const AHEAD_BLOCKS: usize = 8;
 /// Below the 3 s after which most clients give a request up.
 const WAIT: Duration = Duration::from_millis(2_500);
-/// A queue counts as being read for so long.
-const READER_MS: u64 = 30_000;
+/// Where a queue was last read is remembered for so long.
+const PLACE_MS: u64 = 30_000;
 
 type Outcome<T> = oneshot::Receiver<Result<T, TierError>>;
 /// Without a block, the offset has expired meanwhile.
@@ -39,15 +38,16 @@ pub(crate) type Load = Shared<Outcome<Option<Arc<Block>>>>;
 
 pub(super) struct Reads {
     gets: Semaphore,
-    ahead_gets: Arc<Semaphore>,
+    pub ahead_gets: Arc<Semaphore>,
     tasks: Arc<Semaphore>,
     /// By the queue's serial and the offset.
     loads: Mutex<BTreeMap<(u32, u64), Load>>,
     /// Who holds one fetches that entry of the cache.
-    fetching: Mutex<BTreeMap<Key, Weak<futures::lock::Mutex<()>>>>,
+    pub fetching: Mutex<BTreeMap<Key, Weak<futures::lock::Mutex<()>>>>,
     /// By serial: the offset and the range of the last load, and its time.
-    readers: Mutex<BTreeMap<u32, (u64, u64, Millis)>>,
-    reading_ahead: Mutex<BTreeSet<u32>>,
+    places: Mutex<BTreeMap<u32, (u64, u64, Millis)>>,
+    pub readers: Mutex<Readers>,
+    pub reading_ahead: Mutex<BTreeSet<u32>>,
 }
 
 impl Default for Reads {
@@ -59,6 +59,7 @@ impl Default for Reads {
             tasks,
             loads: Default::default(),
             fetching: Default::default(),
+            places: Default::default(),
             readers: Default::default(),
             reading_ahead: Default::default(),
         }
@@ -125,38 +126,10 @@ impl Tier {
         Ok(outcome)
     }
 
-    /// A reader has begun a block, and goes on at `offset`. All readers together get half of the cache for what follows.
-    pub(crate) fn read_ahead(self: &Arc<Self>, queue: &Arc<ConsumeQueue>, offset: u64) {
-        let mut running = lock(&self.reads.reading_ahead);
-        if running.len() >= AHEAD_TASKS_MAX || !running.insert(queue.serial()) {
-            return;
-        }
-        let readers = lock(&self.reads.readers).len().max(1);
-        let tier = Arc::clone(self);
-        let queue = Arc::clone(queue);
-        let mut room = self.store.tier.cache().bytes_max() / 2 / readers;
-        spawn(async move {
-            let mut found = tier.find(&queue, offset).await;
-            for _ in 0..=AHEAD_BLOCKS {
-                // The reader hears of a failure when it gets there.
-                let Ok(Some((range, entry))) = found else { break };
-                let Some(left) = room.checked_sub(entry.content_len as usize).filter(|_| entry.first < queue.min().0)
-                else {
-                    break;
-                };
-                let near = Some(range.from);
-                room = left;
-                let key = Key::Block(queue.serial(), entry.end);
-                if tier.store.tier.cache().get(key).is_none() && !lock(&tier.reads.fetching).contains_key(&key) {
-                    let permit = Arc::clone(&tier.reads.ahead_gets).acquire_owned().await;
-                    let tier = Arc::clone(&tier);
-                    let queue = Arc::clone(&queue);
-                    spawn(async move { drop((tier.block(&queue, &range, entry).await, permit)) });
-                }
-                found = tier.locate(&queue, entry.end, near).await;
-            }
-            lock(&tier.reads.reading_ahead).remove(&queue.serial());
-        });
+    /// It counts as a use of the cache's entry.
+    pub(super) fn is_loaded_or_loading(&self, key: Key) -> bool {
+        let is_cached = self.store.tier.cache().get(key).is_some();
+        is_cached || lock(&self.reads.fetching).contains_key(&key)
     }
 
     pub(super) async fn block_at(&self, queue: &ConsumeQueue, offset: u64) -> Result<Option<Arc<Block>>, TierError> {
@@ -164,7 +137,13 @@ impl Tier {
             return Ok(None);
         };
         let block = match self.find(queue, offset).await? {
-            Some((range, entry)) => self.block(queue, &range, entry).await?,
+            Some((range, blocks)) => {
+                let entry = blocks[0];
+                if !self.is_loaded_or_loading(Key::Block(queue.serial(), entry.end)) {
+                    lock(&self.reads.readers).on_missed(queue.serial(), entry.first..entry.end);
+                }
+                self.block(queue, &range, entry).await?
+            }
             None => {
                 let hole = Arc::new(Block::hole(offset));
                 self.store.tier.cache().insert(Key::Block(queue.serial(), kept.next), Value::Block(Arc::clone(&hole)));
@@ -193,16 +172,16 @@ impl Tier {
         }
     }
 
-    /// The first block of the queue that ends above `offset`.
+    /// The first block of the queue that ends above `offset`, and those that follow it in its range.
     ///
     /// Next offsets rise from index to index. The search gallops from a position `near` below the block, or else tries the
     /// oldest range and bisects.
-    async fn locate(
+    pub(super) async fn locate(
         &self,
         queue: &ConsumeQueue,
         mut offset: u64,
         near: Option<u64>,
-    ) -> Result<Option<(LogRange, BlockEntry)>, TierError> {
+    ) -> Result<Option<(LogRange, Vec<BlockEntry>)>, TierError> {
         let Some(kept) = self.store.in_bucket(queue)? else { return Ok(None) };
         let mut from = kept.since.max(near.unwrap_or(0));
         while offset < kept.next {
@@ -216,9 +195,10 @@ impl Tier {
                     None => (from, step) = (range.to, usize::MAX),
                 }
             }
-            let Some((range, index)) = found else { break };
-            if let Some(entry) = index.blocks.iter().find(|block| block.end > offset) {
-                return Ok(Some((range, *entry)));
+            let Some((range, mut index)) = found else { break };
+            index.blocks.retain(|block| block.end > offset);
+            if !index.blocks.is_empty() {
+                return Ok(Some((range, index.blocks)));
             }
             // They expired with an index that was missing.
             offset = index.next;
@@ -238,13 +218,17 @@ impl Tier {
     }
 
     /// [`Tier::locate`] from where the queue's last reader was.
-    async fn find(&self, queue: &ConsumeQueue, offset: u64) -> Result<Option<(LogRange, BlockEntry)>, TierError> {
-        let last = lock(&self.reads.readers).get(&queue.serial()).copied().filter(|(at, ..)| *at <= offset);
+    pub(super) async fn find(
+        &self,
+        queue: &ConsumeQueue,
+        offset: u64,
+    ) -> Result<Option<(LogRange, Vec<BlockEntry>)>, TierError> {
+        let last = lock(&self.reads.places).get(&queue.serial()).copied().filter(|(at, ..)| *at <= offset);
         let found = self.locate(queue, offset, last.map(|(_, position, _)| position)).await?;
-        let mut readers = lock(&self.reads.readers);
+        let mut places = lock(&self.reads.places);
         let now = self.env.clock.monotonic_ms();
-        readers.retain(|_, (.., at)| now.since(*at) < READER_MS);
-        readers.extend(found.iter().map(|(range, _)| (queue.serial(), (offset, range.from, now))));
+        places.retain(|_, (.., at)| now.since(*at) < PLACE_MS);
+        places.extend(found.iter().map(|(range, _)| (queue.serial(), (offset, range.from, now))));
         Ok(found)
     }
 
@@ -283,6 +267,17 @@ impl Tier {
         self.cached(Key::Index(range.run, part.start), range.index().name, part, decode).await
     }
 
+    pub(super) async fn get<T: Send + 'static>(
+        &self,
+        name: Name,
+        part: Range<u64>,
+        decode: impl Fn(Bytes) -> Result<T, Flaw> + Clone + Send + Sync + 'static,
+    ) -> Result<T, TierError> {
+        let _get = self.reads.gets.acquire().await;
+        let id = self.store.tier.catalog(|catalog| catalog.id);
+        self.objects.of(id.unwrap_or_default()).read(name, part, decode).await
+    }
+
     async fn cached(
         &self,
         key: Key,
@@ -305,9 +300,7 @@ impl Tier {
             if let Some(value) = cached() {
                 return Ok(value);
             }
-            let _get = self.reads.gets.acquire().await;
-            let id = self.store.tier.catalog(|catalog| catalog.id);
-            let value = self.objects.of(id.unwrap_or_default()).read(name, part, decode).await?;
+            let value = self.get(name, part, decode).await?;
             self.store.tier.cache().insert(key, value.clone());
             Ok(value)
         };

@@ -45,7 +45,7 @@ impl Log {
     /// A read of these offsets came from the device or began a block of the bucket, so the next ones are worth loading.
     pub(crate) fn read_ahead(&self, queue: &Arc<ConsumeQueue>, read: Range<u64>) {
         if let Some(tier) = self.tier.get().filter(|_| read.start < queue.min().0) {
-            tier.read_ahead(queue, read.end);
+            tier.read_ahead(queue, read.start);
         } else if let Some(job) = self.store.preload_job(queue, read) {
             spawn(job);
         }
@@ -118,7 +118,8 @@ impl Tier {
     async fn first_from(&self, queue: &ConsumeQueue, time: Millis) -> Result<Option<(u64, Millis)>, TierError> {
         let Some(kept) = self.store.in_bucket(queue)? else { return Ok(None) };
         let range = self.store.whole_catalog(|catalog| {
-            let first = catalog.ranges.partition_point(|range| range.newest < time || range.to <= kept.since);
+            let first = catalog.times(self.env.clock.now()).partition_point(|newest| *newest < time);
+            let first = first.max(catalog.range_after(kept.since));
             catalog.ranges.get(first).cloned()
         })?;
         let Some(range) = range else { return Ok(Some((kept.next, time))) };

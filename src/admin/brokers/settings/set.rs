@@ -6,6 +6,7 @@ use anyhow::Result;
 use clap::Args;
 
 use crate::admin::brokers::target::{self, Target};
+use crate::admin::brokers::tier_orders::on_default_shortened;
 use crate::admin::{note, record, Cluster, Failure};
 use crate::client::Error;
 use crate::config::broker::{BrokerSettings, MOVED_TO};
@@ -69,6 +70,10 @@ pub async fn set(cluster: Cluster, args: SetArgs) -> Result<Vec<ChangedSetting>>
         }
         // At once: the next server may fail.
         note_effects(&cluster, target, &changes, &effects);
+        let hours = |settings: &Settings| settings.get("tieredStoreFileReservedTime")?.parse::<i64>().ok();
+        if let Some(hours) = hours(&changes).filter(|new| hours(before) > Some(*new) && target.id == Some(0)) {
+            on_default_shortened(&cluster, target, hours).await;
+        }
         if let Some(address) = remark.split("; ").find_map(|part| part.strip_prefix(MOVED_TO)) {
             note!(cluster, "warning: clients are now sent to {address}, but the broker still listens where it did");
         }

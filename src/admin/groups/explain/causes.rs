@@ -74,11 +74,6 @@ fn waiting_in(queues: &[Queue<'_>]) -> Vec<String> {
 
 /// When retention takes the first unread message, if its age grows by `ageing` seconds a second.
 fn expiry(queues: &[Queue<'_>], ageing: f64) -> Option<String> {
-    let expired: i64 = queues.iter().map(|queue| queue.at.expired()).sum();
-    if expired > 0 {
-        let messages = count(expired, "message");
-        return Some(format!("Retention has already deleted {messages} unread."));
-    }
     let left_ms = queues.iter().filter_map(|queue| Some(queue.topic.retention_ms? - queue.at.oldest_ms?)).min()?;
     let time = span((left_ms.max(0) as f64 / ageing) as i64);
     (ageing > 0.0).then(|| format!("Retention can delete unread messages in {time}, or earlier if the disk fills."))
@@ -176,6 +171,7 @@ impl<'a> Case<'a> {
         } else if is_open && lag_of(&queues) > 0 {
             found.push(self.no_member(&queues));
         }
+        found.extend(self.deleted_unread());
         found.extend(self.retries());
         found.extend(self.silent.iter().take(NAMED_MAX).map(|broker| {
             let command = (self.command)("cluster health");
@@ -212,6 +208,30 @@ impl<'a> Case<'a> {
             what: format!("The next messages are in the bucket of {broker}, and reads from there fail."),
             evidence: topic.bucket_failure.iter().cloned().chain(waiting_in(&waiting)).collect(),
             next: format!("See the cause with {}.", (self.command)("tier status")),
+            ..Finding::default()
+        })
+    }
+
+    fn deleted_unread(&self) -> Option<Finding> {
+        let topics =
+            self.reports.iter().flat_map(|(broker, report)| report.topics.iter().map(move |topic| (broker, topic)));
+        let lost =
+            |topic: &TopicProgress| topic.deleted_unread.max(topic.queues.iter().map(QueueProgress::expired).sum());
+        let losses = Vec::from_iter(topics.filter(|(_, topic)| !topic.is_new && lost(topic) > 0));
+        let topic = &losses.first()?.1.topic;
+        let messages = count(losses.iter().map(|(_, topic)| lost(topic)).sum(), "message");
+        let line = |(broker, it): &(&String, &TopicProgress)| {
+            let topic = &it.topic;
+            let messages = count(lost(it), "message");
+            format!("Deleted in topic {topic} at {broker}: {messages}.")
+        };
+        let command = (self.command)("cluster stats");
+        Some(Finding {
+            cause: "deletedUnread",
+            what: format!("Retention has already deleted {messages} unread."),
+            evidence: losses.iter().take(NAMED_MAX).map(line).collect(),
+            next: format!("Consume sooner, or keep messages longer. A full disk deletes early: see {command}."),
+            topic: Some(topic.clone()),
             ..Finding::default()
         })
     }

@@ -42,7 +42,7 @@ record! {
     #[derive(Default)]
     Finding, "none";
     /// `missingRight`, `switchedOff`, `bucketFails`, `noMember`, `subscriptions`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`,
-    /// `idleMembers`, `slowConsumers`, `retries` or `unknown`.
+    /// `idleMembers`, `slowConsumers`, `deletedUnread`, `retries` or `unknown`.
     cause: &'static str, "CAUSE";
     what: String, "WHAT";
     evidence: Vec<String>, "EVIDENCE";

@@ -1,6 +1,7 @@
 //! `metaq store restore`.
 
-use std::path::PathBuf;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, Result};
@@ -14,7 +15,7 @@ use crate::cli::support::output::{start_logging, tell};
 use crate::cli::support::show::{ListArgs, Progress};
 use crate::config::broker::BrokerSettings;
 use crate::env::{real, Millis};
-use crate::server::restore::{Backups, FoundBackup};
+use crate::server::restore::{Backups, FoundBackup, Purpose};
 
 /// Make a store from a backup in the bucket
 ///
@@ -33,7 +34,7 @@ pub(super) struct RestoreArgs {
     #[arg(long, value_name = "KEY=VALUE")]
     set: Vec<String>,
     /// Only list the backups
-    #[arg(long, conflicts_with_all = ["at", "id", "take_over"])]
+    #[arg(long, conflicts_with_all = ["at", "id", "take_over", "skip_damaged"])]
     list: bool,
     /// Take the newest backup from this time or before
     #[arg(long, value_name = "TIME")]
@@ -44,6 +45,9 @@ pub(super) struct RestoreArgs {
     /// Let the store write to the bucket and delete from it. Only if the old brokers are gone for good
     #[arg(long)]
     take_over: bool,
+    /// Go on without objects that are missing or corrupt, and name the messages that they had
+    #[arg(long, conflicts_with = "take_over")]
+    skip_damaged: bool,
     #[command(flatten)]
     output: ListArgs,
 }
@@ -55,6 +59,8 @@ record! {
     log_start: u64, "";
     log_end: u64, "LOG END";
     log: String, "LOCAL LOG";
+    /// Of the master that made it; absent before 0.4.0.
+    address: Option<String>, "MADE BY";
 }
 
 pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
@@ -71,7 +77,20 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
         let backup = backups.choose(args.id.as_deref(), at)?;
         tell!("restoring the backup of {}", zoned_text(backup.time, Zone::LOCAL));
         let mut progress = Progress::new(&env.clock, "bytes", Some(backup.end - backup.start));
-        backups.restore(backup, args.take_over, &mut move |done| progress.at(done)).await?;
+        let purpose = match (args.take_over, args.skip_damaged) {
+            (true, _) => Purpose::TakeOver,
+            (_, true) => Purpose::Salvage,
+            _ => Purpose::Copy,
+        };
+        for skipped in backups.restore_as(backup, purpose, &mut move |done| progress.at(done)).await? {
+            tell!("warning: {skipped}");
+        }
+        if backup.origin.has_access_control {
+            tell!(
+                "the broker had access control, and a backup has no users: start the store with --secure, or as before"
+            );
+        }
+        args.directory.as_deref().inspect(|directory| warn_of_owner(directory));
         args.output.print(vec![row(backup)])?;
         match args.take_over {
             true => tell!("the store is ready; start it as the master, before any slave"),
@@ -80,6 +99,18 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
         Ok(())
     })?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// After `sudo`, the files belong to root, and their folder or the one above it to the broker's user.
+fn warn_of_owner(directory: &Path) {
+    let owner = |path: &Path| std::fs::metadata(path).ok().map(|found| found.uid());
+    let around = directory.ancestors().take(2).filter_map(owner).find(|uid| *uid != 0);
+    if let Some(uid) = around.filter(|_| owner(&directory.join("config")) == Some(0)) {
+        tell!(
+            "warning: the files belong to root; if the broker runs as user {uid}, run `chown -R {uid} {}`",
+            directory.display()
+        );
+    }
 }
 
 fn settings(args: &RestoreArgs) -> Result<BrokerSettings> {
@@ -100,5 +131,6 @@ fn settings(args: &RestoreArgs) -> Result<BrokerSettings> {
 
 fn row(backup: &FoundBackup) -> BackupRow {
     let FoundBackup { time, start, end, .. } = *backup;
-    BackupRow { name: backup.name(), time, log_start: start, log_end: end, log: size((end - start) as i64) }
+    let address = Some(backup.origin.address.clone()).filter(|address| !address.is_empty());
+    BackupRow { name: backup.name(), time, log_start: start, log_end: end, log: size((end - start) as i64), address }
 }

@@ -139,6 +139,9 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
 
 /// 306, and 329 with `delete`. RocketMQ answers before it is done, and so does this.
 pub fn clean(call: &Call, delete: bool) -> Result<Response, Refused> {
+    if delete {
+        call.backend.node.env.checked_clock.iter().for_each(|clock| clock.confirm());
+    }
     call.backend.maintenance.clean(delete);
     Ok(Response::success())
 }

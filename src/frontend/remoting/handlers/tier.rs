@@ -8,6 +8,7 @@ use crate::broker::BrokerError;
 use crate::proto::body::from_slice;
 use crate::proto::remoting::Response;
 use crate::proto::tier::TierOrder;
+use crate::store::tier::Origin;
 
 /// 70037
 pub fn status(call: &Call) -> Response {
@@ -43,6 +44,10 @@ pub fn order(call: &Call) -> Result<Response, Refused> {
             let is_known = topic.as_ref().is_none_or(|topic| backend.tables.topic_directory.get(topic).is_some());
             tier.governance().at_once.extend(is_known.then_some(topic));
             backend.tier.wake();
+        }
+        TierOrder::TakeOver if Origin::of_store(&*backend.node.env.disk, backend.log.store.root()).lacks_objects => {
+            let why = "this copy was restored with --skip-damaged, and would give some offsets out twice; restore an earlier backup";
+            return Err(why.to_owned().into());
         }
         TierOrder::TakeOver => backend.tier.take_over(),
         TierOrder::Check { is_deep, deletes_orphans } => {

@@ -1,0 +1,51 @@
+//! Finds the unread messages that a deletion has taken.
+
+use std::sync::{Arc, MutexGuard};
+
+use super::{lock, Tables};
+use crate::broker::offsets::losses::Losses;
+use crate::proto::message::system::is_internal_topic;
+use crate::store::Store;
+
+/// Groups that one deletion logs.
+const LOGGED_MAX: usize = 20;
+
+impl Tables {
+    /// Without the groups that no longer have offsets in their topic.
+    pub(crate) fn losses(&self) -> MutexGuard<'_, Losses> {
+        let mut losses = lock(&self.losses);
+        losses.retain(self.node.now(), |group, topic| self.offsets().offsets(group, topic).next().is_some());
+        losses
+    }
+
+    /// To be called after each deletion in the log or the bucket. It holds the offsets for one topic at a time.
+    pub(crate) fn note_losses(&self, store: &Store) {
+        let topics = Vec::from_iter(self.topics().iter().map(|topic| Arc::clone(topic.name())));
+        let mut logged = 0..LOGGED_MAX;
+        for topic in topics.iter().filter(|topic| !is_internal_topic(topic)) {
+            let groups = Vec::from_iter(self.offsets().groups_of(topic).cloned());
+            for group in groups {
+                let messages = self.note_loss(store, &group, topic);
+                if messages > 0 && logged.next().is_some() {
+                    tracing::warn!(
+                        messages,
+                        topic = &**topic,
+                        group = &*group,
+                        "retention has deleted unread messages"
+                    );
+                }
+            }
+        }
+    }
+
+    fn note_loss(&self, store: &Store, group: &Arc<str>, topic: &Arc<str>) -> i64 {
+        let committed = Vec::from_iter(self.offsets().offsets(group, topic));
+        let unread = committed.into_iter().filter_map(|(id, offset)| {
+            let queue = store.queue(topic, u32::try_from(id).ok()?)?;
+            Some((id, offset..store.oldest(&queue).0 as i64)).filter(|(_, unread)| offset >= 0 && !unread.is_empty())
+        });
+        let add =
+            |(id, unread)| lock(&self.losses).add((Arc::clone(group), Arc::clone(topic)), id, unread, self.node.now());
+        unread.map(add).sum()
+    }
+}

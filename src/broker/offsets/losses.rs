@@ -1,0 +1,88 @@
+//! The messages that retention has lately deleted before a group had read them. A running consumer skips them at once, and
+//! its offsets then tell nothing.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::env::Millis;
+
+/// A loss is reported for a day.
+const KEPT_MS: u64 = 86_400_000;
+/// Groups that a warning names.
+const NAMED_MAX: usize = 3;
+
+/// It has no more entries than the table of offsets has had within a day. Times are monotonic.
+#[derive(Debug, Default)]
+pub(crate) struct Losses {
+    /// By group and topic.
+    all: BTreeMap<(Arc<str>, Arc<str>), Loss>,
+}
+
+#[derive(Debug, Default)]
+struct Loss {
+    messages: i64,
+    last: Millis,
+    /// By queue id.
+    counted_to: BTreeMap<i32, i64>,
+}
+
+impl Losses {
+    /// A queue begins at `unread.end`, and the group is at `unread.start`. Returns how many of these were not counted yet.
+    pub(crate) fn add(
+        &mut self,
+        of: (Arc<str>, Arc<str>),
+        queue_id: i32,
+        unread: std::ops::Range<i64>,
+        now: Millis,
+    ) -> i64 {
+        let loss = self.all.entry(of).or_default();
+        let counted_to = loss.counted_to.insert(queue_id, unread.end).unwrap_or(0);
+        let new = (unread.end - unread.start.max(counted_to)).max(0);
+        if new > 0 {
+            loss.messages += new;
+            loss.last = now;
+        }
+        new
+    }
+
+    /// Forgets what is old, and the groups and topics that are gone.
+    pub(crate) fn retain(&mut self, now: Millis, exist: impl Fn(&str, &str) -> bool) {
+        self.all.retain(|(group, topic), loss| loss.is_recent(now) && exist(group, topic));
+    }
+
+    pub(crate) fn of(&self, group: &str, topic: &str, now: Millis) -> i64 {
+        self.all.get(&(group.into(), topic.into())).filter(|loss| loss.is_recent(now)).map_or(0, |loss| loss.messages)
+    }
+
+    pub(crate) fn warning(&self, now: Millis) -> Option<String> {
+        let mut recent = Vec::from_iter(self.all.iter().filter(|(_, loss)| loss.is_recent(now)));
+        recent.sort_by_key(|(_, loss)| -loss.messages);
+        let named = recent
+            .iter()
+            .take(NAMED_MAX)
+            .map(|((group, topic), loss)| format!("{} of {topic} for group {group}", loss.messages));
+        let more = recent.get(NAMED_MAX).map(|_| format!("and more in {} other cases", recent.len() - NAMED_MAX));
+        let list = Vec::from_iter(named.chain(more)).join(", ");
+        (!recent.is_empty())
+            .then(|| format!("retention has deleted unread messages: {list}; see `metaq group explain`"))
+    }
+}
+
+impl Loss {
+    fn is_recent(&self, now: Millis) -> bool {
+        now.since(self.last) < KEPT_MS
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_message_counts_once_and_for_a_day() {
+        let mut losses = Losses::default();
+        let mut add = |unread| losses.add(("g".into(), "T".into()), 0, unread, Millis(0));
+        assert_eq!([add(2..10), add(2..10), add(2..15), add(20..21)], [8, 0, 5, 1]);
+        assert_eq!([KEPT_MS - 1, KEPT_MS].map(|now| losses.of("g", "T", Millis(now as i64))), [14, 0]);
+    }
+}

@@ -1,0 +1,69 @@
+//! How far each reader of the bucket may be read ahead of.
+//!
+//! A reader gets as many bytes as it has read in a row, within its share of the cache. So what is downloaded in vain stays in
+//! proportion to what is read, however many read.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use crate::env::Millis;
+
+const AHEAD_BYTES_MAX: usize = 8 << 20;
+/// The part of the cache that all readers share. Blocks that were read stay there too, and are used more recently.
+const CACHE_PARTS: usize = 3;
+/// A reader counts for so long after it has begun a block.
+const READER_MS: u64 = 30_000;
+const READERS_MAX: usize = 65_536;
+
+/// A reader is known by the serial of its queue, and the end of the block that it is in. Times are monotonic.
+#[derive(Debug, Default)]
+pub(crate) struct Readers {
+    /// The bytes that each has read in a row, and when it began its block.
+    all: BTreeMap<(u32, u64), (usize, Millis)>,
+    swept_at: Millis,
+}
+
+impl Readers {
+    /// Somebody has begun the block with these offsets and bytes. Returns the bytes to have ready behind it.
+    pub(crate) fn on_begun(
+        &mut self,
+        serial: u32,
+        block: Range<u64>,
+        bytes: usize,
+        cache_bytes: usize,
+        now: Millis,
+    ) -> usize {
+        if now.since(self.swept_at) >= READER_MS / 10 {
+            self.all.retain(|_, (_, at)| now.since(*at) < READER_MS);
+            self.swept_at = now;
+        }
+        let before = [block.start, block.end].map(|end| self.all.remove(&(serial, end)).map_or(0, |(bytes, _)| bytes));
+        let in_a_row = (before[0].max(before[1]) + bytes).min(AHEAD_BYTES_MAX);
+        if self.all.len() < READERS_MAX {
+            self.all.insert((serial, block.end), (in_a_row, now));
+        }
+        in_a_row.min(cache_bytes / CACHE_PARTS / self.all.len())
+    }
+
+    /// Somebody needs a block that is neither in the cache nor on its way. It may have been evicted unread.
+    pub(crate) fn on_missed(&mut self, serial: u32, block: Range<u64>) {
+        for (_, (in_a_row, _)) in self.all.range_mut((serial, block.start)..=(serial, block.end.max(block.start))) {
+            *in_a_row /= 4;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reader_earns_its_window_and_shares_the_cache() {
+        let mut readers = Readers::default();
+        let mut begin = |block| readers.on_begun(1, block, 100, 750, Millis(0));
+        assert_eq!([begin(0..10), begin(10..20), begin(20..30)], [100, 200, 250]);
+        assert_eq!([begin(90..100), begin(30..40)], [100, 125]);
+        readers.on_missed(1, 40..50);
+        assert_eq!(readers.on_begun(1, 40..50, 100, 9_000, Millis(0)), 200);
+    }
+}

@@ -1,0 +1,43 @@
+//! What a backup says of the broker that made it. It lies among the tables, which earlier releases restore without reading them.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+#[cfg(feature = "operations")]
+use super::Backup;
+use crate::env::Disk;
+use crate::store::paths;
+
+const BYTES_MAX: usize = 64 << 10;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Origin {
+    pub address: String,
+    pub has_access_control: bool,
+    /// The restore went on without some objects, so queues may be shorter than the bucket has them.
+    pub lacks_objects: bool,
+}
+
+impl Origin {
+    /// In `config/`.
+    pub(crate) const FILE: &str = "restoredFrom.json";
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("its fields are plain")
+    }
+
+    /// The default for a store that was not restored.
+    pub(crate) fn of_store(disk: &dyn Disk, root: &Path) -> Origin {
+        let bytes = disk.read_to_end(&paths::config_dir(root).join(Origin::FILE), BYTES_MAX);
+        serde_json::from_slice(&bytes.unwrap_or_default()).unwrap_or_default()
+    }
+}
+
+#[cfg(feature = "operations")]
+impl Backup {
+    pub(crate) fn origin(&self) -> Origin {
+        self.tables.get(Origin::FILE).and_then(|bytes| serde_json::from_slice(bytes).ok()).unwrap_or_default()
+    }
+}

@@ -1,0 +1,53 @@
+//! Fills the place of lost records, so that recovery and slaves can read on behind it.
+
+use std::net::{Ipv4Addr, SocketAddr};
+
+use crate::env::Millis;
+use crate::proto::message::encode::blank;
+use crate::proto::message::record::{BLANK_SIZE, OVERHEAD_V1};
+use crate::proto::message::{encode_record, patch_offsets, sys_flag, NewRecord};
+use crate::proto::{PhysicalOffset, QueueOffset};
+
+/// As short as any.
+const TOPIC: &str = "-";
+const BYTES_MIN: usize = OVERHEAD_V1 + TOPIC.len();
+const BYTES_MAX: usize = 1 << 20;
+
+/// Writes records that stand in no queue into `gap`, which lies at position `at`. `None` if no records can have been there.
+pub(super) fn fill(mut gap: &mut [u8], mut at: u64, ends_segment: bool) -> Option<()> {
+    if ends_segment {
+        let filler = blank(gap.len() as u32);
+        gap.get_mut(..BLANK_SIZE)?.copy_from_slice(&filler);
+        return Some(());
+    }
+    while !gap.is_empty() {
+        let len = if gap.len() < BYTES_MAX + BYTES_MIN { gap.len() } else { BYTES_MAX };
+        let (own, rest) = gap.split_at_mut(len);
+        own.copy_from_slice(&record(at, len.checked_sub(BYTES_MIN)?)?);
+        gap = rest;
+        at += len as u64;
+    }
+    Some(())
+}
+
+fn record(at: u64, body_len: usize) -> Option<Vec<u8>> {
+    let host = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+    let record = NewRecord {
+        topic: TOPIC,
+        queue_id: 0,
+        flag: 0,
+        sys_flag: sys_flag::TRANSACTION_ROLLBACK,
+        born_timestamp: Millis(0),
+        born_host: host,
+        store_host: host,
+        reconsume_times: 0,
+        prepared_transaction_offset: 0,
+        body: &vec![0; body_len],
+        properties: "",
+        edits: &[],
+    };
+    let mut bytes = Vec::new();
+    encode_record(&mut bytes, &record).ok()?;
+    patch_offsets(&mut bytes, QueueOffset(0), PhysicalOffset(at), Millis(0));
+    Some(bytes)
+}
