@@ -23,6 +23,7 @@ use crate::scenarios::topics::replace;
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::stage::failover::checkers as failover;
 use crate::sweep::{child, in_parallel, ChildRun};
+use crate::workload::flow::book::STORED;
 use crate::workload::generated as model;
 use crate::workload::pop::checkers as pop;
 use crate::workload::rights::{GRANTED, RIGHTS};
@@ -320,7 +321,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::BucketFailureMovesOffset, "tier", &[tier::STAYS]),
     row(Canary::ObjectsDeletedEarly, "tier", &[tier::COMPLETE]),
     row(Canary::ShortenedAtOnce, "tier", &[tier::KEPT]),
-    row(Canary::OwnClockTrusted, "production", &["timed messages are kept"]),
+    row(Canary::OwnClockTrusted, "production", &["timed messages are kept", STORED]),
     row(Canary::BackupOffsetsLate, "tier", &[tier::RESTORED]),
     row(Canary::StartWaitsForBucket, "tier_unreachable", &["a broker starts", failover::LIVELY]),
     row(Canary::DeleteYoungFiles, "generated", &[model::KEPT]),

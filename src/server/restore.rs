@@ -32,6 +32,7 @@ pub struct FoundBackup {
     /// Where its log ends.
     pub end: u64,
     /// The default in a backup of 0.3.0.
+    #[cfg_attr(not(feature = "tokio"), expect(dead_code))]
     pub(crate) origin: Origin,
     epochs: Epochs,
 }
@@ -84,7 +85,7 @@ impl Backups {
         let objects = open_objects(env, settings)?.context("the settings have no tieredStoreUrl")?;
         let mut all = Vec::new();
         let mut unusable = Vec::new();
-        for listed in objects.list("").await? {
+        for listed in objects.clone().with_patience(PATIENCE).list("").await? {
             let Some((id, name)) = listed.name.split_once('/') else { continue };
             let (Ok(id), Some(name @ Name::Backup { .. })) = (u64::from_str_radix(id, 16), Name::parse(name)) else {
                 continue;

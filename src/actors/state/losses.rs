@@ -14,7 +14,7 @@ impl Tables {
     /// Without the groups that no longer have offsets in their topic.
     pub(crate) fn losses(&self) -> MutexGuard<'_, Losses> {
         let mut losses = lock(&self.losses);
-        losses.retain(self.node.now(), |group, topic| self.offsets().offsets(group, topic).next().is_some());
+        losses.retain(|group, topic| self.offsets().offsets(group, topic).next().is_some());
         losses
     }
 

@@ -1,5 +1,6 @@
 //! Orders that change what a bucket keeps, or who owns it.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -90,12 +91,13 @@ async fn shorten_now(cluster: &Cluster, masters: &[Target], topic: Option<String
     Ok(())
 }
 
-/// For a command that has set the `reserve.time` of a topic to less than it was, at these brokers. It says what that takes.
-pub(in crate::admin) async fn on_topic_shortened(
+/// For a command that has set the `reserve.time` of a topic. It says what that takes at the brokers that had a longer one.
+/// `None` hours are the broker's default.
+pub(in crate::admin) async fn on_reserve_time_set(
     cluster: &Cluster,
     topic: &str,
-    hours: i64,
-    brokers: &[&str],
+    hours: Option<i64>,
+    before: &BTreeMap<&str, Option<i64>>,
     at_once: bool,
 ) -> Result<()> {
     // The caller may lack the right to see the buckets.
@@ -103,11 +105,16 @@ pub(in crate::admin) async fn on_topic_shortened(
         Err(_) if !at_once => return Ok(()),
         masters => masters?,
     };
-    let masters =
-        Vec::from_iter(masters.into_iter().map(|(master, _)| master).filter(|it| brokers.contains(&&*it.name)));
+    let shortened = |(master, status): (Target, TierStatus)| {
+        let [old, new] = [*before.get(&*master.name)?, hours].map(|own| own.or(status.default_hours));
+        let new = new.filter(|new| at_once || old.is_none_or(|old| *new < old))?;
+        Some((master, new))
+    };
+    let (masters, all_hours): (Vec<_>, Vec<_>) = masters.into_iter().filter_map(shortened).unzip();
+    let Some(hours) = all_hours.iter().min() else { return Ok(()) };
     let mut messages = 0;
-    for master in &masters {
-        messages += older_than(cluster, topic, &master.name, hours).await.unwrap_or(0);
+    for (master, hours) in masters.iter().zip(&all_hours) {
+        messages += older_than(cluster, topic, &master.name, *hours).await.unwrap_or(0);
     }
     let has_any = messages > 0;
     let messages = count(messages, "message");
@@ -172,7 +179,8 @@ async fn older_than(cluster: &Cluster, topic: &str, broker: &str, hours: i64) ->
 }
 
 pub async fn take_over(cluster: Cluster, _: NoArgs) -> Result<Plan<Vec<RestoredCopy>>> {
-    let copies = Vec::from_iter(masters(&cluster).await?.into_iter().filter(|(_, status)| status.is_read_only));
+    let is_owner = |status: &TierStatus| !status.is_read_only && !status.is_replaced;
+    let copies = Vec::from_iter(masters(&cluster).await?.into_iter().filter(|(_, status)| !is_owner(status)));
     if copies.is_empty() {
         return Err(Failure::refused("no master only reads its bucket").into());
     }
@@ -181,10 +189,10 @@ pub async fn take_over(cluster: Cluster, _: NoArgs) -> Result<Plan<Vec<RestoredC
         url: status.url.clone(),
         id: status.id.clone(),
     };
-    let what = "let them write to the bucket and delete from it; the brokers that they were restored from lose it";
+    let what = "let them write to the bucket and delete from it; the brokers that have it now lose it";
     Ok(Plan::new(what.to_owned(), copies.iter().map(row).collect(), async move {
         for (master, _) in &copies {
-            carry_out(&cluster, master, TierOrder::TakeOver, |status| !status.is_read_only).await?;
+            carry_out(&cluster, master, TierOrder::TakeOver, is_owner).await?;
             note!(cluster, "{} owns its bucket", master.name);
         }
         Ok(())

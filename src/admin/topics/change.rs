@@ -11,7 +11,7 @@ use super::groups_of;
 use super::keys::{at_all_brokers, KeyPlan, OrderedArgs, Wanted};
 use super::order::{configs_at, is_ordered_anywhere};
 use super::shrink::{warn_of_unread_queues, Backlog};
-use crate::admin::brokers::tier_orders::{on_topic_shortened, reserve_hours};
+use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::each_broker::only_master;
 use crate::admin::failure::{self, Kind};
 use crate::admin::text::{count, words};
@@ -273,14 +273,10 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
     let edits = vec![(Row::Topic(args.topic.clone()), Edit::Update)];
     let changed = keys.carry_out(&cluster, async || cluster.change_every_group(edits, put).await).await?.len() as i64;
     note!(cluster, "updated topic {} on {}", args.topic, count(changed, "broker"));
-    // One that had no retention of its own may have had a longer default.
-    if let Some(hours) = configs.first().and_then(|(_, config)| reserve_hours(config)) {
-        let shortened =
-            before.iter().filter(|(_, old)| args.expire_now || reserve_hours(old).is_none_or(|old| hours < old));
-        let brokers: Vec<&str> = shortened.map(|(broker, _)| broker.as_str()).collect();
-        if !brokers.is_empty() {
-            on_topic_shortened(&cluster, &args.topic, hours, &brokers, args.expire_now).await?;
-        }
+    let hours = configs.first().and_then(|(_, config)| reserve_hours(config));
+    let hours_before = BTreeMap::from_iter(before.iter().map(|(broker, old)| (broker.as_str(), reserve_hours(old))));
+    if args.expire_now || hours_before.values().any(|old| *old != hours) {
+        on_reserve_time_set(&cluster, &args.topic, hours, &hours_before, args.expire_now).await?;
     }
     if !kept.is_empty() {
         note!(cluster, "note: the removed queues stay readable until they are drained: {kept}");

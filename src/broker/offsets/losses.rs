@@ -11,7 +11,7 @@ const KEPT_MS: u64 = 86_400_000;
 /// Groups that a warning names.
 const NAMED_MAX: usize = 3;
 
-/// It has no more entries than the table of offsets has had within a day. Times are monotonic.
+/// It has no more entries than the table of offsets. Times are monotonic.
 #[derive(Debug, Default)]
 pub(crate) struct Losses {
     /// By group and topic.
@@ -39,15 +39,15 @@ impl Losses {
         let counted_to = loss.counted_to.insert(queue_id, unread.end).unwrap_or(0);
         let new = (unread.end - unread.start.max(counted_to)).max(0);
         if new > 0 {
-            loss.messages += new;
+            loss.messages = new + if loss.is_recent(now) { loss.messages } else { 0 };
             loss.last = now;
         }
         new
     }
 
-    /// Forgets what is old, and the groups and topics that are gone.
-    pub(crate) fn retain(&mut self, now: Millis, exist: impl Fn(&str, &str) -> bool) {
-        self.all.retain(|(group, topic), loss| loss.is_recent(now) && exist(group, topic));
+    /// Forgets the groups and topics that are gone.
+    pub(crate) fn retain(&mut self, exist: impl Fn(&str, &str) -> bool) {
+        self.all.retain(|(group, topic), _| exist(group, topic));
     }
 
     pub(crate) fn of(&self, group: &str, topic: &str, now: Millis) -> i64 {
@@ -70,7 +70,7 @@ impl Losses {
 
 impl Loss {
     fn is_recent(&self, now: Millis) -> bool {
-        now.since(self.last) < KEPT_MS
+        self.messages > 0 && now.since(self.last) < KEPT_MS
     }
 }
 
@@ -84,5 +84,9 @@ mod tests {
         let mut add = |unread| losses.add(("g".into(), "T".into()), 0, unread, Millis(0));
         assert_eq!([add(2..10), add(2..10), add(2..15), add(20..21)], [8, 0, 5, 1]);
         assert_eq!([KEPT_MS - 1, KEPT_MS].map(|now| losses.of("g", "T", Millis(now as i64))), [14, 0]);
+        let later = Millis(2 * KEPT_MS as i64);
+        losses.retain(|_, _| true);
+        assert_eq!(losses.add(("g".into(), "T".into()), 0, 20..23, later), 2);
+        assert_eq!(losses.of("g", "T", later), 2);
     }
 }

@@ -21,6 +21,8 @@ pub(crate) struct Wishes {
     pub topics: BTreeMap<Arc<str>, i64>,
     /// The topics that have messages in the bucket.
     pub stored: BTreeSet<Arc<str>>,
+    /// The time of the oldest range in the bucket.
+    pub oldest: Option<Millis>,
     /// What an operator wants shortened now. `None` is the default.
     pub at_once: BTreeSet<Option<String>>,
 }
@@ -41,11 +43,17 @@ impl Retention {
 }
 
 impl Wishes {
+    /// A bucket without a charter may have been kept under a longer default. Messages that are older than every retention show that.
+    fn first_charter(&self, now: Millis) -> Charter {
+        let longest = self.topics.values().copied().fold(self.default_ms, i64::max);
+        let age_hours = self.oldest.map_or(0, |oldest| now.since(oldest) as i64 / HOUR_MS);
+        let had_ms = if age_hours > longest / HOUR_MS { (age_hours + 1) * HOUR_MS } else { self.default_ms };
+        let topics = self.topics.iter().map(|(topic, ms)| (Arc::clone(topic), Retention::of(*ms))).collect();
+        Charter { owner: self.owner, default: Retention::of(had_ms).towards(self.default_ms, false, now), topics }
+    }
+
     pub(crate) fn applied_to(&self, old: Option<&Charter>, now: Millis) -> Charter {
-        let Some(old) = old else {
-            let topics = self.topics.iter().map(|(topic, ms)| (Arc::clone(topic), Retention::of(*ms))).collect();
-            return Charter { owner: self.owner, default: Retention::of(self.default_ms), topics };
-        };
+        let Some(old) = old else { return self.first_charter(now) };
         let at_once = self.at_once.contains(&None);
         let floor = if self.is_default_requested || at_once {
             0
@@ -124,6 +132,13 @@ mod tests {
         assert_eq!(history([(0, own(8760)), (1, wishes(72, None)), (25, wishes(72, None))]), [8760, 8760, 72]);
         let ordered = Wishes { at_once: [Some("T".to_owned())].into(), ..own(87) };
         assert_eq!(history([(0, own(8760)), (1, ordered)]), [8760, 87]);
+    }
+
+    #[test]
+    fn bk_3_a_bucket_without_a_charter_keeps_what_it_has_for_a_day() {
+        let aged = || Wishes { oldest: Some(Millis(0)), ..wishes(72, None) };
+        assert_eq!(history([(5000, aged()), (5023, aged()), (5024, aged())]), [5001, 5001, 72]);
+        assert_eq!(history([(72, aged())]), [72]);
     }
 
     #[test]

@@ -352,7 +352,9 @@ impl HalfLedger {
 
     /// The half that stands for the open transaction to which `half` belongs.
     pub(crate) fn standing_for(&self, half: QueueOffset) -> Option<Place> {
-        let offset = *self.halves.get(&half)?;
+        // After a start, only the newer halves are known if retention has deleted the first.
+        let by_first = || self.open.range(half..).find(|(_, open)| open.first == half).map(|(offset, _)| offset);
+        let offset = *self.halves.get(&half).or_else(by_first)?;
         Some(Place { offset, position: self.open.get(&offset)?.position() })
     }
 

@@ -31,7 +31,7 @@ enum TierCommand {
     /// Without this command, one that was set by request takes effect after a day. A lower tieredStoreFileReservedTime that a broker
     /// was only started with never does.
     Shorten(Confirm<ShortenArgs>),
-    /// Let a store that was restored without --take-over write to its bucket. Only if the old brokers are gone for good
+    /// Let a restored copy, or a store that has lost its bucket to one, write to the bucket. Only if the other store is gone for good
     TakeOver(Confirm<NoArgs>),
 }
 

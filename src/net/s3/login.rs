@@ -1,12 +1,13 @@
 //! Where the key comes from. Only the source that the settings name is asked.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use aws_credential_types::Credentials;
 use bytes::Bytes;
-use futures::lock::Mutex;
+use futures::future::{select, Either};
 use http::{HeaderValue, Method, Request, Uri};
 use serde::Deserialize;
 use time::format_description::well_known::Rfc3339;
@@ -18,8 +19,9 @@ use crate::env::{offload, BucketError, Env, Millis};
 use crate::net::watched::{Files, Watched};
 
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
-/// Less than a request to the bucket may take.
-const COMMAND_LIMIT: Duration = Duration::from_secs(8);
+/// Less than a request to the bucket may take. A command is killed before.
+const ISSUE_LIMIT: Duration = Duration::from_secs(8);
+const COMMAND_LIMIT: Duration = Duration::from_secs(7);
 /// A key is renewed after half of its life, and after an hour at most.
 const RENEW_MS_MAX: u64 = 3_600_000;
 /// While a renewal fails and the old key is still valid.
@@ -47,7 +49,7 @@ pub(crate) enum Source {
 pub(super) enum Login {
     None,
     File(Arc<Watched<Credentials>>),
-    Temporary(Box<Issuer>, Mutex<Option<Issued>>),
+    Temporary(Box<Temporary>),
 }
 
 pub(super) enum Issuer {
@@ -61,8 +63,14 @@ pub(super) struct Server {
     path: String,
 }
 
+pub(super) struct Temporary {
+    issuer: Issuer,
+    turn: futures::lock::Mutex<()>,
+    issued: Mutex<Option<Issued>>,
+}
+
 /// Its times are monotonic.
-pub(super) struct Issued {
+struct Issued {
     credentials: Credentials,
     renew_at: Millis,
     expires_at: Millis,
@@ -96,28 +104,52 @@ impl Login {
             }
             Source::Process(command) => Issuer::Process(command),
         };
-        Ok(Login::Temporary(Box::new(issuer), Mutex::default()))
+        Ok(Login::Temporary(Box::new(Temporary { issuer, turn: Default::default(), issued: Mutex::default() })))
     }
 
     pub(super) async fn credentials(&self, env: &Env) -> Result<Option<Credentials>, BucketError> {
-        let (issuer, issued) = match self {
-            Login::None => return Ok(None),
-            Login::File(file) => return Ok(Some(Credentials::clone(&file.get()))),
-            Login::Temporary(issuer, issued) => (issuer, issued),
-        };
-        let mut issued = issued.lock().await;
-        let now = env.clock.monotonic_ms();
-        if issued.as_ref().is_none_or(|it| it.renew_at <= now) {
-            match (issuer.issue(env).await, issued.as_mut().filter(|it| now < it.expires_at)) {
-                (Ok(key), _) => *issued = Some(Issued::of(key, env)),
-                (Err(why), Some(old)) => {
-                    tracing::warn!(why, "cannot renew the bucket's key; the old one is still valid");
-                    old.renew_at = now.plus(RETRY_MS).min(old.expires_at);
-                }
-                (Err(why), None) => return Err(BucketError::Unavailable(format!("cannot get a key: {why}"))),
-            }
+        match self {
+            Login::None => Ok(None),
+            Login::File(file) => Ok(Some(Credentials::clone(&file.get()))),
+            Login::Temporary(temporary) => temporary.credentials(env).await.map(Some),
         }
-        Ok(issued.as_ref().map(|it| it.credentials.clone()))
+    }
+}
+
+impl Temporary {
+    /// While one caller renews a valid key, the others use the old one.
+    async fn credentials(&self, env: &Env) -> Result<Credentials, BucketError> {
+        let key_before = |end: fn(&Issued) -> Millis| {
+            let issued = self.issued();
+            issued.as_ref().filter(|it| env.clock.monotonic_ms() < end(it)).map(|it| it.credentials.clone())
+        };
+        let _turn = match (self.turn.try_lock(), key_before(|it| it.expires_at)) {
+            (Some(turn), _) => turn,
+            (None, Some(old)) => return Ok(old),
+            (None, None) => self.turn.lock().await,
+        };
+        if let Some(key) = key_before(|it| it.renew_at) {
+            return Ok(key);
+        }
+        let key = match select(pin!(self.issuer.issue(env)), env.clock.sleep(ISSUE_LIMIT)).await {
+            Either::Left((key, _)) => key,
+            Either::Right(_) => Err(format!("no response within {} s", ISSUE_LIMIT.as_secs())),
+        };
+        let now = env.clock.monotonic_ms();
+        let mut issued = self.issued();
+        match (key, issued.as_mut().filter(|it| now < it.expires_at)) {
+            (Ok(key), _) => Ok(issued.insert(Issued::of(key, env)).credentials.clone()),
+            (Err(why), Some(old)) => {
+                tracing::warn!(why, "cannot renew the bucket's key; the old one is still valid");
+                old.renew_at = now.plus(RETRY_MS).min(old.expires_at);
+                Ok(old.credentials.clone())
+            }
+            (Err(why), None) => Err(BucketError::Unavailable(format!("cannot get a key: {why}"))),
+        }
+    }
+
+    fn issued(&self) -> MutexGuard<'_, Option<Issued>> {
+        self.issued.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

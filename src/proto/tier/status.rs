@@ -41,6 +41,10 @@ pub(crate) struct TierStatus {
     pub run: String,
     pub id: Option<String>,
     pub is_read_only: bool,
+    /// Another store has taken the bucket over.
+    pub is_replaced: bool,
+    /// `tieredStoreFileReservedTime`.
+    pub default_hours: Option<i64>,
     /// Of all objects that the catalog knows, also those that wait to be deleted.
     pub bytes: u64,
     pub ranges: u64,

@@ -34,7 +34,7 @@ pub(crate) use follow::Follower;
 pub(crate) use index::{BlockEntry, Head, PositionPage, QueueIndex};
 pub(crate) use objects::{Objects, TierError};
 pub(crate) use origin::Origin;
-pub(crate) use pack::{tail, Packer};
+pub(crate) use pack::{tail, Packer, BLOCK_SIZES};
 pub(crate) use read::Block;
 
 use crate::proto::tier::Catalog;

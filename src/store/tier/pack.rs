@@ -26,6 +26,8 @@ use crate::store::{Store, StoreError};
 /// A block ends before the record that would take it above this. A pull downloads one block at worst, however many others
 /// have evicted it. All sizes are smaller with small segments.
 const BLOCK_BYTES: u64 = 64 << 10;
+/// With that of 0.3.0, whose packs a repair has to make again.
+pub(crate) const BLOCK_SIZES: [u64; 2] = [BLOCK_BYTES, 1 << 20];
 /// The content of a block that only a restore reads.
 const PIECES_BYTES: u64 = 1 << 20;
 /// A pack ends after the block that takes it to this.
@@ -35,6 +37,7 @@ pub(crate) struct Packer {
     store: Arc<Store>,
     segment: Arc<Segment>,
     range: LogRange,
+    pub block_bytes: u64,
     /// What is left to pack, in order of retention class and name.
     queues: VecDeque<Planned>,
     blocks: Vec<(QueueName, BlockEntry)>,
@@ -83,6 +86,7 @@ impl Packer {
             store: Arc::clone(store),
             segment,
             range,
+            block_bytes: BLOCK_BYTES,
             queues: queues.into(),
             blocks: Default::default(),
             records: Default::default(),
@@ -169,7 +173,7 @@ impl Packer {
     fn add_block(&mut self, mapping: Option<&dyn Mapping>, number: u16, pack: &mut Vec<u8>) -> Result<(), StoreError> {
         let Some(mut planned) = self.queues.pop_front() else { return Ok(()) };
         let queue = Arc::clone(&planned.queue);
-        let limit = self.size(BLOCK_BYTES, 16);
+        let limit = self.size(self.block_bytes, 16);
         let mut entries = EntryBlock::default();
         let mut block = None::<BlockEntry>;
         self.content.clear();

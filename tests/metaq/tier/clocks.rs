@@ -14,7 +14,9 @@ use metaq::Embedded;
 
 use super::faults::client_of;
 use super::{assert_filled, fill, read_all, Site, EXPIRED, FILES};
-use crate::support::{commit_offset, create_group, create_topic, eventually, free_address, messages, send_command, Client, Tools};
+use crate::support::{
+    commit_offset, create_group, create_topic, eventually, free_address, messages, send_command, Client, Tools,
+};
 
 const WEEK_MS: i64 = 7 * 86_400_000;
 

@@ -129,6 +129,11 @@ async fn bk_11_a_copy_says_that_it_has_no_backup_and_the_old_owner_notices_a_tak
     old.until("tier flush --timeout 1s", |ran| ran.says("has taken this bucket over"));
     old.until("cluster health", |ran| ran.code == Some(1) && ran.says("has taken this bucket over"));
     assert_eq!(copy.rows("tier check --deep", "{damaged}"), "0");
+
+    copy.stop();
+    old.done("tier take-over --yes");
+    flush(&old);
+    assert_eq!(old.rows("tier check --deep", "{damaged}"), "0");
 }
 
 #[tokio::test]
@@ -168,6 +173,8 @@ async fn bk_3_a_lower_default_says_what_it_expires() {
     fill(&server.client().await, "Logs").await;
     server.exits("cluster config set broker-a tieredStoreFileReservedTime=0", 0, "100 messages are older than 0 hours");
     server.exits("topic update Logs --queues 5 --expire-now", 2, "needs a `reserve.time`");
+    server.done("topic update Logs -a reserve.time=8760");
+    server.exits("topic update Logs -a reserve.time=-1", 0, "100 messages of Logs are older than 0 hours");
 }
 
 #[tokio::test]

@@ -12,10 +12,19 @@ use crate::store::tier::TierError;
 
 const NEVER_WRITTEN: Name = Name::Charter { serial: 0, run: 0 };
 
+struct Listing {
+    /// The newest charter.
+    known: Option<KnownCharter>,
+    /// The names to delete.
+    stale: Vec<Name>,
+    /// The bucket has none.
+    is_missing: bool,
+}
+
 impl Job {
     /// `Ok(false)` if it is unknown who owns the bucket. Uploads go on then, and deletions wait.
     pub(super) async fn consult(&self) -> Result<bool, TierError> {
-        let (known, stale) = match self.read_charter().await {
+        let Listing { known, stale, is_missing } = match self.read_charter().await {
             Ok(read) => read,
             Err(error) => {
                 let cure = match error.may_pass() {
@@ -29,10 +38,12 @@ impl Job {
             }
         };
         let wishes = self.wishes();
-        let is_replaced = known.as_ref().is_some_and(|it| it.in_force.owner > wishes.owner);
-        let replaced = "a restored store has taken this bucket over, so this one neither writes nor deletes there; stop one of them";
-        self.tier.note(Concern::Owner, is_replaced.then_some(replaced));
-        if is_replaced {
+        let rival = known.as_ref().map(|it| it.in_force.owner).filter(|owner| *owner > wishes.owner);
+        self.tier.governance().rival = rival;
+        let replaced = "a restored store has taken this bucket over, so this one neither writes nor deletes there; stop this one, \
+                        or stop the other and run `metaq tier take-over` here";
+        self.tier.note(Concern::Owner, rival.map(|_| replaced));
+        if rival.is_some() {
             return Err(TierError::Other(replaced.to_owned()));
         }
         if known.is_none() {
@@ -42,29 +53,30 @@ impl Job {
         let mut known = KnownCharter { in_force: Arc::new(in_force), saved: known.and_then(|it| it.saved) };
         self.log_changes(&known.in_force);
         // A full bucket takes no charter, and needs the deletions.
-        let saved = self.save(&mut known, stale).await;
+        let saved = self.save(&mut known, stale, is_missing).await;
         self.tier.note(Concern::Charter, saved.err());
         let mut governance = self.tier.governance();
         governance.known = Some(known);
-        governance.at_once.retain(|order| !wishes.at_once.contains(order));
+        governance.at_once.retain(|order, _| !wishes.at_once.contains(order));
         Ok(true)
     }
 
-    /// The newest, and the names to delete.
-    async fn read_charter(&self) -> Result<(Option<KnownCharter>, Vec<Name>), TierError> {
+    async fn read_charter(&self) -> Result<Listing, TierError> {
         let known = self.tier.governance().known.clone();
         let mut listed = self.objects.charters().await?;
         let newest = listed.pop();
         let probe = (known.is_none() || self.tier.fails(Concern::Charter)).then_some(NEVER_WRITTEN);
         let stale = listed.iter().map(|it| it.name).chain(probe).collect();
         let own = known.as_ref().and_then(|it| it.saved.as_ref()).map(|(object, _)| object.name);
-        match newest.filter(|newest| Some(newest.name) > own) {
-            None => Ok((known, stale)),
+        let is_missing = newest.is_none();
+        let known = match newest.filter(|newest| Some(newest.name) > own) {
+            None => known,
             Some(object) => {
                 let charter = Arc::new(self.objects.read_charter(object).await?);
-                Ok((Some(KnownCharter { saved: Some((object, Arc::clone(&charter))), in_force: charter }), stale))
+                Some(KnownCharter { saved: Some((object, Arc::clone(&charter))), in_force: charter })
             }
-        }
+        };
+        Ok(Listing { known, stale, is_missing })
     }
 
     fn wishes(&self) -> Wishes {
@@ -75,21 +87,23 @@ impl Job {
             .extend(self.parts.tables.topics().iter().filter_map(|it| Some((Arc::clone(it.name()), it.reserve_ms()?))));
         self.parts.log.store.tier.catalog(|catalog| {
             wishes.owner = catalog.paused_until;
+            wishes.oldest = catalog.ranges.front().map(|range| range.newest);
             let stored = catalog.queues.iter().filter(|(_, kept)| !kept.is_empty());
             wishes.stored.extend(stored.map(|((topic, _), _)| Arc::clone(topic)));
         });
         let mut governance = self.tier.governance();
         governance.is_default_requested |= governance.started_with_hours != hours;
         wishes.is_default_requested = governance.is_default_requested;
-        wishes.at_once.clone_from(&governance.at_once);
+        governance.at_once.retain(|_, lapses_at| self.parts.node.now() < *lapses_at);
+        wishes.at_once.extend(governance.at_once.keys().cloned());
         if self.parts.node.env.canary(Canary::ShortenedAtOnce) {
             wishes.stored.clear();
         }
         wishes
     }
 
-    async fn save(&self, known: &mut KnownCharter, mut stale: Vec<Name>) -> Result<(), TierError> {
-        if known.saved.as_ref().is_none_or(|(_, saved)| *saved != known.in_force) {
+    async fn save(&self, known: &mut KnownCharter, mut stale: Vec<Name>, is_missing: bool) -> Result<(), TierError> {
+        if is_missing || known.saved.as_ref().is_none_or(|(_, saved)| *saved != known.in_force) {
             let old = known.saved.as_ref().map(|(object, _)| object.name);
             let serial = if let Some(Name::Charter { serial, .. }) = old { serial.saturating_add(1) } else { 1 };
             let name = Name::Charter { serial, run: self.parts.node.env.rng.next_u64() };

@@ -21,6 +21,8 @@ const READS_MAX: usize = 4;
 /// A younger object may belong to an upload that is not in the catalog yet.
 const ORPHAN_AGE_MS: u64 = 24 * HOUR_MS as u64;
 
+type Damage = BTreeMap<Name, TierError>;
+
 pub(crate) struct Check {
     pub parts: TierParts,
     pub tier: Arc<Tier>,
@@ -91,25 +93,28 @@ impl Check {
         let findings =
             move |it: &Catalog| BTreeMap::from_iter(needed(it).filter_map(|it| damaged.remove_entry(&it.name)));
         let findings = self.repair(&objects, self.catalog(findings).await?).await?;
-        self.tier.note(Concern::Damage, findings.first());
+        let cure = "a restore would fail or lack messages; put the object back or let it expire, and run `metaq tier check` again";
+        self.tier.note(Concern::Check, findings.values().next().map(|first| format!("{first}; {cure}")));
+        self.tier.note(Concern::Damage, None::<&str>);
+        self.tier.governance().damaged = findings.keys().copied().collect();
         self.report(|report| {
             report.damaged = findings.len() as u64;
-            report.findings = findings.iter().take(FINDINGS_MAX).map(ToString::to_string).collect();
+            report.findings = findings.values().take(FINDINGS_MAX).map(ToString::to_string).collect();
         });
         self.sweep(&objects, listed).await
     }
 
     /// Returns what stays damaged. Indexes come first, because a pack is compared with its index.
-    async fn repair(&self, objects: &Objects, damaged: BTreeMap<Name, TierError>) -> Result<Vec<TierError>, TierError> {
+    async fn repair(&self, objects: &Objects, damaged: Damage) -> Result<Damage, TierError> {
         let job = Job { parts: self.parts.clone(), tier: Arc::clone(&self.tier), objects: objects.clone() };
         let may_write = !self.tier.report().is_read_only
             && self.tier.governance().known.is_some()
             && !self.tier.fails(Concern::Owner);
-        let mut left = Vec::new();
+        let mut left = Damage::new();
         for (name, error) in damaged {
             match may_write && job.repair(name).await? {
                 true => self.report(|report| report.repaired += 1),
-                false => left.push(error),
+                false => drop(left.insert(name, error)),
             }
         }
         Ok(left)
@@ -121,7 +126,8 @@ impl Check {
         Object { name, len }: Object,
         listed: Option<u64>,
     ) -> Result<(), TierError> {
-        match self.is_deep {
+        let was_damaged = self.tier.governance().damaged.contains(&name);
+        match self.is_deep || was_damaged {
             true => objects.read(name, 0..len, |bytes: Bytes| verify(&bytes)).await,
             false if listed == Some(len) => Ok(()),
             // A listing can be late.

@@ -245,8 +245,11 @@ impl State {
 
     /// As after a restore, nothing expires for a day.
     fn take_over(&mut self) {
-        if let (true, before) = self.follower.restored() {
+        let (is_copy, own) = self.follower.restored();
+        let rival = self.worker.as_ref().and_then(|worker| worker.tier.governance().rival);
+        if is_copy || rival.is_some() {
             tracing::warn!("taking the bucket over");
+            let before = rival.map_or(own, |rival| rival.max(own));
             let paused_until = self.parts.node.wall().plus(RESTORE_PAUSE_MS).max(before.plus(1));
             self.unwritten.push_back(Change::Restored { is_read_only: false, paused_until });
         }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::jobs::Job;
 use crate::env::offload;
 use crate::proto::tier::{LogRange, Name};
-use crate::store::tier::{tail, Head, Packer, QueueIndex, TierError};
+use crate::store::tier::{tail, Head, Packer, QueueIndex, TierError, BLOCK_SIZES};
 
 impl Job {
     /// `Ok(false)` if the same bytes cannot be made any more.
@@ -20,7 +20,11 @@ impl Job {
                 (made == name).then_some(bytes)
             }
             Name::Pack { from, run, .. } | Name::Index { from, run } if from >= store.min().0 => {
-                self.pack_again(name, from, run).await?
+                let [present, former] = BLOCK_SIZES;
+                match self.pack_again(name, from, run, present).await? {
+                    None => self.pack_again(name, from, run, former).await?,
+                    made => made,
+                }
             }
             _ => None,
         };
@@ -32,7 +36,7 @@ impl Job {
     }
 
     /// A topic that was deleted since, or has another retention, can change the packs. Then their sizes or the index differ.
-    async fn pack_again(&self, name: Name, from: u64, run: u64) -> Result<Option<Bytes>, TierError> {
+    async fn pack_again(&self, name: Name, from: u64, run: u64, block_bytes: u64) -> Result<Option<Bytes>, TierError> {
         let store = Arc::clone(&self.parts.log.store);
         let found = store.tier.catalog(|catalog| {
             let at = catalog.range_after(from);
@@ -53,6 +57,7 @@ impl Job {
         let job = self.clone();
         let made = async move {
             let mut packer = Packer::plan(&store, range.from..range.to, run, |topic| job.class_of(topic))?;
+            packer.block_bytes = block_bytes;
             let mut wanted = None;
             while let Some((pack, bytes)) = packer.next_pack()? {
                 wanted = wanted.or((pack == name).then_some(bytes));

@@ -89,8 +89,16 @@ impl Worker {
         self.staged = None;
         self.making = None;
         self.knows_bucket = false;
-        self.tier.governance().known = None;
-        [Concern::Owner, Concern::Charter, Concern::Job(Work::Consult)]
+        let mut governance = self.tier.governance();
+        governance.known = None;
+        // What a slave was once told is no request to the master that it may become.
+        governance.started_with_hours = self.parts.node.settings().extra.tiered_store_file_reserved_time;
+        governance.is_default_requested = false;
+        governance.at_once.clear();
+        governance.rival = None;
+        governance.damaged.clear();
+        drop(governance);
+        [Concern::Owner, Concern::Charter, Concern::Check, Concern::Job(Work::Consult)]
             .into_iter()
             .for_each(|it| self.tier.note(it, None::<&str>));
     }
@@ -337,6 +345,7 @@ impl Worker {
         let mut status = self.tier.report();
         status.shortenings = shortenings;
         status.notices = notices;
+        status.default_hours = Some(self.parts.node.settings().extra.tiered_store_file_reserved_time.into());
         status.newest_backup = newest.map(|it| it.time);
         status.backup_age_ms = self.complete_at.map(|at| wall.since(at));
         status.is_read_only = self.parts.node.settings().extra.tiered_store_read_only;

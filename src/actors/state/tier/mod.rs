@@ -14,12 +14,14 @@ use super::lock;
 use crate::actors::address::{Address, Stopping};
 use crate::broker::tier::Work;
 use crate::env::{Env, Millis};
-use crate::proto::tier::{Catalog, Change, Charter, Object, TierStatus};
+use crate::proto::tier::{Catalog, Change, Charter, Name, Object, TierStatus};
 use crate::store::tier::{Objects, TierError};
 use crate::store::Store;
 
 /// A read that has failed is reported for so long, unless a later one shows that the bucket is back.
 const READ_FAILURE_MS: u64 = 600_000;
+/// A little longer than a command waits. Later, an order could meet a retention that nobody has confirmed.
+const ORDER_MS: i64 = 70_000;
 const LAST_BACKUP_LIMIT: Duration = Duration::from_secs(3);
 
 pub(crate) enum TierMessage {
@@ -56,7 +58,7 @@ impl TierHandle {
         written.map_err(|stopping| TierError::Other(stopping.into()))?
     }
 
-    /// Makes a restored copy the bucket's owner. The status shows when that is done.
+    /// Makes this store the bucket's owner. The status shows when that is done.
     pub(crate) fn take_over(&self) {
         self.tell(TierMessage::TakeOver);
     }
@@ -100,6 +102,8 @@ pub(crate) enum Concern {
     Charter,
     /// A slave cannot list the bucket.
     Key,
+    /// The last check has left damage.
+    Check,
     Reads,
     /// An object is missing or corrupt.
     Damage,
@@ -110,11 +114,15 @@ pub(crate) enum Concern {
 pub(crate) struct Governance {
     /// `None` until it was read, and while it cannot be.
     pub known: Option<KnownCharter>,
-    /// `tieredStoreFileReservedTime` at this start, and whether a request has changed it since.
+    /// `tieredStoreFileReservedTime` when this broker became the master, and whether a request has changed it since.
     pub started_with_hours: u32,
     pub is_default_requested: bool,
-    /// Orders to shorten that are not carried out yet.
-    pub at_once: BTreeSet<Option<String>>,
+    /// Orders to shorten that are not carried out yet, each with the monotonic time at which it lapses.
+    pub at_once: BTreeMap<Option<String>, Millis>,
+    /// The charter's owner, while that is another store.
+    pub rival: Option<Millis>,
+    /// What the last check could not repair. The next one reads these whole.
+    pub damaged: BTreeSet<Name>,
     /// What there is to say of an earlier store of this broker name.
     pub predecessor: Option<String>,
 }
@@ -160,11 +168,17 @@ impl Tier {
         let [requests, bytes_read, bytes_written] = self.objects.traffic();
         let errors = self.errors();
         let orders_open = self.governance().at_once.len();
-        TierStatus { requests, bytes_read, bytes_written, errors, orders_open, ..self.report().clone() }
+        let is_replaced = self.fails(Concern::Owner);
+        TierStatus { requests, bytes_read, bytes_written, errors, orders_open, is_replaced, ..self.report().clone() }
     }
 
     pub(crate) fn governance(&self) -> MutexGuard<'_, Governance> {
         lock(&self.governance)
+    }
+
+    /// `None` is the default retention.
+    pub(crate) fn order_shortening(&self, topic: Option<String>) {
+        self.governance().at_once.insert(topic, self.env.clock.monotonic_ms().plus(ORDER_MS));
     }
 
     /// For changing the status.

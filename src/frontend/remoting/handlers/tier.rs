@@ -41,8 +41,9 @@ pub fn order(call: &Call) -> Result<Response, Refused> {
             backend.tier.wake();
         }
         TierOrder::Shorten { topic } => {
-            let is_known = topic.as_ref().is_none_or(|topic| backend.tables.topic_directory.get(topic).is_some());
-            tier.governance().at_once.extend(is_known.then_some(topic));
+            if topic.as_ref().is_none_or(|topic| backend.tables.topic_directory.get(topic).is_some()) {
+                tier.order_shortening(topic);
+            }
             backend.tier.wake();
         }
         TierOrder::TakeOver if Origin::of_store(&*backend.node.env.disk, backend.log.store.root()).lacks_objects => {
