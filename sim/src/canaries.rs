@@ -15,7 +15,7 @@ use crate::kit::promises::{RENEWED, UNTOUCHED};
 use crate::ledger::{NEEDLESS, OWED, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
-use crate::scenarios::failover::owed;
+use crate::scenarios::failover::{owed, teams};
 use crate::scenarios::pop::inside;
 use crate::scenarios::production::replica_groups;
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
@@ -322,6 +322,9 @@ pub const ALL: &[Planted] = &[
     row(Canary::ObjectsDeletedEarly, "tier", &[tier::COMPLETE]),
     row(Canary::ShortenedAtOnce, "tier", &[tier::KEPT]),
     row(Canary::OwnClockTrusted, "production", &["timed messages are kept", STORED]),
+    row(Canary::NoReserve, "teams", &[teams::UNHARMED]),
+    row(Canary::LimitsIgnored, "teams", &[teams::WITHIN_LIMITS]),
+    row(Canary::ChangeNotRecorded, "teams", &[model::RECORDED]),
     row(Canary::BackupOffsetsLate, "tier", &[tier::RESTORED]),
     row(Canary::StartWaitsForBucket, "tier_unreachable", &["a broker starts", failover::LIVELY]),
     row(Canary::DeleteYoungFiles, "generated", &[model::KEPT]),

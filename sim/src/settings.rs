@@ -90,6 +90,7 @@ const FIXED: &[&str] = &[
     "migrateAuthFromV1Enabled",
     "innerClientAuthenticationCredentials",
     "innerCredentialsFile",
+    "innerCredentialsEnforced",
     "haAllowedAddresses",
     "haTrustCertPath",
     "haPlainText",

@@ -9,6 +9,7 @@ mod rights;
 mod rules;
 pub(crate) mod sealed;
 mod source;
+mod usage;
 mod users;
 
 pub(crate) use plain::PlainAcl;
@@ -16,6 +17,7 @@ pub(crate) use policy::{Entry, Policy, PolicyType, Resource, ENTRIES_MAX};
 pub(crate) use rights::{Actions, Kind, Need, Right};
 pub(crate) use rules::{Caller, Denied, Mode, Rules, Withheld, NO_RIGHTS, SMALL_BODY_BYTES};
 pub(crate) use source::Source;
+pub(crate) use usage::{Meter, Presence, Usage};
 pub(crate) use users::{subject_user, ChangeError, Table, User, TABLE_BYTES_MAX};
 
 /// The beginning of a name that a peer chose, for an error or the log.

@@ -14,11 +14,15 @@ use crate::proto::marks::{Edit, MissedChange, Row};
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{ids, names, properties, system};
 use crate::proto::remoting::{
-    own_request::*, request::*, requests as header, response, ExtFields, FieldError, Response,
+    own_request::*, request::*, requests as header, response, ExtFields, FieldError, Head, Response,
 };
 
 /// All of them must hold. With none, a broker serves every user and a NameServer serves everybody.
 pub(crate) type Needs<'a> = SmallVec<[Need<'a>; 2]>;
+
+/// A field of CHECK_ACCESS: no broker that has heard its group could be asked.
+pub(crate) const LAST_RESORT: &str = "lastResort";
+const AS_SERVER: &str = "act as a server of the cluster";
 
 /// Why a request has no needs. It is not served then.
 #[derive(Debug)]
@@ -194,7 +198,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             report => one(Need::group(report.group, Actions::WATCH)),
         },
         // Their handlers leave out what the caller may not see.
-        GET_GROUP_SUMMARIES => Needs::new(),
+        GET_GROUP_SUMMARIES | GET_CHANGES | GET_USAGE => Needs::new(),
         GET_TOPIC_REPORTS => {
             let topic = header::GetTopicReports::decode(ext)?.topic;
             topic.map(|topic| Need::topic(topic, Actions::WATCH | publish | write)).into_iter().collect()
@@ -216,6 +220,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | GET_RESUMED_TRANSACTIONS
         | GET_STANDING
         | GET_TIER_STATUS
+        | PROBE_PEERS
         | AUTH_GET_USER
         | AUTH_LIST_USER
         | AUTH_GET_ACL
@@ -261,7 +266,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | BROKER_HEARTBEAT
         | QUERY_DATA_VERSION
         | REGISTER_TOPIC_IN_NAMESRV
-        | REPORT_FENCED => one(Need::Super("act as a server of the cluster")),
+        | REPORT_FENCED => one(Need::Super(AS_SERVER)),
 
         // NameServers.
         GET_ROUTEINFO_BY_TOPIC
@@ -313,7 +318,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
 pub(crate) fn describe_change(code: i32, needs: &[Need<'_>]) -> Option<String> {
     /// Resources of one request that are named.
     const NAMED_MAX: usize = 10;
-    if !needs.first()?.is_change() || changes_users(code) {
+    if !needs.first()?.is_change() || is_recorded(code) {
         return None;
     }
     let resource = |need: &Need<'_>| match need {
@@ -323,6 +328,31 @@ pub(crate) fn describe_change(code: i32, needs: &[Need<'_>]) -> Option<String> {
     };
     let more = if needs.len() > NAMED_MAX { format!(" and {} more", needs.len() - NAMED_MAX) } else { String::new() };
     Some(needs.iter().take(NAMED_MAX).map(resource).collect::<Vec<_>>().join(", ") + &more)
+}
+
+/// Whether only the servers of a cluster send such a request.
+pub(crate) fn is_between_servers(head: &Head<'_>) -> bool {
+    matches!(needs(head.code, &ExtFields::default(), b"{}").as_deref(), Ok([Need::Super(AS_SERVER)]))
+}
+
+/// Whether a broker stores what these requests change. Their lines in the audit log come from there, with the outcome.
+pub(crate) fn is_recorded(code: i32) -> bool {
+    changes_users(code)
+        || matches!(
+            code,
+            UPDATE_AND_CREATE_TOPIC
+                | UPDATE_AND_CREATE_TOPIC_LIST
+                | DELETE_TOPIC_IN_BROKER
+                | UPDATE_AND_CREATE_SUBSCRIPTIONGROUP
+                | UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST
+                | DELETE_SUBSCRIPTIONGROUP
+                | UPDATE_AND_GET_GROUP_FORBIDDEN
+                | SET_MESSAGE_REQUEST_MODE
+                | INVOKE_BROKER_TO_RESET_OFFSET
+                | CLONE_GROUP_OFFSET
+                | UPDATE_BROKER_CONFIG
+                | COPY_USERS
+        )
 }
 
 /// Whether requests with this code change users or policies.

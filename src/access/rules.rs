@@ -8,6 +8,7 @@ use super::{shown, Kind, Need, Right, Source, Table, User};
 use crate::config::security::{request_codes, AccessConfig};
 use crate::env::{Credentials, Secret};
 use crate::proto::addresses::Addresses;
+use crate::proto::body::access::UserLimits;
 
 /// The body that is decoded for every user.
 pub(crate) const SMALL_BODY_BYTES: usize = 64 << 10;
@@ -57,6 +58,8 @@ pub(crate) struct Rules {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Withheld {
     pub all: bool,
+    /// All, because this member has not heard its group yet. It may be all that is left of the cluster.
+    pub until_heard: bool,
     pub names: BTreeSet<String>,
 }
 
@@ -117,7 +120,11 @@ pub(crate) enum Denied {
 impl Caller {
     /// Any caller of a server without access control.
     pub(crate) fn trusted(peer: SocketAddr) -> Caller {
-        Caller { peer, claimed: None, who: Who::Trusted }
+        Caller::trusted_at(peer.into())
+    }
+
+    pub(crate) fn trusted_at(Source { peer, claimed }: Source) -> Caller {
+        Caller { peer, claimed, who: Who::Trusted }
     }
 
     pub(crate) fn source(&self) -> Source {
@@ -142,6 +149,24 @@ impl Caller {
             Who::User(user, Proof::PreviousSecret) => (&user.name, user.previous_secret.as_ref()?),
         };
         Some(Credentials { user: user.clone(), secret: secret.clone() })
+    }
+
+    pub(crate) fn is_member(&self) -> bool {
+        matches!(self.who, Who::Member(_))
+    }
+
+    /// The user, unless it is a super user.
+    #[inline]
+    pub(crate) fn ordinary_user(&self) -> Option<&User> {
+        match &self.who {
+            Who::User(user, _) if !user.is_super => Some(user),
+            _ => None,
+        }
+    }
+
+    #[inline]
+    pub(crate) fn limits(&self) -> UserLimits {
+        self.ordinary_user().map(|user| user.limits).unwrap_or_default()
     }
 
     pub(crate) fn is_super(&self) -> bool {
@@ -188,7 +213,8 @@ impl Rules {
         if let Some(member) = self.member(name, &signed) {
             return Ok(Who::Member(Arc::clone(member)));
         }
-        if self.table.is_provisional || self.withheld.all || self.withheld.names.contains(name) {
+        let Withheld { all, until_heard, names } = &*self.withheld;
+        if self.table.is_provisional || *all || *until_heard || names.contains(name) {
             return Err(Denied::Withheld(name.to_owned()));
         }
         let Some(user) = self.table.users.get(name) else {

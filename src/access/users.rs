@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{shown, Entry, Policy, PolicyType};
 use crate::env::{Credentials, Secret};
 use crate::proto::addresses::Addresses;
-use crate::proto::body::access::{AclInfo, PolicyInfo, UserInfo};
+use crate::proto::body::access::{AclInfo, PolicyInfo, UserInfo, UserLimits};
 use crate::proto::remoting::response;
 
 /// The encoded table, at most. It reaches a slave in one frame.
@@ -63,6 +63,7 @@ pub(crate) struct User {
     pub is_super: bool,
     pub enabled: bool,
     pub policy: Policy,
+    pub limits: UserLimits,
     /// Clients at these addresses need no signature. Only `plain_acl.yml` has this.
     pub(super) unsigned_from: Addresses,
 }
@@ -85,16 +86,17 @@ impl User {
             is_super: false,
             enabled: true,
             policy: Policy::default(),
+            limits: UserLimits::default(),
             unsigned_from: Addresses::default(),
         })
     }
 
     fn of(info: &UserInfo) -> Result<User, String> {
         let mut user = User::new(info.username.as_deref().unwrap_or_default(), info.password.as_deref())?;
-        user.take_type_and_status(info).map(|()| user)
+        user.take_settings(info).map(|()| user)
     }
 
-    fn take_type_and_status(&mut self, info: &UserInfo) -> Result<(), String> {
+    fn take_settings(&mut self, info: &UserInfo) -> Result<(), String> {
         let flag = |text: &Option<String>, [yes, no]: [&str; 2]| match text.as_deref().unwrap_or_default() {
             "" => Ok(None),
             text if text.eq_ignore_ascii_case(yes) => Ok(Some(true)),
@@ -103,6 +105,10 @@ impl User {
         };
         self.is_super = flag(&info.user_type, ["Super", "Normal"])?.unwrap_or(self.is_super);
         self.enabled = flag(&info.user_status, ["enable", "disable"])?.unwrap_or(self.enabled);
+        self.limits = self.limits.changed_by(info.limits)?;
+        if self.is_super && !self.limits.is_empty() {
+            return Err("a super user can have no limits".to_owned());
+        }
         Ok(())
     }
 
@@ -114,6 +120,7 @@ impl User {
     /// Without its secret.
     pub(crate) fn info(&self) -> UserInfo {
         UserInfo {
+            limits: self.limits,
             password: None,
             rotating: self.previous_secret.is_some(),
             user_status: Some(if self.enabled { "enable" } else { "disable" }.to_owned()),
@@ -167,14 +174,15 @@ impl Table {
         let Some(known) = self.users.get(&user.name) else { return self.put(user, by_super) };
         // A super user's secret cannot be guessed this way.
         let is_repeat = (by_super || !known.is_super)
-            && (&known.secret, known.is_super, known.enabled) == (&user.secret, user.is_super, user.enabled);
+            && (&known.secret, known.is_super, known.enabled) == (&user.secret, user.is_super, user.enabled)
+            && (user.limits.is_empty() || user.limits == known.limits);
         is_repeat.then_some(()).ok_or(ChangeError::Exists(user.name))
     }
 
     /// Changes what `info` names. A new secret replaces all earlier ones at once.
     pub(crate) fn update_user(&mut self, info: &UserInfo, by_super: bool) -> Result<(), ChangeError> {
         let mut user = self.copy_of(info.username.as_deref().unwrap_or_default())?;
-        user.take_type_and_status(info)?;
+        user.take_settings(info)?;
         if let Some(secret) = info.password.as_deref().filter(|secret| !secret.is_empty()) {
             user.secret = checked_secret(secret)?;
             user.previous_secret = None;

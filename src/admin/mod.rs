@@ -9,6 +9,7 @@
 #[cfg(feature = "tokio")]
 pub mod address;
 pub mod brokers;
+pub mod changes;
 pub mod cluster;
 pub mod dead_letters;
 pub mod definition;
@@ -16,6 +17,7 @@ pub mod each_broker;
 pub mod failure;
 mod every_group;
 pub mod groups;
+pub mod limits;
 pub mod messages;
 pub mod moving;
 pub mod offsets;
@@ -27,6 +29,7 @@ pub mod simulated;
 pub mod text;
 pub mod topics;
 pub mod transactions;
+pub mod usage;
 pub mod users;
 
 pub(crate) use self::cluster::{note, Cluster};

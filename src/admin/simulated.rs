@@ -98,6 +98,7 @@ async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
             line.apply(async |it, ApplyText { text, args }| definition::apply_text(it, "the text", &text, args).await)
                 .await
         }
+        "cluster changes" => line.run(super::changes::list).await,
         "cluster config" => line.run(settings::show).await,
         "cluster config set" => line.run(settings::set::set).await,
         "cluster export" => line.run(definition::export::export).await,
@@ -142,6 +143,7 @@ async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
                 .await
         }
         "user list" => line.run(users::list).await,
+        "user top" => line.run(super::usage::top).await,
         "user update" => {
             line.run(async |it, WithSecret { args, secret }| {
                 users::update(&it, args, Some(Secret::Given(secret))).await

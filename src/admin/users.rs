@@ -7,6 +7,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use clap::Args;
 
+use crate::admin::limits::{self, LimitArgs};
 use crate::admin::text::{count, words};
 use crate::admin::{note, record, Cluster, Failure, Plan};
 use crate::env::Disk;
@@ -37,6 +38,8 @@ pub struct CreateUser {
     /// A super user has all rights
     #[arg(long = "super")]
     is_super: bool,
+    #[command(flatten)]
+    limits: LimitArgs,
 }
 
 #[derive(Debug, Args)]
@@ -49,6 +52,8 @@ pub struct UpdateUser {
     /// A disabled user keeps its rights, but cannot connect
     #[arg(long, value_parser = ["enable", "disable"])]
     status: Option<String>,
+    #[command(flatten)]
+    limits: LimitArgs,
 }
 
 /// The secret that a change gives a user.
@@ -67,6 +72,12 @@ record! {
     enabled: bool, "ENABLED";
     /// It has two valid secrets.
     rotating: bool, "ROTATING";
+    /// Its limits at each replica group. The rate is in bytes a second.
+    send_rate: Option<i64>, "";
+    connections: Option<i64>, "";
+    topics: Option<i64>, "";
+    /// For eyes.
+    limits: Option<String>, "LIMITS";
     brokers: Vec<String>, "BROKERS";
 }
 
@@ -79,6 +90,10 @@ pub async fn list(cluster: Cluster, args: ListUsers) -> Result<Vec<User>> {
                 r#type: user.user_type.as_deref().unwrap_or("normal").to_lowercase(),
                 enabled: user.user_status.as_deref() != Some("disable"),
                 rotating: user.rotating,
+                send_rate: user.limits.send_rate,
+                connections: user.limits.connections,
+                topics: user.limits.topics,
+                limits: limits::text(user.limits),
                 user: user.username,
                 brokers: vec![broker.clone()],
             }
@@ -92,7 +107,7 @@ pub async fn list(cluster: Cluster, args: ListUsers) -> Result<Vec<User>> {
 
 pub async fn create(cluster: &Cluster, args: CreateUser, secret: Secret<'_>) -> Result<()> {
     let user_type = Some(if args.is_super { "Super" } else { "Normal" }.to_owned());
-    let info = UserInfo { user_type, ..UserInfo::default() };
+    let info = UserInfo { user_type, limits: args.limits.asked(), ..UserInfo::default() };
     change(cluster, &args.name, (request::AUTH_CREATE_USER, "created"), info, Some(secret)).await?;
     if !args.is_super {
         cluster.hint("give it rights with", &words!("acl grant {} Pub Topic:NAME", args.name));
@@ -102,7 +117,12 @@ pub async fn create(cluster: &Cluster, args: CreateUser, secret: Secret<'_>) -> 
 
 /// A `secret` replaces all earlier ones.
 pub async fn update(cluster: &Cluster, args: UpdateUser, secret: Option<Secret<'_>>) -> Result<()> {
-    let info = UserInfo { user_type: args.user_type, user_status: args.status, ..UserInfo::default() };
+    let info = UserInfo {
+        user_type: args.user_type,
+        user_status: args.status,
+        limits: args.limits.asked(),
+        ..UserInfo::default()
+    };
     change(cluster, &args.name, (request::AUTH_UPDATE_USER, "updated"), info, secret).await
 }
 
@@ -185,6 +205,7 @@ async fn change(
         if let Some((keep, secret)) = keep.take().zip(info.password.as_ref()) {
             keep(secret);
         }
+        limits::confirm(cluster, master, name, info.limits).await?;
         Ok(true)
     };
     let edits = vec![(Row::User(name.to_owned()), Edit::Replace)];

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::access::User;
+pub(crate) use crate::proto::body::topic::ATTRIBUTE_CREATOR as CREATOR;
 use crate::proto::key_queues;
 use crate::store::deduplication::WINDOW_MS_MAX;
 
@@ -117,10 +119,11 @@ pub const TOPIC_ATTRIBUTES: [Attribute; 5] = [
     Attribute { key: DEDUPLICATION_WINDOW, changeable: true, values: &[] },
 ];
 
-/// Those, and the one that commands keep up to date.
-pub(crate) const STORED_TOPIC_ATTRIBUTES: [Attribute; 6] = {
+/// Those, and the ones that commands and brokers keep up to date.
+pub(crate) const STORED_TOPIC_ATTRIBUTES: [Attribute; 7] = {
     let [first, second, third, fourth, fifth] = TOPIC_ATTRIBUTES;
-    [first, second, third, fourth, fifth, Attribute { key: key_queues::ATTRIBUTE, changeable: true, values: &[] }]
+    let key_queues = Attribute { key: key_queues::ATTRIBUTE, changeable: true, values: &[] };
+    [first, second, third, fourth, fifth, key_queues, Attribute { key: CREATOR, changeable: false, values: &[] }]
 };
 
 /// For how many hours a topic's messages are kept, if that is longer than `fileReservedTime`; -1 is the default.
@@ -156,6 +159,7 @@ impl Attribute {
         let min = if self.key == RESERVE_TIME { -1 } else { 0 };
         let max = if self.key == PRIORITY_FACTOR { 100 } else { i64::MAX };
         let fits = match self.values {
+            [] if self.key == CREATOR => User::check_name(value).is_ok(),
             [] if self.key == key_queues::ATTRIBUTE => key_queues::is_valid(value),
             [] => value.parse::<i64>().is_ok_and(|number| (min..=max).contains(&number)),
             values => values.contains(&value),

@@ -67,6 +67,14 @@ pub enum BrokerError {
     Rejected,
     #[error("[OVERLOAD]system busy, start flow control for a while")]
     Overload,
+    #[error("user `{user}` is above its send rate of {rate} bytes a second")]
+    SendRate { user: String, rate: i64 },
+    #[error("user `{user}` has {limit} connections, which is its limit")]
+    ConnectionLimit { user: String, limit: i64 },
+    #[error("the broker has no room for a connection, and {party} holds as many as anybody")]
+    NoSeat { party: String },
+    #[error("user `{user}` may create {limit} topics, and has {created}")]
+    TopicLimit { user: String, limit: i64, created: usize },
     #[error("topic[{topic}] is being deleted: try again")]
     TopicBeingDeleted { topic: String },
     #[error("broker unable to service, until {until_ms}")]
@@ -282,6 +290,7 @@ impl BrokerError {
             | GroupTopicForbidden { .. }
             | RetryTopicNotWritable { .. }
             | RecallDisabled
+            | TopicLimit { .. }
             | ModeOfRetryTopic
             | ProtectedKey => code::NO_PERMISSION,
             TopicNotExist { .. }
@@ -303,6 +312,9 @@ impl BrokerError {
             | BatchBody { .. } => code::MESSAGE_ILLEGAL,
             Rejected
             | Overload
+            | SendRate { .. }
+            | ConnectionLimit { .. }
+            | NoSeat { .. }
             | TopicBeingDeleted { .. }
             | TableFull { .. }
             | NotOnThisSlave { .. }

@@ -16,6 +16,7 @@ mod effect;
 pub mod errors;
 pub mod flow;
 pub mod groups;
+pub(crate) mod history;
 pub mod locks;
 pub mod log_progress;
 pub mod metadata_sync;

@@ -68,6 +68,9 @@ settings! {
     inner_client_authentication_credentials: SecretText = SecretText::default();
     /// A file with the same JSON, which is reloaded when it changes. metaq only.
     inner_credentials_file: String = String::new();
+    /// `false`: sign with the inner credentials, and serve others as if there were none. For turning security on in a running
+    /// cluster. metaq only.
+    inner_credentials_enforced: bool = true;
 }
 
 settings! {
@@ -194,8 +197,13 @@ impl SecurityConfig {
         canonical("tls.server.need.client.auth", &self.server_client_auth).1
     }
 
-    /// Whether either key for inner credentials is set.
+    /// Whether it has inner credentials, and demands them of other servers.
     pub(crate) fn has_inner_credentials(&self) -> bool {
+        self.signs() && self.inner_credentials_enforced
+    }
+
+    /// Whether either key for inner credentials is set.
+    pub(crate) fn signs(&self) -> bool {
         !self.inner_credentials_file.is_empty() || !self.inner_client_authentication_credentials.0.is_empty()
     }
 

@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use super::file_cache::{FileCache, FileKey};
+use super::{SeatBounds, Seats};
 
 /// For standard streams, the runtime, and a NameServer's listener and files.
 const PROCESS_RESERVE: usize = 32;
@@ -24,6 +25,8 @@ const SEGMENTS_MAX: usize = 1024;
 const SYNCS_MAX: usize = 32;
 /// Replication connections for each store. Slaves are few, and other peers are closed within seconds.
 const REPLICATION_MAX: usize = 256;
+/// Connections that wait in the reserve for their first request, under any limit.
+const GUESTS_MAX: usize = 64;
 
 /// The file descriptors of one process.
 pub(crate) struct Descriptors {
@@ -34,6 +37,7 @@ pub(crate) struct Descriptors {
     last_segment: AtomicU64,
     clients: Arc<AtomicUsize>,
     replication: Arc<AtomicUsize>,
+    pub(crate) seats: Arc<Seats>,
 }
 
 /// An open store.
@@ -67,6 +71,7 @@ impl Descriptors {
             last_segment: AtomicU64::new(0),
             clients: Arc::default(),
             replication: Arc::default(),
+            seats: Arc::default(),
         })
     }
 
@@ -112,6 +117,13 @@ impl Descriptors {
         let segments = if stores.is_empty() { 0 } else { segments_max(limit) };
         let others = PROCESS_RESERVE + replication + segments + stores.iter().map(of_store).sum::<usize>();
         limit.saturating_sub(others).max(limit / 4)
+    }
+
+    /// The clients' share without the guests, and as many that are still closing.
+    pub(crate) fn seat_bounds(&self, server: usize) -> SeatBounds {
+        let share = self.sockets_max(SocketUse::Client);
+        let guests = (share / 16).clamp(2, GUESTS_MAX);
+        SeatBounds { server, of_process: share.saturating_sub(2 * guests), guests }
     }
 
     fn divide(&self, stores: &[Member]) {

@@ -399,6 +399,12 @@ pub enum Canary {
     OwnClockTrusted,
     /// A shorter retention is in force in the bucket at once.
     ShortenedAtOnce,
+    /// When connections are used up, all users of one address share its fate.
+    NoReserve,
+    /// A user's limits have no effect.
+    LimitsIgnored,
+    /// The deletion of a topic is not recorded.
+    ChangeNotRecorded,
     /// A backup takes the offsets after the log's end.
     BackupOffsetsLate,
     /// A broker's start waits until the bucket responds.

@@ -40,6 +40,7 @@ pub const MARKS: &[&str] = &[
     "a consumer could not read a response",
     "retries followed their group between pulling and POP",
     "a gRPC send met a silent master",
+    "a send waited for its user's rate",
     "a dead letter waited for its message to be confirmed",
     "a group was reset while it pulled",
     "a lock that ran out went to another client",

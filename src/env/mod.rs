@@ -23,6 +23,7 @@ mod points;
 #[cfg(feature = "client")]
 pub mod real;
 mod rng;
+mod seats;
 mod task;
 
 use std::sync::Arc;
@@ -55,6 +56,7 @@ pub use points::Point;
 #[cfg(not(feature = "sim"))]
 pub(crate) use points::Point;
 pub use rng::Rng;
+pub(crate) use seats::{Party, Seat, SeatBounds, Seats};
 pub(crate) use task::spawn;
 
 /// All doors of one node, cheap to clone.

@@ -75,6 +75,12 @@ pub trait Stream: Send + Unpin + 'static {
         Ok(())
     }
 
+    /// Of a client's connection, as its listener has accepted it.
+    #[doc(hidden)]
+    fn seat(&self) -> Option<super::Seat> {
+        None
+    }
+
     /// Reads at least one byte unless the stream has ended.
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>>;
 

@@ -40,6 +40,8 @@ pub enum Point {
     PopJournal,
     /// The append of a change of the bucket's catalog.
     Catalog,
+    /// The append to the record of changes.
+    Change,
 }
 
 #[cfg(feature = "sim")]
@@ -74,6 +76,7 @@ impl Point {
         Point::Transaction,
         Point::PopJournal,
         Point::Catalog,
+        Point::Change,
     ];
 }
 

@@ -1,5 +1,6 @@
 //! The protocols that clients speak to a broker.
 
+mod callers;
 mod forwarding;
 pub(crate) mod grpc;
 pub(crate) mod metrics;

@@ -19,7 +19,9 @@ use crate::admin::messages::saved::{decode_body, properties_of, Content};
 use crate::admin::messages::send::{SendMessages, SentMessage};
 use crate::admin::messages::{self, read, send, trace};
 use crate::admin::users::{self, CreateUser, Secret};
-use crate::admin::{dead_letters, groups, moving, rights, topics, transactions, Cluster, Failure, Partial};
+use crate::admin::{
+    changes, dead_letters, groups, moving, rights, topics, transactions, usage, Cluster, Failure, Partial,
+};
 
 /// Messages that a read of a topic returns at most, unless it says how many.
 const MESSAGES_DEFAULT: u64 = 100;
@@ -48,6 +50,8 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::planned("POST /definition", "cluster apply", "Make the topics, groups and users' rights as a file says", async |cluster, ApplyText { definition, args }| {
         definition::apply_text(cluster, "`definition`", &definition, args).await
     }),
+    Operation::new("GET /changes", "cluster changes", "List who has changed what", changes::list),
+    Operation::new("GET /usage", "user top", "Show each user's rates, connections, topics and time spent waiting", usage::top),
     Operation::new("GET /controllers", "cluster controllers", "List the controllers", |cluster, _: IdleDryRun| controllers::list(cluster)),
     Operation::planned("PATCH /controllers", "cluster controllers", "Add or remove a controller", controllers::change),
     Operation::new("GET /topics", "topic list", "List topics", topics::list),
@@ -81,6 +85,7 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::planned("POST /transactions/{id}/rollback", "txn rollback", "Roll back a transaction on behalf of its producer", transactions::rollback),
     Operation::new("GET /users", "user list", "List the users", users::list),
     Operation::new("POST /users", "user create", "Create a user without rights, and return its secret", create_user),
+    Operation::new("PATCH /users/{name}", "user update", "Change a user's type, status or limits", async |cluster, args| users::update(&cluster, args, None).await),
     Operation::planned("DELETE /users/{name}", "user delete", "Delete a user and its rights", users::delete),
     Operation::new("GET /users/{name}/rights", "acl list", "List a user's entries", rights::list),
     Operation::new("POST /users/{name}/grant", "acl grant", "Add actions to a user's entries", rights::grant),

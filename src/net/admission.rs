@@ -7,35 +7,61 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use crate::env::{BoxFuture, Env, Listener, LogLimit, Pass, SocketUse, Stream};
+use super::Budget;
+use crate::env::{BoxFuture, Env, Listener, LogLimit, Pass, Seat, SocketUse, Stream};
 
 /// Connections that a listener gets even if the other listeners of the process have used up the share.
 const GUARANTEED: usize = 4;
 /// How often a refusal is logged.
 const LOG_EVERY: Duration = Duration::from_secs(10);
 
-/// Wraps `listener` so that it closes connections beyond the share for `usage`, before it accepts the next one.
-pub(crate) fn within_open_files(env: &Env, listener: Box<dyn Listener>, usage: SocketUse) -> Box<dyn Listener> {
-    Box::new(Admission { env: env.clone(), listener, usage, own: Arc::default(), logged: LogLimit::new(LOG_EVERY) })
+/// Wraps `listener` so that it closes connections beyond the share for replication, before it accepts the next one.
+pub(crate) fn for_replication(env: &Env, listener: Box<dyn Listener>) -> Box<dyn Listener> {
+    Admission::boxed(env, listener, SocketUse::Replication, None)
+}
+
+/// The same for clients, each of whose connections gets a [`Seat`]. The listeners of one `budget` have `max` together.
+pub(crate) fn for_clients(env: &Env, listener: Box<dyn Listener>, budget: &Budget, max: usize) -> Box<dyn Listener> {
+    let server = *budget.server.get_or_init(|| env.descriptors().seats.add_server(max));
+    Admission::boxed(env, listener, SocketUse::Client, Some(server))
 }
 
 struct Admission {
     env: Env,
     listener: Box<dyn Listener>,
     usage: SocketUse,
+    server: Option<usize>,
     /// Open connections of this listener.
     own: Arc<AtomicUsize>,
     logged: LogLimit<()>,
 }
 
 impl Admission {
-    fn admit(&mut self, stream: Box<dyn Stream>, peer: SocketAddr) -> Option<Box<dyn Stream>> {
+    fn boxed(env: &Env, listener: Box<dyn Listener>, usage: SocketUse, server: Option<usize>) -> Box<dyn Listener> {
+        let logged = LogLimit::new(LOG_EVERY);
+        Box::new(Admission { env: env.clone(), listener, usage, server, own: Arc::default(), logged })
+    }
+
+    /// Also says whether it is a guest.
+    fn seat(&mut self, server: usize, peer: SocketAddr) -> (Seat, bool) {
+        let descriptors = self.env.descriptors();
+        let bounds = descriptors.seat_bounds(server);
+        let (seat, is_guest) = descriptors.seats.enter(peer.ip().to_canonical(), bounds);
+        if is_guest && self.logged.pass((), self.env.clock.monotonic_ms()).is_some() {
+            if let Some(crowd) = descriptors.seats.crowd(bounds.of_process, 100) {
+                tracing::warn!("{crowd}; others get in by closing one of those");
+            }
+        }
+        (seat, is_guest)
+    }
+
+    fn admit(&mut self, stream: Box<dyn Stream>, peer: SocketAddr) -> Option<Counted> {
         let descriptors = self.env.descriptors();
         let counts = [Arc::clone(descriptors.sockets(self.usage)), Arc::clone(&self.own)];
         let [connections, own] = counts.each_ref().map(|count| count.fetch_add(1, Ordering::Relaxed));
-        let counted = Counted { stream, counts };
+        let counted = Counted { stream, counts, seat: None };
         if own < GUARANTEED || connections < descriptors.sockets_max(self.usage) {
-            return Some(Box::new(counted));
+            return Some(counted);
         }
         if let Some(Pass { held_back }) = self.logged.pass((), self.env.clock.monotonic_ms()) {
             let kind = match self.usage {
@@ -63,9 +89,14 @@ impl Listener for Admission {
         Box::pin(async move {
             loop {
                 let (stream, peer) = self.listener.accept().await?;
-                if let Some(stream) = self.admit(stream, peer) {
-                    return Ok((stream, peer));
+                let Some(mut counted) = self.admit(stream, peer) else { continue };
+                let (seat, is_guest) = self.server.map(|server| self.seat(server, peer)).unzip();
+                counted.seat = seat;
+                if is_guest == Some(true) {
+                    // The guest that has made room closes meanwhile.
+                    self.env.clock.yield_now().await;
                 }
+                return Ok((Box::new(counted) as _, peer));
             }
         })
     }
@@ -75,6 +106,22 @@ impl Listener for Admission {
 struct Counted {
     stream: Box<dyn Stream>,
     counts: [Arc<AtomicUsize>; 2],
+    seat: Option<Seat>,
+}
+
+impl Counted {
+    /// Makes a read or a write fail once the seat has gone to somebody else.
+    #[inline]
+    fn unless_ejected(&self, cx: &Context<'_>, poll: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
+        let Some(seat) = &self.seat else { return poll };
+        if poll.is_pending() {
+            seat.watch(cx.waker());
+        }
+        match seat.is_ejected() {
+            true => Poll::Ready(Err(io::Error::other("another connection needed its place"))),
+            false => poll,
+        }
+    }
 }
 
 impl Stream for Counted {
@@ -86,16 +133,22 @@ impl Stream for Counted {
         self.stream.local_addr()
     }
 
+    fn seat(&self) -> Option<Seat> {
+        self.seat.clone()
+    }
+
     fn adopt(&mut self) -> io::Result<()> {
         self.stream.adopt()
     }
 
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
-        self.stream.poll_read(cx, into)
+        let read = self.stream.poll_read(cx, into);
+        self.unless_ejected(cx, read)
     }
 
     fn poll_write(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        self.stream.poll_write(cx, bytes)
+        let written = self.stream.poll_write(cx, bytes);
+        self.unless_ejected(cx, written)
     }
 
     fn poll_shutdown(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -105,6 +158,7 @@ impl Stream for Counted {
 
 impl Drop for Counted {
     fn drop(&mut self) {
+        self.seat.iter().for_each(Seat::leave);
         for count in &self.counts {
             count.fetch_sub(1, Ordering::Relaxed);
         }

@@ -8,7 +8,7 @@
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::task::Context;
 use std::time::Duration;
 
@@ -57,6 +57,8 @@ pub struct Budget {
     unwritten: Arc<Gauge>,
     room: Room,
     sessions: AtomicUsize,
+    /// Its number among the process's [`Seats`](crate::env::Seats).
+    pub(super) server: OnceLock<usize>,
     stall_period: Option<Duration>,
     clock: Arc<dyn Clock>,
     logged: Mutex<LogLimit<&'static str>>,
@@ -85,6 +87,7 @@ impl Budget {
             unwritten: Gauge::new(options.unwritten_bytes_max),
             room: Room::new(options.frame_bytes_max),
             sessions: AtomicUsize::new(0),
+            server: OnceLock::new(),
             stall_period: options.stall_period,
             clock: Arc::clone(clock),
             logged: Mutex::new(LogLimit::new(LOG_EVERY)),

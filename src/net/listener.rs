@@ -11,8 +11,8 @@ use ractor::concurrency::JoinHandle;
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
 use super::session::{End, Malformed, Session};
-use super::{within_open_files, Budget, BudgetOptions, ConnectionHandle, Service};
-use crate::env::{spawn, ConnectionId, Env, Listener, LogLimit, Millis, Pass, SocketUse, Stream};
+use super::{admission, Budget, BudgetOptions, ConnectionHandle, Service};
+use crate::env::{spawn, ConnectionId, Env, Listener, LogLimit, Millis, Pass, Stream};
 
 /// How often idle connections are looked for.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
@@ -32,7 +32,7 @@ pub(crate) fn next_connection_id() -> ConnectionId {
 /// Limits of a listener.
 #[derive(Clone, Copy, Debug)]
 pub struct ListenerOptions {
-    /// Connections at one time, over all listeners of a broker; more are closed as they come.
+    /// Connections at one time, over all listeners of a broker; another one gets in only in place of one of these.
     pub connections_max: usize,
     /// Connections without a byte in either direction for this long are closed (RocketMQ:
     /// `serverChannelMaxIdleTimeSeconds`, 120 s).
@@ -113,7 +113,7 @@ impl ListenerHandle {
         let bounds = BudgetOptions { frame_bytes_max: options.large_frame_bytes_max, ..BudgetOptions::default() };
         let budget = service.budget().unwrap_or_else(|| Budget::new(&env.clock, bounds));
         let address = listener.local_addr()?;
-        let listener = within_open_files(env, listener, SocketUse::Client);
+        let listener = admission::for_clients(env, listener, &budget, options.connections_max);
         let arguments = Arguments { env: env.clone(), listener, service, options, budget };
         let (actor, _) = Actor::spawn(None, ListenerActor::<S>::default(), arguments).await?;
         Ok(ListenerHandle { actor, address })
@@ -238,15 +238,12 @@ impl<S: Service> Actor for ListenerActor<S> {
 
 impl<S: Service> State<S> {
     fn accepted(&mut self, myself: &ActorRef<ListenerMessage>, stream: Box<dyn Stream>, peer: SocketAddr) {
-        if self.accepting.is_none() || self.budget.sessions() >= self.options.connections_max {
-            if let Some(Pass { held_back }) = self.said.pass("refused", now(&self.env)) {
-                let connections = self.budget.sessions();
-                tracing::warn!(%peer, connections, held_back, "refused a connection: too many, or shutting down");
-            }
+        if self.accepting.is_none() {
             return;
         }
         let id = next_connection_id();
-        let (handle, outbound) = ConnectionHandle::new(id);
+        let (mut handle, outbound) = ConnectionHandle::new(id);
+        handle.seat = stream.seat().map(Arc::new);
         let last_active = Arc::new(AtomicU64::new(self.env.clock.monotonic().as_millis() as u64));
         let mut session = Session {
             stream,

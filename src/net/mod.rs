@@ -1,6 +1,6 @@
 //! Connections: a listener actor accepts, one plain task per connection moves bytes, a [`Service`] decides.
 
-mod admission;
+pub(crate) mod admission;
 mod budget;
 mod calls;
 mod client;
@@ -21,7 +21,6 @@ mod threads;
 pub(crate) mod tls;
 pub(crate) mod watched;
 
-pub(crate) use admission::within_open_files;
 pub(crate) use budget::{Budget, BudgetOptions};
 pub(crate) use client::serve_dialed;
 pub use client::{connect, NoRequests};

@@ -218,6 +218,8 @@ impl<S: Service> Running<S> {
                     self.active = true;
                     break;
                 }
+            } else if self.is_ejected(cx) {
+                return Poll::Ready(End::Requested);
             }
             if !progress {
                 return Poll::Pending;
@@ -234,6 +236,14 @@ impl<S: Service> Running<S> {
             && self.unwritten() < self.session.budget.unwritten_max()
             && self.output.waiting() < WAITING_MAX
             && self.session.service.takes_requests(&self.state)
+    }
+
+    /// Whether its place has gone to another connection. A read would notice that too.
+    fn is_ejected(&self, cx: &Context<'_>) -> bool {
+        self.session.handle.seat.as_ref().is_some_and(|seat| {
+            seat.watch(cx.waker());
+            seat.is_ejected()
+        })
     }
 
     /// Whether a request to the peer would add to responses that it, or the other peers, do not read.

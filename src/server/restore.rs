@@ -142,6 +142,7 @@ impl Backups {
     }
 
     /// Writes a backup into the settings' store folder, which has to be empty, or to hold an unfinished restore. `progress` hears how many bytes of the log are done.
+    #[cfg(feature = "sim")]
     pub async fn restore(
         &self,
         found: &FoundBackup,

@@ -89,7 +89,7 @@ impl Run {
         // Until it has heard its group, it cannot know which secrets were revoked meanwhile.
         let is_unheard = is_member && setup.failover.as_ref().is_some_and(|failover| failover.group().is_none());
         if is_unheard || !is_member {
-            protection.access.withhold(Withheld { all: is_unheard, ..Withheld::default() });
+            protection.access.withhold(Withheld { until_heard: is_unheard, ..Withheld::default() });
         }
         if !is_member {
             // Apache's controller mode gives all brokers the same role, so the settings do not say whose log counts.

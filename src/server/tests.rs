@@ -67,7 +67,8 @@ async fn send(backend: &Backend, body: &[u8]) -> (RequestNumber, Durability, Que
     };
     let mut sends = Sends::default();
     let flow = SessionFlow::new(1 << 20, backend.node.flow.clone());
-    let session = Session { topics: &mut Default::default(), queues: &mut Default::default(), flow: &flow };
+    let session =
+        Session { topics: &mut Default::default(), queues: &mut Default::default(), flow: &flow, caller: None };
     assert!(matches!(sends.take(&backend.writer(), session, &message, RequestNumber(7)), Ok(Taken::Batched)));
     assert_eq!(sends.submit(&backend.node, &backend.log), 1);
     poll_fn(|cx| {
@@ -121,7 +122,7 @@ async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket()
     let broker = BrokerHandle::start_with(&real::env(), settings, peer()).await.unwrap();
     let backend = &*broker.backend();
     let Backend { node, log, tables, long_polls, .. } = backend;
-    changes::update_topics(node, tables, vec![TopicConfig::new("Orders", 1, 6)]).await.unwrap();
+    changes::update_topics(node, tables, None, vec![TopicConfig::new("Orders", 1, 6)]).await.unwrap();
 
     let lane = log.cold_reads.lane(None);
     let mut pull = begin_pull(backend);

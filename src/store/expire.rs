@@ -28,6 +28,7 @@ impl Store {
         let seen = Observation { now, local_hour, log, queues, no_space, segments: &segments };
         let mut effects = Vec::new();
         let mut deleted = Ok(());
+        self.holds.on_pass();
         self.note_delay_progress();
         guard.set_successor(self.successor());
         guard.on_pass(&seen, &mut effects);

@@ -32,6 +32,9 @@ pub(crate) trait Promises: Send + Sync {
     /// The topics that have a reserve time, with that time in milliseconds.
     fn reserve_times(&self) -> Vec<(Arc<str>, i64)>;
 
+    /// A pass of retention begins.
+    fn on_pass(&self);
+
     /// Segments have been deleted.
     fn on_deleted(&self, store: &Store);
 }
@@ -74,6 +77,10 @@ impl Holds {
     /// The first call counts.
     pub(crate) fn on_wanted_halves(&self, roll: Box<dyn Fn() + Send + Sync>) {
         let _ = self.roll_halves.set(roll);
+    }
+
+    pub(super) fn on_pass(&self) {
+        self.promises.get().inspect(|promises| promises.on_pass());
     }
 
     pub(super) fn on_deleted(&self, store: &Store) {

@@ -2,6 +2,7 @@
 
 import "./pages.mjs";
 import "./daily.mjs";
+import "./teams.mjs";
 import "./large.mjs";
 import "./outage.mjs";
 import "./login.mjs";

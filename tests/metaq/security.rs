@@ -6,8 +6,10 @@ mod dead_letters;
 mod members;
 mod notices;
 mod plain_acl;
+mod record;
 mod rights;
 mod side_entrances;
+mod teams;
 mod tls;
 mod users;
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from harness import process, toolchain
 from harness.report import Report
 
-from . import bucket, figures, growth, keep, soak, trial
+from . import bucket, figures, growth, keep, procedures, soak, teams, trial
 from .bucket import servers
 from .cases import CASES, MANUAL, SHORT
 from .deployment import Plan, hosts_for
@@ -41,6 +41,11 @@ def main() -> int:
             options, action, programs = bucket_parser().parse_args(words), play_bucket, FOR_BUCKET
         case ["growth", *words]:
             options, action, programs = growth_parser().parse_args(words), play_growth, FOR_HOSTS | FOR_CLIENTS
+        case ["procedures", *words]:
+            options, action, programs = parse_for_procedures(words), play_procedures, FOR_HOSTS
+        case ["teams", *words]:
+            parser = common_parser("tests/production/run teams", "One user floods and leaks, and another team goes on.")
+            options, action, programs = parser.parse_args(words), play_teams, FOR_HOSTS | FOR_CLIENTS
         case words:
             options, action, programs = parse_for_cases(words), play_cases, FOR_HOSTS | FOR_CLIENTS
     if problem := lacking(options, programs):
@@ -107,6 +112,22 @@ def play_growth(options: argparse.Namespace, folder: Path) -> int:
     toolchain.python_sdk()
     report = Report()
     growth.play(plan(options, service_address=True, old=options.old), report, folder)
+    code: int = report.close()
+    return code
+
+
+def play_procedures(options: argparse.Namespace, folder: Path) -> int:
+    report = Report()
+    procedures.play(options.names or list(procedures.PROCEDURES), plan(options, False, None), report, folder)
+    code: int = report.close()
+    return code
+
+
+def play_teams(options: argparse.Namespace, folder: Path) -> int:
+    toolchain.java_sdk()
+    toolchain.python_sdk()
+    report = Report()
+    teams.play(plan(options, False, None), report, folder)
     code: int = report.close()
     return code
 
@@ -180,6 +201,15 @@ def bucket_parser() -> argparse.ArgumentParser:
 
 def growth_parser() -> argparse.ArgumentParser:
     return common_parser("tests/production/run growth", "Upgrade, grow and shrink a cluster under ordered traffic.")
+
+
+def parse_for_procedures(words: list[str]) -> argparse.Namespace:
+    parser = common_parser("tests/production/run procedures", "The manual's procedures on the secure set-up.")
+    parser.add_argument("names", nargs="*", metavar="NAME", help=f"default: all of {', '.join(procedures.PROCEDURES)}")
+    options = parser.parse_intermixed_args(words)
+    if unknown := [name for name in options.names if name not in procedures.PROCEDURES]:
+        parser.error(f"no such procedure: {', '.join(unknown)}")
+    return options
 
 
 def parse_for_cases(words: list[str]) -> argparse.Namespace:

@@ -55,6 +55,7 @@ class Deployment:
         self.secret = ""  # of USER
         self.nameservers = f"{SERVICE}:9876" if plan.service_address else ";".join(f"{name}:9876" for name in NODES)
         self.grpc_endpoints = [f"{name}:8081" for name in ([SERVICE] if plan.service_address else GRPC_NAMES)]
+        self._contexts = 0
         self._zone = names.Zone()
         self._zone_file = directory / "dns/zone.json"
         for name, number in NUMBERS.items():
@@ -73,9 +74,7 @@ class Deployment:
         server.wait_for("ready", START_SECONDS)
 
     def start_cluster(self, more_settings: Mapping[str, str]) -> None:
-        (self.directory / "bin").mkdir()
-        (self.directory / "bin/metaq").symlink_to(self.plan.binary)
-        self._make_nodes({**SMALL_FILES, **more_settings, **self.plan.settings})
+        self.make_nodes(more_settings)
         for node in self.nodes.values():
             node.start(self.plan.first_binary)
         if self.plan.service_address:
@@ -89,7 +88,16 @@ class Deployment:
         (self.directory / f"{USER}.secret").write_text(self.secret + "\n")
         self.metaq("acl", "grant", USER, "Pub,Sub", "Topic:*", "Group:*")
 
-    def _make_nodes(self, settings: Mapping[str, str]) -> None:
+    def connect(self, nameservers: str) -> None:
+        """Commands run as the super user from now on."""
+        self._contexts += 1
+        login = ["--user", "admin", "--secret-file", str(self.ca.with_name("admin.secret")), "--tls-ca", str(self.ca)]
+        self.metaq("context", "create", f"cluster{self._contexts}", "--use", "-n", nameservers, *login)
+
+    def make_nodes(self, more_settings: Mapping[str, str]) -> None:
+        (self.directory / "bin").mkdir()
+        (self.directory / "bin/metaq").symlink_to(self.plan.binary)
+        settings = {**SMALL_FILES, **more_settings, **self.plan.settings}
         more_names = ",".join([SERVICE, *GRPC_NAMES])
         init = ["secure", "init", "--hosts", ",".join(NODES), "--also-name", more_names, "--json", str(self.ca.parent)]
         made = json.loads(self.metaq(*init))
@@ -126,7 +134,8 @@ class Deployment:
             with contextlib.suppress(RuntimeError):
                 listed = self.metaq("cluster", "list", "--format", "{state} {inSet} {doubted} {role} {address}")
                 trusted = [line.split()[3:] for line in listed.splitlines() if line.startswith("up yes no ")]
-                masters = [self.nodes[at.split(":")[0]] for role, at in trusted if role == "master"]
+                by_host = {node.host.address: node for node in self.nodes.values()} | self.nodes
+                masters = [by_host[at.split(":")[0]] for role, at in trusted if role == "master"]
                 if masters and holds(masters[0], len(trusted)):
                     return masters[0]
             time.sleep(0.5)

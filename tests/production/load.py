@@ -50,6 +50,8 @@ class Pair:
     # The time of each acknowledgement, by the message's label.
     acknowledged: dict[str, float] = field(default_factory=dict)
     failures: list[tuple[float, str]] = field(default_factory=list)
+    # When each acknowledged send began, and its seconds.
+    latencies: list[tuple[float, float]] = field(default_factory=list)
 
     def send_times(self) -> list[float]:
         return list(self.acknowledged.values())
@@ -149,9 +151,11 @@ class Load(contextlib.ExitStack):
     def _send(self, pair: Pair) -> None:
         while not self._stopping.wait(1 / self.shape.sends_per_second):
             its_label = f"{pair.name}-{len(pair.acknowledged) + len(pair.failures)}"
+            began = time.time()
             try:
                 pair.producer.send(pair.topic, body(its_label, self.shape.body_bytes))
                 pair.acknowledged[its_label] = time.time()
+                pair.latencies.append((began, time.time() - began))
             except (Failed, OSError, RuntimeError) as problem:
                 pair.failures.append((time.time(), str(problem)))
 

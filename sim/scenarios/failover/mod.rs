@@ -22,6 +22,7 @@ pub(crate) mod owed;
 pub(crate) mod service_address;
 mod sets;
 mod stale_routes;
+pub(crate) mod teams;
 mod waiting;
 mod voter;
 
@@ -61,6 +62,7 @@ pub const SUBJECT: Subject = Subject {
         (order::ORDER, 2),
         (presets::TABLES, 160),
         (administered::ADMINISTERED, 2),
+        (teams::TEAMS, 2),
         (waiting::WAITING, 2),
         (operations::ADOPT, 2),
         (growing::GROW, 4),
@@ -84,6 +86,8 @@ pub const MARKS: &[&str] = &[
     "sends went on at the successor of a stuck master",
     "a doubted member was elected",
     "the in-sync set shrank",
+    "limits and the record held at the next master",
+    "a send waited for its user's rate",
     "a member returned to the in-sync set",
     "an old master had not heard of its successor",
     "an operator switched the master",

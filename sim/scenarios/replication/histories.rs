@@ -43,7 +43,7 @@ pub const FIRST_RECORD: Scenario = Scenario {
         "a master loses its very first record, or its slave never gets it; after the slave's promotion the old master \
             quarantines its whole log and follows",
     draft: |d| {
-        d.lan().slaves(1..=1).flush(&[AsyncFlush]).set("flushIntervalCommitLog", 10_000);
+        d.lan().slaves(1..=1).flush(&[AsyncFlush]).set("flushIntervalCommitLog", 10_000).set("changesReservedTime", 0);
     },
     play: |world, plan| first_record(world, plan).boxed_local(),
 };

@@ -33,6 +33,8 @@ pub const RULES: Scenario = Scenario {
         d.lan().slaves(2..=3).flush(&[SyncFlush, AsyncFlush]).set("mappedFileSizeCommitLog", 65_536);
         d.set("brokerRole", "SYNC_MASTER").draw("inSyncReplicas", &[0, 2, 3, 3]).draw("minInSyncReplicas", &[1, 2]);
         d.draw("slaveTimeout", &TIMEOUTS_MS).draw("haMaxGapNotInSync", &[300, 256 << 20]);
+        // The model knows only records of one size.
+        d.set("changesReservedTime", 0);
         let mut random = d.random("rounds");
         let slaves = d.plan().roster().slaves;
         for round in 1..=ROUNDS {

@@ -1,6 +1,7 @@
 //! What scenarios and workloads share. A subject's scenarios import from here, and never from another subject.
 
 pub(crate) mod calls;
+pub mod changes;
 pub(crate) mod draws;
 pub(crate) mod exact;
 pub(crate) mod library;

@@ -12,9 +12,9 @@ use tokio::sync::oneshot;
 
 use super::session::{End, Session};
 use super::HaState;
-use crate::env::{spawn, Listener, LogLimit, Millis, Pass, SocketUse, Stream};
+use crate::env::{spawn, Listener, LogLimit, Millis, Pass, Stream};
 use crate::ha::link::Link;
-use crate::net::within_open_files;
+use crate::net::admission;
 
 /// Connections at one time; more are closed as they come. Slaves are few, and whoever is none is gone in seconds.
 const CONNECTIONS_MAX: usize = 256;
@@ -110,7 +110,7 @@ impl HaMasterHandle {
         supervisor: &ActorRef<M>,
     ) -> anyhow::Result<HaMasterHandle> {
         let address = listener.local_addr()?;
-        let listener = within_open_files(ha.env(), listener, SocketUse::Replication);
+        let listener = admission::for_replication(ha.env(), listener);
         let arguments = HaMasterArguments { ha, listener, options };
         let (actor, _) = Actor::spawn_linked(None, HaMaster, arguments, supervisor.get_cell()).await?;
         Ok(HaMasterHandle { actor, address })

@@ -7,8 +7,9 @@ use std::time::Duration;
 use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::Semaphore;
 
-use crate::access::requests::{describe_change, needs};
+use crate::access::requests::{describe_change, needs, LAST_RESORT};
 use crate::access::{Denied, Rules, Source};
+use crate::actors::controller::ControllerHandle;
 use crate::actors::security::{AuditLog, Members, Security};
 use crate::env::Env;
 use crate::net::{connect, NoRequests, OwnedConnection};
@@ -91,29 +92,57 @@ impl Guard {
         Verdict::AskBrokers(Question { source, user: signed.user.into_owned(), code, what, frame: bytes })
     }
 
+    /// Whether the inner credentials have signed a request.
+    pub(super) fn is_member(&self, head: &Head<'_>, body: &[u8]) -> bool {
+        let rules = Rules { members: self.members.get(), ..Rules::default() };
+        let signed = Signed::of(&head.ext, body, head.version);
+        signed.is_some_and(|signed| rules.member(&signed.user, |secret| signed.is_by(secret)).is_some())
+    }
+
     /// Asks masters of `clusters`, the response to GET_BROKER_CLUSTER_INFO. One that confirms is enough. The error is the response.
-    pub(super) async fn ask_brokers(&self, question: Question, clusters: &Response) -> Result<(), Response> {
+    ///
+    /// If none of them can tell, the brokers that wait to join are asked about an order: it may be what lets them join.
+    pub(super) async fn ask_brokers(
+        &self,
+        question: Question,
+        clusters: &Response,
+        controller: Option<ControllerHandle>,
+    ) -> Result<(), Response> {
         let Question { source, user, code, what, frame } = question;
         let busy = |_| Response::error(response::SYSTEM_BUSY, "too many signatures are being checked; try again later");
         let _permit = self.checks.try_acquire().map_err(busy)?;
         let header = CheckAccess { peer: source.peer.to_string().into() };
         let command = Command::request(own_request::CHECK_ACCESS).with_ext(&header).with_body(frame);
         let masters = masters(from_slice(&clusters.body).unwrap_or_default(), self.asks_slaves);
-        let mut answers: FuturesUnordered<_> = masters.iter().map(|master| self.ask(master, command.clone())).collect();
-        let mut why =
-            "access denied: these are not the NameServer's inner credentials, and no broker confirmed the user"
-                .to_owned();
+        let mut verdict = self.ask_all(&masters, &command).await;
+        if let Some(controller) = controller.filter(|_| verdict.is_none() && code == own_request::ORDER_GROUP) {
+            let groups = controller.overview().await.map(|overview| overview.groups).unwrap_or_default();
+            let applicants = groups.into_values().flat_map(|report| report.applicants).take(MASTERS_ASKED_MAX);
+            verdict = self.ask_all(&Vec::from_iter(applicants), &command.with(LAST_RESORT, "true")).await;
+        }
+        let unconfirmed =
+            "access denied: these are not the NameServer's inner credentials, and no broker confirmed the user";
+        match verdict.unwrap_or_else(|| Err(unconfirmed.to_owned())) {
+            Ok(()) => {
+                what.inspect(|what| self.audit.permitted(source, Some(&user), code, what));
+                Ok(())
+            }
+            Err(why) => Err(self.refuse(source, Some(&user), code, &Denied::Other(why))),
+        }
+    }
+
+    /// `None` if no broker confirms or refuses.
+    async fn ask_all(&self, brokers: &[String], command: &Command) -> Option<Result<(), String>> {
+        let mut answers: FuturesUnordered<_> = brokers.iter().map(|broker| self.ask(broker, command.clone())).collect();
+        let mut refusal = None;
         while let Some(answer) = answers.next().await {
             match answer {
-                Some(Command { code: response::SUCCESS, .. }) => {
-                    what.inspect(|what| self.audit.permitted(source, Some(&user), code, what));
-                    return Ok(());
-                }
-                Some(Command { code: response::NO_PERMISSION, remark: Some(remark), .. }) => why = remark,
+                Some(Command { code: response::SUCCESS, .. }) => return Some(Ok(())),
+                Some(Command { code: response::NO_PERMISSION, remark: Some(remark), .. }) => refusal = Some(remark),
                 _ => {}
             }
         }
-        Err(self.refuse(source, Some(&user), code, &Denied::Other(why)))
+        refusal.map(Err)
     }
 
     async fn ask(&self, master: &str, command: Command) -> Option<Command> {

@@ -11,11 +11,12 @@ use tokio::sync::oneshot;
 use super::guard::{Guard, Verdict};
 use super::shedder::Shedder;
 use super::{NameServerMessage, Reply, Request};
+use crate::access::requests::is_between_servers;
 use crate::actors::controller::apache;
 use crate::actors::controller::{service as controller_service, ControllerHandle};
 use crate::actors::security::Security;
 use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
-use crate::env::{BoxFuture, ConnectionId, Stream};
+use crate::env::{BoxFuture, ConnectionId, Party, Seat, Stream};
 use crate::nameserver::{Freshness, GROUP_ID};
 use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
 use crate::proto::remoting::{
@@ -49,6 +50,9 @@ pub(super) struct NameServerConnection {
     is_local: bool,
     flow: SessionFlow,
     sends_heartbeats: bool,
+    /// Until a server of the cluster has shown that it is its own. A NameServer knows no users, so others count for their address.
+    seat: Option<Arc<Seat>>,
+    is_new: bool,
 }
 
 /// A request that is not served yet.
@@ -104,6 +108,20 @@ impl NameServerService {
         Ok(())
     }
 
+    /// A guest that gets no seat is served too, until newer ones push it out: it may be an administrator's command.
+    fn claim_seat(&self, connection: &mut NameServerConnection, head: &Head<'_>, body: &[u8]) {
+        let Some(seat) = &connection.seat else { return };
+        let is_new = std::mem::take(&mut connection.is_new);
+        let may_be_server = is_new || matches!(head.code, request::REGISTER_BROKER | own_request::CONTROLLER_HEARTBEAT);
+        let is_server = || self.guard.as_ref().map_or_else(|| is_between_servers(head), |it| it.is_member(head, body));
+        if may_be_server && is_server() {
+            seat.claim(Party::Cluster, true);
+            connection.seat = None;
+        } else if is_new {
+            seat.claim(Party::Address(connection.peer.ip().to_canonical()), false);
+        }
+    }
+
     /// A request for the actor, and its response.
     fn prepare(
         &self,
@@ -135,10 +153,11 @@ impl Service for NameServerService {
 
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> NameServerConnection {
         let id = handle.id();
+        let seat = handle.seat.clone();
         self.shedder.iter().for_each(|shedder| shedder.connected(&handle));
         let _ = self.actor.cast(NameServerMessage::Connected { handle });
         let flow = SessionFlow::new(REQUEST_BYTES_PER_CONNECTION_MAX, self.flow.clone());
-        NameServerConnection { id, peer, is_local: false, flow, sends_heartbeats: false }
+        NameServerConnection { id, peer, is_local: false, flow, sends_heartbeats: false, seat, is_new: true }
     }
 
     fn inspect_stream(&self, connection: &mut NameServerConnection, stream: &dyn Stream) {
@@ -154,6 +173,7 @@ impl Service for NameServerService {
         frame: &RawFrame<'_>,
         output: &mut Output,
     ) -> Result<(), String> {
+        self.claim_seat(connection, head, frame.body);
         let serialization = frame.serialization;
         let opaque = head.opaque;
         let oneway = head.is_oneway();
@@ -218,9 +238,10 @@ impl Service for NameServerService {
             }
             Ok((Some((guard, question, (lookup, clusters))), job)) => {
                 let actor = self.actor.clone();
+                let controller = self.controller.clone();
                 let _ = actor.cast(lookup);
                 output.later(Box::pin(async move {
-                    if let Err(refusal) = guard.ask_brokers(question, &clusters.await?.0).await {
+                    if let Err(refusal) = guard.ask_brokers(question, &clusters.await?.0, controller).await {
                         return write(refusal);
                     }
                     write(job.start(&actor).await?)

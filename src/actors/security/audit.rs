@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::access::{shown, Actions, Denied, Kind, Need, Source};
 use crate::env::{Clock, LogLimit, Millis, Pass};
+use crate::proto::body::changes::RecordedChange;
 use crate::proto::body::reports::ConsumerRefusal;
 use crate::proto::message::names::GROUP_MAX;
 use crate::proto::remoting::{own_request, request};
@@ -21,6 +22,7 @@ const CHANGES_MAX: u32 = 1000;
 /// Groups whose last refusal is remembered, and for how long. Clients try again every 30 s.
 const REFUSED_GROUPS_MAX: usize = 1024;
 const REFUSAL_MS: u64 = 120_000;
+const VALUES_CHARS_MAX: usize = 2_000;
 const REASONS: [&str; 3] = ["unsigned", "credentials", "rights"];
 
 pub(crate) struct AuditLog {
@@ -111,6 +113,24 @@ impl AuditLog {
             let claimed = claimed.map(tracing::field::display);
             let request = name(code);
             tracing::info!(target: TARGET, user, %peer, claimed, request, what, held_back, "administrative change");
+        }
+    }
+
+    /// A request for a change has ended.
+    pub(crate) fn changed(&self, source: Source, change: &RecordedChange) {
+        let Source { peer, claimed } = source;
+        let user = shown(change.user.as_deref().unwrap_or("-"));
+        let what = shown(&change.resource());
+        let request = &change.request;
+        let outcome = shown(change.error.as_deref().unwrap_or("done"));
+        let [old, new] = [&change.old, &change.new].map(|values| {
+            let pairs = values.iter().map(|(key, value)| format!("{key}={value}"));
+            Vec::from_iter(pairs).join(" ").chars().take(VALUES_CHARS_MAX).collect::<String>()
+        });
+        let line = (peer.ip(), claimed.map(|it| it.ip()), 0, format!("{user} {request} {what} {outcome} {old} {new}"));
+        if let Some(Pass { held_back }) = self.pass(&self.changes, line) {
+            let claimed = claimed.map(tracing::field::display);
+            tracing::info!(target: TARGET, user, %peer, claimed, request, what, outcome, old, new, held_back, "administrative change");
         }
     }
 

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use anyhow::{anyhow, Context, Result};
 
 use super::{AuditLog, Members, Security};
-use crate::access::{ChangeError, Mode, PlainAcl, Rules, Table, Withheld, TABLE_BYTES_MAX};
+use crate::access::{ChangeError, Mode, PlainAcl, Rules, Table, Usage, Withheld, TABLE_BYTES_MAX};
 use crate::config::security::AccessConfig;
 use crate::env::{invariant, spawn, Canary, Env};
 use crate::net::watched::{Changes, Files, Watched};
@@ -49,6 +49,7 @@ pub(crate) struct AccessControl {
     /// Held while a master without inner credentials makes a change and repeats it at its slaves.
     pub repeating: futures::lock::Mutex<()>,
     pub audit: Arc<AuditLog>,
+    pub usage: Usage,
 }
 
 /// The rules as a connection last saw them.
@@ -109,6 +110,7 @@ impl AccessControl {
             copied: Changes::default(),
             repeating: futures::lock::Mutex::default(),
             audit: Arc::new(AuditLog::new(&env.clock)),
+            usage: Usage::default(),
         }
     }
 
@@ -146,6 +148,18 @@ impl AccessControl {
     pub(crate) fn withhold(&self, users: Withheld) {
         if *self.withheld.get() != users && !self.is_from_file() {
             self.withheld.set(users);
+        }
+    }
+
+    /// The rules for a NameServer that has no other broker to ask.
+    pub(crate) fn rules_of_last_resort(&self) -> Rules {
+        let Rules { mode, members, table, trusted, withheld } = &*self.snapshot().rules;
+        Rules {
+            mode: Arc::clone(mode),
+            members: Arc::clone(members),
+            table: Arc::clone(table),
+            trusted: trusted.clone(),
+            withheld: Arc::new(Withheld { until_heard: false, ..Withheld::clone(withheld) }),
         }
     }
 

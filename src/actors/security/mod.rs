@@ -87,7 +87,9 @@ impl Security {
             credentials: Arc::clone(&members),
             on_behalf: None,
         };
-        let env = if config.client_tls || config.has_inner_credentials() { dialer.attach(env) } else { env.clone() };
+        let env = if config.client_tls || config.signs() { dialer.attach(env) } else { env.clone() };
+        let members =
+            if config.inner_credentials_enforced { members } else { Watched::new(Vec::new(), Arc::default()) };
         Ok(Security { audit: Arc::new(AuditLog::new(&env.clock)), env, entrance, members, changes })
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use super::change_record::ChangeRecord;
 use super::cold_reads::ColdReads;
 use super::tier::Tier;
 use super::Node;
@@ -26,6 +27,7 @@ pub(crate) struct Log {
     pub cold_reads: ColdReads,
     /// Set at the start, if the broker has a bucket.
     pub tier: OnceLock<Arc<Tier>>,
+    pub(super) changes: ChangeRecord,
     pub(super) node: Arc<Node>,
 }
 
@@ -37,6 +39,7 @@ impl Log {
             knows_deletions: Arc::default(),
             cold_reads: ColdReads::new(&node.env),
             tier: OnceLock::new(),
+            changes: ChangeRecord::default(),
             node: Arc::clone(node),
         })
     }

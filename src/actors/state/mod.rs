@@ -10,6 +10,7 @@
 //!
 //! Each part is shared through an `Arc`. No lock is held across an await.
 
+mod change_record;
 mod cold_reads;
 mod flusher;
 mod ledgers;

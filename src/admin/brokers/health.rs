@@ -5,6 +5,7 @@ mod differences;
 mod failover;
 mod findings;
 mod margin;
+mod peers;
 mod reach;
 mod roster;
 #[cfg(test)]
@@ -16,7 +17,7 @@ use std::ops::Range;
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::{join4, join_all};
+use futures::future::{join5, join_all};
 use futures::stream::{self, StreamExt};
 
 pub(super) use self::differences::differing_users;
@@ -91,9 +92,10 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     let mut survey = survey_of(cluster, table, controllers).await;
     let clocks = clock_rows(&survey.all, asked_at..cluster.now());
     let known = if responding.is_empty() { None } else { Some(cluster.admin.known_groups().await) };
-    let (mut reach, differences, (), warnings) = join4(
+    let (mut reach, differences, refusals, (), warnings) = join5(
         Reach::ask(cluster, &responding, survey.controllers.as_ref()),
         differences::find(cluster, &survey.all),
+        peers::find(cluster, &survey.all),
         find_cut_off(cluster, &survey.all, &mut survey.unlisted),
         join_all(responding.iter().map(|address| cluster.admin.nameserver_warning(address))),
     )
@@ -117,6 +119,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         rows.extend(roster::rows(known, &rows));
     }
     rows.extend(differences);
+    rows.extend(refusals);
     rows.extend(clocks);
     if let Some(expected) = args.expect_brokers.filter(|expected| survey.all.len() < *expected) {
         let what = format!("{} of {expected} expected brokers are registered", survey.all.len());

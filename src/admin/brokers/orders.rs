@@ -61,7 +61,16 @@ pub(super) async fn promote(cluster: Cluster, all: Controllers, args: PromoteArg
 }
 
 async fn elect(cluster: &Cluster, leader: &str, name: &str, id: Option<u64>, force: bool) -> Result<()> {
-    let group = cluster.admin.order(leader, &Order::Promote { name: name.to_owned(), id, force }).await?;
+    let mut group = cluster.admin.order(leader, &Order::Promote { name: name.to_owned(), id, force }).await?;
+    // A group that was adopted by this order elects its master afterwards.
+    let has_master = async || {
+        if group.master.is_none() {
+            let all = cluster.admin.controllers().await.ok().flatten();
+            all.iter().filter_map(|all| all.managed(name)).for_each(|(now, _)| group.clone_from(now));
+        }
+        group.master.is_some()
+    };
+    cluster.until(ROUTE_LIMIT, has_master).await;
     let Some((id, master)) = group.master.zip(group.master_member()) else {
         let failure = Failure::unreachable(format!("{name} has no master yet"));
         return Err(failure.hint(format!("{} says who is awaited", cluster.command("cluster health"))).into());

@@ -10,6 +10,8 @@ use crate::admin::rights::entries_in;
 use crate::admin::topics::Kinds;
 use crate::admin::Cluster;
 use crate::client::Error;
+use crate::proto::body::access::UserLimits;
+use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{permission, BrokerData, SubscriptionGroupConfig, TopicConfig};
 use crate::proto::key_queues::{self, KeyQueues};
 use crate::proto::message::names::{is_dlq_topic, is_retry_topic};
@@ -42,6 +44,7 @@ pub struct User {
     pub is_super: bool,
     pub enabled: bool,
     pub policy: Policy,
+    pub limits: UserLimits,
     /// Only Apache's brokers tell it.
     pub secret: Option<String>,
 }
@@ -64,6 +67,7 @@ impl Inventory {
         let mut topics = of_broker(name, admin.topics_on(broker).await)?;
         let system_topics = of_broker(name, admin.system_topics_on(broker).await)?;
         topics.retain(|topic, _| kinds.kind(topic) != "system" && !system_topics.contains(topic) && !is_proxys(topic));
+        topics.values_mut().for_each(|topic| drop(topic.attributes.remove(ATTRIBUTE_CREATOR)));
         let lists = topics
             .iter_mut()
             .filter_map(|(name, topic)| Some((name.clone(), topic.attributes.remove(key_queues::ATTRIBUTE)?)));
@@ -108,7 +112,7 @@ pub async fn users_of(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap
         let policy = Policy::of(entries.remove(&name).unwrap_or_default()).map_err(|reason| anyhow!(reason))?;
         let is_super = is(&info.user_type, "Super");
         let enabled = !is(&info.user_status, "disable");
-        users.insert(name, User { is_super, enabled, policy, secret: info.password });
+        users.insert(name, User { is_super, enabled, policy, limits: info.limits, secret: info.password });
     }
     Ok(users)
 }

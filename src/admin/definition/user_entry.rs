@@ -9,16 +9,22 @@ use super::checks::{wrong, wrong_item};
 use super::entries::{flattened, name, Entry};
 use super::inventory::User;
 use crate::access::{self, Actions, Policy, PolicyType};
+use crate::admin::limits;
 use crate::proto::addresses::Addresses;
+use crate::proto::body::access::UserLimits;
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 pub struct UserEntry {
     #[serde(deserialize_with = "name")]
     name: String,
     #[serde(rename = "super")]
     is_super: bool,
     disabled: bool,
+    #[serde(deserialize_with = "size")]
+    send_rate: Option<String>,
+    connections: Option<i64>,
+    topics: Option<i64>,
     rights: Vec<Right>,
     brokers: Vec<String>,
 }
@@ -36,6 +42,12 @@ struct Right {
     from: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     policy: Option<String>,
+}
+
+/// Reads `10MB` and a number of bytes alike.
+fn size<'de, D: serde::Deserializer<'de>>(input: D) -> Result<Option<String>, D::Error> {
+    let text = |value: serde_json::Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    Option::deserialize(input).map(|value| value.map(text))
 }
 
 /// Reads `Pub,Sub` and `[Pub, Sub]` alike.
@@ -97,6 +109,18 @@ impl Right {
 }
 
 impl UserEntry {
+    fn limits(&self) -> Result<UserLimits> {
+        let send_rate =
+            self.send_rate.as_deref().map(limits::rate).transpose().map_err(|why| wrong("sendRate", why))?;
+        for (key, limit) in [("connections", self.connections), ("topics", self.topics)] {
+            anyhow::ensure!(limit.is_none_or(|limit| limit > 0), wrong(key, "a limit is a whole number from 1"));
+        }
+        let send_rate = send_rate.filter(|rate| *rate > 0);
+        let limits = UserLimits { send_rate, connections: self.connections, topics: self.topics };
+        anyhow::ensure!(!self.is_super || limits.is_empty(), wrong("super", "a super user can have no limits"));
+        Ok(limits)
+    }
+
     /// The `from` of each right.
     pub fn address_lists(&self) -> impl Iterator<Item = &str> {
         self.rights.iter().filter_map(|right| right.from.as_deref())
@@ -113,6 +137,9 @@ impl Entry for UserEntry {
             name: name.to_owned(),
             is_super: user.is_super,
             disabled: !user.enabled,
+            send_rate: user.limits.send_rate.map(limits::rate_text),
+            connections: user.limits.connections,
+            topics: user.limits.topics,
             rights,
             brokers: Vec::new(),
         }
@@ -139,7 +166,7 @@ impl Entry for UserEntry {
             entries.push(entry);
         }
         policy.put(entries).map_err(|reason| wrong("rights", reason))?;
-        Ok(User { is_super: self.is_super, enabled: !self.disabled, policy, secret: None })
+        Ok(User { is_super: self.is_super, enabled: !self.disabled, policy, limits: self.limits()?, secret: None })
     }
 
     /// With one field for each resource.

@@ -9,7 +9,7 @@ use super::inventory::{users_of, User};
 use crate::admin::rights::change::save;
 use crate::admin::text::words;
 use crate::admin::users::{read_new_secret, warn};
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::{limits, note, Cluster, Failure};
 use crate::proto::body::access::{UserCopy, UserInfo};
 use crate::proto::body::{to_vec, BrokerData};
 use crate::proto::remoting::{own_request, request};
@@ -72,10 +72,14 @@ impl Secrets {
             if old.policy != new.policy {
                 save(cluster, at, name, &old.policy, &new.policy).await?;
             }
-            if (old.is_super, old.enabled) != (new.is_super, new.enabled) {
-                let remark =
-                    cluster.admin.change_user(master, request::AUTH_UPDATE_USER, &info(name, new, None)).await?;
-                warn(cluster, &broker.broker_name, remark);
+            if (old.is_super, old.enabled, old.limits) != (new.is_super, new.enabled, new.limits) {
+                let info = UserInfo { limits: new.limits.replacing(), ..info(name, new, None) };
+                warn(
+                    cluster,
+                    &broker.broker_name,
+                    cluster.admin.change_user(master, request::AUTH_UPDATE_USER, &info).await?,
+                );
+                limits::confirm(cluster, master, name, new.limits).await?;
             }
         }
         Ok(())

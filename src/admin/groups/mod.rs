@@ -6,6 +6,7 @@ pub mod lag;
 pub mod mode;
 pub mod remove;
 pub mod reset;
+mod undo;
 mod unread;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -6,6 +6,7 @@ use clap::Args;
 use super::change::refuse_system_group;
 use super::lag::{lag_of, QueueLag};
 use super::settings;
+use crate::admin::moving::rules::named;
 use crate::admin::{note, topics, Cluster, Plan};
 use crate::client::Error;
 use crate::proto::body::BrokerData;
@@ -37,6 +38,12 @@ async fn own_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
     Ok(topics)
 }
 
+/// Each with its address, for the plan of a deletion.
+pub(in crate::admin) async fn members_of(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
+    let members = cluster.admin.consumers(group).await?.into_iter().flat_map(|members| members.connection_set);
+    Ok(members.map(|member| format!("{} at {}", member.client_id, member.client_addr)).collect())
+}
+
 pub(in crate::admin) async fn delete_everywhere(cluster: &Cluster, group: &str, with_offsets: bool) -> Result<()> {
     let edit = if with_offsets { Edit::Delete } else { Edit::DeleteSettings };
     let delete = async |_: &BrokerData, master: &str| {
@@ -48,13 +55,17 @@ pub(in crate::admin) async fn delete_everywhere(cluster: &Cluster, group: &str, 
 pub async fn delete(cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<QueueLag>>> {
     refuse_system_group(&args.group)?;
     settings(&cluster, &args.group).await?;
-    let members = cluster.admin.consumers(&args.group).await?;
-    let members_count = members.as_ref().map_or(0, |members| members.connection_set.len());
+    let members = members_of(&cluster, &args.group).await?;
+    let members_count = members.len();
     let changes = lag_of(&cluster, &args.group, None).await?.queues;
     let topics = if args.with_topics { own_topics(&cluster, &args.group).await? } else { Vec::new() };
     let also: String = topics.iter().map(|topic| format!(" and topic {topic}")).collect();
     let offsets = if args.keep_offsets { "" } else { " with its offsets" };
-    let connected = if members_count > 0 { format!("; connected members: {members_count}") } else { String::new() };
+    let connected = if members_count > 0 {
+        format!("; connected members: {members_count} ({})", named(members))
+    } else {
+        String::new()
+    };
     let what = format!("delete group {}{offsets}{also}{}{}{connected}", args.group, cluster.place(), cluster.context());
     Ok(Plan::new(what, changes, async move {
         delete_everywhere(&cluster, &args.group, !args.keep_offsets).await?;

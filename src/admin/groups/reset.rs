@@ -6,9 +6,10 @@ use anyhow::Result;
 use clap::Args;
 
 use super::settings;
+use super::undo::last_move;
 use crate::admin::messages::place::{From, Place};
-use crate::admin::messages::range::{ends, named};
-use crate::admin::text::{count, words};
+use crate::admin::messages::range::{ends, named, Range};
+use crate::admin::text::{count, span, words};
 use crate::admin::{note, record, Cluster, Failure, Needs, Plan};
 use crate::client::ResetTo;
 
@@ -19,8 +20,11 @@ pub struct ResetArgs {
     /// Topic name
     pub topic: String,
     /// Target position: `begin`, `end`, an offset, or a time: `5m` (ago), `12:30`, `2026-11-30 12:30`
-    #[arg(long, value_name = "PLACE", allow_hyphen_values = true)]
-    pub to: From,
+    #[arg(long, value_name = "PLACE", allow_hyphen_values = true, required_unless_present = "undo")]
+    pub to: Option<From>,
+    /// Put the offsets back to where they were before the last reset, clone or deletion
+    #[arg(long, conflicts_with_all = ["to", "queue", "rewind_only"])]
+    pub undo: bool,
     /// Only this queue: `BROKER/NUMBER`, or `NUMBER` for that queue on every broker
     #[arg(long, value_name = "QUEUE")]
     pub queue: Option<String>,
@@ -52,7 +56,8 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueRe
         queues = named(&cluster, &args.topic, queues, wanted)?;
     }
     let wholes = ends(&cluster, queues).await?;
-    let place = args.to.start(&cluster, &wholes)?;
+    let Some(to) = &args.to else { return undo(cluster, args, wholes).await };
+    let place = to.start(&cluster, &wholes)?;
     let of_topic = match place {
         _ if args.queue.is_some() || args.rewind_only => None,
         Place::Begin => Some(ResetTo::Begin),
@@ -113,6 +118,67 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueRe
         }
         cluster.closing_note(format!("group {group} was reset in {topic} to {to}"));
         cluster.closing_hint("see its lag with", &words!("group lag {}", group));
+        Ok(changes)
+    }))
+}
+
+async fn undo(cluster: Cluster, args: ResetArgs, wholes: Vec<Range>) -> Result<Plan<Vec<QueueReset>, Vec<QueueReset>>> {
+    let ResetArgs { group, topic, .. } = args;
+    let last = last_move(&cluster, &group, &topic).await?;
+    let has_moved = |broker: &&String| last.before.keys().any(|(moved, _)| moved == *broker);
+    for broker in BTreeSet::from_iter(wholes.iter().map(|it| &it.queue.broker_name).filter(|it| !has_moved(it))) {
+        note!(cluster, "note: {broker} has no record that the last reset moved a queue there");
+    }
+    let mut changes = Vec::new();
+    let mut queues = Vec::new();
+    for Range { queue, from: begin, to: end } in wholes {
+        let Some(before) = last.before.get(&(queue.broker_name.clone(), queue.queue_id)) else { continue };
+        let Some(before) = *before else {
+            note!(
+                cluster,
+                "note: the group had no offset in {}/{}, and keeps its new one",
+                queue.broker_name,
+                queue.queue_id
+            );
+            continue;
+        };
+        if before < begin {
+            note!(
+                cluster,
+                "warning: {} of {}/{} have expired since",
+                count(begin - before, "message"),
+                queue.broker_name,
+                queue.queue_id
+            );
+        }
+        let now = cluster.admin.committed(&group, &queue).await?;
+        let then = before.clamp(begin, end);
+        let again = now.map_or(0, |now| now.clamp(begin, end) - then);
+        changes.push(QueueReset {
+            broker: queue.broker_name.clone(),
+            queue: queue.queue_id,
+            begin,
+            end,
+            now,
+            then,
+            again,
+        });
+        queues.push(queue);
+    }
+    if changes.is_empty() {
+        return Err(Failure::refused(format!("group {group} had no offsets in {topic} before its last reset")).into());
+    }
+    let ago = span(cluster.now().since(last.time) as i64);
+    let what = format!(
+        "put group {group} in topic {topic}{} back to where it was before {} moved it {ago} ago",
+        cluster.place(),
+        last.by
+    );
+    Ok(Plan::new(what, changes.clone(), async move {
+        for (queue, change) in queues.iter().zip(&changes) {
+            cluster.admin.reset_queue(&group, queue, change.then).await?;
+        }
+        cluster.closing_note(format!("group {group} has its earlier offsets in topic {topic}"));
         Ok(changes)
     }))
 }

@@ -7,7 +7,7 @@ mod owed;
 pub(super) mod pause;
 pub mod remaining;
 pub mod replace;
-mod rules;
+pub(super) mod rules;
 mod side;
 mod steps;
 

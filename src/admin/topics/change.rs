@@ -14,6 +14,8 @@ use super::shrink::{warn_of_unread_queues, Backlog};
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::each_broker::only_master;
 use crate::admin::failure::{self, Kind};
+use crate::admin::groups::remove::members_of;
+use crate::admin::moving::rules::named;
 use crate::admin::text::{count, words};
 use crate::admin::{note, record, Cluster, Failure, Plan};
 use crate::broker::topics::QUEUES_MAX;
@@ -369,6 +371,7 @@ pub(in crate::admin) async fn delete_everywhere(cluster: &Cluster, topic: &str, 
 }
 
 pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<Plan<Vec<DeletedQueues>>> {
+    const GROUPS_ASKED_MAX: usize = 100;
     if is_system_topic(&args.topic) {
         return Err(Failure::refused(format!("`{}` is a system topic", args.topic)).into());
     }
@@ -389,13 +392,20 @@ pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<Plan<Vec<Dele
     });
     let messages: i64 = of_brokers.values().map(|(_, messages)| messages).sum();
     let consumed = if groups.is_empty() { String::new() } else { format!(", consumed by {}", groups.join(", ")) };
+    let mut clients = Vec::new();
+    for group in groups.iter().take(GROUPS_ASKED_MAX) {
+        // The right to delete a topic is none on its groups.
+        clients.extend(members_of(&cluster, group).await.unwrap_or_default());
+    }
+    let connected =
+        if clients.is_empty() { String::new() } else { format!("; connected consumers: {}", named(clients)) };
     let clusters: BTreeSet<_> = route.broker_datas.iter().map(|broker| broker.cluster.as_str()).collect();
     let place = match clusters.len() {
         0 | 1 => cluster.place(),
         _ => format!(" in clusters {}", clusters.into_iter().collect::<Vec<_>>().join(" and ")),
     };
     let what = format!(
-        "delete topic {}{place}{} with {}{consumed}",
+        "delete topic {}{place}{} with {}{consumed}{connected}",
         args.topic,
         cluster.context(),
         count(messages, "message")

@@ -3,6 +3,7 @@
 //! Table and data version change together in one call, and a snapshot is taken in one call, so no registration carries
 //! a new version with an old table or the reverse (NSR-2).
 
+mod creators;
 mod follow;
 mod member;
 mod routed;
@@ -14,6 +15,7 @@ mod view;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::access::User;
 use crate::env::Millis;
 use crate::proto::body::{permission, DataVersion, TopicConfig, TopicConfigSerializeWrapper};
 use crate::proto::message::names;
@@ -21,7 +23,7 @@ use crate::proto::message::system::{self, BootOptions};
 use crate::proto::pages::page_of;
 use crate::store::paths::is_directory_name;
 
-use super::attributes::{alter, unserved, STORED_TOPIC_ATTRIBUTES};
+use super::attributes::{alter, unserved, CREATOR, STORED_TOPIC_ATTRIBUTES};
 use super::changes::Changes;
 use super::directory::Directory;
 use super::metadata_sync::Table;
@@ -35,6 +37,8 @@ pub use view::{deduplication_ms, TopicView};
 pub const QUEUES_MAX: i32 = 16_384;
 /// The most bytes of a name that is stored: a retry topic of the longest group.
 const STORED_NAME_MAX: usize = 255;
+/// Retry, dead-letter and system topics that are created beyond `topicsMax`.
+const GROUP_TOPICS_RESERVE: usize = 50_000;
 /// All permission bits.
 const PERMISSION_MAX: i32 = 15;
 
@@ -81,6 +85,7 @@ pub struct TopicTable {
     role: Role,
     unconfirmed: member::Unconfirmed,
     shared: shared::Shared,
+    creators: creators::Creators,
 }
 
 /// Logs each attribute that a topic from a file or from a master has and this broker does not act on.
@@ -112,6 +117,7 @@ impl TopicTable {
             role: Role::master(),
             unconfirmed: member::Unconfirmed::default(),
             shared: shared::Shared::default(),
+            creators: creators::Creators::default(),
         };
         for (name, config) in loaded.topic_config_table {
             if name.len() <= STORED_NAME_MAX && !name.is_empty() {
@@ -235,6 +241,17 @@ impl TopicTable {
         wall: Millis,
         out: &mut Vec<Effect>,
     ) -> Result<Arc<TopicView>, BrokerError> {
+        self.create_on_send_of(None, send, wall, out)
+    }
+
+    /// The same for the send of an ordinary user.
+    pub(crate) fn create_on_send_of(
+        &mut self,
+        user: Option<&User>,
+        send: FirstSend<'_>,
+        wall: Millis,
+        out: &mut Vec<Effect>,
+    ) -> Result<Arc<TopicView>, BrokerError> {
         if self.is_doomed(send.topic) {
             return Err(BrokerError::TopicNotExist { topic: send.topic.to_owned() });
         }
@@ -256,8 +273,12 @@ impl TopicTable {
         // Producers take this code for what it is, and ask for the route.
         self.refuse_deleting(send.topic).map_err(|_| BrokerError::TopicNotExist { topic: send.topic.to_owned() })?;
         self.check_new(send.topic)?;
-        let created =
-            self.put(TopicConfig { topic_sys_flag: send.sys_flag, ..TopicConfig::new(send.topic, queues, perm) });
+        let mut config = TopicConfig { topic_sys_flag: send.sys_flag, ..TopicConfig::new(send.topic, queues, perm) };
+        if let Some(user) = user {
+            self.check_limit(user, 1)?;
+            config.attributes.insert(CREATOR.to_owned(), user.name.clone());
+        }
+        let created = self.put(config);
         self.changed(wall, out);
         Ok(created)
     }
@@ -313,7 +334,7 @@ impl TopicTable {
             }
         }
         let added = new.iter().filter(|config| !self.topics.contains_key(config.topic_name.as_str())).count();
-        if self.topics.len() + added > self.rules.topics_max {
+        if added > 0 && self.topics.len() + added > self.rules.topics_max {
             return Err(self.full());
         }
         if !new.is_empty() {
@@ -423,7 +444,9 @@ impl TopicTable {
         if topic.len() > STORED_NAME_MAX {
             return Err(names::NameError { kind: names::NameKind::Topic, fault: names::NameFault::Length }.into());
         }
-        if self.topics.len() >= self.rules.topics_max {
+        let reserve =
+            if creators::is_of_group(topic) || system::is_system_topic(topic) { GROUP_TOPICS_RESERVE } else { 0 };
+        if self.topics.len() >= self.rules.topics_max.saturating_add(reserve) {
             return Err(self.full());
         }
         Ok(())

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{ArgGroup, Args, Subcommand};
 
+use crate::admin::usage::{self, TopArgs};
 use crate::admin::users::{self, CreateUser, ListUsers, OneUser, Secret, UpdateUser};
 use crate::admin::Failure;
 use crate::cli::support::command::{Change, Confirm, List};
@@ -13,7 +14,7 @@ use crate::cli::support::login::ask_secret;
 use crate::cli::support::output::say;
 use crate::env::real;
 
-/// Users: list, create, update, rotate, delete
+/// Users: list, top, create, update, rotate, delete
 ///
 /// A change goes to every master, which passes it on to its slaves. It is in force at once, also on open connections. `metaq acl` gives a user rights.
 #[derive(Debug, Args)]
@@ -26,6 +27,8 @@ pub struct UserArgs {
 enum UserCommand {
     /// List the users, or one
     List(List<ListUsers>),
+    /// Show who uses what: rates, connections, topics and time spent waiting. Without access control, by address
+    Top(List<TopArgs>),
     /// Create a user without rights. Prints its secret, unless you give one
     Create {
         #[command(flatten)]
@@ -33,8 +36,8 @@ enum UserCommand {
         #[command(flatten)]
         secret: NewSecret,
     },
-    /// Change a user's type or status, or replace its secret at once
-    #[command(group = ArgGroup::new("change").args(["user_type", "status", "reset_secret"]).required(true).multiple(true))]
+    /// Change a user's type, status or limits, or replace its secret at once
+    #[command(group = ArgGroup::new("change").args(["user_type", "status", "send_rate", "connections", "topics", "reset_secret"]).required(true).multiple(true))]
     Update {
         #[command(flatten)]
         it: Change<UpdateUser>,
@@ -89,6 +92,7 @@ pub fn run(args: UserArgs) -> Result<ExitCode> {
     let print = &mut |secret: &str| say!("{secret}");
     match args.command {
         UserCommand::List(it) => it.run(users::list),
+        UserCommand::Top(it) => it.run(usage::top),
         UserCommand::Create { it, secret } => {
             it.run(async |cluster, args| users::create(&cluster, args, secret.read(print)?).await)
         }

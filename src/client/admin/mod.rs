@@ -15,6 +15,8 @@ mod roster;
 mod servers;
 mod statistics;
 mod tables;
+#[cfg(feature = "operations")]
+mod teams;
 mod tier;
 mod topics;
 mod transactions;

@@ -7,6 +7,7 @@ use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::client::MessageQueue;
 use crate::env::Millis;
+use crate::proto::body::changes::COMMAND;
 use crate::proto::body::ResetOffsetBody;
 use crate::proto::remoting::requests::{CloneGroupOffset, ResetOffset};
 use crate::proto::remoting::{request, Command};
@@ -118,7 +119,9 @@ impl Admin {
     ) -> Result<BTreeMap<MessageQueue, i64>, Error> {
         let mut offsets = BTreeMap::new();
         for address in &self.all_masters_of(topic, broker).await? {
-            let command = Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(header);
+            let command = Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET)
+                .with_ext(header)
+                .with(COMMAND, &self.client.id);
             offsets.extend(read_body::<ResetOffsetBody>(&self.change(address, command).await?)?.offset_table);
         }
         Ok(offsets)
@@ -141,7 +144,8 @@ impl Admin {
             topic: topic.map(Into::into),
             offline: false,
         };
-        self.tell_all(Command::request(request::CLONE_GROUP_OFFSET).with_ext(&header)).await
+        self.tell_all(Command::request(request::CLONE_GROUP_OFFSET).with_ext(&header).with(COMMAND, &self.client.id))
+            .await
     }
 }
 

@@ -7,6 +7,7 @@ use futures::future::join_all;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
+use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{
     permission, BrokerData, TopicConfig, TopicConfigSerializeWrapper, TopicList, TopicStatsTable,
 };
@@ -182,7 +183,8 @@ impl Admin {
 }
 
 fn put_topic_command(topic: &TopicConfig) -> Command {
-    let attributes: Vec<_> = topic.attributes.iter().map(|(name, value)| format!("+{name}={value}")).collect();
+    let attributes = topic.attributes.iter().filter(|(name, _)| *name != ATTRIBUTE_CREATOR);
+    let attributes: Vec<_> = attributes.map(|(name, value)| format!("+{name}={value}")).collect();
     let header = UpdateAndCreateTopic {
         topic: topic.topic_name.as_str().into(),
         default_topic: Some("TBW102".into()),

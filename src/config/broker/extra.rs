@@ -37,6 +37,9 @@ settings! {
     /// pending data in this many ms. metaq only.
     stalled_connection_millis: u64 = 3_000, min(1);
 
+    /// Hours that the record of changes keeps a change, whatever `fileReservedTime` is. 0 records none. metaq only.
+    changes_reserved_time: u32 = 720, live;
+
     /// While this many bytes are free, the three disk ratios do not apply. 0: they always do. `auto` is 16 GiB, and
     /// becomes 0 when a ratio is set; `up` and `Embedded` begin with it. metaq only.
     disk_space_enough_bytes: String = "0".to_owned(), live;

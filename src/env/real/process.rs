@@ -260,3 +260,9 @@ pub fn catch_interrupts() {
 pub fn interrupted() -> bool {
     INTERRUPTED.load(Ordering::Relaxed)
 }
+
+/// The user id that owns a file.
+#[cfg(feature = "tokio")]
+pub(crate) fn owner(path: &Path) -> Option<u32> {
+    std::fs::metadata(path).ok().map(|found| std::os::unix::fs::MetadataExt::uid(&found))
+}

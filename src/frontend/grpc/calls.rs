@@ -17,7 +17,7 @@ use super::connection::Connection;
 use super::exchange::{discard, Reader, Responder, Unread};
 use super::links::Forwarder;
 use super::{acks, members, receive, routes, send, telemetry, transactions};
-use crate::access::{shown, Caller, Denied, Need, SMALL_BODY_BYTES};
+use crate::access::{shown, Caller, Denied, Meter, Need, SMALL_BODY_BYTES};
 use crate::actors::state::{lock, Node};
 use crate::broker::admin::statistics::Protocol;
 use crate::broker::flow::Permit;
@@ -43,6 +43,7 @@ pub(super) struct Call {
     pub client: Arc<Client>,
     /// Who sent it, and the rights that it has been granted. `None` if access control is off.
     pub ticket: Option<Ticket>,
+    pub meter: Arc<Meter>,
     /// When the client gives up, in monotonic time.
     pub deadline: Option<Millis>,
     pub permit: Permit,
@@ -58,6 +59,11 @@ impl Call {
 
     pub(super) fn node(&self) -> &Node {
         &self.connection.backend.node
+    }
+
+    /// `None` if access control is off.
+    pub(super) fn caller(&self) -> Option<&Caller> {
+        self.ticket.as_ref().map(|ticket| &ticket.caller)
     }
 
     /// Acts at other brokers with this call's user and address.
@@ -164,6 +170,8 @@ fn admit(connection: &Arc<Connection>, method: Method, all: &Known<'_>) -> Resul
         return Err(Status::refusal(code::CLIENT_ID_REQUIRED, why));
     }
     let ticket = authenticate(connection, request_code(method), all)?;
+    let meter = meter_of(connection, ticket.as_ref().map(|ticket| &ticket.caller))?;
+    meter.requests.fetch_add(1, Ordering::Relaxed);
     let permit = connection.requests.acquire(CALL_BYTES)?;
     let language = headers::language(all.language);
     connection.backend.note_namespace(all.namespace);
@@ -172,7 +180,17 @@ fn admit(connection: &Arc<Connection>, method: Method, all: &Known<'_>) -> Resul
     let deadline = timeout_ms.map(|ms| node.now().plus(i64::try_from(ms).unwrap_or(i64::MAX)));
     let client = Arc::clone(&visit.0);
     let is_gzip = all.encoding == headers::GZIP;
-    Ok(Call { connection: Arc::clone(connection), client, ticket, deadline, permit, is_gzip, _visit: visit })
+    Ok(Call { connection: Arc::clone(connection), client, ticket, meter, deadline, permit, is_gzip, _visit: visit })
+}
+
+fn meter_of(connection: &Connection, caller: Option<&Caller>) -> Result<Arc<Meter>, Status> {
+    let mut callers = lock(&connection.callers);
+    if let Some(meter) = callers.meter(caller.and_then(Caller::name)) {
+        return Ok(Arc::clone(meter));
+    }
+    let entered = callers.enter(&connection.backend.node, caller.unwrap_or(&Caller::trusted(connection.peer)), false);
+    connection.is_turned_away.store(callers.is_empty(), Ordering::Relaxed);
+    Ok(entered?)
 }
 
 fn authenticate(connection: &Connection, code: i32, all: &Known<'_>) -> Result<Option<Ticket>, Status> {

@@ -22,9 +22,10 @@ use crate::actors::security::Snapshot;
 use crate::actors::state::{lock, Lane, Node};
 use crate::broker::flow::SessionFlow;
 use crate::env::{Millis, Stream};
+use crate::frontend::callers::Callers;
 use crate::frontend::Backend;
 use crate::net::watched::Changes;
-use crate::net::{Budget, Http2Io};
+use crate::net::{next_connection_id, Budget, Http2Io};
 use crate::proto::grpc::frame;
 
 /// Calls of one connection at one time.
@@ -79,6 +80,9 @@ pub(super) struct Connection {
     pub sending: Mutex<Sending>,
     /// The access rules as it last saw them; `None` if access control is off.
     pub seen: Option<Mutex<Snapshot>>,
+    pub callers: Mutex<Callers>,
+    /// It counts for nobody, since its first caller was refused a connection.
+    pub is_turned_away: AtomicBool,
     /// Several clients of one process can share a connection.
     pub clients: Mutex<Vec<Arc<Visit>>>,
     /// It has had several calls at one time, as an SDK's own connection has. That of a proxy such as nginx has not.
@@ -119,6 +123,7 @@ type Http2 = h2::server::Connection<Http2Io, Bytes>;
 /// Serves an accepted connection until it ends.
 pub(super) async fn serve(backend: &Arc<Backend>, budget: &Budget, stream: Box<dyn Stream>, stop: &Stop) -> End {
     let node = &backend.node;
+    let seat = stream.seat();
     let stopping = pin!(stop.reached(Phase::Draining));
     let cut_off = pin!(until_cut_off(node));
     let mut draining = pin!(select(stopping, cut_off).map(drop));
@@ -137,6 +142,8 @@ pub(super) async fn serve(backend: &Arc<Backend>, budget: &Budget, stream: Box<d
         responses: Responses::new(budget.unwritten()),
         sending: Mutex::new(Sending::new(node)),
         seen: node.access.is_on().then(|| Mutex::new(node.access.snapshot())),
+        callers: Mutex::new(Callers::new(next_connection_id(), seat)),
+        is_turned_away: AtomicBool::new(false),
         clients: Mutex::default(),
         is_multiplexed: AtomicBool::new(false),
         responded: Arc::default(),
@@ -239,6 +246,10 @@ impl Task {
         let Backend { node, log, .. } = &*connection.backend;
         lock(&connection.sending).respond(node, cx);
         while let Poll::Ready(Some(())) = self.calls.poll_next_unpin(cx) {}
+        if connection.is_turned_away.swap(false, Ordering::Relaxed) {
+            self.http2.graceful_shutdown();
+            cx.waker().wake_by_ref();
+        }
         // The sends of one read are one batch.
         lock(&connection.sending).submit(node, log);
 

@@ -10,10 +10,10 @@ use tokio::sync::mpsc;
 
 use super::connection::{self, End};
 use crate::actors::state::lock;
-use crate::env::{spawn, Clock, Listener, LogLimit, Pass, SocketUse, Stream};
+use crate::env::{spawn, Clock, Listener, LogLimit, Pass, Stream};
 use crate::frontend::Backend;
 use crate::net::watched::Changes;
-use crate::net::{within_open_files, Budget, SessionThreads};
+use crate::net::{admission, Budget, SessionThreads};
 
 /// Pause after a failed accept: most likely too many files are open.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
@@ -85,11 +85,12 @@ impl GrpcPort {
         threads: Arc<SessionThreads>,
     ) -> GrpcPort {
         let env = &backend.node.env;
+        let listener = admission::for_clients(env, listener, &budget, backend.node.settings().config.sessions_max);
         let stop = Arc::<Stop>::default();
         let logged = Mutex::new(LogLimit::new(LOG_EVERY));
         let (running, _running) = mpsc::channel(1);
         let port = Port { backend: Arc::clone(backend), budget, threads, logged, stop: Arc::clone(&stop), _running };
-        spawn(Arc::new(port).accept(within_open_files(env, listener, SocketUse::Client)));
+        spawn(Arc::new(port).accept(listener));
         GrpcPort { clock: Arc::clone(&env.clock), stop, running }
     }
 
@@ -121,13 +122,6 @@ impl Port {
     fn start(self: &Arc<Self>, mut stream: Box<dyn Stream>, peer: SocketAddr) {
         // An SDK takes a connection that ends before the handshake as a failed attempt, and tries its next endpoint.
         if self.backend.node.is_cut_off() {
-            return;
-        }
-        let connections = self.budget.sessions();
-        if connections >= self.backend.node.settings().config.sessions_max {
-            if let Some(Pass { held_back }) = self.may_log("refused") {
-                tracing::warn!(%peer, connections, held_back, "refused a gRPC connection: sessionsMax is reached");
-            }
             return;
         }
         let port = Arc::clone(self);

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::task::Context;
 use std::thread::LocalKey;
+use std::time::Duration;
 
 use futures::future::{join_all, BoxFuture};
 use futures::FutureExt;
@@ -25,6 +26,7 @@ use crate::broker::flow::SessionFlow;
 use crate::broker::send::SendRequest;
 use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
+use crate::frontend::callers::{pace, SEND_PATIENCE};
 use crate::ops::send::{Message, ReplyToken, Sends, Sent, Session, Spare, Taken};
 use crate::proto::grpc::handles::TransactionHandle;
 use crate::proto::grpc::inbound::{self, Checked, Limits};
@@ -169,7 +171,10 @@ pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<
         let (broker_name, queue_id, link) = targets.pick(message.group_hash, turn).await;
         names.push(broker_name);
         let outcome = match link {
-            Ok(None) => store(&call, topic, queue_id, message),
+            Ok(None) => match await_turn(&call, message).await {
+                Ok(()) => store(&call, topic, queue_id, message),
+                Err(error) => std::future::ready(Err(error.into())).boxed(),
+            },
             Ok(Some(link)) => forward(&call, link, (topic, broker_name, queue_id), message).boxed(),
             Err(status) => std::future::ready(Err(status)).boxed(),
         };
@@ -213,6 +218,18 @@ fn check(call: &mut Call, topic: &str, request: &SendMessageRequest) -> Result<V
     Ok(messages)
 }
 
+/// Waits for the user's rate, for half of the time that the client has left at most. Another master counts what is forwarded.
+async fn await_turn(call: &Call, message: &Checked) -> Result<(), BrokerError> {
+    let node = call.node();
+    let half_left = call.deadline.map(|deadline| Duration::from_millis(deadline.since(node.now()) / 2));
+    let patience = half_left.map_or(SEND_PATIENCE, |half| half.min(SEND_PATIENCE));
+    let wait = pace(node, &call.meter, call.caller(), message.body.len() + message.properties.len(), patience)?;
+    if !wait.is_zero() {
+        node.env.clock.sleep(wait).await;
+    }
+    Ok(())
+}
+
 /// The message joins the connection's batch at once.
 fn store(call: &Call, topic: &str, queue_id: i32, checked: &Checked) -> BoxFuture<'static, Outcome> {
     let request = SendRequest {
@@ -237,8 +254,12 @@ fn store(call: &Call, topic: &str, queue_id: i32, checked: &Checked) -> BoxFutur
         unit_mode: false,
     };
     let Sending { sends, waiters, topics, queues, flow, .. } = &mut *lock(&call.connection.sending);
-    match sends.take(&call.backend().writer(), Session { topics, queues, flow }, &message, Waiter(waiters.vacant_key()))
-    {
+    match sends.take(
+        &call.backend().writer(),
+        Session { topics, queues, flow, caller: call.caller() },
+        &message,
+        Waiter(waiters.vacant_key()),
+    ) {
         Ok(Taken::Batched) => {
             let (waiter, outcome) = oneshot::channel();
             waiters.insert(waiter);

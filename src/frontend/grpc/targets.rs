@@ -109,9 +109,15 @@ impl<'a> Targets<'a> {
         }
     }
 
+    /// A master that holds a user to its limits is well, and others must not avoid it.
+    fn is_limited(&self) -> bool {
+        let limits = self.call.caller().map(|caller| caller.limits()).unwrap_or_default();
+        limits.send_rate.or(limits.connections).is_some()
+    }
+
     /// Awaits a send, and has later ones avoid its master if that is slow.
     pub(super) async fn watch<T>(&self, broker_name: &str, send: impl Future<Output = T> + Unpin) -> T {
-        if self.all.len() == 1 {
+        if self.all.len() == 1 || self.is_limited() {
             return send.await;
         }
         let node = self.call.node();
@@ -137,6 +143,7 @@ impl<'a> Targets<'a> {
         use code::{FORBIDDEN, INTERNAL_SERVER_ERROR, TOO_MANY_REQUESTS, TOPIC_NOT_FOUND};
         if self.all.len() > 1
             && status.code != code::PROXY_TIMEOUT
+            && !(status.code == TOO_MANY_REQUESTS && self.is_limited())
             && matches!(status.code, FORBIDDEN | TOPIC_NOT_FOUND | TOO_MANY_REQUESTS | INTERNAL_SERVER_ERROR..)
         {
             self.call.backend().grpc.avoided.on_refusal(broker_name, self.topic, self.call.node().now());

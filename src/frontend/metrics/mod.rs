@@ -7,6 +7,7 @@ mod report;
 mod security;
 mod stopwatch;
 mod tier;
+mod users;
 
 pub(crate) use self::report::Report;
 pub(crate) use self::security::add_security;
@@ -24,6 +25,7 @@ pub(crate) fn add_broker(report: &mut Report, backend: &Backend) {
     ]);
     clients::add(report, backend);
     broker::add(report, backend);
+    users::add(report, backend);
     if let Some(entrance) = &backend.node.entrance {
         add_security(report, entrance, Some(&backend.node.access.audit));
     }

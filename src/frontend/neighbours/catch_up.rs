@@ -149,7 +149,7 @@ async fn copy_topic(Parts { node, log, tables, .. }: &Parts, mark: &Mark, theirs
     let own = tables.topics().get(name).map(|topic| topic.config().clone());
     if !(if own.is_some() { mark.overwrites } else { mark.creates }) {
         // An earlier try may have made the change without saving it.
-        return Ok(save_topics(node, tables, Vec::new()).await?);
+        return Ok(save_topics(node, tables, None, Vec::new()).await?);
     }
     let is_used = |id: &i32| log.queue(name, *id).is_some_and(|queue| log.store.oldest(&queue) < queue.max());
     let used = (0..own.as_ref().map_or(0, |own| own.read_queue_nums)).rfind(is_used).map_or(0, |id| id + 1);
@@ -160,6 +160,10 @@ async fn copy_topic(Parts { node, log, tables, .. }: &Parts, mark: &Mark, theirs
     if let Some((key, list)) = own.as_ref().and_then(|own| own.attributes.get_key_value(key_queues::ATTRIBUTE)) {
         wanted.entry(key.clone()).or_insert_with(|| list.clone());
     }
+    if let Some(own) = &own {
+        wanted.remove(attributes::CREATOR);
+        wanted.extend(own.attributes.get_key_value(attributes::CREATOR).map(|(key, user)| (key.clone(), user.clone())));
+    }
     let mut changes = attributes::changes(own.as_ref().map(|own| &own.attributes), &wanted);
     changes.extend(wanted.get(key_queues::ATTRIBUTE).map(|list| (format!("+{}", key_queues::ATTRIBUTE), list.clone())));
     let config = TopicConfig {
@@ -168,7 +172,7 @@ async fn copy_topic(Parts { node, log, tables, .. }: &Parts, mark: &Mark, theirs
         write_queue_nums: theirs.write_queue_nums.max(keyed),
         ..theirs.clone()
     };
-    Ok(save_topics(node, tables, vec![config]).await?)
+    Ok(save_topics(node, tables, None, vec![config]).await?)
 }
 
 async fn copy_group(

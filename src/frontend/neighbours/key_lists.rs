@@ -112,7 +112,7 @@ async fn save(Parts { node, tables, .. }: &Parts, lists: Vec<(Arc<str>, KeyQueue
     };
     let configs: Vec<TopicConfig> = lists.into_iter().filter_map(with_list).collect();
     if !configs.is_empty() {
-        save_topics(node, tables, configs).await?;
+        save_topics(node, tables, None, configs).await?;
     }
     Ok(())
 }

@@ -23,7 +23,7 @@ pub(super) struct Gate {
 
 /// A request that may be served. Needs that name a stored message are still open: see [`Ticket::check_messages`].
 pub(super) struct Admitted<'a> {
-    caller: Caller,
+    pub caller: Caller,
     code: i32,
     needs: Needs<'a>,
     seen: &'a Snapshot,
@@ -65,6 +65,12 @@ impl Gate {
         }
         let (caller, needs) = check(access, &self.seen.rules, peer, head, body)?;
         Ok(Admitted { caller, code: head.code, needs, seen: &self.seen })
+    }
+
+    /// Who has signed a request that another member will judge.
+    pub(super) fn identify(&self, peer: SocketAddr, head: &Head<'_>, body: &[u8]) -> Option<Caller> {
+        let signed = Signed::of(&head.ext, body, head.version)?;
+        self.seen.rules.authenticate(peer, head.code, Some(&signed.user), |secret| signed.is_by(secret)).ok()
     }
 
     /// Closes the connection once its last heartbeat would be refused: a member without rights must not keep its queues.

@@ -4,6 +4,7 @@ mod connections;
 mod gate;
 pub(crate) mod handlers;
 mod owed;
+mod paced;
 mod pull;
 pub(crate) mod relay;
 pub(crate) mod responses;

@@ -77,6 +77,10 @@ impl RunEnd {
         self.0.iter().for_each(|ended| ended.add());
     }
 
+    pub(super) fn is_reached(&self) -> bool {
+        self.0.as_ref().is_some_and(|ended| ended.count() > 0)
+    }
+
     /// `answer`, which is dropped at the end of the run. A stand-in then takes its place, if a response is `owed`.
     #[inline]
     pub(super) fn guard(&self, owed: Option<Owed>, answer: Later) -> Later {

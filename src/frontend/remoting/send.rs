@@ -8,6 +8,7 @@ use std::thread::LocalKey;
 use super::owed::Owed;
 use super::responses::{send_refusal, ReplyTo};
 use super::service::BrokerConnection;
+use crate::access::Caller;
 use crate::actors::log_writer::Durability;
 use crate::actors::state::{Node, Settings};
 use crate::broker::send::SendRequest;
@@ -44,9 +45,10 @@ pub(super) fn take(
     connection: &mut BrokerConnection,
     head: &Head<'_>,
     frame: &RawFrame<'_>,
-    reply: ReplyTo,
+    caller: Option<&Caller>,
     output: &mut Output,
 ) {
+    let reply = ReplyTo::new(head, frame);
     let header = match SendHeader::decode(head.code, &head.ext) {
         Ok(header) => header,
         Err(error) => return reply.write(&mut output.bytes, &Response::from(error)),
@@ -54,7 +56,7 @@ pub(super) fn take(
     let BrokerConnection { topics, queues, flow, sends, peer, .. } = connection;
     let taken = UNESCAPED.with_borrow_mut(|unescaped| {
         let message = message(&header, header.properties.str_in(unescaped), frame.body, head.version, *peer);
-        sends.take(&backend.writer(), Session { topics, queues, flow }, &message, reply)
+        sends.take(&backend.writer(), Session { topics, queues, flow, caller }, &message, reply)
     });
     match taken {
         Ok(Taken::Batched) => {}

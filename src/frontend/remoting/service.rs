@@ -1,6 +1,7 @@
 //! What a broker does with requests: sends and pulls at once, everything else by a handler.
 
 use std::net::SocketAddr;
+use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::task::Context;
 use std::time::Duration;
@@ -9,8 +10,12 @@ use futures::FutureExt;
 
 use super::gate::{Admitted, Gate};
 use super::owed::{Owed, RunEnd};
+use super::paced::Paced;
+use super::relay::held::requests_in;
 use super::responses::{refusal, ReplyTo};
 use super::{handlers, pull, send};
+use crate::access::requests::is_between_servers;
+use crate::access::{Caller, Meter, Source};
 use crate::actors::state::{Lane, Node, QueueCache};
 use crate::broker::admin::statistics::Protocol;
 use crate::broker::directory::Cache;
@@ -18,13 +23,15 @@ use crate::broker::flow::SessionFlow;
 use crate::broker::groups::GroupView;
 use crate::broker::pull::Expressions;
 use crate::broker::topics::TopicView;
+use crate::broker::BrokerError;
+use crate::frontend::callers::{one_way_patience, pace, Callers, SEND_PATIENCE};
 use crate::frontend::metrics::Stopwatch;
 use crate::frontend::Backend;
 use crate::net::{Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Gauge, Output, Service, SessionThreads};
 use crate::ops;
 use crate::ops::pull::ConsumedCache;
 use crate::ops::send::Sends;
-use crate::proto::remoting::{request, Command, Head, RawFrame, Response};
+use crate::proto::remoting::{request, response, Command, Head, RawFrame, Response};
 
 /// Serves the connections of one broker.
 pub struct BrokerService {
@@ -65,6 +72,8 @@ pub struct BrokerConnection {
     /// `None` if access control is off.
     gate: Option<Box<Gate>>,
     pub(super) run_end: RunEnd,
+    callers: Callers,
+    paced: Paced,
 }
 
 /// Memory for the lookup caches of all connections. Above it a connection keeps only [`CACHED_BYTES_ALWAYS`] between reads.
@@ -72,7 +81,24 @@ const CACHED_BYTES_MAX: usize = 64 << 20;
 /// Enough for a client of a few topics.
 const CACHED_BYTES_ALWAYS: usize = 4 << 10;
 
+/// A sender that is far above its rate gets its refusal after this time, so that it does not repeat at once.
+const REFUSAL_DELAY: Duration = Duration::from_secs(1);
+
+pub(super) fn callers_of(handle: &ConnectionHandle) -> Callers {
+    Callers::new(handle.id(), handle.seat.as_deref().cloned())
+}
+
+fn is_send(code: i32) -> bool {
+    use request::{SEND_BATCH_MESSAGE, SEND_MESSAGE, SEND_MESSAGE_V2, SEND_REPLY_MESSAGE, SEND_REPLY_MESSAGE_V2};
+    matches!(code, SEND_MESSAGE | SEND_MESSAGE_V2 | SEND_BATCH_MESSAGE | SEND_REPLY_MESSAGE | SEND_REPLY_MESSAGE_V2)
+}
+
 impl BrokerConnection {
+    /// Gives up the first send that waits for its user's rate.
+    pub(super) fn pop_waiting(&mut self, output: &mut Output) -> Option<Vec<u8>> {
+        self.paced.pop().inspect(|_| output.outstanding -= 1)
+    }
+
     /// Counts its lookup caches in `all`, or empties them if that is full. An empty cache costs only lookups.
     fn bound_caches(&mut self, all: &Arc<Gauge>) {
         /// A name and its handles, about.
@@ -149,6 +175,149 @@ impl BrokerService {
         Arc::clone(&self.budget)
     }
 
+    /// Counts a connection whose requests go to the master, once one of them shows whose it is.
+    pub(super) fn identify(
+        &self,
+        callers: &mut Callers,
+        peer: SocketAddr,
+        head: &Head<'_>,
+        body: &[u8],
+    ) -> Result<(), BrokerError> {
+        match Gate::new(&self.backend.node.access).map(|gate| gate.identify(peer, head, body)) {
+            Some(None) => Ok(()),
+            caller => self.enter(callers, caller.flatten().as_ref(), peer, head).map(drop),
+        }
+    }
+
+    /// `caller` is `None` without access control.
+    #[cold]
+    fn enter(
+        &self,
+        callers: &mut Callers,
+        caller: Option<&Caller>,
+        peer: SocketAddr,
+        head: &Head<'_>,
+    ) -> Result<Arc<Meter>, BrokerError> {
+        let node = &self.backend.node;
+        match caller {
+            Some(caller) => callers.enter(node, caller, caller.is_member()),
+            None => {
+                let caller = Caller::trusted_at(Source::of(peer, head, &[]).unwrap_or(peer.into()));
+                callers.enter(node, &caller, is_between_servers(head))
+            }
+        }
+    }
+
+    /// Counts a request for its caller. `false` if that has refused it, or put it among the sends that wait.
+    #[inline]
+    fn meter(
+        &self,
+        connection: &mut BrokerConnection,
+        head: &Head<'_>,
+        frame: &RawFrame<'_>,
+        caller: Option<&Caller>,
+        output: &mut Output,
+    ) -> bool {
+        let entered;
+        let meter = match connection.callers.meter(caller.and_then(Caller::name)) {
+            Some(meter) => meter,
+            None => match self.enter(&mut connection.callers, caller, connection.peer, head) {
+                Ok(meter) => {
+                    entered = meter;
+                    &entered
+                }
+                Err(error) => {
+                    ReplyTo::new(head, frame).write(&mut output.bytes, &refusal(&error));
+                    if connection.callers.is_empty() {
+                        connection.handle.close();
+                    }
+                    return false;
+                }
+            },
+        };
+        meter.requests.fetch_add(1, Ordering::Relaxed);
+        if !is_send(head.code) {
+            return true;
+        }
+        let patience = if head.is_oneway() { one_way_patience(caller) } else { SEND_PATIENCE };
+        match pace(&self.backend.node, meter, caller, frame.len, patience) {
+            Ok(Duration::ZERO) if !connection.paced.has_sends_of(meter) => true,
+            wait => {
+                let turn = wait.map(|wait| (Arc::clone(meter), wait));
+                self.put_off(connection, ReplyTo::new(head, frame), frame, turn, output);
+                false
+            }
+        }
+    }
+
+    #[cold]
+    fn put_off(
+        &self,
+        connection: &mut BrokerConnection,
+        reply: ReplyTo,
+        frame: &RawFrame<'_>,
+        turn: Result<(Arc<Meter>, Duration), BrokerError>,
+        output: &mut Output,
+    ) {
+        let clock = &self.backend.node.env.clock;
+        match turn.and_then(|turn| Ok((turn, connection.flow.acquire(frame.len)?))) {
+            Ok(((sender, wait), permit)) => {
+                crate::sometimes!("a send waited for its user's rate");
+                connection.paced.push(&**clock, frame, sender, wait, permit);
+                output.outstanding += 1;
+            }
+            Err(error) => {
+                let delay = clock.sleep(REFUSAL_DELAY);
+                output.later(Box::pin(delay.map(move |()| reply.answer(refusal(&error)))));
+            }
+        }
+    }
+
+    /// Serves a send that has waited.
+    fn resume(&self, connection: &mut BrokerConnection, bytes: &[u8], output: &mut Output) {
+        output.outstanding -= 1;
+        for (head, frame) in requests_in(bytes) {
+            if self.end.is_reached() {
+                let changed = Response::error(response::SYSTEM_ERROR, "the broker changed its role; try again");
+                ReplyTo::new(&head, &frame).write(&mut output.bytes, &changed);
+            } else if self.take(connection, &head, &frame, output, false).is_err() {
+                connection.handle.close();
+            }
+        }
+    }
+
+    /// Has a request pass the gate, and if it `is_new` its user's limits.
+    #[inline(always)]
+    fn take(
+        &self,
+        connection: &mut BrokerConnection,
+        head: &Head<'_>,
+        frame: &RawFrame<'_>,
+        output: &mut Output,
+        is_new: bool,
+    ) -> Result<(), String> {
+        let mut gate = connection.gate.take();
+        let admitted = gate.as_mut().map(|gate| gate.admit(&self.backend, connection.peer, head, frame.body));
+        let served = match admitted.transpose() {
+            Ok(admitted) => {
+                let caller = admitted.as_ref().map(|admitted| &admitted.caller);
+                match !is_new || self.meter(connection, head, frame, caller, output) {
+                    true => self.serve(connection, head, frame, admitted, output),
+                    false => Ok(()),
+                }
+            }
+            Err(refusal) => {
+                ReplyTo::new(head, frame).write(&mut output.bytes, &refusal);
+                Ok(())
+            }
+        };
+        if let Some(gate) = gate.as_mut().filter(|_| head.code == request::HEART_BEAT) {
+            gate.watch_heartbeats(&self.backend, &connection.handle, &self.end, output);
+        }
+        connection.gate = gate;
+        served
+    }
+
     /// Serves a request that has passed the gate, if there is one.
     #[inline(always)]
     fn serve(
@@ -162,7 +331,8 @@ impl BrokerService {
         let reply = ReplyTo::new(head, frame);
         match head.code {
             request::SEND_MESSAGE | request::SEND_MESSAGE_V2 | request::SEND_BATCH_MESSAGE => {
-                send::take(&self.backend, connection, head, frame, reply, output);
+                let caller = admitted.as_ref().map(|admitted| &admitted.caller);
+                send::take(&self.backend, connection, head, frame, caller, output);
             }
             request::PULL_MESSAGE | request::LITE_PULL_MESSAGE => {
                 pull::take(&self.backend, connection, head, reply, admitted, output);
@@ -257,6 +427,8 @@ impl Service for BrokerService {
         self.backend.connections().insert(handle.id(), handle.clone());
         let per_session = self.backend.node.settings().config.in_flight_bytes_per_session;
         BrokerConnection {
+            callers: callers_of(&handle),
+            paced: Paced::default(),
             handle,
             peer,
             topics: Cache::default(),
@@ -281,19 +453,11 @@ impl Service for BrokerService {
         frame: &RawFrame<'_>,
         output: &mut Output,
     ) -> Result<(), String> {
-        let Some(mut gate) = connection.gate.take() else { return self.serve(connection, head, frame, None, output) };
-        let served = match gate.admit(&self.backend, connection.peer, head, frame.body) {
-            Ok(admitted) => self.serve(connection, head, frame, Some(admitted), output),
-            Err(refusal) => {
-                ReplyTo::new(head, frame).write(&mut output.bytes, &refusal);
-                Ok(())
-            }
-        };
-        if head.code == request::HEART_BEAT {
-            gate.watch_heartbeats(&self.backend, &connection.handle, &self.end, output);
-        }
-        connection.gate = Some(gate);
-        served
+        self.take(connection, head, frame, output, true)
+    }
+
+    fn takes_requests(&self, connection: &Self::Connection) -> bool {
+        !connection.paced.is_full()
     }
 
     fn submit(&self, connection: &mut Self::Connection, output: &mut Output) {
@@ -302,10 +466,26 @@ impl Service for BrokerService {
     }
 
     fn answer(&self, connection: &mut Self::Connection, cx: &mut Context<'_>, output: &mut Output) -> bool {
-        send::respond(&self.backend.node, &mut connection.sends, cx, output)
+        let mut has_resumed = false;
+        while !connection.paced.is_empty() {
+            let Some(frame) = connection.paced.poll_due(&*self.backend.node.env.clock, cx) else { break };
+            self.resume(connection, &frame, output);
+            has_resumed = true;
+        }
+        if has_resumed {
+            self.submit(connection, output);
+        }
+        send::respond(&self.backend.node, &mut connection.sends, cx, output) || has_resumed
     }
 
-    fn disconnected(&self, connection: Self::Connection) {
+    fn disconnected(&self, mut connection: Self::Connection) {
+        // A sender may close right after a one-way send. Its rate is charged already.
+        let unread = &mut Output::default();
+        while let Some(frame) = connection.paced.pop() {
+            unread.outstanding += 1;
+            self.resume(&mut connection, &frame, unread);
+            self.submit(&mut connection, unread);
+        }
         let id = connection.handle.id();
         self.backend.remoting.remove(id);
         ops::groups::disconnected(&self.backend.node, &self.backend.tables, id);

@@ -51,7 +51,8 @@ function reset(group, topics, done) {
   const topic = input({ required: true, value: topics.find((name) => !name.startsWith("%RETRY%")) ?? "" });
   const known = h("datalist", { id: "group-topics" }, ...topics.map((value) => h("option", { value })));
   topic.setAttribute("list", known.id);
-  const place = select([["time", "A time"], ["begin", "The oldest message"], ["end", "The end (skip all)"], ["offset", "An offset"]]);
+  const place = select([["time", "A time"], ["begin", "The oldest message"], ["end", "The end (skip all)"], ["offset", "An offset"],
+    ["undo", "Where it was before the last reset"]]);
   const at = input({ type: "datetime-local", step: "1", required: true, value: localTime(Date.now() - HOUR_MS) });
   const offset = input({ type: "number", min: "0", required: true });
   const [queue, rewindOnly] = [input({ placeholder: t("All queues") }), input({ type: "checkbox" })];
@@ -62,7 +63,8 @@ function reset(group, topics, done) {
     field("Queue", queue, "BROKER/NUMBER, or NUMBER on every broker"), field("Never skip messages", rewindOnly),
   ], "Preview", async () => {
     const to = { time: instant(at.value), offset: `offset:${offset.value}` }[place.value] ?? place.value;
-    const params = { topic: topic.value, to, queue: queue.value, rewindOnly: rewindOnly.checked };
+    const target = to === "undo" ? { undo: true } : { to, queue: queue.value, rewindOnly: rewindOnly.checked };
+    const params = { topic: topic.value, ...target };
     await confirmPlan("Reset offsets", ["POST", path`/groups/${group}/reset`, params], [
       QUEUE,
       { title: "End", key: "end", kind: "number wide" },

@@ -1,6 +1,7 @@
 // Starts the console: session, theme, keys, and the page that the URL's hash names.
 
 import { ApiError, call, session } from "./api.js";
+import { changesPage } from "./changes.js";
 import { deadLettersPage, groupDeadLettersPage } from "./dead-letters.js";
 import { definitionPage } from "./definition.js";
 import { closeDialogs, toast } from "./dialog.js";
@@ -17,6 +18,7 @@ import { settingsPage } from "./settings.js";
 import { topicPage } from "./topic.js";
 import { topicsPage } from "./topics.js";
 import { transactionsPage } from "./transactions.js";
+import { usagePage } from "./usage.js";
 import { userPage, usersPage } from "./users.js";
 import { heading, View } from "./view.js";
 
@@ -34,6 +36,8 @@ const PAGES = {
   settings: [settingsPage],
   definition: [definitionPage],
   users: [usersPage, userPage],
+  usage: [usagePage],
+  changes: [changesPage],
 };
 
 const main = /** @type {HTMLElement} */ (document.querySelector("main"));

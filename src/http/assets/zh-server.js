@@ -95,10 +95,12 @@ export const SENTENCES = [
     "请让生产者的 Key 分布更均匀。一个队列只由一个成员读取，增加成员没有帮助。"],
   ["Each second, {#} messages arrive and {#} are consumed.", "每秒写入 {0} 条，消费 {1} 条。"],
   // Plans
+  ["delete topic {} with {+}, consumed by {}; connected consumers: {}", "删除主题 {0} 及其 {1}（消费组：{2}）；在线消费者：{3}"],
   ["delete topic {} with {+}, consumed by {}", "删除主题 {0} 及其 {1}（消费组：{2}）"],
   ["delete topic {} with {+}", "删除主题 {0} 及其 {1}"],
   ["delete group {} with its offsets", "删除消费组 {0} 及其位点"],
-  ["connected members: {#}", "在线成员 {0} 个"],
+  ["connected members: {#} ({})", "在线成员 {0} 个（{1}）"],
+  ["put group {} in topic {} back to where it was before {} moved it {+} ago", "把消费组 {0} 在主题 {1} 的位点恢复到 {2} 于 {3}前移动之前的位置"],
   ["delete user {}", "删除用户 {0}"],
   ["make group {} replay {+} of topic {} and skip {+}, to resume at {+}", "让消费组 {0} 重新消费主题 {2} 的 {1}、跳过 {3}，从{4}继续"],
   ["make group {} replay {+} of topic {}, from {+}", "让消费组 {0} 从{3}起重新消费主题 {2} 的 {1}"],

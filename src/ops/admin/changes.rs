@@ -9,6 +9,7 @@ use futures::channel::oneshot;
 use futures::future::select;
 
 use super::topics::unused_topics;
+use crate::access::User;
 use crate::actors::address::Stopping;
 use crate::actors::broker::slave_sync::stamps::stamp;
 use crate::actors::state::{Log, Node, Replication, Tables};
@@ -24,10 +25,15 @@ use crate::proto::message::names;
 /// How long the creation of a topic waits to learn of its consumer groups at other brokers. That goes on afterwards.
 const SEEDING_LIMIT: Duration = Duration::from_millis(500);
 
-/// Creates or changes topics: all of them or none.
-pub(crate) async fn update_topics(node: &Node, tables: &Tables, configs: Vec<TopicConfig>) -> Result<(), BrokerError> {
+/// Creates or changes topics: all of them or none. New ones count for `user`.
+pub(crate) async fn update_topics(
+    node: &Node,
+    tables: &Tables,
+    user: Option<&User>,
+    configs: Vec<TopicConfig>,
+) -> Result<(), BrokerError> {
     let creates = configs.iter().any(|config| tables.topic_directory.get(&config.topic_name).is_none());
-    save_topics(node, tables, configs).await?;
+    save_topics(node, tables, user, configs).await?;
     if creates && tables.neighbours.exist() {
         select(pin!(tables.neighbours.next_round()), node.env.clock.sleep(SEEDING_LIMIT)).await;
     } else if creates {
@@ -37,7 +43,12 @@ pub(crate) async fn update_topics(node: &Node, tables: &Tables, configs: Vec<Top
 }
 
 /// [`update_topics`] without the wait for other brokers.
-pub(crate) async fn save_topics(node: &Node, tables: &Tables, configs: Vec<TopicConfig>) -> Result<(), BrokerError> {
+pub(crate) async fn save_topics(
+    node: &Node,
+    tables: &Tables,
+    user: Option<&User>,
+    mut configs: Vec<TopicConfig>,
+) -> Result<(), BrokerError> {
     only_on_master(node, "its topics are")?;
     let mut effects = Vec::new();
     // A POP group reaches the offset table only once its records are safe, and again after a crash.
@@ -55,6 +66,7 @@ pub(crate) async fn save_topics(node: &Node, tables: &Tables, configs: Vec<Topic
         let mut of_topics = Vec::new();
         let before: Vec<_> =
             configs.iter().filter_map(|config| tables.topic_directory.get(&config.topic_name)).collect();
+        user.map_or(Ok(()), |user| topics.claim(user, &mut configs))?;
         topics.update(configs, node.wall(), &mut of_topics)?;
         // The offsets are saved first: a crash must not leave the new queues without them.
         for old in before {

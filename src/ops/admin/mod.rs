@@ -9,10 +9,12 @@ pub(crate) mod group_report;
 pub(crate) mod offsets;
 pub(crate) mod progress;
 pub(crate) mod queues;
+pub(crate) mod record;
 pub(crate) mod retries;
 pub(crate) mod runtime;
 pub(crate) mod status;
 pub(crate) mod topics;
+pub(crate) mod usage;
 
 use crate::broker::BrokerError;
 use crate::store::StoreError;

@@ -102,6 +102,7 @@ impl Status<'_> {
         if let Some(fitness) = node.member().map(|member| member.fitness()).filter(|fitness| fitness.is_unfit()) {
             health.warnings.push(format!("{fitness}, so it is the master only while no other member can take over"));
         }
+        health.warnings.extend(super::usage::warnings(node, self.tables));
         health.warnings.extend(node.env.checked_clock.iter().flat_map(|clock| clock_warnings(clock)));
         // No error, even once expired: replicas would stop being ready together, also for clients that do not verify.
         health.warnings.extend(node.entrance.iter().flat_map(|entrance| entrance.expiry().warnings()));

@@ -22,6 +22,7 @@ use self::new_topic::send_to_new_topic;
 pub(crate) use self::new_topic::Finished;
 pub(crate) use self::outcome::Sent;
 use self::outcome::Submitted;
+use crate::access::Caller;
 use crate::actors::broker::timed::TimerStatus;
 use crate::actors::broker::transaction_checker::HalfMessages;
 use crate::actors::log_writer::{Appended, Inbox, Quorum, Ticket};
@@ -51,6 +52,8 @@ pub(crate) struct Session<'a> {
     pub topics: &'a mut Cache<TopicView>,
     pub queues: &'a mut QueueCache,
     pub flow: &'a SessionFlow,
+    /// Of this send. `None` if access control is off.
+    pub caller: Option<&'a Caller>,
 }
 
 /// What a producer sends.
@@ -140,7 +143,7 @@ impl<R: ReplyToken> Sends<R> {
             false => session.topics.get(&tables.topic_directory, request.topic),
         };
         let Some(topic) = known.filter(|topic| !tables.is_unconfirmed(topic.name())) else {
-            return send_to_new_topic(writer, settings, session.flow, message, reply).map(Taken::Alone);
+            return send_to_new_topic(writer, settings, &session, message, reply).map(Taken::Alone);
         };
         let waits = log.store.flush_mode() == FlushMode::Sync || quorum.waits();
         // Whoever runs a local transaction believes that its half message is safe.

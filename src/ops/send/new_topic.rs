@@ -5,14 +5,15 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 
 use super::batch::SendBatch;
-use super::{Message, ReplyToken, Sent, Submitted, Writer};
+use super::{Message, ReplyToken, Sent, Session, Submitted, Writer};
+use crate::access::{Caller, User};
 use crate::actors::log_writer::Appended;
 use crate::actors::state::{Node, QueueCache, Settings, Tables};
-use crate::broker::flow::SessionFlow;
 use crate::broker::send::{RetryFacts, SendRequest};
 use crate::broker::topics::FirstSend;
 use crate::broker::{BrokerError, Effect};
 use crate::env::Point;
+use crate::ops::admin::record;
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{names, properties};
 use crate::store::AppendBatch;
@@ -36,18 +37,23 @@ impl<R: ReplyToken> Finished<R> {
 pub(super) fn send_to_new_topic<R: ReplyToken>(
     writer: &Writer<'_>,
     settings: &Arc<Settings>,
-    flow: &SessionFlow,
+    Session { flow, caller, .. }: &Session<'_>,
     message: &Message<'_>,
     reply: R,
 ) -> Result<BoxFuture<'static, Result<Finished<R>, BrokerError>>, BrokerError> {
     let permit = flow.acquire(message.bytes())?;
     let mut batch = SendBatch { permit: Some(permit), ..SendBatch::default() };
     let mut effects = Vec::new();
-    let added = create_and_add(writer, settings, message, &mut batch, reply, &mut effects);
+    let topic = message.request.topic;
+    let creator =
+        caller.filter(|_| !names::is_retry_topic(topic) && writer.tables.topic_directory.get(topic).is_none());
+    let user = caller.and_then(Caller::ordinary_user);
+    let added = create_and_add(writer, settings, (message, user), &mut batch, reply, &mut effects);
     // Also for a send that is refused: the next one finds what this one has created.
     let saved = writer.tables.apply(effects);
     let at = writer.node.env.clock.monotonic();
     let appended = added.map(|()| writer.log.writer.append_at(Point::FirstSend, std::mem::take(&mut batch.records)));
+    creator.inspect(|caller| record::created_by_send(writer.node, writer.log, writer.tables, caller, topic));
     let submitted = Submitted { batch, settings: Arc::clone(settings), at };
     Ok(Box::pin(async move {
         let saved = saved.await;
@@ -62,7 +68,7 @@ pub(super) fn send_to_new_topic<R: ReplyToken>(
 fn create_and_add<R: ReplyToken>(
     writer: &Writer<'_>,
     settings: &Settings,
-    message: &Message<'_>,
+    (message, user): (&Message<'_>, Option<&User>),
     sends: &mut SendBatch<R>,
     reply: R,
     effects: &mut Vec<Effect>,
@@ -93,7 +99,7 @@ fn create_and_add<R: ReplyToken>(
         _ if pop_retries.is_some() => {
             tables.topics().ensure(message.request.topic, 1, false, 0, node.wall(), effects)?
         }
-        _ => tables.topics().create_on_send(first_send, node.wall(), effects)?,
+        _ => tables.topics().create_on_send_of(user, first_send, node.wall(), effects)?,
     };
     let retry = group.as_ref().map(|(name, view)| RetryFacts {
         group: view.as_deref(),

@@ -6,6 +6,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct UserInfo {
+    /// metaq only.
+    #[serde(skip_serializing_if = "UserLimits::is_empty")]
+    pub limits: UserLimits,
     /// The secret. No response of metaq has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
@@ -19,6 +22,47 @@ pub(crate) struct UserInfo {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user_type: Option<String>,
     pub username: Option<String>,
+}
+
+/// What a user may take of one replica group. In a request, 0 removes a limit, and one that is not named stays.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
+pub(crate) struct UserLimits {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub connections: Option<i64>,
+    /// Bytes a second.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub send_rate: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub topics: Option<i64>,
+}
+
+impl UserLimits {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == UserLimits::default()
+    }
+
+    /// These limits after a request that names `asked`. The error names the limit that is wrong.
+    pub(crate) fn changed_by(self, asked: UserLimits) -> Result<UserLimits, String> {
+        let one = |name: &str, old: Option<i64>, asked: Option<i64>, least: i64| match asked {
+            None => Ok(old),
+            Some(0) => Ok(None),
+            Some(limit) if limit >= least => Ok(asked),
+            Some(limit) => Err(format!("the limit `{name}` is {limit}; it must be at least {least}")),
+        };
+        Ok(UserLimits {
+            connections: one("connections", self.connections, asked.connections, 1)?,
+            send_rate: one("sendRate", self.send_rate, asked.send_rate, 1_000)?,
+            topics: one("topics", self.topics, asked.topics, 1)?,
+        })
+    }
+
+    /// What a request names so that a user gets exactly these.
+    #[cfg(feature = "operations")]
+    pub(crate) fn replacing(self) -> UserLimits {
+        let [connections, send_rate, topics] = [self.connections, self.send_rate, self.topics].map(|it| it.or(Some(0)));
+        UserLimits { connections, send_rate, topics }
+    }
 }
 
 /// The body of COPY_USERS.

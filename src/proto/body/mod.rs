@@ -5,6 +5,7 @@
 
 pub(crate) mod access;
 pub(crate) mod acks;
+pub(crate) mod changes;
 pub mod client;
 pub mod config_files;
 pub mod connection;
@@ -25,6 +26,7 @@ pub mod small;
 pub mod stats;
 pub mod topic;
 pub(crate) mod unrouted;
+pub(crate) mod usage;
 
 pub use client::{CheckClientRequestBody, ConsumeMessageDirectlyResult};
 pub use connection::{Connection, ConsumerConnection, ProducerConnection, ProducerInfo, ProducerTableInfo};

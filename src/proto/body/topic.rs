@@ -11,6 +11,8 @@ use super::{permission, DataVersion};
 pub const DEFAULT_QUEUES: i32 = 16;
 /// Attribute that says how a topic's messages are used: NORMAL, FIFO, DELAY, TRANSACTION, MIXED or UNSPECIFIED.
 pub const ATTRIBUTE_MESSAGE_TYPE: &str = "message.type";
+/// The attribute with the ordinary user who has created a topic at one replica group. Commands copy it nowhere. metaq only.
+pub(crate) const ATTRIBUTE_CREATOR: &str = "creator";
 
 /// One topic on one broker.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]

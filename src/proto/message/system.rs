@@ -23,6 +23,8 @@ pub const TRANS_RESUMED_TOPIC: &str = "rmq_sys_trans_resumed";
 pub(crate) const POP_JOURNAL_TOPIC: &str = "rmq_sys_pop";
 /// The catalog of tiered storage; our own, and known to no client.
 pub(crate) const TIER_TOPIC: &str = "rmq_sys_tier";
+/// The record of changes; our own, and known to no client.
+pub(crate) const CHANGES_TOPIC: &str = "rmq_sys_changes";
 /// Traces of clients.
 pub const TRACE_TOPIC: &str = "RMQ_SYS_TRACE_TOPIC";
 /// Legacy of self tests.

@@ -279,6 +279,12 @@ pub mod own_request {
         ORDER_TIER = 70038;
         /// Tool to the leading controller: replica groups have missed a change.
         MARK_CHANGE = 70039;
+        /// Tool to broker: the recorded changes that the caller may see.
+        GET_CHANGES = 70040;
+        /// Tool to broker: what each user takes of it.
+        GET_USAGE = 70041;
+        /// Tool to broker: whether the other servers accept a new connection of it.
+        PROBE_PEERS = 70042;
     }
 }
 

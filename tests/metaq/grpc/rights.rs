@@ -138,3 +138,32 @@ async fn a_large_request_is_not_read_for_a_user_without_any_right() {
     allow(scene.holders().next().unwrap(), &["Pub"], &format!("Topic:{TOPIC}")).await;
     assert_eq!(scene.code(&large).await, OK);
 }
+
+#[tokio::test]
+async fn gr_14_a_user_above_its_rate_gets_the_code_to_back_off_on() {
+    for topics in BOTH_WAYS {
+        let scene = protected(topics).await;
+        for broker in scene.cluster.brokers.iter().flatten() {
+            allow(broker, &["Pub"], "Topic:Orders").await;
+            about_shop(
+                broker,
+                request::AUTH_UPDATE_USER,
+                json!({ "limits": { "sendRate": 10_000, "connections": 1 } }),
+            )
+            .await;
+        }
+        let of_size = |bytes: usize| Message { body: vec![b'x'; bytes].into(), ..plain("a") };
+        let began = std::time::Instant::now();
+        scene.send(of_size(15_000)).await;
+        scene.send(of_size(500_000)).await;
+        assert!(began.elapsed() >= Duration::from_millis(500), "{topics:?}");
+        assert_eq!(scene.code(&sending(plain("b"))).await, code::TOO_MANY_REQUESTS, "{topics:?}");
+        let admin = scene.grpc.signed_by(Some(&Credentials::new(ADMIN.0, ADMIN.1)));
+        assert_eq!(status_of(&admin, "SendMessage", frame::encode(&sending(plain("c")))).await.code, OK);
+
+        let second = Channel::connect(&scene.cluster.env, &scene.address, "c2").await.unwrap();
+        let second = second.signed_by(Some(&Credentials::new("shop", "secret of shop")));
+        let status = status_of(&second, "QueryRoute", frame::encode(&routing(TOPIC))).await;
+        assert!(status.code == code::TOO_MANY_REQUESTS && status.message.contains("its limit"), "{status:?}");
+    }
+}

@@ -44,7 +44,16 @@ async fn sec_1_no_request_is_served_without_a_signature_or_a_right() {
             let list = nobody.ask(Command::request(code)).await.body;
             assert_eq!(list, br#"{"rows":[],"isPartial":true}"#, "{code}");
         }
-        if code == 70_033 {
+        if code == own_request::GET_CHANGES {
+            assert_eq!(answer.body, br#"{"changes":[],"isPartial":true,"isWhole":true}"#);
+            let all = nobody.get(Command::request(code).with_body(r#"{"limit":99}"#)).await;
+            assert_eq!(all.body, answer.body);
+        }
+        if code == own_request::GET_USAGE {
+            let rows = serde_json::from_slice::<serde_json::Value>(&answer.body).unwrap()["rows"].clone();
+            assert!(rows[0]["name"] == "nobody" && rows[1].is_null(), "{rows}");
+        }
+        if matches!(code, 70_033 | own_request::GET_CHANGES | own_request::GET_USAGE) {
             continue;
         }
         let expected = match code {

@@ -54,6 +54,9 @@ async fn a_message_named_by_its_position_belongs_to_its_own_topic() {
 #[tokio::test]
 async fn a_record_forged_in_a_body_reveals_nothing_behind_it() {
     let (_broker, admin, mallory) = with_mallory("").await;
+    // The record of a topic's creation would lie between the messages.
+    mallory.get(send_command("Own", "x", &[])).await;
+    admin.get(send_command("Salaries", "x", &[])).await;
     let sent = mallory.get(send_command("Own", "x", &[])).await;
     let mut forged = mallory.get(view(position(&sent))).await.body;
     // A copy of that record, at the position where the next body will lie, whose properties reach into the following record.

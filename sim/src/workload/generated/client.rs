@@ -12,12 +12,13 @@ use metaq::proto::remoting::{own_request, request, response, Command};
 use serde_json::Value;
 
 use super::intent::{Intent, To, REFUSALS};
-use super::model::{Call, Model, Name, Outcome, NEVER, VALID};
+use super::model::{Call, Change, Model, Name, Outcome, NEVER, VALID};
 use super::{table, Run, Step, TOPICS};
 use crate::checkers::Violation;
 use crate::client::sdk::Sdk;
 use crate::client::Remote;
 use crate::faults::REPEATED;
+use crate::kit::changes;
 use crate::manual::RECOVERY;
 use crate::plan::broker_name;
 use crate::random::Stream;
@@ -160,6 +161,7 @@ impl Client {
         let name = request::name(request.code).or(own_request::name(request.code)).unwrap_or("a request");
         let may_repeat = REPEATED.contains(&request.code) && self.run.stage.plan.has_fault("duplicate_requests");
         let elections = self.run.stage.elections();
+        let changed = changed_by(&request);
 
         let pending = self.begin(intent, Some(node));
         let answer = remote.call(request, CALL_LIMIT).await;
@@ -196,7 +198,12 @@ impl Client {
         let is_refusal_judged = answer.is_ok() && !matches!(pending.intent.to, To::NameServer(_));
         let call = self.end(pending, outcome, (has_ended, is_refusal_judged), (what, RECOVERY))?;
         marks::reach(name);
-        Ok((call, answer.expect("it is done")))
+        let answer = answer.expect("it is done");
+        if let Some(changed) = changed.filter(|_| answer.code == response::SUCCESS && changes::is_recorded(&answer)) {
+            let change = Change { call: call.id, broker: self.topic.broker, request: name, name: changed };
+            self.model(|model| model.changes.push(change));
+        }
+        Ok((call, answer))
     }
 
     /// A gRPC call to any member of any broker. `call` returns the status code and the result.
@@ -409,6 +416,18 @@ impl Client {
             _ => self.run.master(self.topic.broker).filter(|_| is_master || calm_since.is_some()),
         }
     }
+}
+
+/// The name under which the record lists a request, if its header has that.
+fn changed_by(request: &Command) -> Option<String> {
+    let field = match request.code {
+        request::UPDATE_AND_CREATE_TOPIC | request::DELETE_TOPIC_IN_BROKER => "topic",
+        request::INVOKE_BROKER_TO_RESET_OFFSET => "group",
+        request::DELETE_SUBSCRIPTIONGROUP => "groupName",
+        request::AUTH_UPDATE_USER | request::AUTH_UPDATE_ACL => "username",
+        _ => return None,
+    };
+    request.ext(field).map(str::to_owned)
 }
 
 impl Run {

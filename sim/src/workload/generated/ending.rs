@@ -104,6 +104,7 @@ async fn compare_tables(c: &mut Client) -> Verdict {
         c.insist(offsets::read_all_offsets).await?;
         c.insist(members::list_members).await?;
         c.insist(servers::read_settings).await?;
+        c.insist(servers::read_changes).await?;
     }
     Ok(())
 }

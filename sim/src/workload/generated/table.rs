@@ -122,6 +122,8 @@ rows! {
         "configure", 2, Any, ["read_settings"], servers::configure;
         "read_settings", 2, Any, [], servers::read_settings;
         "grant", 4, Users, ["send_as_tenant"], servers::grant;
+        "limit", 2, Users, ["send_as_tenant"], servers::limit;
+        "read_changes", 1, Any, [], servers::read_changes;
         "entry", 4, Any, [], servers::entry;
         "broker_report", 6, Any, [], servers::broker_report;
         "nameserver_report", 3, Any, [], servers::nameserver_report;

@@ -1,6 +1,6 @@
 //! Tells retention what the broker has promised to keep.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use crate::actors::state::{Log, Node, Tables};
 use crate::broker::role::Role;
@@ -13,11 +13,16 @@ use crate::store::Store;
 struct BrokerPromises {
     role: Role,
     tables: Arc<Tables>,
+    log: Weak<Log>,
 }
 
 /// Has to be called before the timer releases the pin that a start sets.
-pub(super) fn register(node: &Node, log: &Log, tables: &Arc<Tables>) {
-    log.store.holds.set_promises(Box::new(BrokerPromises { role: node.role.clone(), tables: Arc::clone(tables) }));
+pub(super) fn register(node: &Node, log: &Arc<Log>, tables: &Arc<Tables>) {
+    log.store.holds.set_promises(Box::new(BrokerPromises {
+        role: node.role.clone(),
+        tables: Arc::clone(tables),
+        log: Arc::downgrade(log),
+    }));
 }
 
 impl Promises for BrokerPromises {
@@ -40,7 +45,14 @@ impl Promises for BrokerPromises {
         topics.iter().filter_map(|topic| Some((Arc::clone(topic.name()), topic.reserve_ms()?))).collect()
     }
 
+    fn on_pass(&self) {
+        if let Some(Err(error)) = self.log.upgrade().map(|log| log.keep_changes()) {
+            tracing::debug!(%error, "cannot keep the record of changes");
+        }
+    }
+
     fn on_deleted(&self, store: &Store) {
+        self.on_pass();
         // A slave's offsets lag.
         if !self.role.is_slave() {
             self.tables.note_losses(store);

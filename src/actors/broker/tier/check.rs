@@ -95,7 +95,7 @@ impl Check {
         let findings = self.repair(&objects, self.catalog(findings).await?).await?;
         let cure = "a restore would fail or lack messages; put the object back or let it expire, and run `metaq tier check` again";
         self.tier.note(Concern::Check, findings.values().next().map(|first| format!("{first}; {cure}")));
-        self.tier.note(Concern::Damage, None::<&str>);
+        self.tier.note(Concern::Damage, findings.values().next());
         self.tier.governance().damaged = findings.keys().copied().collect();
         self.report(|report| {
             report.damaged = findings.len() as u64;

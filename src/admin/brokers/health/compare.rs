@@ -67,8 +67,8 @@ impl Table {
     pub fn of_users(users: &[UserInfo], acls: &[AclInfo]) -> Table {
         // Sorted, because the order of grants means nothing.
         let mut facts: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
-        for UserInfo { username, user_type, user_status, rotating, .. } in users {
-            let fact = format!("{user_type:?} {user_status:?} {rotating}");
+        for UserInfo { username, user_type, user_status, rotating, limits, .. } in users {
+            let fact = format!("{user_type:?} {user_status:?} {rotating} {limits:?}");
             facts.entry(username.as_deref().unwrap_or_default()).or_default().insert(fact);
         }
         for AclInfo { subject, policies } in acls {
@@ -105,7 +105,8 @@ impl Table {
         let plain = text(&TopicConfig::default());
         let is_automatic = |topic: &TopicConfig| creates && topic.write_queue_nums <= 4 && text(topic) == plain;
         let mut table = Table { read_to, ..Table::default() };
-        for topic in topics {
+        for mut topic in topics {
+            topic.attributes.remove(crate::broker::attributes::CREATOR);
             table.optional.extend(is_automatic(&topic).then(|| topic.topic_name.clone()));
             table.entries.insert(topic.topic_name.clone(), text(&topic));
         }

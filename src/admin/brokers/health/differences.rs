@@ -151,6 +151,7 @@ impl<'a> Known<'a> {
 
     fn has_inner_credentials(&self) -> bool {
         INNER_CREDENTIALS.iter().any(|key| self.settings.get(*key).is_some_and(|value| !value.is_empty()))
+            && self.settings.get("innerCredentialsEnforced").is_none_or(|value| value != "false")
     }
 }
 

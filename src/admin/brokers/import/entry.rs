@@ -9,10 +9,14 @@ use serde::Serialize;
 use crate::admin::groups::change::{check_ranges, refuse_system_group};
 use crate::admin::topics::shrink::{warn_of_unread_queues, Backlog};
 use crate::admin::{note, Cluster};
+use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{
     to_vec, BrokerData, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicConfigList,
 };
 use crate::proto::key_queues;
+
+/// The attributes that name brokers and users of the cluster that a file is from.
+const OF_ONE_CLUSTER: [&str; 2] = [key_queues::ATTRIBUTE, ATTRIBUTE_CREATOR];
 use crate::proto::remoting::request;
 
 /// The settings of a topic or a group.
@@ -54,13 +58,12 @@ impl Entry for TopicConfig {
 
     async fn all_on(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap<String, Self>> {
         let mut topics = cluster.admin.topics_on(broker).await?;
-        topics.values_mut().for_each(|topic| drop(topic.attributes.remove(key_queues::ATTRIBUTE)));
+        topics.values_mut().for_each(|topic| topic.attributes.retain(|key, _| !OF_ONE_CLUSTER.contains(&key.as_str())));
         Ok(topics)
     }
 
     async fn check(&mut self, cluster: &Cluster, broker: &str, old: Option<&Self>) -> Result<()> {
-        // It names the brokers of the cluster that the file is from.
-        self.attributes.retain(|key, _| key.trim_start_matches('+') != key_queues::ATTRIBUTE);
+        self.attributes.retain(|key, _| !OF_ONE_CLUSTER.contains(&key.trim_start_matches('+')));
         let kept = Backlog::keep(cluster, broker, old.map_or(0, |old| old.read_queue_nums), self).await?;
         warn_of_unread_queues(cluster, broker, self);
         if !kept.is_empty() {

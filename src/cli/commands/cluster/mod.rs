@@ -20,6 +20,7 @@ use crate::admin::brokers::settings::{self, ShowSettings};
 use crate::admin::brokers::stats::stats;
 use crate::admin::brokers::vacate::{vacate, VacateArgs};
 use crate::admin::brokers::{kv, list};
+use crate::admin::changes::{self, ChangesArgs};
 use crate::admin::definition::export::{export, ExportArgs};
 use crate::admin::definition::{self, ApplyArgs, Definition, Secrets, FILE_BYTES_MAX};
 use crate::admin::record::Listing;
@@ -56,6 +57,8 @@ enum ClusterCommand {
     Config(Box<ConfigArgs>),
     /// Show each broker's throughput, log size and disk usage
     Stats(List<NoArgs>),
+    /// List who has changed topics, groups, offsets, users, rights and settings; `--json` has all old and new values
+    Changes(List<ChangesArgs>),
     /// Stop `cluster health` from reporting a decommissioned broker
     Forget(Change<ForgetArgs>),
     /// Create or replace the topics or groups of a JSON file on every master
@@ -136,6 +139,7 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
         ClusterCommand::Stats(it) => it.run_with(async |cluster, args, list| {
             print_brokers(&cluster, stats(cluster.clone(), args).await?.into(), &list)
         }),
+        ClusterCommand::Changes(it) => it.run(changes::list),
         ClusterCommand::Forget(it) => it.run(forget),
         ClusterCommand::Import(it) => it.run_with(async |cluster, args, confirm| {
             let replaced = confirm.apply(import(cluster, args).await?, Listing::from).await?;

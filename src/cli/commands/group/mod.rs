@@ -68,6 +68,7 @@ enum GroupCommand {
     ///
     ///   metaq group reset billing Orders --to begin --dry-run
     ///   metaq group reset billing Orders --to 2h --yes
+    ///   metaq group reset billing Orders --undo
     #[command(verbatim_doc_comment)]
     Reset(Confirm<ResetArgs>),
     /// Copy one group's consumer offsets to another; stop both groups first

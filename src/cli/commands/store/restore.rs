@@ -1,6 +1,5 @@
 //! `metaq store restore`.
 
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -14,6 +13,7 @@ use crate::cli::support::layers::Layers;
 use crate::cli::support::output::{start_logging, tell};
 use crate::cli::support::show::{ListArgs, Progress};
 use crate::config::broker::BrokerSettings;
+use crate::env::real::process::owner;
 use crate::env::{real, Millis};
 use crate::server::restore::{Backups, FoundBackup, Purpose};
 
@@ -103,7 +103,6 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
 
 /// After `sudo`, the files belong to root, and their folder or the one above it to the broker's user.
 fn warn_of_owner(directory: &Path) {
-    let owner = |path: &Path| std::fs::metadata(path).ok().map(|found| found.uid());
     let around = directory.ancestors().take(2).filter_map(owner).find(|uid| *uid != 0);
     if let Some(uid) = around.filter(|_| owner(&directory.join("config")) == Some(0)) {
         tell!(

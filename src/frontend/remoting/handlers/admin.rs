@@ -39,7 +39,7 @@ pub async fn update_topic_list(call: &Call) -> Result<Response, Refused> {
 }
 
 async fn update_topics(call: &Call, configs: Vec<TopicConfig>) -> Result<Response, Refused> {
-    changes::update_topics(&call.backend.node, &call.backend.tables, configs).await?;
+    changes::update_topics(&call.backend.node, &call.backend.tables, call.ordinary_user(), configs).await?;
     Ok(Response::success())
 }
 

@@ -9,6 +9,8 @@ mod messages;
 mod modes;
 mod offsets;
 pub(super) mod pop;
+mod probe;
+mod record;
 mod relays;
 mod replies;
 mod reports;
@@ -25,7 +27,8 @@ mod users_repeat;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::access::requests::changes_users;
+use crate::access::requests::{changes_users, is_recorded};
+use crate::access::{Need, User};
 use crate::actors::address::Stopping;
 use crate::actors::state::{Lane, NotApplied};
 use crate::broker::BrokerError;
@@ -60,6 +63,15 @@ impl Call {
     /// If there are too many.
     pub fn ext(&self) -> Result<ExtFields<'_>, Refused> {
         Ok(self.command.ext_fields()?)
+    }
+
+    /// Whether the caller has a right.
+    fn may(&self, need: &Need<'_>) -> bool {
+        self.ticket.as_ref().is_none_or(|ticket| ticket.seen.rules.permit(&ticket.caller, ticket.code, need).is_ok())
+    }
+
+    fn ordinary_user(&self) -> Option<&User> {
+        self.ticket.as_ref()?.caller.ordinary_user()
     }
 }
 
@@ -129,7 +141,13 @@ pub(crate) async fn handle(call: Call) -> Response {
             Err(Invalid::Message(error)) => return refusal(&error),
         }
     }
+    if is_recorded(call.command.code) {
+        return Box::pin(record::around(&call, change(&call))).await;
+    }
     let answer = match call.command.code {
+        own_request::GET_CHANGES => blocking(call, record::list).await,
+        own_request::GET_USAGE => blocking(call, reports::usage).await,
+        own_request::PROBE_PEERS => Ok(Box::pin(probe::peers(&call)).await),
         request::CONSUMER_SEND_MSG_BACK => messages::send_back(&call).await,
         request::ACK_MESSAGE => pop::ack(&call).await,
         request::BATCH_ACK_MESSAGE => pop::ack_batch(&call).await,
@@ -143,7 +161,6 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::QUERY_MESSAGE => blocking(call, messages::query).await,
         request::VIEW_MESSAGE_BY_ID => messages::view(&call).await,
         request::SEND_REPLY_MESSAGE | request::SEND_REPLY_MESSAGE_V2 => replies::reply(&call).await,
-        request::INVOKE_BROKER_TO_RESET_OFFSET => resets::reset(&call).await,
         request::INVOKE_BROKER_TO_GET_CONSUMER_STATUS => resets::consumer_status(&call).await,
         request::GET_CONSUMER_RUNNING_INFO => relays::running_info(&call).await,
         request::CONSUME_MESSAGE_DIRECTLY => relays::consume_directly(&call).await,
@@ -171,7 +188,6 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::GET_TIMER_CHECK_POINT => Ok(timers::checkpoint(&call)),
         request::GET_TIMER_METRICS => Ok(timers::metrics(&call)),
         request::QUERY_ASSIGNMENT => Box::pin(modes::assign(&call)).await,
-        request::SET_MESSAGE_REQUEST_MODE => modes::set(&call).await,
         request::GET_ALL_MESSAGE_REQUEST_MODE => Ok(modes::all(&call)),
         request::HEART_BEAT => clients::heartbeat(&call).await,
         request::UNREGISTER_CLIENT => clients::unregister(&call).await,
@@ -185,18 +201,10 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::GET_MIN_OFFSET => offsets::min(&call),
         request::SEARCH_OFFSET_BY_TIMESTAMP => Box::pin(offsets::search(&call)).await,
         request::GET_EARLIEST_MSG_STORETIME => Box::pin(offsets::earliest_store_time(&call)).await,
-        request::UPDATE_AND_CREATE_TOPIC => admin::update_topic(&call).await,
-        request::UPDATE_AND_CREATE_TOPIC_LIST => admin::update_topic_list(&call).await,
-        request::DELETE_TOPIC_IN_BROKER => admin::delete_topic(&call).await,
         request::GET_TOPIC_CONFIG => admin::topic_config(&call),
-        request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP => admin::update_group(&call).await,
-        request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST => admin::update_group_list(&call).await,
-        request::DELETE_SUBSCRIPTIONGROUP => admin::delete_group(&call).await,
         request::GET_SUBSCRIPTIONGROUP_CONFIG => admin::group_config(&call).await,
-        request::UPDATE_AND_GET_GROUP_FORBIDDEN => admin::group_forbidden(&call).await,
         request::CLEAN_EXPIRED_CONSUMEQUEUE => admin::clean(&call, false),
         request::DELETE_EXPIRED_COMMITLOG => admin::clean(&call, true),
-        request::UPDATE_BROKER_CONFIG => admin::update_config(&call).await,
         request::GET_BROKER_CONFIG => statistics::config(&call),
         request::GET_BROKER_RUNTIME_INFO => blocking(call, statistics::runtime).await,
         request::GET_TOPIC_STATS_INFO => blocking(call, statistics::topic_stats).await,
@@ -216,7 +224,6 @@ pub(crate) async fn handle(call: Call) -> Response {
         own_request::GET_GROUP_SUMMARIES => blocking(call, reports::group_summaries).await,
         own_request::GET_GROUP_REPORT => blocking(call, reports::group_report).await,
         own_request::GET_TOPIC_REPORTS => blocking(call, reports::topic_reports).await,
-        request::CLONE_GROUP_OFFSET => resets::clone_offsets(&call).await,
         request::CLEAN_UNUSED_TOPIC => admin::clean_unused_topics(&call).await,
         request::AUTH_GET_USER => users::user(&call),
         request::AUTH_LIST_USER => users::list_users(&call),
@@ -224,10 +231,28 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::AUTH_LIST_ACL => users::list_acls(&call),
         own_request::REPEAT_ACCESS_CHANGE => users::repeated_change(&call).await,
         own_request::WAIT_ACCESS_CHANGE => users::wait_change(&call).await,
-        own_request::COPY_USERS => Box::pin(users::copy(&call)).await,
         own_request::CHECK_ACCESS => users::check_access(&call),
-        code if changes_users(code) => Box::pin(users::change(&call)).await,
         code => Ok(Response::not_supported(code)),
     };
     answer.unwrap_or_else(|refused| refused.0)
+}
+
+/// The requests that [are recorded](is_recorded).
+async fn change(call: &Call) -> Result<Response, Refused> {
+    match call.command.code {
+        request::INVOKE_BROKER_TO_RESET_OFFSET => resets::reset(call).await,
+        request::SET_MESSAGE_REQUEST_MODE => modes::set(call).await,
+        request::UPDATE_AND_CREATE_TOPIC => admin::update_topic(call).await,
+        request::UPDATE_AND_CREATE_TOPIC_LIST => admin::update_topic_list(call).await,
+        request::DELETE_TOPIC_IN_BROKER => admin::delete_topic(call).await,
+        request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP => admin::update_group(call).await,
+        request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST => admin::update_group_list(call).await,
+        request::DELETE_SUBSCRIPTIONGROUP => admin::delete_group(call).await,
+        request::UPDATE_AND_GET_GROUP_FORBIDDEN => admin::group_forbidden(call).await,
+        request::UPDATE_BROKER_CONFIG => admin::update_config(call).await,
+        request::CLONE_GROUP_OFFSET => resets::clone_offsets(call).await,
+        own_request::COPY_USERS => users::copy(call).await,
+        code if changes_users(code) => users::change(call).await,
+        code => Ok(Response::not_supported(code)),
+    }
 }

@@ -76,7 +76,8 @@ fn encode(
         default_topic_queue_nums: header.default_topic_queue_nums,
         sys_flag: i32::from(header.unit_mode),
     };
-    let topic = backend.tables.topics().create_on_send(first_send, backend.node.wall(), effects)?;
+    let topic =
+        backend.tables.topics().create_on_send_of(call.ordinary_user(), first_send, backend.node.wall(), effects)?;
     let plan = settings.send.plan(&request, &topic, None, backend.node.env.rng.next_u64(), || backend.node.wall())?;
     let (target, queue_id) = plan.target.place();
     let queue = backend.log.store.queue_or_create(target, queue_id as u32).map_err(|error| store_failure(&error))?;

@@ -6,16 +6,14 @@ use super::exports::{asked, page};
 use super::{json, Call, Refused};
 use crate::access::{Actions, Kind, Need};
 use crate::ops::admin::topics::topic_figures;
+use crate::ops::admin::usage;
 use crate::proto::body::reports::{Rows, TopicReport};
 use crate::proto::remoting::requests::{GetGroupReport, GetTopicReports};
 use crate::proto::remoting::Response;
 
 /// About what a row takes, for the size of a page.
 const ROW_BYTES: usize = 512;
-
-fn may(call: &Call, need: &Need<'_>) -> bool {
-    call.ticket.as_ref().is_none_or(|ticket| ticket.seen.rules.permit(&ticket.caller, ticket.code, need).is_ok())
-}
+const USAGE_ROWS_MAX: usize = 10_000;
 
 /// The page that was asked for. `names` are sorted, and `row` gives `None` for what the caller may not see.
 fn rows<T: serde::Serialize>(
@@ -44,7 +42,7 @@ fn rows<T: serde::Serialize>(
 pub fn group_summaries(call: &Call) -> Result<Response, Refused> {
     let names: Vec<_> = call.backend.tables.groups().iter().map(|group| Arc::clone(group.name())).collect();
     let reporter = call.backend.group_reporter();
-    rows(call, &names, |group| Ok(may(call, &Need::group(group, Actions::WATCH)).then(|| reporter.summary(group))))
+    rows(call, &names, |group| Ok(call.may(&Need::group(group, Actions::WATCH)).then(|| reporter.summary(group))))
 }
 
 /// 70034
@@ -58,7 +56,7 @@ pub fn group_report(call: &Call) -> Result<Response, Refused> {
     let mut report = reporter.report(&header.group, header.topic.as_deref())?;
     // The right on a group shows only the topics that it has read.
     let read = &report.known_topics;
-    report.topics.retain(|it| read.contains(&it.topic) || may(call, &Need::topic(&*it.topic, Actions::WATCH)));
+    report.topics.retain(|it| read.contains(&it.topic) || call.may(&Need::topic(&*it.topic, Actions::WATCH)));
     Ok(json(&report))
 }
 
@@ -72,13 +70,23 @@ pub fn topic_reports(call: &Call) -> Result<Response, Refused> {
         None => backend.tables.topics().iter().map(|topic| Arc::clone(topic.name())).collect(),
     };
     let uses = Actions::WATCH | Actions::PUB;
-    let lists_all = may(call, &Need::every(Kind::Topic, Actions::LIST));
+    let lists_all = call.may(&Need::every(Kind::Topic, Actions::LIST));
     rows(call, &names, |name| {
-        let has_figures = may(call, &Need::topic(name, uses));
-        let is_listed = has_figures || lists_all || may(call, &Need::topic(name, Actions::CREATE | Actions::UPDATE));
+        let has_figures = call.may(&Need::topic(name, uses));
+        let is_listed = has_figures || lists_all || call.may(&Need::topic(name, Actions::CREATE | Actions::UPDATE));
         let Some(topic) = backend.tables.topic_directory.get(name).filter(|_| is_listed) else { return Ok(None) };
         let figures = (has_figures && with_figures == Some(true))
             .then(|| topic_figures((&backend.node, &backend.log, &backend.tables), &topic, only.is_some()));
         Ok(Some(TopicReport { config: topic.config().clone(), figures: figures.transpose()? }))
     })
+}
+
+/// 70041. Without `Get` on the cluster, a user sees its own row.
+pub fn usage(call: &Call) -> Result<Response, Refused> {
+    let is_partial = !call.may(&Need::cluster(Actions::GET));
+    let own_name = call.ticket.as_ref().and_then(|ticket| ticket.caller.name());
+    let mut rows = usage::of_all(&call.backend.node, &call.backend.tables);
+    rows.retain(|row| !is_partial || !row.is_address && Some(&*row.name) == own_name);
+    rows.truncate(USAGE_ROWS_MAX);
+    Ok(json(&Rows { rows, is_partial }))
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::future::{select, Either};
 
 use super::{json, users_repeat, Call, Refused};
-use crate::access::requests::changes_users;
+use crate::access::requests::{changes_users, LAST_RESORT};
 use crate::access::{sealed, shown, subject_user, Caller, ChangeError, Entry, PolicyType, Table};
 use crate::actors::security::Upstream;
 use crate::broker::metadata_sync::HOLD_MS;
@@ -47,12 +47,11 @@ pub async fn change(call: &Call) -> Result<Response, Refused> {
         }
     }
     let caller = call.ticket.as_ref().map_or_else(|| Caller::trusted(call.peer), |ticket| ticket.caller.clone());
-    let (what, change) = decode_change(call, call.command.code, caller.is_super())?;
+    let (_, change) = decode_change(call, call.command.code, caller.is_super())?;
     let is_repeated = node.role.takes_writes() && !node.access.has_members();
     // The slaves have to get the changes in the master's order.
     let _turn = if is_repeated { Some(node.access.repeating.lock().await) } else { None };
     let lacking = change_users(node, replication, change).await?;
-    node.access.audit.permitted(caller.source(), caller.name(), call.command.code, &what);
     let ids = lacking.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
     let remark = match is_repeated {
         true => users_repeat::at_slaves(node, replication, &call.command).await,
@@ -73,9 +72,7 @@ pub async fn copy(call: &Call) -> Result<Response, Refused> {
     let mut theirs = users_of_broker(node, routes, &from).await?;
     let wanted: std::collections::BTreeSet<_> = users.iter().collect();
     theirs.users.retain(|name, _| wanted.contains(name));
-    let what = shown(&format!("{} users of {from}", theirs.users.len()));
     change_users(node, replication, move |table| table.import(&theirs)).await?;
-    node.access.audit.permitted(caller.source(), caller.name(), call.command.code, &what);
     Ok(Response::success())
 }
 
@@ -105,8 +102,10 @@ fn user_change(call: &Call, code: i32, by_super: bool) -> Result<(String, Change
     let named = UserRequest::decode(&call.ext()?)?.username.map(Into::into);
     let mut info = match code {
         request::AUTH_DELETE_USER => UserInfo::default(),
-        _ => from_slice(&call.command.body)
-            .map_err(|_| ChangeError::Invalid("the body is not a user's JSON".to_owned()))?,
+        _ => from_slice(&call.command.body).map_err(|_| {
+            let limits = "`limits` takes whole numbers for `sendRate`, `connections` and `topics`";
+            ChangeError::Invalid(format!("the body is not a user's JSON; {limits}"))
+        })?,
     };
     let name: String =
         named.or(info.username).ok_or_else(|| ChangeError::Invalid("the user name is missing".to_owned()))?;
@@ -240,8 +239,13 @@ pub async fn wait_change(call: &Call) -> Result<Response, Refused> {
     loop {
         let seen = access.snapshot();
         let signed = Signed::of(&ext, &call.command.body, call.command.version);
-        let Some(member) = signed.and_then(|signed| seen.rules.member(&signed.user, |secret| signed.is_by(secret)))
-        else {
+        let member = signed.and_then(|signed| {
+            // With `innerCredentialsEnforced=false` the rules have no members, while a slave may already be one.
+            let own = node.env.identity.as_ref().and_then(|identity| identity.credentials());
+            let own = own.filter(|own| own.user == signed.user && signed.is_by(&own.secret));
+            seen.rules.member(&signed.user, |secret| signed.is_by(secret)).cloned().or(own)
+        });
+        let Some(member) = member else {
             return Err(Refused(Response::error(
                 response::NO_PERMISSION,
                 "only the inner credentials may copy the users",
@@ -276,7 +280,11 @@ pub fn check_access(call: &Call) -> Result<Response, Refused> {
         CheckAccess::decode(&call.ext()?)?.peer.parse().map_err(|_| "the field `peer` is not IP:PORT".to_owned())?;
     let frame = frame::next(&call.command.body).ok().flatten().ok_or_else(|| "the body is not a frame".to_owned())?;
     let head = Head::parse(frame.serialization, frame.header)?;
-    let (caller, _) = gate::check(access, &access.snapshot().rules, peer, &head, frame.body).map_err(Refused)?;
+    let rules = match call.command.ext(LAST_RESORT) {
+        Some(_) => Arc::new(access.rules_of_last_resort()),
+        None => access.snapshot().rules,
+    };
+    let (caller, _) = gate::check(access, &rules, peer, &head, frame.body).map_err(Refused)?;
     match caller.name() {
         Some(_) => Ok(Response::success()),
         None => Err(Refused(Response::error(

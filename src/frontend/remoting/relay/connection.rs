@@ -16,8 +16,10 @@ use super::MemberService;
 use crate::actors::failover::Standing;
 use crate::actors::published::Subscriber;
 use crate::broker::BrokerError;
+use crate::frontend::callers::Callers;
 use crate::frontend::remoting::owed::Owed;
 use crate::frontend::remoting::responses::{refusal, ReplyTo};
+use crate::frontend::remoting::service::callers_of;
 use crate::net::{Charge, ConnectionHandle, Output};
 use crate::proto::remoting::{own_request, request, response, version, Head, RawFrame, Response};
 
@@ -49,6 +51,8 @@ pub(crate) struct MemberConnection {
     /// This member is cut off, and a new connection to the service address may lead to one that is not.
     sends_client_on: bool,
     pub(super) local: Local,
+    /// For the requests that are not served here.
+    callers: Callers,
     upstream: Upstream,
     held: Held,
     introduction: Introduction,
@@ -68,6 +72,7 @@ pub(crate) struct MemberConnection {
 impl MemberConnection {
     pub(super) fn new(member: &MemberService, handle: ConnectionHandle, peer: SocketAddr) -> MemberConnection {
         MemberConnection {
+            callers: callers_of(&handle),
             handle,
             peer,
             origin: Origin::Client,
@@ -100,7 +105,15 @@ impl MemberConnection {
         if runs == self.runs_seen && !self.standing.has_changed() {
             return;
         }
-        self.runs_seen = runs;
+        let serves = Handling::of(&self.standing.borrow(), &member.own_address) == Handling::Serve;
+        if std::mem::replace(&mut self.runs_seen, runs) != runs || !serves {
+            // Sends that wait for their user's rate go to the next master.
+            while let Some(bytes) = self.local.pop_waiting(output) {
+                for (head, frame) in requests_in(&bytes) {
+                    self.held.push(Request::of(&head, &frame), member.now() + HOLD);
+                }
+            }
+        }
         self.is_unknown_here |= self.local.enter(member.run(), output);
         self.handling = match Handling::of(&self.standing.borrow_and_update(), &member.own_address) {
             Handling::Serve if self.local.service().is_none() => Handling::Hold,
@@ -175,7 +188,14 @@ impl MemberConnection {
             Kind::Read => is_direct || !self.has_needed_master && self.local.service().is_some(),
         };
         if !is_here {
-            self.divert(member, head, frame, &mut output.bytes);
+            let service = self.local.service().filter(|_| self.callers.is_empty());
+            match service.map(|service| service.identify(&mut self.callers, self.peer, head, frame.body)) {
+                Some(Err(error)) => {
+                    ReplyTo::new(head, frame).write(&mut output.bytes, &refusal(&error));
+                    self.handle.close();
+                }
+                _ => self.divert(member, head, frame, &mut output.bytes),
+            }
         } else if self.local.service().is_none() {
             ReplyTo::new(head, frame).write(&mut output.bytes, &Response::error(response::SYSTEM_ERROR, REOPENING));
         } else {
@@ -246,7 +266,7 @@ impl MemberConnection {
     }
 
     pub(super) fn takes_requests(&self) -> bool {
-        self.request_bytes() < REQUEST_BYTES_MAX
+        self.request_bytes() < REQUEST_BYTES_MAX && self.local.takes_requests()
     }
 
     fn request_bytes(&self) -> usize {

@@ -17,7 +17,7 @@ const INTRODUCTION_BYTES_MAX: usize = 1 << 20;
 const INTRODUCTION_AGE_MAX: Duration = Duration::from_secs(60);
 
 /// Appends a frame as it was received.
-pub(super) fn put(out: &mut Vec<u8>, frame: &RawFrame<'_>) {
+pub(crate) fn put(out: &mut Vec<u8>, frame: &RawFrame<'_>) {
     let [_, high, middle, low] = (frame.header.len() as u32).to_be_bytes();
     out.reserve(frame.len);
     out.extend_from_slice(&(frame.len as u32 - 4).to_be_bytes());
@@ -27,7 +27,7 @@ pub(super) fn put(out: &mut Vec<u8>, frame: &RawFrame<'_>) {
 }
 
 /// The requests in `bytes`, up to the first that cannot be read.
-pub(super) fn requests_in(mut bytes: &[u8]) -> impl Iterator<Item = (Head<'_>, RawFrame<'_>)> {
+pub(crate) fn requests_in(mut bytes: &[u8]) -> impl Iterator<Item = (Head<'_>, RawFrame<'_>)> {
     std::iter::from_fn(move || {
         let frame = frame::next(bytes).ok()??;
         bytes = &bytes[frame.len..];

@@ -32,6 +32,17 @@ impl Local {
         self.run.as_ref().map(|run| &*run.service)
     }
 
+    pub(super) fn takes_requests(&self) -> bool {
+        self.service()
+            .zip(self.connection.as_ref())
+            .is_none_or(|(service, connection)| service.takes_requests(connection))
+    }
+
+    /// See [`BrokerConnection::pop_waiting`].
+    pub(super) fn pop_waiting(&mut self, output: &mut Output) -> Option<Vec<u8>> {
+        self.connection.as_mut()?.pop_waiting(output)
+    }
+
     pub(super) fn has_served(&self) -> bool {
         self.connection.is_some()
     }

@@ -5,7 +5,7 @@
 
 mod connection;
 mod handling;
-mod held;
+pub(super) mod held;
 mod link;
 mod local;
 mod upstream;

@@ -81,7 +81,7 @@ fn opn_10_connections_take_no_files_from_the_store_or_from_other_ports() {
     first.get(&make_topics(TOPICS));
     let ports = [server.broker(), broker_port(&server, 1)];
     let crowd: Vec<Peer> = (0..2 * OPEN_FILES as usize).map(|n| Peer::connect(ports[n % 2])).collect();
-    server.process.wait_for("client connections have used up their share of the open files");
+    server.process.wait_for("connections are in use (ulimit -n)");
     server.process.wait_for("replication connections have used up their share of the open files");
 
     for number in 0..TOPICS {
@@ -131,5 +131,7 @@ fn sessions_max_counts_both_ports_of_a_broker() {
     let server = start(data.path(), 1024, &["sessionsMax=2"]);
     let mut peers = [server.broker(), broker_port(&server, -2)].map(Peer::connect);
     peers.iter_mut().for_each(|peer| drop(peer.get(&make_topics(1))));
-    assert!(Peer::connect(broker_port(&server, -2)).is_closed());
+    let mut third = Peer::connect(broker_port(&server, -2));
+    assert!(third.ask(&make_topics(1)).unwrap().remark.unwrap().contains("no room for a connection"));
+    assert!(third.is_closed());
 }

@@ -64,6 +64,8 @@ pub(in super::super) enum Fact {
     Setting(NodeId),
     /// Whether the one ordinary user may use a topic.
     Right(Name),
+    /// That user's send rate at a broker.
+    SendRate(usize),
     /// The one key-value entry of this NameServer's machine.
     Entry(NodeId),
 }

@@ -6,7 +6,9 @@
 //! - [`facts`]: topics, groups, offsets, members, settings and rights
 //! - [`messages`]: what a queue holds
 //! - [`leases`]: POP deliveries and queue locks
+//! - [`changes`]: the record of changes
 
+mod changes;
 mod facts;
 mod leases;
 mod messages;
@@ -16,6 +18,8 @@ mod tests;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+pub(super) use self::changes::Change;
+pub(crate) use self::changes::RECORDED;
 use self::facts::Write;
 pub(super) use self::facts::{exactly, Fact, Hold, Values, ABSENT, ANY, PRESENT};
 pub(crate) use self::facts::{FACTS, VALID};
@@ -88,6 +92,7 @@ pub(super) struct Model {
     /// By the name of their topic. A message that is sent back has a second entry, under the retry topic.
     pub messages: BTreeMap<(&'static str, Message), Sent>,
     pub deliveries: Vec<Delivery>,
+    pub changes: Vec<Change>,
     /// A master has ended or was replaced.
     pub has_lost_a_master: bool,
 }

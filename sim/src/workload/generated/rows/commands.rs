@@ -252,7 +252,7 @@ pub async fn health(c: &mut Client) -> Taken {
 
 /// Commands that change nothing, and of which only the success is judged. `{t}`, `{g}` and `{b}` stand for a topic, a group and
 /// a broker.
-const REPORTS: [(&str, &str); 18] = [
+const REPORTS: [(&str, &str); 19] = [
     ("topic list", ""),
     ("topic stats", "{t}"),
     ("topic brokers", "{t}"),
@@ -265,6 +265,7 @@ const REPORTS: [(&str, &str); 18] = [
     ("txn list", ""),
     ("cluster list", ""),
     ("cluster stats", ""),
+    ("cluster changes", "{t}"),
     ("cluster export", ""),
     ("broker lag", "{b}"),
     ("broker producers", "{b}"),

@@ -5,9 +5,10 @@ use serde_json::json;
 
 use super::super::client::{Client, Taken, TENANT};
 use super::super::intent::{Intent, To};
-use super::super::model::{Fact, ABSENT};
-use super::{number, PULLERS};
-use crate::kit::{requests, users};
+use super::super::model::{Fact, ABSENT, RECORDED};
+use super::{body, number, PULLERS};
+use crate::checkers::Violation;
+use crate::kit::{changes, requests, users};
 use crate::plan::broker_name;
 use crate::world::NodeId;
 
@@ -51,6 +52,33 @@ pub async fn grant(c: &mut Client) -> Taken {
     c.ask(Intent::new().sets(Fact::Right(c.topic), allows), request).await.map(drop)
 }
 
+/// The rate is such that the user's sends seldom wait.
+pub async fn limit(c: &mut Client) -> Taken {
+    let fact = Fact::SendRate(c.topic.broker);
+    if c.dice.chance(500) {
+        let rate = c.dice.between(4_000, 5_000);
+        let request = users::about(TENANT, request::AUTH_UPDATE_USER, &json!({ "limits": { "sendRate": rate } }));
+        return c.ask(Intent::new().sets(fact, rate), request).await.map(drop);
+    }
+    let request = Command::request(request::AUTH_GET_USER).with("username", TENANT);
+    let (call, answer) = c.ask(Intent::new().to(To::Master), request).await?;
+    let rate = body::<serde_json::Value>(&answer)?["limits"]["sendRate"].as_i64().unwrap_or(ABSENT);
+    Ok(c.model(|model| model.saw(&call, &fact, rate))?)
+}
+
+pub async fn read_changes(c: &mut Client) -> Taken {
+    let (call, answer) = c.ask(Intent::new().to(To::Master), changes::list()).await?;
+    let record = changes::read(&answer);
+    let owed = c.model(|model| model.owed_changes(c.topic.broker, &call));
+    match owed.into_iter().find(|((request, name), owed)| record.count(request, name) < *owed) {
+        Some(((request, name), owed)) if record.is_whole() && !c.run.stage.may_have_lost() => {
+            let finding = format!("the record has {} of {owed} {request} for {name}", record.count(request, &name));
+            Err(Violation::new(RECORDED, finding).into())
+        }
+        _ => Ok(()),
+    }
+}
+
 pub async fn entry(c: &mut Client) -> Taken {
     // Such a name leads to another NameServer, which has other entries.
     if c.run.stage.plan.has_fault("stale_names") {
@@ -81,7 +109,7 @@ pub async fn entry(c: &mut Client) -> Taken {
 }
 
 /// Requests to a broker that change nothing, and of which only the success is judged.
-const BROKER_REPORTS: [i32; 24] = [
+const BROKER_REPORTS: [i32; 26] = [
     request::GET_BROKER_RUNTIME_INFO,
     request::GET_EARLIEST_MSG_STORETIME,
     request::GET_ALL_DELAY_OFFSET,
@@ -106,6 +134,8 @@ const BROKER_REPORTS: [i32; 24] = [
     own_request::GET_TOPIC_REPORTS,
     own_request::GET_TIER_STATUS,
     own_request::GET_DELETED_TOPICS,
+    own_request::GET_USAGE,
+    own_request::PROBE_PEERS,
 ];
 
 /// The same of a NameServer.

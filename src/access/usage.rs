@@ -1,0 +1,141 @@
+//! What each user takes of a broker, or each address without access control, and the limits on that (INV-TEAM-2).
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use crate::env::{ConnectionId, Party};
+
+/// A sender may be ahead of its rate by so much.
+const BURST: Duration = Duration::from_secs(1);
+/// Meters that are kept although they have no connection.
+const IDLE_MAX: usize = 16_384;
+
+#[derive(Default)]
+pub(crate) struct Usage(Mutex<Meters>);
+
+#[derive(Default)]
+struct Meters {
+    by_party: BTreeMap<Party, Arc<Meter>>,
+    /// How many had connections when the others were last dropped.
+    busy: usize,
+}
+
+/// The counters are totals since the start.
+#[derive(Debug, Default)]
+pub(crate) struct Meter {
+    pub requests: AtomicU64,
+    pub sends: AtomicU64,
+    pub sent_bytes: AtomicU64,
+    pub waited_us: AtomicU64,
+    pub refusals: AtomicU64,
+    /// When its rate will have made up for all that it has sent, in monotonic ns.
+    paid_at: AtomicU64,
+    /// The rate by which that was computed. A debt ends with it.
+    rate: AtomicU64,
+    /// Each with the number of its [`Presence`]s.
+    connections: Mutex<BTreeMap<ConnectionId, usize>>,
+}
+
+/// Counts a connection for as long as it lives.
+#[derive(Debug)]
+pub(crate) struct Presence {
+    pub meter: Arc<Meter>,
+    connection: ConnectionId,
+}
+
+impl Usage {
+    /// `None` if the party has `limit` other connections.
+    pub(crate) fn enter(&self, party: &Party, connection: ConnectionId, limit: Option<i64>) -> Option<Presence> {
+        let meter = lock(&self.0).of(party);
+        let mut connections = lock(&meter.connections);
+        if limit.is_some_and(|limit| connections.len() as i64 >= limit) && !connections.contains_key(&connection) {
+            meter.refusals.fetch_add(1, Relaxed);
+            return None;
+        }
+        *connections.entry(connection).or_default() += 1;
+        drop(connections);
+        Some(Presence { meter, connection })
+    }
+
+    pub(crate) fn all(&self) -> BTreeMap<Party, Arc<Meter>> {
+        lock(&self.0).by_party.clone()
+    }
+}
+
+impl Meters {
+    fn of(&mut self, party: &Party) -> Arc<Meter> {
+        if self.by_party.len() >= self.busy + IDLE_MAX {
+            self.by_party.retain(|_, meter| Arc::strong_count(meter) > 1);
+            self.busy = self.by_party.len();
+        }
+        Arc::clone(self.by_party.entry(party.clone()).or_default())
+    }
+}
+
+impl Meter {
+    pub(crate) fn connections(&self) -> usize {
+        lock(&self.connections).len()
+    }
+
+    /// How long a send has to wait at `rate` bytes a second; `None` if longer than `patience`, and then it takes no turn. A send
+    /// waits for those before it, and not for its own size. `now` is monotonic.
+    pub(crate) fn take_turn(&self, bytes: usize, rate: i64, patience: Duration, now: Duration) -> Option<Duration> {
+        if self.rate.swap(rate as u64, Relaxed) != rate as u64 {
+            self.paid_at.store(0, Relaxed);
+        }
+        let cost = (bytes as u128 * 1_000_000_000 / rate.max(1) as u128) as u64;
+        let wait = |paid_at| Duration::from_nanos(paid_at).saturating_sub(now + BURST);
+        let pay = |paid_at: u64| (wait(paid_at) <= patience).then(|| paid_at.max(now.as_nanos() as u64) + cost);
+        let wait = self.paid_at.fetch_update(Relaxed, Relaxed, pay).ok().map(wait);
+        match wait {
+            Some(wait) => self.waited_us.fetch_add(wait.as_micros() as u64, Relaxed),
+            None => self.refusals.fetch_add(1, Relaxed),
+        };
+        wait
+    }
+}
+
+impl Drop for Presence {
+    fn drop(&mut self) {
+        let mut connections = lock(&self.meter.connections);
+        match connections.get_mut(&self.connection) {
+            Some(count) if *count > 1 => *count -= 1,
+            _ => drop(connections.remove(&self.connection)),
+        }
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sends_wait_once_a_second_of_the_rate_is_used() {
+        let meter = Meter::default();
+        let wait_ms = |at| {
+            let wait = meter.take_turn(1_000, 1_000, Duration::from_secs(2), Duration::from_secs(at));
+            wait.map(|wait| wait.as_millis())
+        };
+        let waits = [10, 10, 10, 10, 10, 11, 99].map(wait_ms);
+        assert_eq!(waits, [Some(0), Some(0), Some(1_000), Some(2_000), None, Some(2_000), Some(0)]);
+        let wait = |rate| meter.take_turn(1_000_000, rate, Duration::ZERO, Duration::from_secs(200));
+        assert_eq!([1_000, 1_000, 2_000].map(wait), [Some(Duration::ZERO), None, Some(Duration::ZERO)]);
+    }
+
+    #[test]
+    fn a_connection_counts_once() {
+        let usage = Usage::default();
+        let enter = |id| usage.enter(&Party::User("shop".into()), ConnectionId(id), Some(1));
+        let [first, again] = [enter(1), enter(1)].map(Option::unwrap);
+        drop(first);
+        assert!(enter(2).is_none());
+        drop(again);
+        assert!(enter(2).is_some());
+    }
+}

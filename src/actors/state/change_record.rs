@@ -1,0 +1,162 @@
+//! The record of changes in the log. Ordinary users have a queue of their own, so their changes push out no administrator's.
+//!
+//! Every replica reads the queues before each pass of retention. A master then writes again what the pass has deleted.
+
+use std::future::Future;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Mutex, MutexGuard};
+
+use super::{lock, Log};
+use crate::actors::log_writer::Durability;
+use crate::broker::history::{bytes_max, History, CHANGES_MAX};
+use crate::broker::tier::HOUR_MS;
+use crate::env::Point;
+use crate::proto::body::changes::{ChangeList, ChangeQuery, RecordedChange};
+use crate::proto::message::system::CHANGES_TOPIC;
+use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed};
+use crate::proto::QueueOffset;
+use crate::store::{AppendBatch, StoreError, TagsCode};
+
+/// Of a queue, only so many of the last records are read. Copies lie among them.
+const READ_MAX: usize = 3 * CHANGES_MAX;
+const ADMINISTRATORS: u32 = 0;
+const USERS: u32 = 1;
+
+#[derive(Default)]
+pub(super) struct ChangeRecord {
+    /// By queue id. It is held while the disk is read, so only threads that may block take it.
+    read: Mutex<[Read; 2]>,
+    appended: AtomicU32,
+}
+
+#[derive(Default)]
+struct Read {
+    next: QueueOffset,
+    history: History,
+}
+
+impl Log {
+    /// Hands changes to the log writer at once, if this is a master. The future says whether they are as safe as a send would be.
+    pub(crate) fn record_changes(
+        &self,
+        mut changes: Vec<RecordedChange>,
+        is_by_ordinary_user: bool,
+    ) -> impl Future<Output = bool> + use<> {
+        for change in &mut changes {
+            change.id =
+                (self.node.incarnation << 32) + u64::from(self.changes.appended.fetch_add(1, Ordering::Relaxed));
+        }
+        let queue_id = if is_by_ordinary_user { USERS } else { ADMINISTRATORS };
+        let is_on = self.node.settings().extra.changes_reserved_time > 0;
+        let batch = (is_on && self.node.role.takes_writes() && !changes.is_empty())
+            .then(|| self.batch_of(queue_id, changes.iter()).ok())
+            .flatten();
+        let appended = batch.map(|batch| self.writer.append_regardless(Point::Change, batch));
+        async move {
+            let Some(appended) = appended else { return false };
+            appended
+                .await
+                .is_ok_and(|it| it.durability == Durability::AsPromised && it.results.iter().all(Result::is_ok))
+        }
+    }
+
+    /// It may wait for the disk.
+    pub(crate) fn recorded_changes(
+        &self,
+        query: &ChangeQuery,
+        may_see: impl Fn(&RecordedChange) -> bool,
+    ) -> Result<ChangeList, StoreError> {
+        let read = self.read_changes()?;
+        let all = read.iter().flat_map(|it| it.history.iter()).filter(|change| query.matches(change));
+        let mut seen = Vec::from_iter(all.filter(|change| may_see(change)));
+        seen.sort_by_key(|change| (change.time, change.id));
+        let changes = seen.drain(seen.len().saturating_sub(query.limit)..).cloned().collect();
+        let is_whole = self.store.min().0 == 0 && read.iter().all(|it| !it.history.has_dropped);
+        Ok(ChangeList { changes, is_partial: false, is_whole })
+    }
+
+    /// To be called before a pass of retention, and after a deletion. It may wait for the disk.
+    pub(crate) fn keep_changes(&self) -> Result<(), StoreError> {
+        for (queue_id, Read { history, next }) in (0..).zip(&*self.read_changes()?) {
+            // A record that is not read yet may be the copy.
+            let has_read_all = next.0 as i64 >= self.store.stored_end(CHANGES_TOPIC, queue_id as i32);
+            let mut lost = history.below(self.store.min()).peekable();
+            if self.node.role.takes_writes() && has_read_all && lost.peek().is_some() {
+                let batch = AppendBatch { makes_room: true, ..self.batch_of(queue_id, lost)? };
+                drop(self.writer.append_regardless(Point::Change, batch));
+            }
+        }
+        Ok(())
+    }
+
+    /// Catches up with the confirmed records.
+    fn read_changes(&self) -> Result<MutexGuard<'_, [Read; 2]>, StoreError> {
+        let hours = self.node.settings().extra.changes_reserved_time;
+        let since = self.node.env.expiry_time().plus(-i64::from(hours) * HOUR_MS);
+        let mut all = lock(&self.changes.read);
+        for (queue_id, Read { next, history }) in (0..).zip(&mut *all) {
+            let Some(queue) = self.store.queue(CHANGES_TOPIC, queue_id) else { continue };
+            let end = queue.max();
+            let from = end.min(*next).max(queue.min()).max(QueueOffset(end.0.saturating_sub(READ_MAX as u64)));
+            history.has_dropped |= from > *next;
+            let mut entries = Vec::new();
+            self.store.entries(&queue, from, READ_MAX, &mut entries)?;
+            *next = from;
+            for (offset, entry) in entries {
+                let mut bytes = Vec::new();
+                match self.store.record_at(entry.physical, &mut bytes).map(|()| decode(&bytes)) {
+                    Ok(Some(change)) => history.add(change, entry.physical, bytes.len()),
+                    Err(error @ StoreError::Io { .. }) => return Err(error),
+                    Ok(None) | Err(_) => history.has_dropped = true,
+                }
+                *next = QueueOffset(offset.0 + 1);
+                history.trim(since, bytes_max(self.store.options().segment_size));
+            }
+            history.trim(since, usize::MAX);
+        }
+        Ok(all)
+    }
+
+    fn batch_of<'a>(
+        &self,
+        queue_id: u32,
+        changes: impl Iterator<Item = &'a RecordedChange>,
+    ) -> Result<AppendBatch, StoreError> {
+        let queue = self.store.queue_or_create(CHANGES_TOPIC, queue_id)?;
+        let mut batch = AppendBatch { makes_room: queue_id == ADMINISTRATORS, ..AppendBatch::default() };
+        for change in changes {
+            let record = NewRecord {
+                topic: CHANGES_TOPIC,
+                queue_id: queue_id as i32,
+                flag: 0,
+                sys_flag: 0,
+                born_timestamp: change.time,
+                born_host: self.node.advertised,
+                store_host: self.node.advertised,
+                reconsume_times: 0,
+                prepared_transaction_offset: 0,
+                body: &encode(change, bytes_max(self.store.options().segment_size) / 4),
+                properties: "",
+                edits: &[],
+            };
+            let start = batch.bytes.len();
+            encode_record(&mut batch.bytes, &record).map_err(|_| StoreError::Malformed)?;
+            batch.push(start, queue.clone(), TagsCode::Fixed(0));
+        }
+        Ok(batch)
+    }
+}
+
+fn encode(change: &RecordedChange, bytes_max: usize) -> Vec<u8> {
+    let json = |change: &RecordedChange| serde_json::to_vec(change).expect("its keys are texts");
+    let without_values =
+        || RecordedChange { old: Default::default(), new: Default::default(), lacks_values: true, ..change.clone() };
+    Some(json(change)).filter(|bytes| bytes.len() <= bytes_max).unwrap_or_else(|| json(&without_values()))
+}
+
+fn decode(bytes: &[u8]) -> Option<RecordedChange> {
+    match parse(bytes, BodyCrc::Verify) {
+        Ok(Parsed::Record(record)) => serde_json::from_slice(record.body()).ok(),
+        _ => None,
+    }
+}

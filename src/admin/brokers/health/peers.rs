@@ -1,0 +1,26 @@
+//! Open connections outlast a wrong certificate or inner secret. An election or a restart needs new ones.
+
+use futures::stream::{self, StreamExt};
+
+use super::findings::State;
+use super::{HealthCheck, PROBES_MAX};
+use crate::admin::brokers::Broker;
+use crate::admin::Cluster;
+use crate::broker::admin::health::FENCED;
+use crate::proto::body::usage::PeerRefusal;
+
+/// One row for each of metaq's brokers that another server does not accept, or that does not accept that server.
+pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
+    let probe = async |broker: &Broker| {
+        let PeerRefusal { address, is_tls, why } = cluster.admin.probe_peers(&broker.address).await.ok()?.pop()?;
+        let cure = match is_tls {
+            true => "each server's trust file needs the CAs of all certificates",
+            false => "each server has to accept the inner secret that the others sign with",
+        };
+        let what =
+            format!("a new connection to {address} fails, and an election or a restart needs one: {why}; {cure}");
+        Some(HealthCheck::new("broker", Some(&broker.name), &broker.address, (State::Failed, what)))
+    };
+    let brokers = all.iter().filter(|broker| broker.text(FENCED).is_some());
+    stream::iter(brokers).map(probe).buffered(PROBES_MAX).collect::<Vec<_>>().await.into_iter().flatten().collect()
+}

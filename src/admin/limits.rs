@@ -1,0 +1,104 @@
+//! A user's limits, as people write them.
+
+use anyhow::Result;
+use clap::Args;
+
+use super::text::count;
+use super::{Cluster, Failure};
+use crate::proto::body::access::UserLimits;
+
+/// Largest first. The decimal ones are written where they fit.
+const UNITS: [(&str, i64); 7] = [
+    ("GB", 1_000_000_000),
+    ("MB", 1_000_000),
+    ("GiB", 1 << 30),
+    ("MiB", 1 << 20),
+    ("KB", 1_000),
+    ("KiB", 1 << 10),
+    ("B", 1),
+];
+const NONE: &str = "none";
+
+#[derive(Debug, Args)]
+pub struct LimitArgs {
+    /// Bytes that it may send a second to each replica group, such as `10MB`, or `none`
+    #[arg(long, value_name = "SIZE", value_parser = rate, allow_hyphen_values = true)]
+    send_rate: Option<i64>,
+    /// Connections that it may have at each replica group, or `none`
+    #[arg(long, value_name = "N", value_parser = number, allow_hyphen_values = true)]
+    connections: Option<i64>,
+    /// Topics that it may create at each replica group, or `none`
+    #[arg(long, value_name = "N", value_parser = number, allow_hyphen_values = true)]
+    topics: Option<i64>,
+}
+
+impl LimitArgs {
+    pub(super) fn asked(&self) -> UserLimits {
+        UserLimits { send_rate: self.send_rate, connections: self.connections, topics: self.topics }
+    }
+}
+
+/// `none` is 0, as in a request.
+fn number(text: &str) -> Result<i64, &'static str> {
+    match text {
+        NONE => Ok(0),
+        _ => text.parse().ok().filter(|number| *number > 0).ok_or("it is neither a whole number from 1 nor `none`"),
+    }
+}
+
+pub(super) fn rate(text: &str) -> Result<i64, &'static str> {
+    if text == NONE {
+        return Ok(0);
+    }
+    let size = text.strip_suffix("/s").unwrap_or(text);
+    let (digits, unit) = size.split_at(size.find(|c: char| c.is_alphabetic() || c == ' ').unwrap_or(size.len()));
+    // `Mb` would be bits.
+    let factor = match unit.trim().replace("kB", "KB").as_str() {
+        "" => Some(1),
+        unit => UNITS.iter().find(|(name, _)| *name == unit).map(|(_, factor)| *factor),
+    };
+    let bytes = digits.parse::<f64>().ok().zip(factor).map(|(number, factor)| (number * factor as f64).round());
+    let bytes = bytes.filter(|bytes| (1e3..=1e15).contains(bytes));
+    bytes.map(|bytes| bytes as i64).ok_or("it is neither `none` nor a size from 1KB, in KB, MB, GB, KiB, MiB or GiB")
+}
+
+/// What [`rate`] reads as the same number.
+pub(super) fn rate_text(bytes: i64) -> String {
+    let (unit, factor) = UNITS.into_iter().find(|(_, factor)| bytes % factor == 0).unwrap_or(("B", 1));
+    format!("{}{unit}", bytes / factor)
+}
+
+/// `None` if there are none.
+pub(super) fn text(UserLimits { send_rate, connections, topics }: UserLimits) -> Option<String> {
+    let rate = send_rate.map(|rate| format!("{}/s", rate_text(rate)));
+    let parts = [rate, connections.map(|it| count(it, "connection")), topics.map(|it| count(it, "topic"))];
+    Some(Vec::from_iter(parts.into_iter().flatten()).join(", ")).filter(|text| !text.is_empty())
+}
+
+/// Apache's brokers, and metaq's before 0.4.0, take a user's limits without a word and drop them.
+pub(super) async fn confirm(cluster: &Cluster, master: &str, user: &str, asked: UserLimits) -> Result<()> {
+    if UserLimits::default().changed_by(asked).is_ok_and(|set| set.is_empty()) {
+        return Ok(());
+    }
+    let (users, _) = cluster.admin.users_at(master).await?;
+    match users.iter().any(|it| it.username.as_deref() == Some(user) && it.limits.is_empty()) {
+        true => Err(Failure::refused(format!("{master} does not support limits for users")).hint("upgrade it").into()),
+        false => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rates_are_read_as_they_are_written() {
+        for (text, bytes) in [("10MB", 10_000_000), ("1MiB", 1 << 20), ("1500KB", 1_500_000), ("1001B", 1_001)] {
+            assert_eq!((rate(text), rate_text(bytes).as_str()), (Ok(bytes), text));
+        }
+        assert_eq!(["1.5 MB/s", "2kB", "4096", "none"].map(|text| rate(text).unwrap()), [1_500_000, 2_000, 4_096, 0]);
+        for bad in ["", "0", "10", "-1MB", "10Mb", "10M", "NaN", "1e99", "fast"] {
+            assert!(rate(bad).is_err(), "{bad}");
+        }
+    }
+}

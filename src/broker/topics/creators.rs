@@ -1,0 +1,54 @@
+//! Who has created which topic, for the users' limits. A topic names an ordinary user who has created it in an attribute.
+
+use std::collections::BTreeMap;
+
+use super::TopicTable;
+use crate::access::User;
+use crate::broker::attributes::CREATOR;
+use crate::broker::BrokerError;
+use crate::proto::body::TopicConfig;
+use crate::proto::message::names;
+
+/// How many topics each user has created, as of so many changes of the table.
+#[derive(Debug, Default)]
+pub(super) struct Creators(Option<(u64, BTreeMap<String, usize>)>);
+
+/// Whether the broker creates such a topic for a group. These have room of their own, and count for no user.
+pub(super) fn is_of_group(topic: &str) -> bool {
+    names::is_retry_topic(topic) || names::is_dlq_topic(topic) || names::group_of_marks_topic(topic).is_some()
+}
+
+impl TopicTable {
+    /// By user name.
+    pub(crate) fn created(&mut self) -> &BTreeMap<String, usize> {
+        let changes = self.changes.count();
+        self.creators.0.take_if(|(counted_at, _)| *counted_at != changes);
+        let count = || {
+            let mut counts = BTreeMap::<String, usize>::new();
+            for user in self.topics.values().filter_map(|topic| topic.config().attributes.get(CREATOR)) {
+                *counts.entry(user.clone()).or_default() += 1;
+            }
+            (changes, counts)
+        };
+        &self.creators.0.get_or_insert_with(count).1
+    }
+
+    pub(super) fn check_limit(&mut self, user: &User, added: usize) -> Result<(), BrokerError> {
+        let Some(limit) = user.limits.topics.filter(|_| added > 0) else { return Ok(()) };
+        let created = self.created().get(&user.name).copied().unwrap_or(0);
+        match (created + added) as i64 <= limit {
+            true => Ok(()),
+            false => Err(BrokerError::TopicLimit { user: user.name.clone(), limit, created }),
+        }
+    }
+
+    /// Before [`TopicTable::update`]: makes `user` the creator of those that are new, within its limit.
+    pub(crate) fn claim(&mut self, user: &User, asked: &mut [TopicConfig]) -> Result<(), BrokerError> {
+        let mut added = 0;
+        for config in asked.iter_mut().filter(|config| !self.topics.contains_key(config.topic_name.as_str())) {
+            config.attributes.insert(format!("+{CREATOR}"), user.name.clone());
+            added += 1;
+        }
+        self.check_limit(user, added)
+    }
+}

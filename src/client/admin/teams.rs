@@ -1,0 +1,27 @@
+//! Who uses a broker, who has changed it, and whom it can reach.
+
+use super::Admin;
+use crate::client::error::Error;
+use crate::client::nameservers::read_body;
+use crate::proto::body::changes::{ChangeList, ChangeQuery};
+use crate::proto::body::reports::Rows;
+use crate::proto::body::usage::{PeerRefusal, UserUsage};
+use crate::proto::body::BrokerData;
+use crate::proto::remoting::{own_request, Command};
+
+impl Admin {
+    pub(crate) async fn usage(&self, broker: &BrokerData) -> Result<Rows<UserUsage>, Error> {
+        read_body(&self.read(broker, &Command::request(own_request::GET_USAGE)).await?)
+    }
+
+    pub(crate) async fn changes(&self, broker: &BrokerData, query: &ChangeQuery) -> Result<ChangeList, Error> {
+        let body = serde_json::to_vec(query).expect("its keys are texts");
+        let answer = self.read(broker, &Command::request(own_request::GET_CHANGES).with_body(body)).await?;
+        let malformed = |what: String| Error::Malformed { address: broker.broker_name.clone(), what };
+        serde_json::from_slice(&answer.body).map_err(|error| malformed(error.to_string()))
+    }
+
+    pub(crate) async fn probe_peers(&self, address: &str) -> Result<Vec<PeerRefusal>, Error> {
+        read_body(&self.ask(address, Command::request(own_request::PROBE_PEERS)).await?)
+    }
+}

@@ -1,0 +1,98 @@
+//! Who is on one connection. Each user counts there from its first request on; without access control, the address does.
+
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::Arc;
+use std::time::Duration;
+
+use smallvec::SmallVec;
+
+use crate::access::{Caller, Meter, Presence};
+use crate::actors::state::Node;
+use crate::broker::BrokerError;
+use crate::env::{Canary, ConnectionId, Party, Seat};
+
+/// How long a send that wants a response waits for its user's rate. Clients give up after 3 s.
+pub(super) const SEND_PATIENCE: Duration = Duration::from_secs(2);
+
+/// The same for a one-way send, whose refusal nobody learns of. What waits has about so many bytes at most.
+pub(super) fn one_way_patience(caller: Option<&Caller>) -> Duration {
+    const WAITING_BYTES_MAX: i64 = 64 << 20;
+    let rate = caller.and_then(|caller| caller.limits().send_rate).unwrap_or(1);
+    Duration::from_secs((WAITING_BYTES_MAX / rate).clamp(2, 60) as u64)
+}
+
+pub(super) struct Callers {
+    connection: ConnectionId,
+    /// Until it is claimed.
+    seat: Option<Seat>,
+    /// A proxy can have several users on one connection.
+    present: SmallVec<[(Party, Presence); 1]>,
+}
+
+impl Callers {
+    pub(super) fn new(connection: ConnectionId, seat: Option<Seat>) -> Callers {
+        Callers { connection, seat, present: SmallVec::new() }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.present.is_empty()
+    }
+
+    /// The meter of a caller with this name, if it has entered.
+    #[inline]
+    pub(super) fn meter(&self, name: Option<&str>) -> Option<&Arc<Meter>> {
+        let is_it = |party: &Party| match party {
+            Party::User(user) => Some(&**user) == name,
+            _ => name.is_none(),
+        };
+        self.present.iter().find(|(party, _)| is_it(party)).map(|(_, presence)| &presence.meter)
+    }
+
+    /// Counts the connection for a caller. After an error, one that [is empty](Callers::is_empty) is to be closed.
+    pub(super) fn enter(&mut self, node: &Node, caller: &Caller, is_server: bool) -> Result<Arc<Meter>, BrokerError> {
+        let source = caller.source();
+        // Only statistics rest on a claimed address, and only where everybody is trusted.
+        let address = source.claimed.filter(|_| !node.access.is_on()).unwrap_or(source.peer).ip().to_canonical();
+        let party = caller.name().map_or(Party::Address(address), |name| Party::User(name.into()));
+        let limit = caller.limits().connections.filter(|_| !node.env.canary(Canary::LimitsIgnored));
+        let presence =
+            node.access.usage.enter(&party, self.connection, limit).ok_or_else(|| BrokerError::ConnectionLimit {
+                user: caller.name().unwrap_or_default().to_owned(),
+                limit: limit.unwrap_or(0),
+            })?;
+        let (holder, has_priority) = match is_server {
+            _ if node.env.canary(Canary::NoReserve) => (Party::Address(address), false),
+            true => (Party::Cluster, true),
+            false => (party.clone(), caller.name().is_some() && caller.is_super()),
+        };
+        if self.seat.as_ref().is_some_and(|seat| !seat.claim(holder, has_priority)) {
+            presence.meter.refusals.fetch_add(1, Relaxed);
+            return Err(BrokerError::NoSeat { party: party.to_string() });
+        }
+        self.seat = None;
+        let meter = Arc::clone(&presence.meter);
+        self.present.push((party, presence));
+        Ok(meter)
+    }
+}
+
+/// Counts a send, and says how long it has to wait for its user's rate.
+#[inline]
+pub(super) fn pace(
+    node: &Node,
+    meter: &Meter,
+    caller: Option<&Caller>,
+    bytes: usize,
+    patience: Duration,
+) -> Result<Duration, BrokerError> {
+    let limited = caller.and_then(Caller::ordinary_user).and_then(|user| Some((user, user.limits.send_rate?)));
+    let wait = match limited.filter(|_| !node.env.canary(Canary::LimitsIgnored)) {
+        None => Duration::ZERO,
+        Some((user, rate)) => meter
+            .take_turn(bytes, rate, patience, node.env.clock.monotonic())
+            .ok_or_else(|| BrokerError::SendRate { user: user.name.clone(), rate })?,
+    };
+    meter.sends.fetch_add(1, Relaxed);
+    meter.sent_bytes.fetch_add(bytes as u64, Relaxed);
+    Ok(wait)
+}

@@ -1,0 +1,121 @@
+//! The record of changes: which rows a request names, and the list for tools.
+
+use std::future::Future;
+
+use super::{Call, Refused};
+use crate::access::{subject_user, Actions, Caller, Need, Source};
+use crate::actors::state::store_failure;
+use crate::frontend::Backend;
+use crate::ops::admin::record::{Recording, Subject};
+use crate::proto::body::access::{AclInfo, UserCopy, UserInfo};
+use crate::proto::body::changes::{self, ChangeList, ChangeQuery, RecordedChange, COMMAND, UNRECORDED};
+use crate::proto::body::{
+    from_slice, ResetOffsetBody, SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList,
+    TopicConfigList,
+};
+use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
+use crate::proto::remoting::request::*;
+use crate::proto::remoting::{own_request, requests as header, response, Response};
+
+/// Records the request while `serve` runs.
+pub(super) async fn around(call: &Call, serve: impl Future<Output = Result<Response, Refused>>) -> Response {
+    // The handler refuses a request that cannot be read.
+    let subjects = subjects(call).unwrap_or_default();
+    if subjects.is_empty() {
+        return serve.await.unwrap_or_else(|refused| refused.0);
+    }
+    let Backend { node, log, tables, .. } = &*call.backend;
+    let claimed = call.command.ext(CALLER_ADDRESS).and_then(|address| address.parse().ok());
+    let unknown = Caller::trusted_at(Source { peer: call.peer, claimed });
+    let caller = call.ticket.as_ref().map_or(&unknown, |ticket| &ticket.caller);
+    let request = name(call.command.code).or(own_request::name(call.command.code)).unwrap_or_default();
+    let mut recording = Recording::begin((node, log, tables), caller, request, subjects);
+    recording.command = call.command.ext(COMMAND).map(str::to_owned);
+
+    let response = serve.await.unwrap_or_else(|refused| refused.0);
+    let error = (response.code != response::SUCCESS).then(|| response.remark.clone().unwrap_or_default());
+    if call.command.code == INVOKE_BROKER_TO_RESET_OFFSET && error.is_none() {
+        let moved = from_slice::<ResetOffsetBody>(&response.body).unwrap_or_default().offset_table;
+        recording.targets =
+            Some(moved.iter().map(|(queue, to)| (queue.queue_id.to_string(), to.to_string())).collect());
+    }
+    match recording.finish(error.as_deref()).await || error.is_some() {
+        true => response,
+        false => response.with(UNRECORDED, "true"),
+    }
+}
+
+/// It decodes a request with the types that its handler uses, so both see the same names.
+fn subjects(call: &Call) -> Result<Vec<Subject>, Refused> {
+    let ext = &call.ext()?;
+    let body = &call.command.body;
+    let offsets_like = |source: &str, group: &str, only: Option<&str>| {
+        let offsets = call.backend.tables.offsets();
+        let topics = offsets.topics_of(source).filter(|topic| only.is_none_or(|only| only == &***topic));
+        Vec::from_iter(topics.map(|topic| Subject::Offsets { group: group.to_owned(), topic: topic.to_string() }))
+    };
+    Ok(match call.command.code {
+        UPDATE_AND_CREATE_TOPIC => vec![Subject::Topic(header::UpdateAndCreateTopic::decode(ext)?.topic.into())],
+        DELETE_TOPIC_IN_BROKER => vec![Subject::Topic(header::DeleteTopicInBroker::decode(ext)?.topic.into())],
+        UPDATE_AND_CREATE_TOPIC_LIST => {
+            let topics = from_slice::<TopicConfigList>(body)?.topic_config_list;
+            topics.into_iter().map(|topic| Subject::Topic(topic.topic_name)).collect()
+        }
+        UPDATE_AND_CREATE_SUBSCRIPTIONGROUP => {
+            vec![Subject::Group(from_slice::<SubscriptionGroupConfig>(body)?.group_name)]
+        }
+        UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST => {
+            let groups = from_slice::<SubscriptionGroupList>(body)?.group_config_list;
+            groups.into_iter().map(|group| Subject::Group(group.group_name)).collect()
+        }
+        DELETE_SUBSCRIPTIONGROUP => {
+            let header::DeleteSubscriptionGroup { group_name: group, clean_offset } =
+                header::DeleteSubscriptionGroup::decode(ext)?;
+            let offsets = if clean_offset { offsets_like(&group, &group, None) } else { Vec::new() };
+            offsets.into_iter().chain([Subject::Group(group.into())]).collect()
+        }
+        UPDATE_AND_GET_GROUP_FORBIDDEN => {
+            let header = header::UpdateAndGetGroupForbidden::decode(ext)?;
+            header.readable.map(|_| Subject::Group(header.group.into())).into_iter().collect()
+        }
+        SET_MESSAGE_REQUEST_MODE => {
+            let SetMessageRequestModeRequestBody { consumer_group: group, topic, .. } = from_slice(body)?;
+            vec![Subject::Mode { group, topic }]
+        }
+        INVOKE_BROKER_TO_RESET_OFFSET => {
+            let header = header::ResetOffset::decode(ext)?;
+            vec![Subject::Offsets { group: header.group.into(), topic: header.topic.into() }]
+        }
+        CLONE_GROUP_OFFSET => {
+            let header = header::CloneGroupOffset::decode(ext)?;
+            offsets_like(&header.src_group, &header.dest_group, header.topic.as_deref().filter(|it| !it.is_empty()))
+        }
+        UPDATE_BROKER_CONFIG => vec![Subject::Settings],
+        own_request::COPY_USERS => from_slice::<UserCopy>(body)?.users.into_iter().map(Subject::User).collect(),
+        AUTH_CREATE_ACL..=AUTH_DELETE_ACL => {
+            let named = header::AclRequest::decode(ext)?.subject.map(String::from);
+            let subject = named.or_else(|| from_slice::<AclInfo>(body).ok()?.subject).unwrap_or_default();
+            vec![Subject::User(subject_user(&subject)?.to_owned())]
+        }
+        _ => {
+            let named = header::UserRequest::decode(ext)?.username.map(String::from);
+            named.or_else(|| from_slice::<UserInfo>(body).ok()?.username).map(Subject::User).into_iter().collect()
+        }
+    })
+}
+
+/// 70040. Without `Get` on the cluster, a user sees its own changes, and those of what it may change.
+pub(super) fn list(call: &Call) -> Result<Response, Refused> {
+    let query: ChangeQuery = serde_json::from_slice(&call.command.body).map_err(|error| error.to_string())?;
+    let sees_all = call.may(&Need::cluster(Actions::GET));
+    let own_name = call.ticket.as_ref().and_then(|ticket| ticket.caller.name());
+    let may_see = |change: &RecordedChange| match &*change.kind {
+        _ if sees_all || own_name.is_some() && change.user.as_deref() == own_name => true,
+        changes::TOPIC => call.may(&Need::topic(&*change.name, Actions::UPDATE)),
+        changes::GROUP | changes::OFFSETS => call.may(&Need::group(&*change.name, Actions::UPDATE)),
+        _ => false,
+    };
+    let list = call.backend.log.recorded_changes(&query, may_see).map_err(|error| store_failure(&error))?;
+    let body = serde_json::to_vec(&ChangeList { is_partial: !sees_all, ..list }).expect("its keys are texts");
+    Ok(Response::success().with_body(body))
+}

@@ -1,0 +1,90 @@
+//! The sends of one connection that wait for their user's rate. Its other requests pass them.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex};
+use std::task::Context;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+
+use super::relay::held::put;
+use crate::access::Meter;
+use crate::actors::state::lock;
+use crate::broker::flow::Permit;
+use crate::env::Clock;
+use crate::frontend::callers::SEND_PATIENCE;
+use crate::proto::remoting::RawFrame;
+
+/// Above this the connection is not read, which slows a sender that does not wait for responses.
+const BYTES_MAX: usize = 256 << 10;
+
+#[derive(Default)]
+pub(super) struct Paced {
+    sends: VecDeque<Waiting>,
+    bytes: usize,
+    /// For the first of them. The lock only keeps a connection `Sync`.
+    timer: Option<Mutex<BoxFuture<'static, ()>>>,
+}
+
+struct Waiting {
+    /// Monotonic.
+    due: Duration,
+    /// It waits for longer than a send with a response may.
+    is_late: bool,
+    sender: Arc<Meter>,
+    frame: Vec<u8>,
+    _permit: Permit,
+}
+
+impl Paced {
+    #[inline]
+    pub(super) fn is_empty(&self) -> bool {
+        self.sends.is_empty()
+    }
+
+    #[inline]
+    pub(super) fn is_full(&self) -> bool {
+        self.bytes > BYTES_MAX || self.sends.back().is_some_and(|last| last.is_late)
+    }
+
+    #[inline]
+    pub(super) fn has_sends_of(&self, sender: &Arc<Meter>) -> bool {
+        self.sends.iter().any(|waiting| Arc::ptr_eq(&waiting.sender, sender))
+    }
+
+    pub(super) fn push(
+        &mut self,
+        clock: &dyn Clock,
+        raw: &RawFrame<'_>,
+        sender: Arc<Meter>,
+        wait: Duration,
+        permit: Permit,
+    ) {
+        let mut frame = Vec::new();
+        put(&mut frame, raw);
+        self.bytes += frame.len();
+        self.sends.push_back(Waiting {
+            due: clock.monotonic() + wait,
+            is_late: wait > SEND_PATIENCE,
+            sender,
+            frame,
+            _permit: permit,
+        });
+    }
+
+    /// The first frame, whether it is due or not.
+    pub(super) fn pop(&mut self) -> Option<Vec<u8>> {
+        let Waiting { frame, .. } = self.sends.pop_front()?;
+        self.bytes -= frame.len();
+        self.timer = None;
+        Some(frame)
+    }
+
+    /// The first frame if it is due. Otherwise the task is woken then.
+    pub(super) fn poll_due(&mut self, clock: &dyn Clock, cx: &mut Context<'_>) -> Option<Vec<u8>> {
+        let left = self.sends.front()?.due.saturating_sub(clock.monotonic());
+        let is_due = left.is_zero()
+            || lock(self.timer.get_or_insert_with(|| Mutex::new(clock.sleep(left)))).as_mut().poll(cx).is_ready();
+        is_due.then(|| self.pop()).flatten()
+    }
+}

@@ -1,0 +1,31 @@
+//! The bodies of the responses to GET_USAGE and PROBE_PEERS.
+
+use serde::{Deserialize, Serialize};
+
+use super::access::UserLimits;
+
+/// What a user, or else an address, takes of one broker. The first five numbers are totals since its start.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct UserUsage {
+    pub name: String,
+    pub is_address: bool,
+    pub requests: u64,
+    pub sends: u64,
+    pub sent_bytes: u64,
+    pub waited_millis: u64,
+    pub refusals: u64,
+    pub connections: usize,
+    pub topics: usize,
+    pub limits: UserLimits,
+}
+
+/// A server that runs, and that a broker could not work with over a new connection.
+#[derive(Debug, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct PeerRefusal {
+    pub address: String,
+    /// Otherwise the inner credentials are the cause.
+    pub is_tls: bool,
+    pub why: String,
+}

@@ -1,0 +1,57 @@
+// The pages of usage and of changes.
+
+import assert from "node:assert/strict";
+import { after, before, describe } from "node:test";
+
+import { hostile, inTab } from "./browser.mjs";
+import { up } from "./server.mjs";
+
+describe("teams", () => {
+  let metaq;
+  const test = (name, body, options) => inTab(name, () => metaq, body, options);
+
+  before(async () => {
+    metaq = await up();
+    await metaq.run("topic", "create", "Orders", "--queues", "1");
+    await metaq.run("send", "Orders", "one", "two");
+    await metaq.run("group", "create", "billing");
+    await metaq.run("group", "reset", "billing", "Orders", "--to", "begin", "--yes");
+    await metaq.run("user", "create", hostile("user"));
+  });
+  after(() => metaq.stop());
+
+  test("usage goes by address without access control", async (tab) => {
+    await tab.open("/usage");
+    await tab.rows("127.0.0.1", "broker-a").waitFor();
+    await tab.look("usage");
+  });
+
+  test("a reset is listed with its offsets, and undone", async (tab) => {
+    await metaq.run("group", "reset", "billing", "Orders", "--to", "end", "--yes");
+    await tab.open("/changes");
+    await tab.rows("billing · Orders", "queue 0: 0 -> 2").waitFor();
+    await tab.look("changes");
+    await tab.click(hostile("user"));
+    await tab.sees("AUTH_CREATE_USER", "changed");
+
+    await tab.open("/groups/billing");
+    await tab.click("Reset offsets");
+    await tab.field("Reset to").selectOption("undo");
+    await tab.click("Preview");
+    await tab.sees("replays 2");
+    await tab.click("Reset offsets");
+    await tab.hasTile("Lag", "2");
+    assert.equal((await metaq.json("group", "show", "billing")).lag, 2);
+  });
+
+  test("both pages are in Chinese", async (tab) => {
+    await tab.open("/usage");
+    await tab.sees("用户或地址", "127.0.0.1");
+    await tab.open("/changes");
+    await tab.click("Orders");
+    await tab.sees("变更前");
+    await tab.look("change in Chinese");
+    const untranslated = await tab.page.evaluate(async () => [...(await import("/assets/language.js")).untranslated]);
+    assert.deepEqual(untranslated, []);
+  }, { locale: "zh-CN" });
+});
