@@ -90,6 +90,7 @@ pub struct Cluster {
     has_workloads: bool,
     /// The settings of the bucket, if the plan has one.
     tiering: String,
+    record_hours: Option<String>,
     /// By broker; shared with all clones.
     masters: Arc<[Mutex<Masters>]>,
     quorum: Arc<Mutex<QuorumWatch>>,
@@ -152,6 +153,7 @@ impl Cluster {
             named,
             has_workloads: !plan.workloads.is_empty(),
             tiering: crate::workload::tier::settings(plan),
+            record_hours: plan.settings.get(crate::plan::RECORD_HOURS).cloned(),
             masters,
             quorum,
         };
@@ -191,6 +193,7 @@ impl Cluster {
             named: plan.named,
             has_workloads: !plan.workloads.is_empty(),
             tiering: crate::workload::tier::settings(plan),
+            record_hours: plan.settings.get(crate::plan::RECORD_HOURS).cloned(),
             quorum: Arc::new(Mutex::new(QuorumWatch::new(Vec::new(), 1, false))),
         }
     }
@@ -294,6 +297,9 @@ impl Cluster {
             // Short leases keep runs short.
             let lines = format!("grpcServerPort={GRPC_PORT}\nminInvisibleTimeMillsForRecv=1000\n{}", self.tiering);
             settings.apply(&lines).expect("these are good settings");
+        }
+        if let Some(hours) = &self.record_hours {
+            settings.set(crate::plan::RECORD_HOURS, hours).expect("it is a number of hours");
         }
         settings
     }

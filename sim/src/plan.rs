@@ -25,6 +25,9 @@ use crate::triggers::Trigger;
 use crate::workload::generated::{Script, Step};
 use crate::workload::Work;
 
+/// The one key of [`Plan::settings`] that [`BrokerConfig`] lacks.
+pub(crate) const RECORD_HOURS: &str = "changesReservedTime";
+
 /// A run as data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -284,7 +287,7 @@ impl Plan {
         for (key, value) in usual_settings() {
             config.set(key, &value)?;
         }
-        for (key, value) in &self.settings {
+        for (key, value) in self.settings.iter().filter(|(key, _)| *key != RECORD_HOURS) {
             config.set(key, value)?;
         }
         LAST.set(Some((self.settings.clone(), config.clone())));
