@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 from . import across, apache_broker, cli, drivers, migration, mqadmin, process, processes, replace, sdk, security
-from . import toolchain
+from . import frameworks, toolchain
 from .cluster import ApacheCluster, MetaqCluster
 from .failover import group as failover
 from .report import Report
@@ -18,9 +18,9 @@ from .report import Report
 RESULTS = toolchain.HERE / "results-apache.txt"
 # Groups of checks that are no client's driver; all but `cli` need Java.
 GROUPS = ["across", "cli", "mqadmin", "apache-broker", "processes", "migration", "security", "grpc", "pop"]
-GROUPS += ["replace", "grpc-faults", "failover"]
+GROUPS += ["frameworks", "replace", "grpc-faults", "failover"]
 # These follow the drivers, which end long before the other groups do.
-AFTER_DRIVERS = ["grpc", "pop"]
+AFTER_DRIVERS = ["grpc", "pop", "frameworks"]
 # These measure times, so they come last, when nothing else runs.
 ALONE = ["replace", "grpc-faults", "failover"]
 
@@ -144,6 +144,7 @@ class Target:
             "grpc": self.run_grpc,
             "grpc-faults": self.run_grpc_faults,
             "pop": self.run_pop,
+            "frameworks": self.run_frameworks,
             "failover": self.run_failover,
         }
         for group in groups:
@@ -199,6 +200,10 @@ class Target:
         if self.name == "metaq":
             binary, directory = self.options.metaq.resolve(), self.directory / "pop"
             sdk.pop.run(self.report, binary, self.classpath, directory, self.options.full)
+
+    def run_frameworks(self) -> None:
+        if self.name == "metaq":
+            frameworks.run(self.report, self.options.metaq.resolve(), self.directory / "frameworks")
 
     def run_failover(self) -> None:
         binary, directory = self.options.metaq.resolve(), self.directory / "failover"

@@ -29,14 +29,15 @@ def missing(*commands):
     return f"needs {' and '.join(absent)}" if absent else None
 
 
-def java(source, version):
-    """Compiles one Maven project for one client version; returns its class path."""
-    out = cache() / f"{source.name}-{version}"
+def java(source: Path, version: str, profile: str = "") -> str:
+    """Compiles one Maven project, or one profile of it, for one client version; returns its class path."""
+    out = cache() / f"{profile or source.name}-{version}"
 
     def build():
         _run(
             ["mvn", "-q", "-B", "compile", "dependency:build-classpath"]
-            + [f"-Drocketmq.version={version}", f"-Doutput.directory={out}"],
+            + [f"-Drocketmq.version={version}", f"-Doutput.directory={out}"]
+            + ([f"-P{profile}"] if profile else []),
             source,
         )
 
