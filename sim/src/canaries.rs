@@ -325,6 +325,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::NoReserve, "teams", &[teams::UNHARMED]),
     row(Canary::LimitsIgnored, "teams", &[teams::WITHIN_LIMITS]),
     row(Canary::ChangeNotRecorded, "teams", &[model::RECORDED]),
+    row(Canary::OpenCalledRolledBack, "generated", &[model::TOLD]),
     row(Canary::BackupOffsetsLate, "tier", &[tier::RESTORED]),
     row(Canary::StartWaitsForBucket, "tier_unreachable", &["a broker starts", failover::LIVELY]),
     row(Canary::DeleteYoungFiles, "generated", &[model::KEPT]),

@@ -18,6 +18,8 @@ pub(crate) use rights::{Actions, Kind, Need, Right};
 pub(crate) use rules::{Caller, Denied, Mode, Rules, Withheld, NO_RIGHTS, SMALL_BODY_BYTES};
 pub(crate) use source::Source;
 pub(crate) use usage::{Meter, Presence, Usage};
+#[cfg(feature = "operations")]
+pub(crate) use users::USERS_MAX;
 pub(crate) use users::{subject_user, ChangeError, Table, User, TABLE_BYTES_MAX};
 
 /// The beginning of a name that a peer chose, for an error or the log.

@@ -238,6 +238,13 @@ impl Policy {
         decisions.max_by_key(weight).map(|(_, entry)| entry)
     }
 
+    /// An entry that allows the right, but only from some addresses.
+    pub(crate) fn allowing_elsewhere(&self, right: &Right<'_>) -> Option<&Entry> {
+        let anywhere = |entry: &Entry| Policy { entries: vec![Entry { from: Addresses::default(), ..entry.clone() }] };
+        let mut limited = self.entries.iter().filter(|entry| entry.allows && !entry.from.is_empty());
+        limited.find(|entry| anywhere(entry).decide(right, None).is_some())
+    }
+
     fn most_specific(&self, kind: Kind, name: Option<&str>, action: Actions, ip: Option<IpAddr>) -> Option<&Entry> {
         let (patterns, exact) =
             self.entries.split_at(self.entries.partition_point(|entry| exact_name(entry).is_none()));

@@ -6,9 +6,10 @@ use smallvec::{smallvec, SmallVec};
 
 use super::{Actions, Kind, Need};
 use crate::proto::body::acks::BatchAckBody;
+use crate::proto::body::lists::DeletedGroups;
 use crate::proto::body::{
     from_slice, CheckClientRequestBody, HeartbeatData, JsonError, LockBatchRequestBody, QueryAssignmentRequestBody,
-    SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfigList,
+    SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfigList, TopicList,
 };
 use crate::proto::marks::{Edit, MissedChange, Row};
 use crate::proto::message::receipt::Origin;
@@ -132,6 +133,8 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
 
         // Reading messages and queues.
         QUERY_MESSAGE => named!(QueryMessage: topic(topic, read)),
+        GET_MESSAGE_STATES => named!(GetMessageStates: topic(topic, read)),
+        GET_WAITING_MESSAGES => named!(GetWaitingMessages: topic(topic, read)),
         VIEW_MESSAGE_BY_ID => {
             one(Need::Message { offset: header::ViewMessageById::decode(ext)?.offset, actions: read })
         }
@@ -145,12 +148,15 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         }
 
         // Topics.
-        UPDATE_AND_CREATE_TOPIC => named!(UpdateAndCreateTopic: topic(topic, write)),
+        UPDATE_AND_CREATE_TOPIC | UPDATE_AND_CREATE_STATIC_TOPIC => named!(UpdateAndCreateTopic: topic(topic, write)),
         UPDATE_AND_CREATE_TOPIC_LIST => {
             let topics = from_slice::<TopicConfigList>(body)?.topic_config_list;
             topics.into_iter().map(|topic| Need::topic(topic.topic_name, write)).collect()
         }
         DELETE_TOPIC_IN_BROKER => named!(DeleteTopicInBroker: topic(topic, delete)),
+        DELETE_TOPIC_IN_BROKER_LIST => {
+            from_slice::<TopicList>(body)?.topic_list.into_iter().map(|topic| Need::topic(topic, delete)).collect()
+        }
         GET_TOPIC_CONFIG => named!(GetTopicConfig: topic(topic, publish | read | write)),
         GET_TOPIC_STATS_INFO => named!(GetTopicStatsInfo: topic(topic, read)),
         QUERY_TOPIC_CONSUME_BY_WHO => named!(QueryTopicConsumeByWho: topic(topic, read)),
@@ -166,6 +172,11 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             groups.into_iter().map(|group| Need::group(group.group_name, write)).collect()
         }
         DELETE_SUBSCRIPTIONGROUP => named!(DeleteSubscriptionGroup: group(group_name, delete)),
+        DELETE_SUBSCRIPTION_GROUP_LIST => {
+            let groups = from_slice::<DeletedGroups>(body)?.group_name_list;
+            groups.into_iter().map(|group| Need::group(group, delete)).collect()
+        }
+        FORGET_OFFSETS => named!(ForgetOffsets: group(group, update)),
         GET_SUBSCRIPTIONGROUP_CONFIG => named!(GetSubscriptionGroupConfig: group(group, read | write)),
         UPDATE_AND_GET_GROUP_FORBIDDEN => {
             let header = header::UpdateAndGetGroupForbidden::decode(ext)?;
@@ -342,7 +353,11 @@ pub(crate) fn is_recorded(code: i32) -> bool {
             code,
             UPDATE_AND_CREATE_TOPIC
                 | UPDATE_AND_CREATE_TOPIC_LIST
+                | UPDATE_AND_CREATE_STATIC_TOPIC
                 | DELETE_TOPIC_IN_BROKER
+                | DELETE_TOPIC_IN_BROKER_LIST
+                | DELETE_SUBSCRIPTION_GROUP_LIST
+                | FORGET_OFFSETS
                 | UPDATE_AND_CREATE_SUBSCRIPTIONGROUP
                 | UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST
                 | DELETE_SUBSCRIPTIONGROUP

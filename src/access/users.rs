@@ -13,7 +13,7 @@ use crate::proto::remoting::response;
 
 /// The encoded table, at most. It reaches a slave in one frame.
 pub(crate) const TABLE_BYTES_MAX: usize = 8 << 20;
-const USERS_MAX: usize = 10_000;
+pub(crate) const USERS_MAX: usize = 10_000;
 const NAME_BYTES_MAX: usize = 127;
 const SECRET_BYTES_MAX: usize = 1024;
 

@@ -11,7 +11,7 @@ use anyhow::Result;
 use clap::Args;
 use futures::future::{pending, select, Either, LocalBoxFuture};
 
-use super::text::{words, When, Zone};
+use super::text::{with_flags, words, When, Zone};
 use super::Failure;
 use crate::client::{Admin, Client, ClientOptions, Credentials, Error, Scope};
 use crate::config::keys::nearest;
@@ -42,6 +42,11 @@ pub struct ScopeArgs {
 }
 
 impl ScopeArgs {
+    /// As `--cluster` and `--broker` choose.
+    pub fn of(only_cluster: Option<String>, only_broker: Option<String>) -> ScopeArgs {
+        ScopeArgs { only_cluster, only_broker, partial: false }
+    }
+
     /// All brokers that run.
     pub fn partial() -> ScopeArgs {
         ScopeArgs { partial: true, ..ScopeArgs::default() }
@@ -56,6 +61,11 @@ pub trait Caller {
     /// The saved context that names the cluster.
     fn context(&self) -> Option<&str> {
         None
+    }
+
+    /// Whether a person has typed the arguments, who may name any address.
+    fn is_at_terminal(&self) -> bool {
+        false
     }
 
     /// Long work on `total` things begins. The result is told how many are done, and is dropped at the end.
@@ -154,7 +164,7 @@ impl Session {
     fn run_boxed(self, work: Work<'_>) -> Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let outcome = runtime.block_on(async {
-            let cluster = self.open(crate::env::real::env())?;
+            let cluster = self.open(crate::env::real::env())?.with_registered_address().await?;
             let limit =
                 cluster.limits.time.map_or_else(|| Box::pin(pending()) as _, |time| cluster.env.clock.sleep(time));
             let operation = async {
@@ -218,6 +228,15 @@ impl Cluster {
         let scope = Scope { broker: Some(broker.to_owned()), ..self.scope.clone() };
         let client = Client::within(&self.env, &self.session.nameservers, scope.clone(), self.session.options.clone())?;
         Ok(Cluster { admin: client.admin(), client, scope, has_named_lost: Rc::new(Cell::new(true)), ..self.clone() })
+    }
+
+    /// The same with `--broker` as the routes spell that address.
+    #[cfg(feature = "tokio")]
+    async fn with_registered_address(self) -> Result<Cluster, Error> {
+        let Some(typed) = &self.scope.broker else { return Ok(self) };
+        let Some(address) = super::brokers::spelling::registered_address(&self, typed).await else { return Ok(self) };
+        self.client.close().await;
+        Ok(Cluster { has_named_lost: Rc::default(), ..self.narrowed_to(&address)? })
     }
 
     /// The same caller without `--broker`, with a client of its own that has to be closed.
@@ -313,7 +332,7 @@ impl Cluster {
     pub fn command(&self, command: &str) -> String {
         let cluster = self.scope.cluster.as_ref().map_or_else(String::new, |name| words!(" --cluster {}", name));
         let broker = self.scope.broker.as_ref().map_or_else(String::new, |name| words!(" --broker {}", name));
-        format!("`metaq {command}{cluster}{broker}{}`", self.session.hint_flags)
+        format!("`metaq {}`", with_flags(&format!("{command}{cluster}{broker}"), &self.session.hint_flags))
     }
 
     /// Says what to type next.

@@ -142,7 +142,9 @@ pub const GROUP_ATTRIBUTES: [Attribute; 1] = [Attribute { key: PRIORITY_FACTOR, 
 /// Why the broker does not act on this attribute value; `None` if it does, or if the value means nothing.
 fn why_unserved(key: &str, value: &str) -> Option<&'static str> {
     match (key, value) {
-        ("cleanup.policy", "COMPACTION") => Some("there is no compaction, retention deletes messages by age"),
+        ("cleanup.policy", "COMPACTION") => {
+            Some("there is no compaction, retention deletes messages by age; reserve.time keeps them longer")
+        }
         ("queue.type", "BatchCQ") => Some("every queue is a SimpleCQ, which also takes batches"),
         ("message.type", "LITE") => Some("there are no lite topics"),
         (DEDUPLICATION_WINDOW, _) if value.parse().is_ok_and(|ms: i64| ms > WINDOW_MS_MAX) => {
@@ -224,6 +226,16 @@ pub fn alter(
         }
     }
     Ok(altered)
+}
+
+/// A request for a BatchCQ gets a SimpleCQ, which serves the same clients. A topic from Apache's store keeps its attribute.
+pub(crate) fn simplify_queue_type(stored: Option<&BTreeMap<String, String>>, changes: &mut BTreeMap<String, String>) {
+    let is_batch = |kind: &String| kind == "BatchCQ";
+    if changes.get("+queue.type").is_some_and(is_batch)
+        && !stored.and_then(|it| it.get("queue.type")).is_some_and(is_batch)
+    {
+        changes.remove("+queue.type");
+    }
 }
 
 /// The changes that turn the attributes `old` into `new`.

@@ -71,6 +71,15 @@ pub enum Report {
     },
     /// Members of a group subscribe to different things (SUB-1).
     SubscriptionConflict(super::clients::Conflict),
+    /// Two connections are members of a group under one client id.
+    SameClientId {
+        /// The group.
+        group: Arc<str>,
+        /// The id.
+        client: Arc<str>,
+        /// Their addresses.
+        peers: [std::net::SocketAddr; 2],
+    },
     /// A member was not heard of for too long.
     ClientExpired {
         /// The client.
@@ -186,6 +195,7 @@ impl Report {
         match self {
             Report::LateCommit { group, .. } => ("late commit", Arc::clone(group)),
             Report::SubscriptionConflict(conflict) => ("subscription conflict", conflict.to_string().into()),
+            Report::SameClientId { client, .. } => ("same client id", Arc::clone(client)),
             Report::ClientExpired { client, .. } => ("client expired", Arc::clone(client)),
             Report::DelayProgressCorrected { level, .. } => ("delay progress", level.to_string().into()),
             Report::DelayedLost { level, .. } => ("delayed lost", level.to_string().into()),
@@ -212,6 +222,11 @@ impl fmt::Display for Report {
                 queue.topic, queue.queue_id
             ),
             Report::SubscriptionConflict(conflict) => write!(out, "{conflict}"),
+            Report::SameClientId { group, client, peers: [first, second] } => write!(
+                out,
+                "{first} and {second} are both in group {group} as client {client}, so both consume the same queues; give each \
+                 process its own instance name"
+            ),
             Report::ClientExpired { client, idle_ms } => {
                 write!(out, "no heartbeat from {client} for {idle_ms} ms, closed its connection")
             }

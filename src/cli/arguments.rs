@@ -74,6 +74,7 @@ pub(super) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Cli, Er
     let mut words = words.into_iter().collect::<Vec<OsString>>();
     move_options_behind_command(&root, &mut words);
     spell_out_proxy_options(&mut words);
+    correct_mqadmin_case(&root, &mut words);
     let mut matches = root.try_get_matches_from_mut(&words).map_err(|error| with_our_word(error, &words))?;
     choose_log_format(&matches);
     Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut root))
@@ -115,6 +116,19 @@ fn spell_out_proxy_options(words: &mut [OsString]) {
     }
 }
 
+/// RocketMQ's tool ignores the case of a command's name.
+fn correct_mqadmin_case(root: &Command, words: &mut [OsString]) {
+    if let Some(command) = mqadmin_command(root, words) {
+        words[2] = command.get_name().into();
+    }
+}
+
+fn mqadmin_command<'a>(root: &'a Command, words: &[OsString]) -> Option<&'a Command> {
+    let [_, first, name, ..] = words else { return None };
+    let mqadmin = root.find_subcommand("mqadmin").filter(|_| first == "mqadmin")?;
+    mqadmin.get_subcommands().find(|command| name.eq_ignore_ascii_case(command.get_name()))
+}
+
 /// The number of words of the option of `command` that begins with `word`, if it has one.
 fn option_len(command: &Command, word: &str) -> Option<usize> {
     let (option, has_value) = match word.strip_prefix("--") {
@@ -141,7 +155,12 @@ fn with_our_word(mut error: Error, words: &[OsString]) -> Error {
     let missing = || mqadmin::why_missing(unknown).filter(|_| first == "mqadmin");
     let is_setting = unknown.contains('=') && ["broker", "nameserver", "up"].iter().any(|server| first == server);
     let setting = || is_setting.then(|| format!("give a setting with `--set {unknown}`"));
-    if let Some(tip) = known.map(|(_, _, tip)| (*tip).to_owned()).or_else(missing).or_else(setting) {
+    let option = || {
+        let about = mqadmin_command(&Cli::command(), words)?.get_about()?.to_string();
+        let ours = about.split('`').nth(1)?.split(" --").next()?;
+        Some(format!("RocketMQ's option is not available here; `metaq {ours} --help` has metaq's options"))
+    };
+    if let Some(tip) = known.map(|(_, _, tip)| (*tip).to_owned()).or_else(missing).or_else(setting).or_else(option) {
         error.remove(ContextKind::SuggestedSubcommand);
         error.remove(ContextKind::SuggestedArg);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));

@@ -128,9 +128,9 @@ enum Command {
     Tail(tail::TailArgs),
     /// Topics: list, show, create, update, delete, order, stats, brokers
     Topic(topic::TopicArgs),
-    /// Consumer groups: list, show, lag, explain, create, update, mode, producers, reset, clone, delete
+    /// Consumer groups: list, show, lag, explain, create, update, mode, producers, reset, clone, forget, delete
     Group(group::GroupArgs),
-    /// Single messages: show, find, search, trace, resend, recall
+    /// Single messages: show, find, explain, waiting, search, trace, resend, recall
     Message(message::MessageArgs),
     /// Dead-letter queues: list, show, export, discard, redrive
     Dlq(dlq::DlqArgs),
@@ -202,8 +202,7 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Tier(args) => tier::run(args),
         Command::Store(args) => store::run(args),
         Command::Mqadmin(args) => {
-            let words = mqadmin::translate(args)?;
-            run(Cli::parse_from(std::iter::once("metaq".to_owned()).chain(words)))
+            mqadmin::run(args, |words| run(Cli::parse_from(std::iter::once("metaq".to_owned()).chain(words))))
         }
         Command::Completions(args) => generate::completions(&args, Cli::command()),
         Command::Man(args) => generate::man(args, Cli::command()),

@@ -52,15 +52,34 @@ impl std::error::Error for YamlError {}
 /// The one document of a text, or `None` if it has none. Empty documents do not count. `values_max` bounds its keys, values,
 /// lists and mappings together, since two bytes of text can take a hundred in memory.
 pub(crate) fn read<T: DeserializeOwned>(text: &str, values_max: usize) -> Result<Option<T>, YamlError> {
+    let too_many = "it has several YAML documents, separated by `---`; join them into one";
+    read_up_to(text, values_max, 1, too_many).map(|mut documents| documents.pop())
+}
+
+/// All documents of a text. They share what aliases may add.
+#[cfg(feature = "operations")]
+pub(crate) fn read_all<T: DeserializeOwned>(text: &str, values_max: usize) -> Result<Vec<T>, YamlError> {
+    let has_content = |part: &&str| {
+        part.lines().any(|line| !line.trim_start_matches(['-', ' ']).is_empty() && !line.starts_with('#'))
+    };
+    let documents = text.split("\n---").filter(has_content).count().max(1);
+    read_up_to(text, values_max, documents, "a `---` between YAML documents must begin its line")
+}
+
+fn read_up_to<T: DeserializeOwned>(
+    text: &str,
+    values_max: usize,
+    most: usize,
+    too_many: &str,
+) -> Result<Vec<T>, YamlError> {
     let text = &*with_spaces_before_comments(text.strip_prefix('\u{feff}').unwrap_or(text));
-    let mut documents = serde_saphyr::iter_from_str_with_options(text, options(text.len(), values_max));
-    let mut next = || documents.next().transpose().map_err(|error| explain(text, &error));
-    let first = next()?;
-    if first.is_some() && next()?.is_some() {
-        let reason = "it has several YAML documents, separated by `---`; join them into one".to_owned();
-        return Err(YamlError { place: None, reason, quotes_the_file: false });
+    let documents = serde_saphyr::iter_from_str_with_options(text, options(text.len(), values_max, most));
+    let documents: Vec<T> =
+        documents.take(most + 1).collect::<Result<_, _>>().map_err(|error| explain(text, &error))?;
+    if documents.len() > most {
+        return Err(YamlError { place: None, reason: too_many.to_owned(), quotes_the_file: false });
     }
-    Ok(first)
+    Ok(documents)
 }
 
 /// Quotes each text that a reader of YAML 1.1 or 1.2 would take for something else.
@@ -98,8 +117,8 @@ fn with_spaces_before_comments(text: &str) -> Cow<'_, str> {
     text
 }
 
-fn options(text_len: usize, values_max: usize) -> Options {
-    let aliased_items = ALIASED_ITEMS_MIN.max(text_len / 4);
+fn options(text_len: usize, values_max: usize, documents: usize) -> Options {
+    let aliased_items = ALIASED_ITEMS_MIN.max(text_len / 4) / documents;
     serde_saphyr::options! {
         budget: serde_saphyr::budget! {
             max_nodes: values_max,

@@ -405,6 +405,8 @@ pub enum Canary {
     LimitsIgnored,
     /// The deletion of a topic is not recorded.
     ChangeNotRecorded,
+    /// `message explain` says of an open transaction that it was rolled back.
+    OpenCalledRolledBack,
     /// A backup takes the offsets after the log's end.
     BackupOffsetsLate,
     /// A broker's start waits until the bucket responds.

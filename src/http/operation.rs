@@ -141,7 +141,7 @@ impl Operation {
     }
 
     pub(super) fn takes_json(arg: &Arg) -> bool {
-        arg.get_value_names().is_some_and(|names| names[0] == JSON)
+        arg.get_action().takes_values() && arg.get_value_names().is_some_and(|names| names[0] == JSON)
     }
 
     /// Runs on this thread, which must be free to block.

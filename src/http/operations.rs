@@ -62,6 +62,8 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::new("GET /topics/{topic}/messages", "tail", "Read messages of a topic", read_messages),
     Operation::new("POST /topics/{topic}/messages", "send", "Send messages", send_messages),
     Operation::new("GET /topics/{topic}/search", "message search", "Search the bodies of a topic, one page at a time", messages::search::search),
+    Operation::new("GET /topics/{topic}/waiting", "message waiting", "List a topic's delayed messages that are not delivered yet", messages::waiting::list),
+    Operation::new("GET /topics/{topic}/explanation", "message explain", "Say where a message is, and how far each group is with it", messages::explain::explain),
     Operation::new("GET /messages", "message find", "Find messages by key", async |cluster, args| messages::find(cluster, args).await?.complete()),
     Operation::new("GET /messages/{id}", "message show", "Show a message by its id", messages::show),
     Operation::new("GET /messages/{id}/trace", "message trace", "Show which clients sent and consumed a message", trace::trace),
@@ -71,7 +73,9 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::new("PATCH /groups/{group}", "group update", "Change a group's settings", groups::change::update),
     Operation::planned("DELETE /groups/{group}", "group delete", "Delete a group's settings and offsets", groups::remove::delete),
     Operation::new("GET /groups/{group}/lag", "group lag", "Show a group's lag in each queue", async |cluster, args| Ok(groups::lag::lag(cluster, args).await?.queues)),
-    Operation::new("GET /groups/{group}/explanation", "group explain", "Say why a group is behind", groups::explain::explain),
+    Operation::new("GET /groups/{group}/explanation", "group explain", "Say why a group is behind or gets nothing", groups::explain::explain),
+    Operation::new("GET /explanations", "group explain", "List the groups that have a finding", async |cluster, args| Ok(groups::explain::explain_all(&cluster, args).await?.0)),
+    Operation::planned("POST /groups/{group}/forget", "group forget", "Drop a group's offsets in a topic", groups::remove::forget),
     Operation::planned("POST /groups/{group}/reset", "group reset", "Reset a group's offsets in a topic", groups::reset::reset),
     Operation::new("GET /dead-letters", "dlq list", "List groups that have dead letters", dead_letters::list),
     Operation::new("GET /dead-letters/{group}", "dlq show", "Show a group's dead letters", dead_letters::show),
@@ -128,6 +132,9 @@ struct SendRequest {
     /// User properties, as reads return them
     #[arg(long = "properties", value_name = JSON)]
     all_properties: Option<String>,
+    /// The same as `key`, as reads return them
+    #[arg(long = "keys", value_name = "KEY")]
+    all_keys: Vec<String>,
 }
 
 async fn read_messages(cluster: Cluster, mut args: read::ReadMessages) -> Result<JsonArray<Message>> {
@@ -139,8 +146,9 @@ async fn read_messages(cluster: Cluster, mut args: read::ReadMessages) -> Result
 
 async fn send_messages(
     cluster: Cluster,
-    SendRequest { args, base64, all_properties }: SendRequest,
+    SendRequest { mut args, base64, all_properties, all_keys }: SendRequest,
 ) -> Result<JsonArray<SentMessage>> {
+    args.keys.extend(all_keys);
     let properties =
         all_properties.as_deref().map(properties_of).transpose().map_err(Failure::usage)?.unwrap_or_default();
     let bodies =

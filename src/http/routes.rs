@@ -61,6 +61,10 @@ async fn admit(site: &Site, peer: Peer, request: &Request<Incoming>) -> Result<(
     }
     let Err(unknown_host) = guard::check_host(request.headers(), &site.args.http_host) else { return Ok(()) };
     let is_probe = ["/metrics", "/healthz", "/readyz", "/masterz"].contains(&request.uri().path());
+    // Debian resolves a machine's own name to a loopback address.
+    if is_probe && guard::check_host(request.headers(), &[site.env.net.own_name()]).is_ok() {
+        return Ok(());
+    }
     let is_browsers_change = !only_reads(request) && request.headers().contains_key("origin");
     // A login protects by itself: a browser sends its cookie only to the name that has set it.
     let needs_known_host = peer.local.ip().to_canonical().is_loopback()

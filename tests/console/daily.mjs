@@ -1,7 +1,7 @@
 // An operator's daily jobs, in English and in Chinese: explaining a lag, searching, dead letters, and the cluster as a file.
 
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe } from "node:test";
 
@@ -158,11 +158,32 @@ groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
   }, { locale: "zh-CN", refused: NO_TRACE });
 
   test("each sentence of an explanation has its Chinese pattern", async (tab) => {
-    const source = readFileSync("src/admin/groups/explain/causes.rs", "utf8");
-    const sentences = [...source.matchAll(/"([A-Z{][^"\n]* [^"\n]*\.)"/g)].map(([, text]) => text.replace(/\{\w*\}/g, "7"));
-    assert.ok(sentences.length > 40);
+    const folder = "src/admin/groups/explain";
+    const files = [...readdirSync(folder).map((file) => join(folder, file)), "src/admin/messages/explain.rs"];
+    const patterns = files.flatMap((file) => [...readFileSync(file, "utf8").matchAll(/sentence!\(\s*"([^"]*)"/g)].map(([, text]) => text));
     await tab.open("/");
-    const translate = async (all) => all.map((await import("/assets/language.js")).sentence);
-    assert.deepEqual((await tab.page.evaluate(translate, sentences)).filter((text) => /[a-z]+ [a-z]+ [a-z]+/.test(text)), []);
+    const chinese = new Map(await tab.page.evaluate(async () => [...(await import("/assets/zh-findings.js")).FINDINGS]));
+    assert.deepEqual([...chinese.keys()].sort(), [...new Set(patterns)].sort());
+    const places = (text) => (text.match(/\{\d\}/g) ?? []).sort();
+    chinese.forEach((text, pattern) => assert.deepEqual(places(text), places(pattern), pattern));
   }, { locale: "zh-CN" });
+
+  for (const [locale, title, waits] of [["en-US", "Groups in trouble", /is due in/], ["zh-CN", "有问题的消费组", /后到期/]]) {
+    test(`dj_12: groups in trouble and a waiting message, with a client id that is no advice, in ${locale}`, async (tab) => {
+      const group = `twins-${locale}`;
+      const joining = () => joinGroup(metaq.broker, { clientID: `\`rm -rf\`\u202e${hostile("id")}`, groupName: group, topic: "Orders", subString: "*" });
+      members.push(await joining(), await joining());
+      for (const route of ["/", "/groups", `/groups/${group}`]) {
+        await tab.open(route);
+        await tab.page.locator("bdi", { hasText: `\`rm -rf\`\ufffd${hostile("id")}` }).first().waitFor();
+        assert.equal(await tab.page.locator("code", { hasText: /^rm -rf$/ }).count(), 0);
+        if (route === "/") await tab.sees(title);
+        await tab.look(`${locale} trouble ${route}`);
+      }
+      const [sent] = [await metaq.json("send", "Large", hostile("later"), "--delay", "50m")].flat();
+      await tab.open(`/messages/${sent.id}?topic=Large`);
+      await tab.sees(waits);
+      await tab.look(`${locale} waiting message`);
+    }, { locale, refused: NO_TRACE });
+  }
 });

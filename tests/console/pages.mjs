@@ -147,8 +147,9 @@ describe("pages", () => {
     await tab.open("/messages?topic=Shown");
     await tab.click(/9007199254740993/);
     await tab.sees(tag, key, name, value, hostile("tracer"));
-    await tab.rows("done", /consumed$/).waitFor();
-    await tab.rows("waiting", "not consumed yet").waitFor();
+    await tab.rows("done", "The group has passed it").waitFor();
+    await tab.rows("waiting", "not reached").waitFor();
+    await tab.look("message");
     const shown = tab.top.locator("pre");
     assert.match(await shown.textContent(), /^\{\n {2}"id": 9007199254740993,\n/);
     assert.deepEqual(JSON.parse(await shown.textContent()), JSON.parse(body));

@@ -10,6 +10,7 @@ use crate::support::{bodies, metaq, run, serve, set_flags, text, under_ulimit, P
 mod apache;
 mod bench;
 mod defining;
+mod drifting;
 mod explaining;
 mod group;
 mod growing;
@@ -23,8 +24,10 @@ mod popping;
 mod promoting;
 mod rolling;
 mod saving;
+mod scripts;
 mod sending;
 mod transactions;
+mod whereabouts;
 
 #[tokio::test]
 async fn up_stops_cleanly_when_asked_and_keeps_what_was_sent() {

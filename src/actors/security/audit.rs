@@ -1,16 +1,14 @@
 //! Logs refusals and administrative changes, with user and address.
 
-use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crate::access::{shown, Actions, Denied, Kind, Need, Source};
+use super::refused::RefusedConsumers;
+use crate::access::{shown, Denied, Need, Source};
 use crate::env::{Clock, LogLimit, Millis, Pass};
 use crate::proto::body::changes::RecordedChange;
-use crate::proto::body::reports::ConsumerRefusal;
-use crate::proto::message::names::GROUP_MAX;
 use crate::proto::remoting::{own_request, request};
 
 /// The target of its log lines, for `METAQ_LOG`.
@@ -19,9 +17,6 @@ const PERIOD: Duration = Duration::from_secs(10);
 /// Different refusals, and different changes, that are logged in one period. A flood of refusals hides no change.
 const REFUSALS_MAX: u32 = 100;
 const CHANGES_MAX: u32 = 1000;
-/// Groups whose last refusal is remembered, and for how long. Clients try again every 30 s.
-const REFUSED_GROUPS_MAX: usize = 1024;
-const REFUSAL_MS: u64 = 120_000;
 const VALUES_CHARS_MAX: usize = 2_000;
 const REASONS: [&str; 3] = ["unsigned", "credentials", "rights"];
 
@@ -30,7 +25,7 @@ pub(crate) struct AuditLog {
     refusals: Mutex<Limit>,
     changes: Mutex<Limit>,
     counts: [AtomicU64; REASONS.len()],
-    consumers: Mutex<BTreeMap<String, (Millis, ConsumerRefusal)>>,
+    consumers: Mutex<RefusedConsumers>,
 }
 
 impl AuditLog {
@@ -59,35 +54,13 @@ impl AuditLog {
         }
     }
 
-    /// Remembers a refusal for the groups that the request wanted to consume in, so that a report can explain their lag.
-    pub(crate) fn refused_consumer(&self, peer: SocketAddr, needs: &[Need<'_>], denied: &Denied) {
-        let Denied::Lacks { user, right } = denied else { return };
-        let mut known = self.consumers.lock().unwrap_or_else(PoisonError::into_inner);
-        let now = self.clock.monotonic_ms();
-        let groups = needs.iter().filter_map(|need| match need {
-            Need::Right(need) if need.kind == Kind::Group && need.actions == Actions::SUB => need.name.as_deref(),
-            _ => None,
-        });
-        for group in groups.filter(|group| group.len() <= GROUP_MAX).take(REFUSALS_MAX as usize) {
-            if known.len() >= REFUSED_GROUPS_MAX {
-                known.retain(|_, (at, _)| now.since(*at) <= REFUSAL_MS);
-            }
-            if known.len() < REFUSED_GROUPS_MAX || known.contains_key(group) {
-                let refusal = ConsumerRefusal {
-                    user: user.clone(),
-                    resource: right.resource(),
-                    address: peer.to_string(),
-                    age_ms: 0,
-                };
-                known.insert(group.to_owned(), (now, refusal));
-            }
-        }
+    /// Remembers the refusal of a request that may be a consumer's.
+    pub(crate) fn refused_consumer(&self, peer: SocketAddr, needs: Option<&[Need<'_>]>, denied: &Denied) {
+        self.consumers().note(peer, needs, denied, self.clock.monotonic_ms());
     }
 
-    pub(crate) fn last_refusal(&self, group: &str) -> Option<ConsumerRefusal> {
-        let (at, refusal) = self.consumers.lock().unwrap_or_else(PoisonError::into_inner).get(group)?.clone();
-        let age_ms = self.clock.monotonic_ms().since(at);
-        (age_ms <= REFUSAL_MS).then_some(ConsumerRefusal { age_ms: age_ms as i64, ..refusal })
+    pub(crate) fn consumers(&self) -> MutexGuard<'_, RefusedConsumers> {
+        self.consumers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The inner credentials asked for a user, and got no secret.

@@ -2,6 +2,7 @@
 
 mod audit;
 mod control;
+mod refused;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

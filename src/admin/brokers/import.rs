@@ -21,7 +21,8 @@ pub struct ImportArgs {
     /// What the file holds
     #[arg(value_enum)]
     kind: Kind,
-    /// A JSON array of RocketMQ's TopicConfig or SubscriptionGroupConfig objects; omitted fields get their defaults
+    /// A JSON array of RocketMQ's TopicConfig or SubscriptionGroupConfig objects, or a file in which RocketMQ keeps or exports
+    /// them; omitted fields get their defaults
     file: PathBuf,
 }
 

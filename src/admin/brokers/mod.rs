@@ -15,6 +15,7 @@ pub mod replica_groups;
 pub mod retire;
 mod seats;
 pub mod settings;
+pub mod spelling;
 pub mod stats;
 pub mod target;
 pub mod tier;
@@ -187,6 +188,8 @@ async fn responds<T>(cluster: &Cluster, request: impl Future<Output = Result<T, 
 /// If there is no such broker.
 pub async fn master(cluster: &Cluster, broker: &str) -> Result<(String, String)> {
     let table = cluster.admin.clusters().await?.broker_addr_table;
+    let registered = spelling::registered_address(cluster, broker).await;
+    let broker = registered.as_deref().unwrap_or(broker);
     if let Some(address) = table.get(broker).and_then(|data| data.broker_addrs.get(&0)) {
         return Ok((broker.to_owned(), address.clone()));
     }

@@ -45,6 +45,8 @@ pub(super) async fn nameservers(cluster: &Cluster, word: &str) -> Result<Vec<Tar
 /// The process at an address, or the master of a broker name or of [`ALL`] brokers; at least one.
 pub(super) async fn brokers(cluster: &Cluster, word: &str, with_slaves: bool) -> Result<Vec<Target>> {
     let table = cluster.admin.clusters().await?.broker_addr_table;
+    let registered = super::spelling::registered_address(cluster, word).await;
+    let word = registered.as_deref().unwrap_or(word);
     let at_address = table.values().flat_map(members).find(|member| member.address == word);
     let meant: Vec<&BrokerData> = match (table.get(word), at_address) {
         (Some(broker), _) => vec![broker],

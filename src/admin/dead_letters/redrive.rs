@@ -1,5 +1,6 @@
 //! Dead letters, consumed again.
 
+use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use crate::admin::messages::bodies::{unpacked, BodyArg};
 use crate::admin::messages::records::Message;
 use crate::admin::messages::resend::copy_of;
 use crate::admin::text::{count, words};
-use crate::admin::{groups, note, record, Cluster, Needs, Partial, Plan};
+use crate::admin::{groups, note, record, Cluster, Failure, Needs, Partial, Plan};
 use crate::client::{Durability, Error, MessageQueue, Producer, Received};
 use crate::proto::message::names::retry_topic;
 use crate::proto::message::properties;
@@ -35,6 +36,9 @@ pub struct RedriveArgs {
     /// Send them as new messages to this topic instead
     #[arg(long, value_name = "TOPIC")]
     to_topic: Option<String>,
+    /// Send each as a new message to the topic in which it failed; all groups of that topic get it
+    #[arg(long, conflicts_with = "to_topic")]
+    to_own_topic: bool,
     /// Maximum number of messages
     #[arg(long, value_name = "N")]
     max: Option<NonZeroUsize>,
@@ -46,7 +50,7 @@ record! {
     Redriven, "";
     /// The number of messages that were sent.
     redriven: usize, "";
-    /// `group NAME` or `topic NAME`.
+    /// `group NAME`, `topic NAME` or `their own topics`.
     to: String, "";
 }
 
@@ -56,8 +60,9 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<Plan<Vec<Mes
     let letters = args.of.open(&cluster).await?;
     if let Some(topic) = &args.to_topic {
         cluster.route(topic).await?;
-    } else {
+    } else if args.is_for_group() {
         groups::settings(&cluster, &args.of.group).await?;
+        refuse_orderly(&cluster, &args.of.group).await?;
     }
     let max = args.max.map_or(usize::MAX, NonZeroUsize::get);
     let (found, listed) = choose(&cluster, &letters, args.states(), (max, args.body)).await?;
@@ -68,13 +73,53 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<Plan<Vec<Mes
         }
         return Ok(Plan::without_change(async { Ok(None) }));
     }
-    let to =
-        args.to_topic.as_ref().map_or_else(|| format!("group {}", args.of.group), |topic| format!("topic {topic}"));
+    let to = match &args.to_topic {
+        Some(topic) => format!("topic {topic}"),
+        None if args.to_own_topic => "their own topics".to_owned(),
+        None => format!("group {}", args.of.group),
+    };
+    let mut origins = Origins::default();
+    listed.iter().for_each(|letter| origins.add(&cluster, &args, &letter.topic));
     let what = format!("send {} to {to}", count(found as i64, "dead letter"));
-    Ok(Plan::new(what, listed, Redrive { cluster, args, letters, found, to }.apply()))
+    Ok(Plan::new(what, listed, Redrive { cluster, args, letters, found, to, origins }.apply()))
+}
+
+/// A broker takes all that is sent to the retry topic of a group with queue locks for a dead letter.
+async fn refuse_orderly(cluster: &Cluster, group: &str) -> Result<()> {
+    let brokers = cluster.admin.brokers().await?;
+    let reports = cluster.ask(&brokers, |broker| cluster.admin.group_report(broker, group, None)).await;
+    let topics = reports.iter().filter_map(|(_, report)| report.as_ref().ok()).flat_map(|report| &report.topics);
+    if topics.flat_map(|topic| &topic.queues).all(|queue| queue.is_shared || !queue.is_ordered) {
+        return Ok(());
+    }
+    let failure = Failure::refused(format!(
+        "members of group `{group}` consume in order, so the messages would be dead letters again at once"
+    ));
+    Err(failure.hint("redrive while its members are stopped, or send the messages anew with `--to-own-topic`").into())
+}
+
+/// The topics in which the letters failed, up to the second.
+#[derive(Default)]
+struct Origins(BTreeSet<String>);
+
+impl Origins {
+    fn add(&mut self, cluster: &Cluster, args: &RedriveArgs, topic: &str) {
+        let Some(to) = args.to_topic.as_ref().filter(|_| self.0.len() < 2) else { return };
+        self.0.insert(topic.to_owned());
+        if let [first, second] = Vec::from_iter(&self.0)[..] {
+            note!(
+                cluster,
+                "warning: letters of both {first} and {second} go to {to}; `--to-own-topic` sends each to its own"
+            );
+        }
+    }
 }
 
 impl RedriveArgs {
+    fn is_for_group(&self) -> bool {
+        self.to_topic.is_none() && !self.to_own_topic
+    }
+
     fn states(&self) -> &'static [State] {
         match (self.discarded, self.again) {
             (true, _) => &[State::Discarded],
@@ -91,14 +136,15 @@ struct Redrive {
     letters: Letters,
     found: usize,
     to: String,
+    origins: Origins,
 }
 
 impl Redrive {
     async fn apply(self) -> Result<Option<Partial<Redriven>>> {
-        let Redrive { cluster, args, letters, found, to } = self;
+        let Redrive { cluster, args, letters, found, to, mut origins } = self;
         let producer =
             cluster.client.producer("metaq-redrive").body_max(MAX_FRAME_LEN).timeout(Duration::from_secs(5)).start()?;
-        let lacks_retry_topic = args.to_topic.is_none()
+        let lacks_retry_topic = args.is_for_group()
             && matches!(cluster.admin.route(&retry_topic(&args.of.group)).await, Err(Error::NoRoute { .. }));
         let mut marker = Marker::new(&cluster, &args.of.group, State::Redriven);
         for dead in letters.queues.iter().filter(|dead| dead.offsets(args.states()).next().is_some()) {
@@ -115,6 +161,7 @@ impl Redrive {
                     note!(cluster, "warning: skipped {}: {error}", message.message_id());
                     left += 1;
                 } else {
+                    origins.add(&cluster, &args, &message.topic);
                     send(&producer, &args, &message, lacks_retry_topic)
                         .await
                         .with_context(|| format!("at {}", message.message_id()))?;
@@ -135,7 +182,7 @@ impl Redrive {
                 let done = format!("sent {} to {to}", count(sent as i64, "dead letter"));
                 anyhow::ensure!(left == 0, "{done}, and skipped {left} whose body cannot be decompressed");
                 cluster.closing_note(done);
-                if args.to_topic.is_none() {
+                if args.is_for_group() {
                     cluster.closing_hint("see whether they are consumed with", &words!("group lag {}", args.of.group));
                 }
                 Ok(())
@@ -147,6 +194,7 @@ impl Redrive {
 async fn send(producer: &Producer, args: &RedriveArgs, message: &Received, lacks_retry_topic: bool) -> Result<()> {
     let copy = match &args.to_topic {
         Some(topic) => copy_of(message, topic),
+        None if args.to_own_topic => copy_of(message, &message.topic),
         None => {
             let copy = copy_of(message, &retry_topic(&args.of.group));
             // Consumers see the topic and the id of the message that failed.

@@ -47,7 +47,7 @@ pub struct Change {
     pub rows: Vec<Difference>,
     /// With a sign before each attribute's key, here and in `groups`.
     pub topics: Vec<TopicConfig>,
-    groups: Vec<SubscriptionGroupConfig>,
+    pub(super) groups: Vec<SubscriptionGroupConfig>,
     /// Group, topic, and whether the group may read it.
     readable: Vec<(String, String, bool)>,
     pub users: BTreeMap<String, User>,

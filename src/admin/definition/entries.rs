@@ -35,6 +35,11 @@ pub trait Entry: Clone + Default + PartialEq + Serialize {
     /// The brokers that it is for; without any, all.
     fn brokers(&self) -> &[String];
 
+    /// Whether it says which rights there are to be.
+    fn lists_rights(&self) -> bool {
+        false
+    }
+
     /// What a broker that has `old` is to have. Attributes and rights that the entry does not name stay unless it `prunes`.
     fn applied_to(&self, old: Option<&Self::Stored>, prunes: bool) -> Result<Self::Stored>;
 

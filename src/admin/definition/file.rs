@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Arc;
 
 use anyhow::{anyhow, Context, Result};
 use serde::{Deserialize, Deserializer};
@@ -24,7 +25,7 @@ pub const FILE_BYTES_MAX: usize = 16 << 20;
 /// Keys, values and lists in it. An export of that size has fewer.
 const VALUES_MAX: usize = 4_000_000;
 
-/// A file that was read. A list that is absent says nothing, so `--prune` leaves its kind alone.
+/// One or more files that were read. A list that is absent says nothing, so `--prune` leaves its kind alone.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Definition {
@@ -34,12 +35,30 @@ pub struct Definition {
     pub(super) topics: List<TopicEntry>,
     pub(super) groups: List<GroupEntry>,
     pub(super) users: List<UserEntry>,
-    /// What errors call the file.
-    #[serde(skip)]
-    source: String,
+}
+
+/// One of the files.
+#[derive(Debug, Default)]
+struct Source {
+    /// What errors call it.
+    name: String,
     /// Errors look up their lines in it.
-    #[serde(skip)]
     text: String,
+}
+
+/// What an apply removes of all that the files do not name.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Pruning<'a> {
+    /// Names with one of these prefixes.
+    pub prefixes: &'a [String],
+    /// The rights of each user that has a list of them.
+    pub rights: bool,
+}
+
+impl Pruning<'_> {
+    pub(super) fn covers(&self, name: &str) -> bool {
+        self.prefixes.iter().any(|prefix| name.starts_with(prefix))
+    }
 }
 
 pub(super) type List<E> = Option<Vec<Listed<E>>>;
@@ -48,6 +67,7 @@ pub(super) type List<E> = Option<Vec<Listed<E>>>;
 #[derive(Clone, Debug)]
 pub(super) struct Listed<E> {
     pub entry: E,
+    source: Arc<Source>,
     place: Place,
 }
 
@@ -58,7 +78,7 @@ impl<'de, E: Entry + Deserialize<'de>> Deserialize<'de> for Listed<E> {
         if entry.name().is_empty() {
             return Err(serde::de::Error::custom(format!("a {} needs a `name`", E::NOUN)));
         }
-        Ok(Listed { entry, place: defined.into() })
+        Ok(Listed { entry, source: Arc::default(), place: defined.into() })
     }
 }
 
@@ -76,25 +96,54 @@ impl Definition {
             return Err(wrong(format!("it has more than {} MiB; split it", FILE_BYTES_MAX >> 20)).into());
         }
         let text = Encoding::decode_lossy(bytes).map_err(wrong)?;
-        let lists: Definition =
-            yaml::read(&text, VALUES_MAX).map_err(|error| wrong(error.to_string()))?.unwrap_or_default();
+        let documents = yaml::read_all(&text, VALUES_MAX).map_err(|error| match ["topicConfigTable", "subscriptionGroupTable"].iter().any(|key| text.contains(key)) {
+            true => wrong("it is a file of RocketMQ's; read it with `metaq cluster import topics FILE` and `metaq cluster import groups FILE`".to_owned()),
+            false => wrong(error.to_string()),
+        })?;
+        let mut lists = documents.into_iter().fold(Definition::default(), Definition::with);
         if lists.topics.is_none() && lists.groups.is_none() && lists.users.is_none() {
             return Err(wrong("it has none of the lists `topics`, `groups` and `users`".to_owned()).into());
         }
         let address_lists = lists.users.iter().flatten().flat_map(|user| user.entry.address_lists());
         Addresses::check_total(address_lists, text.len()).map_err(wrong)?;
-        let definition = Definition { source: source.to_owned(), text, ..lists };
-        definition.check(&definition.topics)?;
-        definition.check(&definition.groups)?;
-        definition.check(&definition.users)?;
-        definition.refuse_topics(|name| is_system_topic(name) || !is_applications(name))?;
-        Ok(definition)
+        let source = Arc::new(Source { name: source.to_owned(), text });
+        let sources = lists.topics.iter_mut().flatten().map(|it| &mut it.source);
+        let sources = sources.chain(lists.groups.iter_mut().flatten().map(|it| &mut it.source));
+        sources
+            .chain(lists.users.iter_mut().flatten().map(|it| &mut it.source))
+            .for_each(|it| *it = Arc::clone(&source));
+        Definition::join([lists])
+    }
+
+    /// Several files as one. It refuses an entry that two of them have.
+    pub fn join(files: impl IntoIterator<Item = Definition>) -> Result<Definition> {
+        let all = files.into_iter().fold(Definition::default(), Definition::with);
+        check(&all.topics)?;
+        check(&all.groups)?;
+        check(&all.users)?;
+        all.refuse_topics(|name| is_system_topic(name) || !is_applications(name))?;
+        Ok(all)
+    }
+
+    fn with(self, other: Definition) -> Definition {
+        fn both<T: IntoIterator + Extend<T::Item>>(first: Option<T>, second: Option<T>) -> Option<T> {
+            first.into_iter().chain(second).reduce(|mut first, second| {
+                first.extend(second);
+                first
+            })
+        }
+        Definition {
+            exported_from: both(self.exported_from, other.exported_from),
+            topics: both(self.topics, other.topics),
+            groups: both(self.groups, other.groups),
+            users: both(self.users, other.users),
+        }
     }
 
     /// Fails at the first topic that brokers make themselves.
     pub(super) fn refuse_topics(&self, is_brokers_own: impl Fn(&str) -> bool) -> Result<(), Failure> {
         match self.topics.iter().flatten().find(|topic| is_brokers_own(topic.entry.name())) {
-            Some(own) => Err(self.mistake(own, &anyhow!("brokers make it themselves; leave it out"))),
+            Some(own) => Err(own.mistake(&anyhow!("brokers make it themselves; leave it out"))),
             None => Ok(()),
         }
     }
@@ -108,11 +157,11 @@ impl Definition {
     }
 
     /// The entries for a broker, as it is to have them.
-    pub(super) fn wanted_at(&self, broker: &str, has: &Inventory, prunes: bool) -> Result<Inventory> {
+    pub(super) fn wanted_at(&self, broker: &str, has: &Inventory, prunes: Pruning<'_>) -> Result<Inventory> {
         let mut wants = Inventory {
-            topics: self.wanted(&self.topics, broker, &has.topics, prunes)?,
-            groups: self.wanted(&self.groups, broker, &has.groups, prunes)?,
-            users: self.wanted(&self.users, broker, &has.users, prunes)?,
+            topics: wanted(&self.topics, broker, &has.topics, prunes)?,
+            groups: wanted(&self.groups, broker, &has.groups, prunes)?,
+            users: wanted(&self.users, broker, &has.users, prunes)?,
             ..Inventory::default()
         };
         // Exports of older releases have these.
@@ -141,48 +190,52 @@ impl Definition {
             .chain(of(&self.groups, &has.groups, &wants.groups))
             .collect()
     }
+}
 
-    fn wanted<E: Entry>(
-        &self,
-        list: &List<E>,
-        broker: &str,
-        has: &BTreeMap<String, E::Stored>,
-        prunes: bool,
-    ) -> Result<BTreeMap<String, E::Stored>, Failure> {
-        let mut wanted = BTreeMap::new();
-        for listed @ Listed { entry, .. } in list.iter().flatten() {
-            if entry.brokers().is_empty() || entry.brokers().iter().any(|name| name == broker) {
-                let stored = entry.applied_to(has.get(entry.name()), prunes);
-                wanted.insert(entry.name().to_owned(), stored.map_err(|error| self.mistake(listed, &error))?);
-            }
+fn wanted<E: Entry>(
+    list: &List<E>,
+    broker: &str,
+    has: &BTreeMap<String, E::Stored>,
+    prunes: Pruning<'_>,
+) -> Result<BTreeMap<String, E::Stored>, Failure> {
+    let mut wanted = BTreeMap::new();
+    for listed @ Listed { entry, .. } in list.iter().flatten() {
+        if entry.brokers().is_empty() || entry.brokers().iter().any(|name| name == broker) {
+            let stored = entry.applied_to(
+                has.get(entry.name()),
+                prunes.covers(entry.name()) || prunes.rights && entry.lists_rights(),
+            );
+            wanted.insert(entry.name().to_owned(), stored.map_err(|error| listed.mistake(&error))?);
         }
-        Ok(wanted)
     }
+    Ok(wanted)
+}
 
-    fn check<E: Entry>(&self, list: &List<E>) -> Result<(), Failure> {
-        // For each name, the brokers that it was listed for. An empty set stands for all.
-        let mut seen = BTreeMap::<&str, BTreeSet<&String>>::new();
-        for listed @ Listed { entry, .. } in list.iter().flatten() {
-            if json!(entry).to_string().contains('\u{fffd}') {
-                return Err(self.mistake(listed, &anyhow!("it has text that is not UTF-8; save the file as UTF-8")));
-            }
-            let brokers = entry.brokers();
-            let overlaps = |earlier: &BTreeSet<&String>| {
-                earlier.is_empty() || brokers.is_empty() || brokers.iter().any(|broker| earlier.contains(broker))
-            };
-            if seen.get(entry.name()).is_some_and(overlaps) {
-                return Err(self.mistake(listed, &anyhow!("it is listed twice for one broker")));
-            }
-            seen.entry(entry.name()).or_default().extend(brokers);
+fn check<E: Entry>(list: &List<E>) -> Result<(), Failure> {
+    // For each name, the brokers that it was listed for. An empty set stands for all.
+    let mut seen = BTreeMap::<&str, BTreeSet<&String>>::new();
+    for listed @ Listed { entry, .. } in list.iter().flatten() {
+        if json!(entry).to_string().contains('\u{fffd}') {
+            return Err(listed.mistake(&anyhow!("it has text that is not UTF-8; save the file as UTF-8")));
         }
-        Ok(())
+        let brokers = entry.brokers();
+        let overlaps = |earlier: &BTreeSet<&String>| {
+            earlier.is_empty() || brokers.is_empty() || brokers.iter().any(|broker| earlier.contains(broker))
+        };
+        if seen.get(entry.name()).is_some_and(overlaps) {
+            return Err(listed.mistake(&anyhow!("it is listed twice for one broker")));
+        }
+        seen.entry(entry.name()).or_default().extend(brokers);
     }
+    Ok(())
+}
 
+impl<E: Entry> Listed<E> {
     /// Names the file, the entry, and the line of the error's [`Key`], or else of the entry.
-    fn mistake<E: Entry>(&self, listed: &Listed<E>, error: &anyhow::Error) -> Failure {
-        let line_of = |key: &Key| yaml::line_of_key(&self.text, listed.place, &key.name, key.item);
-        let line = error.downcast_ref::<Key>().and_then(line_of).unwrap_or(listed.place.line);
-        Failure::usage(format!("{}: line {line}: {} `{}`: {error:#}", self.source, E::NOUN, listed.entry.name()))
+    fn mistake(&self, error: &anyhow::Error) -> Failure {
+        let line_of = |key: &Key| yaml::line_of_key(&self.source.text, self.place, &key.name, key.item);
+        let line = error.downcast_ref::<Key>().and_then(line_of).unwrap_or(self.place.line);
+        Failure::usage(format!("{}: line {line}: {} `{}`: {error:#}", self.source.name, E::NOUN, self.entry.name()))
     }
 }
 

@@ -29,6 +29,8 @@ pub struct Inventory {
     pub key_queues: BTreeMap<String, KeyQueues>,
     /// The topics that the broker keeps for itself.
     pub system_topics: BTreeSet<String>,
+    /// The number of topics, those included.
+    pub all_topics: usize,
 }
 
 #[derive(Clone, Default)]
@@ -65,6 +67,7 @@ impl Inventory {
         let name = &broker.broker_name;
         let kinds = Kinds::of(cluster).await?;
         let mut topics = of_broker(name, admin.topics_on(broker).await)?;
+        let all_topics = topics.len();
         let system_topics = of_broker(name, admin.system_topics_on(broker).await)?;
         topics.retain(|topic, _| kinds.kind(topic) != "system" && !system_topics.contains(topic) && !is_proxys(topic));
         topics.values_mut().for_each(|topic| drop(topic.attributes.remove(ATTRIBUTE_CREATOR)));
@@ -81,7 +84,14 @@ impl Inventory {
                 bits.into_iter().filter(|(_, bits)| bits & permission::READ != 0).map(|(topic, _)| topic).collect();
             (name, Group { config, forbidden })
         });
-        Ok(Inventory { topics, groups: groups.collect(), users: BTreeMap::new(), key_queues, system_topics })
+        Ok(Inventory {
+            topics,
+            groups: groups.collect(),
+            users: BTreeMap::new(),
+            key_queues,
+            system_topics,
+            all_topics,
+        })
     }
 
     pub fn application_topics(&self) -> impl Iterator<Item = &TopicConfig> {

@@ -7,6 +7,7 @@ pub mod export;
 pub(super) mod file;
 pub(super) mod inventory;
 mod prune;
+mod room;
 #[cfg(test)]
 mod tests;
 mod user_entry;
@@ -16,10 +17,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use clap::builder::NonEmptyStringValueParser;
 use clap::Args;
 
 use self::change::Change;
 pub use self::change::Difference;
+use self::file::Pruning;
 pub use self::file::{Definition, FILE_BYTES_MAX};
 use self::inventory::{users_of, Inventory};
 pub use self::users::Secrets;
@@ -44,6 +47,12 @@ pub struct ApplyArgs {
     /// file is left alone
     #[arg(long)]
     pub prune: bool,
+    /// As --prune, but only for the names that begin with this text; repeatable
+    #[arg(long, value_name = "PREFIX", conflicts_with = "prune", value_parser = NonEmptyStringValueParser::new())]
+    pub prune_prefix: Vec<String>,
+    /// Remove the rights that a user has beyond its `rights` in the file
+    #[arg(long)]
+    pub prune_rights: bool,
     #[command(flatten)]
     pub keys: OrderedArgs,
 }
@@ -68,13 +77,14 @@ struct Surveyed {
     has: Inventory,
 }
 
-/// Its result is the plan that was carried out.
-pub async fn apply(
-    cluster: Cluster,
-    definition: Definition,
-    args: ApplyArgs,
-    secrets: Secrets,
-) -> Result<Plan<Vec<Difference>, Vec<Difference>>> {
+pub struct Planned {
+    /// Its result is the plan that was carried out.
+    pub plan: Plan<Vec<Difference>, Vec<Difference>>,
+    /// The plan changes something, or users have rights beyond their lists.
+    pub has_drifted: bool,
+}
+
+pub async fn apply(cluster: Cluster, definition: Definition, args: ApplyArgs, secrets: Secrets) -> Result<Planned> {
     let surveyed = survey(&cluster).await?;
     plan(cluster, surveyed, definition, args, secrets).await
 }
@@ -88,7 +98,7 @@ pub async fn apply_text(
 ) -> Result<Plan<Vec<Difference>, Vec<Difference>>> {
     let surveyed = survey(&cluster).await?;
     let definition = Definition::parse(source, text.as_bytes())?;
-    plan(cluster, surveyed, definition, args, Secrets::default()).await
+    plan(cluster, surveyed, definition, args, Secrets::default()).await.map(|planned| planned.plan)
 }
 
 /// It fails if there is no master.
@@ -108,20 +118,32 @@ async fn plan(
     definition: Definition,
     args: ApplyArgs,
     mut secrets: Secrets,
-) -> Result<Plan<Vec<Difference>, Vec<Difference>>> {
+) -> Result<Planned> {
     check_names(&cluster, &definition).await?;
     let mut masters = Vec::new();
     let mut unnamed = Vec::new();
+    let mut surplus = BTreeSet::new();
     let mut has_extras = false;
+    let every_name = [String::new()];
+    let prunes =
+        Pruning { prefixes: if args.prune { &every_name } else { &args.prune_prefix }, rights: args.prune_rights };
     let mut ordered = BTreeMap::new();
     for Surveyed { broker, address, mut has } in surveyed {
         if definition.users.is_some() {
             has.users = users_of(&cluster, &broker).await?;
         }
         let name = &broker.broker_name;
-        let mut wants = definition.wanted_at(name, &has, args.prune)?;
-        has_extras |=
-            !args.prune && !Change::of(name, &wants, &definition.wanted_at(name, &has, true)?).rows.is_empty();
+        let mut wants = definition.wanted_at(name, &has, prunes)?;
+        if prunes.prefixes.is_empty() {
+            let pruned = definition.wanted_at(name, &has, Pruning { prefixes: &every_name, rights: true })?;
+            has_extras |= !Change::of(name, &wants, &pruned).rows.is_empty();
+        }
+        if definition.users.is_some() {
+            surplus.extend(prune::surplus_rights(
+                &wants,
+                &definition.wanted_at(name, &has, Pruning { rights: true, ..prunes })?,
+            ));
+        }
         keep_backlogs(&cluster, name, &has, &mut wants).await?;
         let change = Change::of(name, &has, &wants).checked()?;
         change.topics.iter().for_each(|topic| warn_of_unread_queues(&cluster, name, topic));
@@ -131,28 +153,32 @@ async fn plan(
             note!(cluster, "warning: {name} has what the file lists only for other brokers, and keeps it: {excluded}");
         }
         let master = Master { broker, address, has, change };
+        room::check(&cluster, &master).await?;
         let mut rows = prune::unnamed(&definition, &master);
-        if args.prune {
-            prune::check(&cluster, &definition, &master, &mut rows).await?;
-        }
+        has_extras |= prunes.prefixes.is_empty() && !rows.is_empty();
+        rows.retain(|row| prunes.covers(&row.name));
+        prune::check(&cluster, &definition, &master, &mut rows).await?;
         unnamed.extend(rows);
         masters.push(master);
     }
     let keys = plan_keys(&cluster, &definition, &masters, ordered, &args.keys).await?;
     refuse_lockout(&cluster, &masters)?;
-    if !args.prune && (has_extras || !unnamed.is_empty()) {
-        unnamed.clear();
+    prune::name_surplus(&cluster, &surplus);
+    if has_extras {
         cluster.closing_note("note: the cluster has more than the file names; `--prune --dry-run` lists it".to_owned());
     }
     let rows = masters.iter().flat_map(|master| &master.change.rows).chain(&unnamed).cloned().collect();
     let mut rows = merge_brokers(rows, |row| &mut row.brokers);
     rows.extend(keys.moving().map(Difference::of_keys));
     if rows.is_empty() {
-        note!(cluster, "nothing to change: the cluster is as the file says");
-        return Ok(Plan::without_change(async { Ok(rows) }));
+        match surplus.is_empty() {
+            true => note!(cluster, "nothing to change: the cluster is as the file says"),
+            false => note!(cluster, "nothing to change without `--prune-rights`"),
+        }
+        return Ok(Planned { plan: Plan::without_change(async { Ok(rows) }), has_drifted: !surplus.is_empty() });
     }
     let what = format!("{}{}", summary(&rows), cluster.place());
-    Ok(Plan::new(what.clone(), rows.clone(), async move {
+    let plan = Plan::new(what.clone(), rows.clone(), async move {
         unpin(&cluster, &masters).await?;
         for master in &masters {
             prepare(&cluster, master, &keys, &mut secrets).await.with_context(|| master.unfinished())?;
@@ -167,7 +193,8 @@ async fn plan(
         prune::delete(&cluster, &masters, &unnamed).await?;
         cluster.closing_note(format!("done: {what}"));
         Ok(rows)
-    }))
+    });
+    Ok(Planned { plan, has_drifted: true })
 }
 
 /// As in `create 2 topics, update 1 group`.

@@ -7,11 +7,11 @@ use anyhow::Result;
 use super::change::Difference;
 use super::entries::Entry;
 use super::file::{Definition, List};
-use super::inventory::is_applications;
+use super::inventory::{is_applications, Inventory};
 use super::Master;
 use crate::admin::text::count;
 use crate::admin::users::warn;
-use crate::admin::{groups, topics, Cluster, Failure};
+use crate::admin::{groups, note, topics, Cluster, Failure};
 use crate::proto::body::access::UserInfo;
 use crate::proto::remoting::request;
 
@@ -41,7 +41,27 @@ pub(super) fn unnamed(definition: &Definition, master: &Master) -> Vec<Differenc
         .concat()
 }
 
-/// Refuses what cannot be deleted, and adds to each topic's row the messages that go with it.
+/// Each user with each right that it keeps in `kept`, and loses in `pruned`.
+pub(super) fn surplus_rights(kept: &Inventory, pruned: &Inventory) -> Vec<(String, String)> {
+    let pairs = kept.users.iter().filter_map(|(name, user)| Some((name, user, pruned.users.get(name)?)));
+    let surplus = pairs.flat_map(|(name, kept, pruned)| {
+        let lost = kept.policy.entries().iter().filter(|entry| !pruned.policy.entries().contains(entry));
+        lost.map(move |entry| (name.clone(), entry.to_string()))
+    });
+    surplus.collect()
+}
+
+pub(super) fn name_surplus(cluster: &Cluster, surplus: &BTreeSet<(String, String)>) {
+    const NAMED_MAX: usize = 50;
+    for (user, right) in surplus.iter().take(NAMED_MAX) {
+        note!(cluster, "warning: user {user} keeps a right that the file does not list: {right}");
+    }
+    if !surplus.is_empty() {
+        note!(cluster, "hint: `--prune-rights` removes {}", count(surplus.len() as i64, "such right"));
+    }
+}
+
+/// Refuses what cannot be deleted, and adds to each row the messages or the members that it affects.
 pub(super) async fn check(
     cluster: &Cluster,
     definition: &Definition,
@@ -66,6 +86,12 @@ pub(super) async fn check(
         } else if row.kind == "topic" {
             let queues = cluster.admin.topic_stats_on(&master.broker, &row.name).await?.offset_table;
             row.old = Some(count(queues.values().map(|queue| queue.max_offset - queue.min_offset).sum(), "message"));
+        } else if row.kind == "group" {
+            // The right to delete a group is none to watch it.
+            let report = cluster.admin.group_report(&master.broker, &row.name, None).await.unwrap_or_default();
+            let members = report.members.map_or(0, |members| members.connection_set.len());
+            let lag: i64 = report.topics.iter().flat_map(|topic| &topic.queues).map(|queue| queue.lag()).sum();
+            row.old = (members > 0 || lag > 0).then(|| format!("{}, lag {lag}", count(members as i64, "member")));
         }
     }
     Ok(())

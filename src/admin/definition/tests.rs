@@ -1,4 +1,5 @@
 use super::change::Change;
+use super::file::Pruning;
 use super::file::{written, Definition};
 use super::inventory::Inventory;
 use crate::config::yaml;
@@ -32,8 +33,9 @@ users:
 ";
 
 fn applied(text: impl AsRef<[u8]>, has: &Inventory, prunes: bool) -> Result<Inventory, String> {
+    let prefixes = prunes.then(String::new);
     let wants = Definition::parse("f", text.as_ref())
-        .and_then(|it| it.wanted_at("a", has, prunes))
+        .and_then(|it| it.wanted_at("a", has, Pruning { prefixes: prefixes.as_slice(), rights: false }))
         .map_err(|error| error.to_string())?;
     Change::of("a", has, &wants).checked().map(|_| wants).map_err(|error| error.to_string())
 }
@@ -143,7 +145,7 @@ fn dj_11_an_error_has_the_line_the_key_and_what_would_be_right() {
         ("  queues: 4", "\tqueues: 4", "line 3, column 1: a tab is not allowed here"),
         ("  queues: 4", " queues: 4", "line 3, column 2: check the indentation"),
         ("resource: Topic:Orders", "resource: *Orders", "line 23, column 15: `resource` begins with `*`"),
-        ("users:", "---\nusers:", "several YAML documents"),
+        ("from: 10.0.0.0/8", "from:", "names no address"),
     ] {
         let error = refusal(&FILE.replace(right, wrong));
         assert!(error.starts_with("f: ") && error.contains(expected), "{error:?} lacks {expected}");

@@ -25,7 +25,7 @@ pub struct UserEntry {
     send_rate: Option<String>,
     connections: Option<i64>,
     topics: Option<i64>,
-    rights: Vec<Right>,
+    rights: Option<Vec<Right>>,
     brokers: Vec<String>,
 }
 
@@ -38,7 +38,7 @@ struct Right {
     allow: Option<String>,
     #[serde(default, deserialize_with = "joined", skip_serializing_if = "Option::is_none")]
     deny: Option<String>,
-    #[serde(default, deserialize_with = "joined", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "addresses", skip_serializing_if = "Option::is_none")]
     from: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     policy: Option<String>,
@@ -48,6 +48,11 @@ struct Right {
 fn size<'de, D: serde::Deserializer<'de>>(input: D) -> Result<Option<String>, D::Error> {
     let text = |value: serde_json::Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     Option::deserialize(input).map(|value| value.map(text))
+}
+
+/// A key without a value, as a template leaves it, must not mean every address.
+fn addresses<'de, D: serde::Deserializer<'de>>(input: D) -> Result<Option<String>, D::Error> {
+    joined(input).map(|list| Some(list.unwrap_or_default()))
 }
 
 /// Reads `Pub,Sub` and `[Pub, Sub]` alike.
@@ -123,7 +128,7 @@ impl UserEntry {
 
     /// The `from` of each right.
     pub fn address_lists(&self) -> impl Iterator<Item = &str> {
-        self.rights.iter().filter_map(|right| right.from.as_deref())
+        self.rights.iter().flatten().filter_map(|right| right.from.as_deref())
     }
 }
 
@@ -132,7 +137,7 @@ impl Entry for UserEntry {
     const NOUN: &str = "user";
 
     fn of(name: &str, user: &User) -> UserEntry {
-        let rights = user.policy.entries().iter().map(Right::of).collect();
+        let rights = Some(user.policy.entries().iter().map(Right::of).collect());
         UserEntry {
             name: name.to_owned(),
             is_super: user.is_super,
@@ -153,11 +158,15 @@ impl Entry for UserEntry {
         &self.brokers
     }
 
+    fn lists_rights(&self) -> bool {
+        self.rights.is_some()
+    }
+
     fn applied_to(&self, old: Option<&User>, prunes: bool) -> Result<User> {
         access::User::check_name(&self.name).map_err(|reason| anyhow!(reason))?;
         let mut policy = old.filter(|_| !prunes).map_or_else(Policy::default, |old| old.policy.clone());
         let mut entries = Vec::new();
-        for (index, right) in self.rights.iter().enumerate() {
+        for (index, right) in self.rights.iter().flatten().enumerate() {
             let entry = right.entry().map_err(|reason| wrong_item("rights", index, reason))?;
             let is_new = || old.is_none_or(|old| !old.policy.entries().contains(&entry));
             if let Some(why) = entry.resource.idle_reason().filter(|_| is_new()) {
@@ -165,6 +174,17 @@ impl Entry for UserEntry {
             }
             entries.push(entry);
         }
+        // `put` replaces all entries of a resource, and must not take a Deny along.
+        let is_named = |old: &access::Entry| {
+            entries.iter().any(|new| (new.policy, &new.resource, &new.from) == (old.policy, &old.resource, &old.from))
+        };
+        let is_replaced = |denial: &access::Entry| {
+            entries.iter().any(|new| (new.policy, &new.resource) == (denial.policy, &denial.resource))
+        };
+        let denials = Vec::from_iter(
+            policy.entries().iter().filter(|old| !old.allows && is_replaced(old) && !is_named(old)).cloned(),
+        );
+        entries.extend(denials);
         policy.put(entries).map_err(|reason| wrong("rights", reason))?;
         Ok(User { is_super: self.is_super, enabled: !self.disabled, policy, limits: self.limits()?, secret: None })
     }
@@ -172,13 +192,13 @@ impl Entry for UserEntry {
     /// With one field for each resource.
     fn fields(&self) -> BTreeMap<String, String> {
         let mut rights = BTreeMap::<String, BTreeSet<String>>::new();
-        for Right { resource, allow, deny, from, policy } in &self.rights {
+        for Right { resource, allow, deny, from, policy } in self.rights.iter().flatten() {
             let parts = [("allow", allow), ("deny", deny), ("from", from), ("policy", policy)];
             let parts: Vec<_> =
                 parts.iter().filter_map(|(key, value)| Some(format!("{key} {}", value.as_ref()?))).collect();
             rights.entry(resource.clone()).or_default().insert(parts.join(" "));
         }
         let rights = rights.into_iter().map(|(resource, all)| (resource, Vec::from_iter(all).join("; ")));
-        flattened(&UserEntry { rights: Vec::new(), ..self.clone() }).into_iter().chain(rights).collect()
+        flattened(&UserEntry { rights: None, ..self.clone() }).into_iter().chain(rights).collect()
     }
 }

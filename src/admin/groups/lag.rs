@@ -8,6 +8,7 @@ use crate::admin::record::known_time;
 use crate::admin::text::span;
 use crate::admin::{record, Cluster};
 use crate::env::Millis;
+use crate::proto::body::reports::TopicProgress;
 
 #[derive(Debug, Args)]
 pub struct LagArgs {
@@ -26,7 +27,7 @@ record! {
     queue: i32, "QUEUE";
     end: i64, "END";
     committed: i64, "COMMITTED";
-    /// Messages that wait, those in flight included.
+    /// Messages that wait, those in flight included. Those that the members' filter leaves out do not count.
     lag: i64, "LAG";
     /// Received and not acknowledged, or pulled and not committed.
     in_flight: i64, "IN FLIGHT";
@@ -45,9 +46,34 @@ record! {
     client: Option<String>, "CLIENT";
 }
 
+impl QueueLag {
+    pub(super) fn all_of(broker: &str, topic: &TopicProgress) -> Vec<QueueLag> {
+        topic
+            .queues
+            .iter()
+            .map(|at| QueueLag {
+                topic: topic.topic.clone(),
+                broker: broker.to_owned(),
+                queue: at.queue,
+                end: at.end,
+                committed: at.committed,
+                lag: at.lag(),
+                in_flight: at.in_flight(),
+                last_consumed: known_time(at.last_consumed),
+                waits_at: (at.lag() > 0).then_some(at.oldest),
+                behind_ms: at.oldest_ms,
+                behind: at.oldest_ms.map(span),
+                expired: at.expired(),
+                retrying: at.retrying,
+                client: at.owner.clone(),
+            })
+            .collect()
+    }
+}
+
 pub struct Lag {
     pub queues: Vec<QueueLag>,
-    /// Messages that the group consumes in a second.
+    /// Messages that the group finishes in a second.
     pub per_second: f64,
     pub retries_waiting: i64,
 }
@@ -66,23 +92,8 @@ pub async fn lag_of(cluster: &Cluster, group: &str, topic: Option<&str>) -> Resu
     let mut per_second = 0.0;
     for (broker, report) in &reports {
         for topic in report.topics.iter().filter(|topic| !topic.is_new) {
-            per_second += topic.per_second;
-            queues.extend(topic.queues.iter().map(|at| QueueLag {
-                topic: topic.topic.clone(),
-                broker: broker.clone(),
-                queue: at.queue,
-                end: at.end,
-                committed: at.committed,
-                lag: at.lag(),
-                in_flight: at.in_flight(),
-                last_consumed: known_time(at.last_consumed),
-                waits_at: (at.lag() > 0).then_some(at.oldest),
-                behind_ms: at.oldest_ms,
-                behind: at.oldest_ms.map(span),
-                expired: at.expired(),
-                retrying: at.retrying,
-                client: at.owner.clone(),
-            }));
+            per_second += topic.consumed_per_second();
+            queues.extend(QueueLag::all_of(broker, topic));
         }
     }
     queues.sort_by(|one, other| (&one.topic, &one.broker, one.queue).cmp(&(&other.topic, &other.broker, other.queue)));

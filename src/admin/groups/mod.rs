@@ -86,7 +86,10 @@ record! {
     /// `clustering` or `broadcasting`, while members are connected.
     model: Option<&'static str>, "MODEL";
     topics: Vec<String>, "TOPICS";
-    per_second: f64, "PER SECOND";
+    /// Messages that members fetch in a second.
+    per_second: f64, "";
+    /// Messages that they finish in a second.
+    consumed_per_second: f64, "CONSUMED/S";
     lag: i64, "LAG";
 }
 
@@ -107,6 +110,9 @@ pub async fn list(cluster: Cluster, args: ListGroups) -> Result<Vec<Group>> {
             model: (members > 0).then(|| model(parts.iter().any(|part| part.is_broadcasting))),
             topics: own_topics(&group, parts.iter().flat_map(|part| &part.topics)),
             per_second: parts.iter().fold(0.0, |sum, part| sum + part.per_second),
+            consumed_per_second: parts
+                .iter()
+                .fold(0.0, |sum, part| sum + part.finished_per_second.unwrap_or(part.per_second)),
             lag: parts.iter().map(|part| part.lag).sum::<i64>() + unread.remove(&group).unwrap_or(0),
             group,
         }
@@ -153,7 +159,8 @@ record! {
     group: String, "group";
     lag: i64, "lag";
     in_flight: i64, "in flight";
-    per_second: f64, "per second";
+    per_second: f64, "fetched per second";
+    consumed_per_second: f64, "consumed per second";
     /// Failed messages whose next delivery is still to come; null at Apache's brokers.
     retries_waiting: Option<i64>, "retries waiting";
     /// Failed deliveries since the masters started.
@@ -215,6 +222,7 @@ pub async fn show(cluster: Cluster, args: ShowGroup) -> Result<GroupDetails> {
         lag: queues().map(QueueProgress::lag).sum(),
         in_flight: queues().map(QueueProgress::in_flight).sum(),
         per_second: topics().fold(0.0, |sum, topic| sum + topic.per_second),
+        consumed_per_second: topics().fold(0.0, |sum, topic| sum + topic.consumed_per_second()),
         retries_waiting: total(&reports, |report| report.retries_waiting),
         failures: total(&reports, |report| report.failures),
         topics: own_topics(&args.group, all().flat_map(|report| &report.known_topics)),

@@ -1,14 +1,17 @@
-//! Deleting a group.
+//! Deleting a group, or its offsets in a topic.
 
 use anyhow::Result;
 use clap::Args;
 
 use super::change::refuse_system_group;
 use super::lag::{lag_of, QueueLag};
-use super::settings;
+use super::{require_known, settings};
+use crate::admin::each_broker::{of_broker, only_master};
 use crate::admin::moving::rules::named;
-use crate::admin::{note, topics, Cluster, Plan};
+use crate::admin::text::{count, words};
+use crate::admin::{note, topics, Cluster, Failure, Plan};
 use crate::client::Error;
+use crate::proto::body::reports::TopicProgress;
 use crate::proto::body::BrokerData;
 use crate::proto::marks::{Edit, Row};
 use crate::proto::message::names::{dlq_topic, marks_topic, retry_topic};
@@ -76,6 +79,50 @@ pub async fn delete(cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<Queu
         if members_count > 0 {
             note!(cluster, "note: members are still connected and may recreate the group; stop them first");
         }
+        Ok(())
+    }))
+}
+
+#[derive(Debug, Args)]
+pub struct ForgetTopic {
+    /// Consumer group
+    pub group: String,
+    /// Topic name
+    pub topic: String,
+}
+
+pub async fn forget(cluster: Cluster, ForgetTopic { group, topic }: ForgetTopic) -> Result<Plan<Vec<QueueLag>>> {
+    refuse_system_group(&group)?;
+    let masters = cluster.every_master().await?;
+    let brokers = Vec::from_iter(masters.iter().map(|(broker, _)| only_master(broker)));
+    let reports = cluster.ask_all(&brokers, |broker| cluster.admin.group_report(broker, &group, None)).await?;
+    require_known(&cluster, &group, &reports).await?;
+    if reports
+        .iter()
+        .flat_map(|(_, report)| &report.members)
+        .any(|members| members.subscription_table.contains_key(&topic))
+    {
+        let failure = Failure::refused(format!(
+            "members of group `{group}` subscribe to `{topic}`, and would commit offsets again"
+        ));
+        return Err(failure.hint("stop them, or take the topic out of their subscriptions").into());
+    }
+    if reports.iter().all(|(_, report)| !report.known_topics.contains(&topic)) {
+        return Err(Failure::not_found(format!("group `{group}` has no offsets in `{topic}`")).into());
+    }
+    let is_of_topic = |it: &&TopicProgress| it.topic == topic;
+    let parts = reports.iter().flat_map(|(broker, report)| {
+        report.topics.iter().chain(&report.left_topics).filter(is_of_topic).flat_map(|it| QueueLag::all_of(broker, it))
+    });
+    let changes = Vec::from_iter(parts);
+    let unread = count(changes.iter().map(|queue| queue.lag).sum(), "unread message");
+    let what = format!("drop the offsets of group {group} in topic {topic}{}, with {unread}", cluster.place());
+    Ok(Plan::new(what, changes, async move {
+        for (broker, master) in &masters {
+            of_broker(&broker.broker_name, cluster.admin.forget_offsets_on(master, &group, &topic).await)?;
+        }
+        note!(cluster, "dropped the offsets of group {group} in topic {topic}");
+        cluster.hint("put them back with", &words!("group reset {} {} --undo", group, topic));
         Ok(())
     }))
 }

@@ -51,6 +51,23 @@ impl MessageList {
         Ok(())
     }
 
+    /// With the topic that it waits for, in place of the system's topic that has it.
+    pub fn push_waiting(
+        &mut self,
+        message: Received,
+        topic: &str,
+        state: &'static str,
+        due: Option<Millis>,
+    ) -> Result<()> {
+        self.push(message)?;
+        if let Some((_, last)) = self.messages.last_mut() {
+            last.topic = topic.to_owned();
+            last.state = Some(state);
+            last.due = due;
+        }
+        Ok(())
+    }
+
     pub fn len(&self) -> usize {
         self.messages.len()
     }

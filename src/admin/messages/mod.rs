@@ -3,6 +3,7 @@
 pub mod bodies;
 pub mod cursor;
 mod delay;
+pub mod explain;
 pub mod list;
 pub mod merge;
 pub mod place;
@@ -14,6 +15,7 @@ pub mod saved;
 pub mod search;
 pub mod send;
 pub mod trace;
+pub mod waiting;
 
 use anyhow::Result;
 use clap::Args;
@@ -119,7 +121,11 @@ fn not_found(cluster: &Cluster, id: &str) -> Failure {
 }
 
 pub async fn show(cluster: Cluster, args: ShowMessage) -> Result<MessageDetails> {
-    MessageDetails::of(&cluster, look_up(&cluster, &args.id, args.topic.as_deref()).await?)
+    let message = match (look_up(&cluster, &args.id, args.topic.as_deref()).await, &args.topic) {
+        (Err(error), Some(topic)) => waiting::by_id(&cluster, topic, &args.id).await.ok_or(error)?,
+        (found, _) => found?,
+    };
+    MessageDetails::of(&cluster, message)
 }
 
 /// To find none is a failure.
@@ -131,6 +137,7 @@ pub async fn find(cluster: Cluster, args: FindMessages) -> Result<Partial<Vec<Me
     let mut found = MessageList::new(&cluster, args.body);
     let search = Search::Key { key: &args.key, from, to, limit: args.max };
     let reach = cluster.admin.search(&args.topic, search, |message| found.push(message)).await?;
+    waiting::add_found(&cluster, (&args.topic, &args.key), from..=to, &mut found).await?;
     found.sort();
     cluster.name_lost_brokers().await;
     if found.len() >= args.max.min(FOUND_MAX) {

@@ -7,6 +7,8 @@ use crate::admin::record::{Body, Pairs};
 use crate::admin::{record, Cluster};
 use crate::client::Received;
 use crate::env::Millis;
+use crate::proto::message::properties;
+use crate::proto::message::system::is_internal_topic;
 
 record! {
     /// A stored message.
@@ -35,12 +37,16 @@ record! {
     /// Only with `bodyMax`.
     #[serde(skip_serializing_if = "Option::is_none")]
     body_truncated: Option<bool>, "";
-    /// Only of a dead letter: `open`, `redriven` or `discarded`.
+    /// Of a dead letter: `open`, `redriven` or `discarded`. Of a message that is not in its topic yet: `waiting`, `due` or
+    /// `openTransaction`; its queue and offset then are those in a topic of the system.
     #[serde(skip_serializing_if = "Option::is_none")]
     state: Option<&'static str>, "";
     /// Only in a list of dead letters: the value of `after` for the next page.
     #[serde(skip_serializing_if = "Option::is_none")]
     cursor: Option<String>, "";
+    /// Only of a waiting message.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    due: Option<Millis>, "DUE";
 }
 
 impl Message {
@@ -69,6 +75,7 @@ impl Message {
             body_truncated: is_truncated,
             state: None,
             cursor: None,
+            due: None,
         }
     }
 }
@@ -104,11 +111,13 @@ record! {
 impl MessageDetails {
     pub fn of(cluster: &Cluster, message: Received) -> Result<MessageDetails> {
         let stored_in = message.queue.topic.clone();
+        let real_topic =
+            message.property(properties::REAL_TOPIC).filter(|_| is_internal_topic(&stored_in)).map(str::to_owned);
         let message = unpacked(cluster, message)?;
         warn_if_packed(cluster, &message);
         let it = Message::of(Excerpt { message, is_truncated: None });
         Ok(MessageDetails {
-            topic: it.topic,
+            topic: real_topic.unwrap_or(it.topic),
             stored_in,
             queue: format!("{}/{}", it.broker, it.queue),
             offset: it.offset,

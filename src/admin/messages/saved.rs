@@ -11,9 +11,9 @@ use crate::client::Message;
 use crate::proto::message::properties;
 
 /// Keys that say where and when a message was stored. A copy gets its own.
-const OF_THE_ORIGINAL: [&str; 14] = [
+const OF_THE_ORIGINAL: [&str; 15] = [
     "topic", "storedIn", "broker", "queue", "offset", "stored", "id", "offsetId", "born", "producer", "retries",
-    "size", "state", "cursor",
+    "size", "state", "cursor", "due",
 ];
 
 /// What a message has of its own. The rest comes from the sender's options.
@@ -24,6 +24,8 @@ pub struct Content {
     pub keys: Vec<String>,
     pub properties: Vec<(String, String)>,
     pub flag: i32,
+    /// The line asks for a delay, which a copy does not get.
+    pub had_delay: bool,
 }
 
 #[derive(Deserialize)]
@@ -61,6 +63,14 @@ struct Property {
 }
 
 impl SavedProperties {
+    fn has_delay(&self) -> bool {
+        let is_delay = |name: &str| name == properties::DELAY || name.starts_with("TIMER_DEL");
+        match self {
+            SavedProperties::Object(all) => all.keys().any(|name| is_delay(name)),
+            SavedProperties::List(all) => all.iter().any(|it| is_delay(&it.name)),
+        }
+    }
+
     /// Without those that clients and brokers wrote about the original.
     fn users(self) -> Vec<(String, String)> {
         let all: Vec<_> = match self {
@@ -87,7 +97,10 @@ impl Content {
 
     pub fn parse(json: &[u8]) -> Result<Content, String> {
         // The line is the caller's to name.
-        let reason = |error: serde_json::Error| error.to_string().replace(" at line 1 column ", " at column ");
+        let reason = |error: serde_json::Error| match error.is_eof() {
+            true => "it ends inside the object; each object needs one line, as `jq -c` writes it".to_owned(),
+            false => error.to_string().replace(" at line 1 column ", " at column "),
+        };
         let saved: Saved = serde_json::from_slice(json).map_err(reason)?;
         if let Some(key) = saved.others.keys().find(|key| !OF_THE_ORIGINAL.contains(&key.as_str())) {
             return Err(format!("unknown key `{key}`; the keys are body, tag, keys, properties and flag"));
@@ -102,13 +115,16 @@ impl Content {
         if body.is_empty() {
             return Err("its body is empty".to_owned());
         }
+        // A message that was read from a topic has waited already.
+        let had_delay =
+            !saved.others.contains_key("offset") && saved.properties.as_ref().is_some_and(SavedProperties::has_delay);
         let mut own = saved.properties.map(SavedProperties::users).unwrap_or_default();
         let mut take = |wanted: &str| own.extract_if(.., |(name, _)| name == wanted).last().map(|(_, value)| value);
         let tag = take(properties::TAGS);
         let joined_keys = take(properties::KEYS);
         let split = |joined: String| joined.split(' ').filter(|key| !key.is_empty()).map(str::to_owned).collect();
         let keys = saved.keys.or(saved.key.map(|key| vec![key])).or(joined_keys.map(split)).unwrap_or_default();
-        Ok(Content { body, tag: saved.tag.or(tag), keys, properties: own, flag: saved.flag.unwrap_or(0) })
+        Ok(Content { body, tag: saved.tag.or(tag), keys, properties: own, flag: saved.flag.unwrap_or(0), had_delay })
     }
 
     pub fn message_group(&self) -> Option<&str> {

@@ -2,10 +2,13 @@
 
 mod escape;
 mod json;
+mod sentence;
 mod when;
 
 pub use self::escape::{bounded_line, data_line, escaped, quoted};
 pub use self::json::append_json;
+pub(crate) use self::sentence::sentence;
+pub use self::sentence::{Sentence, Value};
 pub use self::when::{
     duration_of, seconds, seconds_f64, span, text as time_text, time_meant_by, zoned_text, When, Zone, TIME_DIGITS_MIN,
 };
@@ -14,11 +17,37 @@ pub use self::when::{
 macro_rules! words {
     ($text:literal, $($word:expr),+) => {
         // `concat!` makes a name inside the braces, which would not be quoted, a compile error.
-        format!(concat!($text), $($crate::admin::text::quoted(&format!("{}", $word))),+)
+        format!(concat!($text), $($crate::admin::text::argument(&format!("{}", $word))),+)
     };
 }
 
 pub(crate) use words;
+
+/// [`quoted`], and in quotes also if it looks like an option, by which [`with_flags`] knows it.
+pub fn argument(word: &str) -> String {
+    match quoted(word) {
+        plain if plain.starts_with('-') => format!("'{plain}'"),
+        quoted => quoted,
+    }
+}
+
+/// A command of [`words!`] with `flags` added, in which no name is read as an option. Its names come before its options.
+pub fn with_flags(command: &str, flags: &str) -> String {
+    let mut words = Vec::<String>::new();
+    let mut names = String::new();
+    for word in command.split(' ') {
+        let is_dashed = word.starts_with("'-");
+        let has_options = words.iter().any(|earlier| earlier.starts_with('-'));
+        match words.last_mut() {
+            Some(option) if is_dashed && option.starts_with('-') => *option += &format!("={word}"),
+            _ if is_dashed || !(names.is_empty() || has_options || word.starts_with('-')) => {
+                names += &format!(" {word}")
+            }
+            _ => words.push(word.to_owned()),
+        }
+    }
+    format!("{}{flags}{}{names}", words.join(" "), if names.is_empty() { "" } else { " --" })
+}
 
 /// `1 message`, `2 messages`.
 pub fn count(number: i64, what: &str) -> String {
@@ -38,5 +67,21 @@ pub fn size(bytes: i64) -> String {
         format!("{bytes} B")
     } else {
         format!("{size:.1} {}", units[unit])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn dj_12_a_name_that_looks_like_an_option_comes_behind_two_dashes() {
+        assert_eq!(with_flags(&words!("group delete {}", "--yes"), " -n a:1"), "group delete -n a:1 -- '--yes'");
+        assert_eq!(
+            with_flags(&words!("group reset {} {} --to {}", "-g", "T", "end"), ""),
+            "group reset --to end -- '-g' T"
+        );
+        assert_eq!(with_flags(&words!("group lag {} --topic {}", "g", "-t"), ""), "group lag g --topic='-t'");
+        assert_eq!(with_flags(&words!("send {} {}", "T", "a  b"), " -n a:1"), "send T 'a  b' -n a:1");
     }
 }

@@ -15,6 +15,7 @@ use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::each_broker::only_master;
 use crate::admin::failure::{self, Kind};
 use crate::admin::groups::remove::members_of;
+use crate::admin::messages::waiting;
 use crate::admin::moving::rules::named;
 use crate::admin::text::{count, words};
 use crate::admin::{note, record, Cluster, Failure, Plan};
@@ -355,6 +356,8 @@ record! {
     broker: String, "BROKER";
     queues: i64, "QUEUES";
     messages: i64, "MESSAGES";
+    /// Delayed messages, which are dropped when they are due.
+    waiting: i64, "WAITING";
 }
 
 /// With `keeps_pins`, as RocketMQ's `deleteTopic`.
@@ -384,11 +387,20 @@ pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<Plan<Vec<Dele
         of_broker.0 += 1;
         of_broker.1 += offsets.max_offset - offsets.min_offset;
     }
+    let mut waiting = BTreeMap::new();
+    for broker in &route.broker_datas {
+        waiting.insert(&*broker.broker_name, waiting::count(&cluster, broker, &args.topic).await);
+    }
+    let delayed = match waiting.values().sum() {
+        0 => String::new(),
+        all => format!(" and {}", count(all, "waiting message")),
+    };
     let changes = of_brokers.iter().map(|(broker, &(queues, messages))| DeletedQueues {
         topic: args.topic.clone(),
         broker: broker.to_string(),
         queues,
         messages,
+        waiting: waiting.get(broker).copied().unwrap_or(0),
     });
     let messages: i64 = of_brokers.values().map(|(_, messages)| messages).sum();
     let consumed = if groups.is_empty() { String::new() } else { format!(", consumed by {}", groups.join(", ")) };
@@ -405,7 +417,7 @@ pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<Plan<Vec<Dele
         _ => format!(" in clusters {}", clusters.into_iter().collect::<Vec<_>>().join(" and ")),
     };
     let what = format!(
-        "delete topic {}{place}{} with {}{consumed}{connected}",
+        "delete topic {}{place}{} with {}{delayed}{consumed}{connected}",
         args.topic,
         cluster.context(),
         count(messages, "message")

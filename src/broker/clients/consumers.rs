@@ -63,6 +63,8 @@ pub struct Member {
     pub connection: Connection,
     /// Its last heartbeat.
     pub last_seen: Millis,
+    /// Its first one.
+    pub(crate) joined: Millis,
     subscriptions: BTreeMap<String, Arc<Subscribed>>,
     fingerprint: i32,
     /// What it subscribes to, as text, the same for the same subscriptions.
@@ -180,6 +182,7 @@ impl ConsumerGroups {
             client: client.into(),
             connection,
             last_seen: now,
+            joined: now,
             subscriptions: BTreeMap::new(),
             fingerprint: 0,
             signature: "".into(),
@@ -192,6 +195,12 @@ impl ConsumerGroups {
         }
         if came {
             self.count += 1;
+            let is_twin =
+                |other: &&Member| other.connection.id != connection.id && &*other.client == client && other.pulls(now);
+            if let Some(other) = group.members.values().find(is_twin).filter(|_| group.shares_queues()) {
+                let peers = [other.connection.peer, connection.peer];
+                out.push(Effect::Report(Report::SameClientId { group: name.clone(), client: client.into(), peers }));
+            }
             self.connections.entry(connection.id).or_default().insert(name.clone());
         }
         if came || resubscribed {
@@ -305,6 +314,18 @@ impl ConsumerGroups {
         })
     }
 
+    /// The addresses of each client id that several connections use. All of them take the same queues.
+    pub(crate) fn twins(&self, group: &str, now: Millis) -> BTreeMap<String, Vec<String>> {
+        let members =
+            self.groups.get(group).filter(|group| group.shares_queues()).into_iter().flat_map(|it| it.members.values());
+        let mut peers = BTreeMap::<String, Vec<String>>::new();
+        for member in members.filter(|member| member.pulls(now)) {
+            peers.entry(member.client.to_string()).or_default().push(member.connection.peer.to_string());
+        }
+        peers.retain(|_, peers| peers.len() > 1);
+        peers
+    }
+
     /// Whether any member of the group subscribes to the topic.
     pub(crate) fn is_subscribed(&self, group: &str, topic: &str) -> bool {
         self.groups.get(group).is_some_and(|group| group.union.contains_key(topic))
@@ -337,6 +358,12 @@ impl ConsumerGroups {
 }
 
 impl Member {
+    /// A connection that a client has given up without closing it has missed a heartbeat.
+    fn pulls(&self, now: Millis) -> bool {
+        const HEARTBEAT_MS: u64 = 35_000;
+        !self.subscriptions.is_empty() && now.since(self.last_seen) <= HEARTBEAT_MS
+    }
+
     /// `TOPIC EXPRESSION` for each topic that its application has chosen.
     pub(crate) fn subscribes_to(&self) -> Vec<String> {
         let own = self.subscriptions.iter().filter(|(topic, _)| !names::is_retry_topic(topic));
@@ -370,6 +397,11 @@ impl Member {
 }
 
 impl Group {
+    /// Whether the members divide the queues among their client ids.
+    fn shares_queues(&self) -> bool {
+        self.message_model == MessageModel::Clustering && self.consume_type != ConsumeType::ConsumePop
+    }
+
     /// Takes the subscriptions of a new member into the union without looking at all members, so that N joins do not cost
     /// N². `false` if it subscribes differently from the first member, or is the first: then nothing is done.
     fn absorb(&mut self, newcomer: ConnectionId) -> bool {

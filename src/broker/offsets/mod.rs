@@ -307,6 +307,14 @@ impl OffsetTable {
         self.recount();
     }
 
+    /// A group has left a topic.
+    pub(crate) fn remove_topic_of(&mut self, group: &str, topic: &str) {
+        if self.groups.get_mut(group).is_some_and(|topics| topics.remove(topic).is_some() && topics.is_empty()) {
+            self.groups.remove(group);
+        }
+        self.recount();
+    }
+
     /// A group is deleted with its offsets.
     pub fn remove_group(&mut self, group: &str) {
         self.groups.remove(group);

@@ -48,6 +48,9 @@ impl Pace {
 
     /// `None` while it has been watched too briefly.
     pub(crate) fn per_second(&self, now: Millis) -> Option<f64> {
+        if self.still_ms(now) > 2 * PACE_WINDOW_MS {
+            return Some(0.0);
+        }
         let (since, done) = self.samples[0];
         let span_ms = self.moved_at.max(now.plus(-COMMIT_MS)).since(since);
         (span_ms >= SPAN_MIN_MS).then(|| (self.done - done) as f64 * 1000.0 / span_ms as f64)

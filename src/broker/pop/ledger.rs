@@ -17,6 +17,7 @@ pub(crate) const HELD_AFTER_LOSS_MS: u64 = 60_000;
 const SPARE_BATCHES: usize = 8;
 /// Open messages in one [`Op::Open`].
 const LISTED_MAX: usize = 32;
+const FINISHERS_MAX: usize = 256;
 
 /// Names a ledger in the journal. A reset makes a ledger with a new number.
 pub(crate) type Number = u64;
@@ -106,6 +107,20 @@ pub(crate) struct Delivery {
     pub at: Millis,
     pub holder: Option<Holder>,
     pub is_retried: bool,
+    /// 1 for the first.
+    pub attempt: u32,
+    /// When it comes again, in monotonic time, if it has been handed back or its lease is over.
+    pub returns_at: Option<Millis>,
+    pub is_dying: bool,
+}
+
+/// The last message that a holder has acknowledged.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Finished {
+    /// Monotonic.
+    pub at: Millis,
+    /// By the wall clock.
+    pub delivered: Millis,
 }
 
 /// What a ledger could give to a receive.
@@ -140,6 +155,8 @@ pub(crate) struct Ledger {
     suspects: BTreeSet<u64>,
     /// Since its first change in this process.
     pace: Option<Pace>,
+    /// For reports; at most [`FINISHERS_MAX`].
+    finishers: BTreeMap<Holder, Finished>,
 }
 
 /// What one receive got from one queue.
@@ -164,6 +181,7 @@ impl Ledger {
             batches: Default::default(),
             suspects: Default::default(),
             pace: None,
+            finishers: Default::default(),
         }
     }
 
@@ -188,8 +206,33 @@ impl Ledger {
     }
 
     pub(crate) fn oldest_delivery(&self, now: Millis) -> Option<Delivery> {
-        let (_, open) = self.open.first_key_value()?;
-        Some(Delivery { at: Millis(open.token.pop_time), holder: open.holder(), is_retried: open.has_failed(now) })
+        self.delivery(self.oldest(), now)
+    }
+
+    /// `None` if the message is done, or was never given out.
+    pub(crate) fn delivery(&self, offset: u64, now: Millis) -> Option<Delivery> {
+        let open = self.get(offset).filter(|open| open.stand != Stand::Acked)?;
+        Some(Delivery {
+            at: Millis(open.token.pop_time),
+            holder: open.holder(),
+            is_retried: open.has_failed(now),
+            attempt: open.attempts,
+            returns_at: (open.is_returned || open.is_due(now)).then_some(open.deadline),
+            is_dying: open.stand == Stand::Dying,
+        })
+    }
+
+    pub(crate) fn finishers(&self) -> &BTreeMap<Holder, Finished> {
+        &self.finishers
+    }
+
+    fn note_finisher(&mut self, offset: u64, at: Millis) {
+        let Some((open, holder)) = self.get(offset).and_then(|open| Some((open, open.holder()?))) else { return };
+        self.finishers.insert(holder, Finished { at, delivered: Millis(open.token.pop_time) });
+        if self.finishers.len() > FINISHERS_MAX {
+            let oldest = self.finishers.iter().min_by_key(|(_, last)| last.at).map(|(holder, _)| *holder);
+            self.finishers.retain(|holder, _| Some(*holder) != oldest);
+        }
     }
 
     pub(crate) fn pace(&self) -> Option<&Pace> {
@@ -318,7 +361,12 @@ impl Ledger {
                     }
                 }
             }
-            Op::Ack { offset, .. } | Op::Bury { offset, .. } => self.ack(offset),
+            Op::Ack { offset, .. } | Op::Bury { offset, .. } => {
+                if let Moment::Live { now, .. } = moment {
+                    self.note_finisher(offset, now);
+                }
+                self.ack(offset);
+            }
             Op::Change { offset, hidden_ms, .. } => {
                 if let Some(&Open { attempts, token, stand, is_returned, .. }) = self.get(offset) {
                     self.lease(&Listed { offset, attempts, token, hidden: Hidden::For(hidden_ms) }, moment);

@@ -5,8 +5,11 @@ use crate::broker::BrokerError;
 use crate::proto::message::{hash, properties};
 
 /// The properties that ask for a delay of their own.
-pub(super) const TIMERS: [&str; 3] =
-    [properties::TIMER_DELIVER_MS, properties::TIMER_DELAY_SEC, properties::TIMER_DELAY_MS];
+pub(super) const TIMERS: [&str; 4] =
+    [properties::TIMER_DELIVER_MS, properties::TIMER_DELAY_SEC, properties::TIMER_DELAY_MS, START_DELIVER_TIME];
+
+/// ons-client's name for `TIMER_DELIVER_MS`.
+const START_DELIVER_TIME: &str = "__STARTDELIVERTIME";
 
 /// Never stored from a client, which may have them from a message that it passes on: this broker would take them for its own
 /// word about its own records.
@@ -96,6 +99,7 @@ impl<'a> Found<'a> {
                 properties::LITE_TOPIC => found.unserved = Some(NO_LITE_TOPICS),
                 _ if RESERVED.contains(&name) => found.has_reserved = true,
                 properties::MSG_REGION | properties::TRACE_ON | properties::CLUSTER => found.stamped = true,
+                START_DELIVER_TIME => found.take_timer(name, value),
                 _ if name.starts_with("TIMER_") => found.take_timer(name, value),
                 _ => {}
             }
@@ -112,6 +116,7 @@ impl<'a> Found<'a> {
             properties::TIMER_DELAY_SEC => self.timer.delay_sec = Some(value),
             properties::TIMER_DELAY_MS => self.timer.delay_ms = Some(value),
             properties::TIMER_DELIVER_MS => self.timer.deliver_ms = Some(value),
+            START_DELIVER_TIME => self.timer.deliver_ms = self.timer.deliver_ms.or(Some(value)),
             properties::TIMER_DEL_UNIQKEY => self.timer.recalls = true,
             properties::TIMER_OUT_MS => self.timer.has_waited = true,
             _ => {}

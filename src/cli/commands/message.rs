@@ -6,16 +6,18 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 
 use crate::admin::messages::bodies::BodyArg;
+use crate::admin::messages::explain::{explain, ExplainMessage};
 use crate::admin::messages::resend::{recall, resend, RecallMessage, Recalled, ResendMessage};
 use crate::admin::messages::search::{search, SearchMessages, SearchPage};
 use crate::admin::messages::trace::{trace, TraceMessage};
+use crate::admin::messages::waiting::{self, ListWaiting};
 use crate::admin::messages::{self, FindMessages, ShowMessage};
 use crate::admin::record::Listing;
-use crate::admin::text::words;
+use crate::admin::text::{count, words};
 use crate::admin::{Cluster, Partial};
 use crate::cli::support::command::{Confirm, List, Show};
 use crate::cli::support::output::say;
-use crate::cli::support::show::{message_table, print_json, ListArgs};
+use crate::cli::support::show::{message_table, print_json, JsonArg, ListArgs};
 
 #[derive(Debug, Args)]
 pub struct MessageArgs {
@@ -27,8 +29,17 @@ pub struct MessageArgs {
 enum MessageCommand {
     /// Show a message by its id, with all its properties
     Show(Show<ShowMessage>),
-    /// Find messages by key
+    /// Find messages by key, also those that wait for their time or their transaction
     Find(List<FindMessages>),
+    /// Say where a message is, and how far each group is with it
+    ///
+    /// It needs no tracing.
+    ///
+    ///   metaq message explain Orders --key order-1
+    #[command(verbatim_doc_comment)]
+    Explain(Show<ExplainMessage>),
+    /// List a topic's delayed and scheduled messages that are not delivered yet
+    Waiting(List<ListWaiting>),
     /// Search the bodies of a topic for a text, one page at a time; `metaq tail --contains` reads to the end
     Search(List<SearchMessages>),
     /// Show the message trace: which clients sent and consumed a message
@@ -55,6 +66,8 @@ pub fn run(args: MessageArgs) -> Result<ExitCode> {
     match args.command {
         MessageCommand::Show(it) => it.run(messages::show),
         MessageCommand::Find(it) => it.run_with(find),
+        MessageCommand::Explain(it) => it.run_with(print_explanation),
+        MessageCommand::Waiting(it) => it.run(waiting::list),
         MessageCommand::Search(it) => it.run_with(async |cluster, args, list| {
             let body = args.body;
             let page = search(cluster.clone(), args).await?;
@@ -63,11 +76,13 @@ pub fn run(args: MessageArgs) -> Result<ExitCode> {
                 return Ok(());
             }
             let SearchPage { messages, read, left, next } = page;
-            if let Some(next) = next {
-                cluster
-                    .closing_note(format!("note: read {read} messages, and {left} are left; `--after {next}` goes on"));
-            }
-            list.print(Listing { empty: "no match in this page", ..message_table(messages, body, &list) })
+            let read = count(read as i64, "message");
+            let empty = if next.is_some() { "no match in this page" } else { "no match" };
+            cluster.closing_note(match next {
+                Some(next) => format!("note: read {read}, and {left} are left; `--after {next}` goes on"),
+                None => format!("note: read {read}, up to the end"),
+            });
+            list.print(Listing { empty, ..message_table(messages, body, &list) })
         }),
         MessageCommand::Trace(it) => it.run(trace),
         MessageCommand::Resend(it) => it.run_with(async |cluster, args, confirm| {
@@ -96,6 +111,26 @@ async fn find(cluster: Cluster, args: FindMessages, list: ListArgs) -> Result<()
     if let Some(first) = found.first().filter(|_| list.is_table()) {
         cluster.closing_hint("see a message's details with", &words!("message show {} --topic {}", first.id, topic));
     }
-    list.print(message_table(found, body, &list))?;
+    let has_waiting = found.iter().any(|message| message.state.is_some());
+    let table = message_table(found, body, &list);
+    list.print(if has_waiting { table.titled("state", "STATE") } else { table })?;
     outcome
+}
+
+async fn print_explanation(cluster: Cluster, args: ExplainMessage, json: JsonArg) -> Result<()> {
+    let messages = explain(cluster, args).await?;
+    if json.json {
+        print_json(&messages);
+        return Ok(());
+    }
+    for message in messages {
+        say!("{}: {}", message.id, message.what);
+        for progress in &message.groups {
+            say!("  {}: {}", progress.group, progress.what);
+        }
+        if message.queue.is_some() && message.groups.is_empty() {
+            say!("  No group reads this topic.");
+        }
+    }
+    Ok(())
 }

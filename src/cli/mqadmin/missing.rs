@@ -23,7 +23,7 @@ const MISSING: &[(&str, &str)] = &[
     ("sendMsgStatus checkMsgSendRT clusterRT", "measure sends with `metaq bench produce`"),
     ("startMonitoring", "watch with `metaq cluster health --watch` and `metaq group lag GROUP --watch`"),
     ("allocateMQ", "`metaq group lag GROUP` shows which client has which queue"),
-    ("exportMetadata", "use `metaq topic list --json` and `metaq group list --json`"),
+    ("exportMetadata", "use `metaq cluster export`, which also works with Apache's brokers"),
     ("exportConfigs", "use `metaq cluster config BROKER --json` and `metaq cluster config nameserver --json`"),
     ("exportMetrics", "use `metaq cluster stats --json`"),
     ("copyUser copyAcl", "repeat `metaq user create` and `metaq acl grant` with `--broker NAME`"),
@@ -35,6 +35,7 @@ const MISSING: &[(&str, &str)] = &[
 
 /// What to tell somebody who typed this command of RocketMQ's tool; `None` for any other word.
 pub fn why_missing(name: &str) -> Option<String> {
-    let (_, why) = MISSING.iter().find(|(names, _)| names.split(' ').any(|listed| listed == name))?;
+    let (_, why) =
+        MISSING.iter().find(|(names, _)| names.split(' ').any(|listed| listed.eq_ignore_ascii_case(name)))?;
     Some(format!("RocketMQ's `{name}` is not available here; {why}"))
 }

@@ -1,7 +1,8 @@
 //! `metaq mqadmin`: RocketMQ's names and short options for what both tools have. Each is put into our own words and run
-//! as those, so there is one implementation of everything, and the hint teaches its name.
+//! as those, so there is one implementation of every change, and the hint teaches its name. A few print RocketMQ's [`lines`].
 
 mod access;
+mod lines;
 mod missing;
 mod options;
 mod servers;
@@ -13,10 +14,12 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 
 use self::access::AccessCommand;
+use self::lines::Lines;
 pub use self::missing::why_missing;
 use self::options::*;
 use self::servers::ServerCommand;
 use self::words::{quoted, Words};
+use crate::admin::cluster::ScopeArgs;
 use crate::admin::text::TIME_DIGITS_MIN;
 use crate::admin::Failure;
 use crate::cli::support::connect::ClusterArgs;
@@ -38,6 +41,9 @@ pub struct MqadminArgs {
     /// NameServer addresses, separated by `;`
     #[arg(short = 'n', long = "namesrvAddr", value_name = "HOST:PORT", global = true)]
     nameservers: Option<String>,
+    /// Print the JSON of the equivalent metaq command
+    #[arg(long, global = true)]
+    json: bool,
     #[command(subcommand)]
     command: Mqadmin,
 }
@@ -113,11 +119,24 @@ enum Mqadmin {
     Access(AccessCommand),
 }
 
+/// `run_words` runs one of our own command lines.
+pub fn run(args: MqadminArgs, run_words: impl FnOnce(Vec<String>) -> Result<ExitCode>) -> Result<ExitCode> {
+    let nameservers = args.nameservers.clone();
+    let lines = Lines::of(&args.command).filter(|_| !args.json);
+    let words = translate(args)?;
+    let Some(lines) = lines else { return run_words(words) };
+    if lines.follow_a_change() {
+        run_words(words)?;
+    }
+    let scope = ScopeArgs::of(lines.cluster.clone(), lines.broker.clone());
+    ClusterArgs::all_at(nameservers)?.within(scope).run(|cluster| lines.print(cluster))
+}
+
 /// Our own words for a command of Apache's.
 ///
 /// # Errors
 /// A usage error for what cannot be said so.
-pub fn translate(args: MqadminArgs) -> Result<Vec<String>> {
+fn translate(args: MqadminArgs) -> Result<Vec<String>> {
     let mut environment = "";
     if let Mqadmin::Access(command) = &args.command {
         if let Some(secret) = command.secret() {
@@ -130,7 +149,7 @@ pub fn translate(args: MqadminArgs) -> Result<Vec<String>> {
         refuse_several_clusters(args.nameservers.clone())?;
     }
     let ignored = args.command.ignored();
-    let words = words(args.command)?.option("-n", args.nameservers).finish();
+    let words = words(args.command)?.flag("--json", args.json).option("-n", args.nameservers).finish();
     tell!("hint: here this is `{environment}metaq {}`", quoted(&words));
     for option in ignored {
         tell!("note: {option} has no effect here");
@@ -255,7 +274,9 @@ fn words(command: Mqadmin) -> Result<Words> {
             words.option("--share", share).brokers(args.brokers)
         }
         Mqadmin::ProducerConnection(args) => Words::new("group producers").name(args.group).name(args.topic),
-        Mqadmin::GetBrokerConfig(args) => Words::new("cluster config").name(args.broker).cluster(args.cluster),
+        Mqadmin::GetBrokerConfig(args) => {
+            Words::new("cluster config").name(args.broker.unwrap_or_else(|| "BROKER".to_owned())).cluster(args.cluster)
+        }
         Mqadmin::DeleteSubGroup(args) => {
             let keep = args.remove_offset != Some(true);
             // RocketMQ's tool deletes the retry and dead-letter topics of a cluster, but not of one broker.

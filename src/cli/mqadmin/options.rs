@@ -80,8 +80,8 @@ pub struct UpdateOrderConf {
 
 #[derive(Debug, Args)]
 pub struct OfBroker {
-    #[arg(short = 'b', long = "brokerAddr")]
-    pub broker: String,
+    #[arg(short = 'b', long = "brokerAddr", required_unless_present = "cluster")]
+    pub broker: Option<String>,
     /// Only this cluster
     #[arg(short = 'c', long = "clusterName", alias = "cluster")]
     pub cluster: Option<String>,
@@ -162,7 +162,7 @@ pub struct ConsumerProgress {
     #[arg(short = 't', long = "topicName")]
     pub topic: Option<String>,
     #[arg(short = 's', long = "showClientIP", num_args = 0..=1, default_missing_value = "true", hide = true)]
-    pub _show_client: Option<String>,
+    pub show_client: Option<String>,
     /// Only this cluster
     #[arg(short = 'c', long = "cluster")]
     pub cluster: Option<String>,

@@ -67,7 +67,7 @@ impl ApplyAtStart {
                 Default::default(),
                 Secrets::in_folder(self.secrets.clone()),
             );
-            let Err(error) = async { plan.await?.apply.await }.await else { break Ok(()) };
+            let Err(error) = async { plan.await?.plan.apply.await }.await else { break Ok(()) };
             match failure::kind(&error) {
                 Kind::Unreachable if settings.extra.enable_failover => answered = env.clock.monotonic(),
                 Kind::Usage => break Err(error),

@@ -48,8 +48,8 @@ impl<A: Args> Show<A> {
         })
     }
 
-    /// For a command that prints in its own way.
-    pub fn run_with<F: Future<Output = Result<()>>>(
+    /// For a command that prints in its own way, or has its own exit code.
+    pub fn run_with<T: Termination, F: Future<Output = Result<T>>>(
         self,
         work: impl FnOnce(Cluster, A, JsonArg) -> F,
     ) -> Result<ExitCode> {
@@ -109,8 +109,8 @@ impl<A: Args> Confirm<A> {
         })
     }
 
-    /// For a command that prints in its own way.
-    pub fn run_with<F: Future<Output = Result<()>>>(
+    /// For a command that prints in its own way, or has its own exit code.
+    pub fn run_with<T: Termination, F: Future<Output = Result<T>>>(
         self,
         work: impl FnOnce(Cluster, A, ConfirmArgs) -> F,
     ) -> Result<ExitCode> {

@@ -36,6 +36,10 @@ impl ClusterArgs {
         })
     }
 
+    pub fn within(self, scope: ScopeArgs) -> ClusterArgs {
+        ClusterArgs { scope, ..self }
+    }
+
     /// `work` returns nothing, or its exit code.
     pub fn run<T: Termination, F: Future<Output = Result<T>>>(
         &self,
@@ -71,6 +75,10 @@ impl Caller for StandardError {
 
     fn context(&self) -> Option<&str> {
         self.context.as_deref()
+    }
+
+    fn is_at_terminal(&self) -> bool {
+        true
     }
 
     fn progress(&self, env: &Env, what: &'static str, total: u64) -> Box<dyn FnMut(u64)> {

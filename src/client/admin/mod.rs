@@ -12,11 +12,14 @@ mod offsets;
 mod order;
 mod reports;
 mod roster;
+mod running_info;
 mod servers;
 mod statistics;
 mod tables;
 #[cfg(feature = "operations")]
 mod teams;
+#[cfg(feature = "operations")]
+mod whereabouts;
 mod tier;
 mod topics;
 mod transactions;
@@ -26,6 +29,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use self::brokers::MissedMasters;
+pub(crate) use self::running_info::RunningInfo;
 use super::error::Error;
 use super::instance::Shared;
 use super::remote::ANSWER_LIMIT;

@@ -3,13 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::stream::{self, StreamExt, TryStreamExt};
-use serde::de::IgnoredAny;
-use serde::Deserialize;
 
-use super::Admin;
+use super::{Admin, RunningInfo};
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::client::MessageQueue;
 use crate::proto::body::reports::{
     GroupReport, GroupSummary, QueueProgress, Rows, TopicFigures, TopicProgress, TopicReport,
 };
@@ -17,7 +14,6 @@ use crate::proto::body::{
     from_slice, BrokerData, ConsumeStats, ConsumerConnection, GroupList, MessageModel, QueryConsumeTimeSpanBody,
     TopicList,
 };
-use crate::proto::filter::SubscriptionData;
 use crate::proto::message::names::is_retry_topic;
 use crate::proto::remoting::requests::{
     GetConsumeStats, GetConsumerConnectionList, GetGroupReport, GetTopicReports, QueryConsumeTimeSpan,
@@ -27,14 +23,6 @@ use crate::proto::remoting::{own_request, request, response, Command};
 
 /// Requests that a tool has in flight at one broker.
 pub(crate) const IN_FLIGHT: usize = 16;
-
-/// What a member says of itself.
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct RunningInfo {
-    mq_table: BTreeMap<MessageQueue, IgnoredAny>,
-    subscription_set: Vec<SubscriptionData>,
-}
 
 fn is_unknown<T>(answer: &Result<T, Error>) -> bool {
     answer.as_ref().is_err_and(|error| error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED))
@@ -65,6 +53,7 @@ impl Admin {
                 topics: self.known_topics_on(broker, &group).await?,
                 lag: progress.iter().flat_map(|topic| &topic.queues).map(QueueProgress::lag).sum(),
                 per_second: progress.iter().map(|topic| topic.per_second).sum(),
+                finished_per_second: None,
                 group,
             })
         };

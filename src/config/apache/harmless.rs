@@ -35,6 +35,11 @@ pub(super) const BROKER: &[&str] = &[
     "aclCacheExpiredSecond aclCacheMaxNum aclCacheRefreshSecond authConfigPath clusterName configName
      statefulAuthenticationCacheExpiredSecond statefulAuthenticationCacheMaxNum statefulAuthorizationCacheExpiredSecond
      statefulAuthorizationCacheMaxNum userCacheExpiredSecond userCacheMaxNum userCacheRefreshSecond",
+    // Tuning that RocketMQ 5.5.1 has added.
+    "batchDeleteSubscriptionGroupMaxRate batchDeleteTopicMaxRate correctMinOffsetMadviseEnable liteEventCapacityCacheTtlMs
+     maxCheckMessageReuseBufferSize metricsExportBatchMaxConcurrent metricsExportBatchSplitEnabled
+     metricsExportOtelMemoryMode popOrderLockTimerTickMs popOrderLockTimerTicksPerWheel popRocksdbBlockCacheSize
+     popRocksdbWriteBufferSize rocksdbCQSelectiveDoubleWriteEnable rocksdbMaxSizeAmplificationPercent",
     // Options of controller mode, DLedger, acting masters and broker containers.
     "brokerContainer brokerElectionPriority brokerNotActiveTimeoutMillis
      checkSyncStateSetPeriod dLegerGroup dLegerPeers dLegerSelfId

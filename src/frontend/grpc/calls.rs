@@ -98,7 +98,7 @@ impl Call {
     pub(super) fn refuse(&self, denied: &Denied) -> Status {
         if let Some(Ticket { caller, code, needs, .. }) = &self.ticket {
             self.node().access.audit.refused(caller.peer, caller.name(), *code, denied);
-            self.node().access.audit.refused_consumer(caller.peer, needs, denied);
+            self.node().access.audit.refused_consumer(caller.peer, Some(needs), denied);
         }
         denial(denied)
     }
@@ -204,6 +204,7 @@ fn authenticate(connection: &Connection, code: i32, all: &Known<'_>) -> Result<O
         Ok(caller) => Ok(Some(Ticket { caller, code, needs: Vec::new(), seen: seen.clone() })),
         Err(denied) => {
             access.audit.refused(connection.peer, name, code, &denied);
+            access.audit.refused_consumer(connection.peer, None, &denied);
             Err(denial(&denied))
         }
     }

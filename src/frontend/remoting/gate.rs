@@ -12,7 +12,7 @@ use crate::frontend::Backend;
 use crate::net::{ConnectionHandle, Output};
 use crate::ops::access::Ticket;
 use crate::proto::remoting::signature::Signed;
-use crate::proto::remoting::{response, Head, Response};
+use crate::proto::remoting::{request, response, Head, Response};
 
 /// One connection's view of the rules.
 pub(super) struct Gate {
@@ -104,6 +104,9 @@ impl Gate {
     }
 }
 
+/// The largest heartbeat without a valid login that is read for the names of its groups.
+const UNSIGNED_BODY_BYTES: usize = 16 << 10;
+
 /// Authenticates a request and checks its needs. It logs a refusal, and an administrative change that it lets through.
 pub(super) fn check<'a>(
     access: &AccessControl,
@@ -121,14 +124,23 @@ pub(super) fn check<'a>(
         denial(&denied)
     };
     let is_by = |secret: &_| signed.as_ref().is_some_and(|signed| signed.is_by(secret));
-    let caller = rules.authenticate(source, code, name, is_by).map_err(refused)?;
+    let note_consumer = |denied: &Denied| {
+        let is_consumers =
+            matches!(code, request::HEART_BEAT | request::GET_CONSUMER_LIST_BY_GROUP | request::QUERY_ASSIGNMENT);
+        if let Some(Ok(needs)) =
+            (is_consumers && body.len() <= UNSIGNED_BODY_BYTES).then(|| needs(code, &head.ext, body))
+        {
+            access.audit.refused_consumer(peer, Some(&needs), denied);
+        }
+    };
+    let caller = rules.authenticate(source, code, name, is_by).inspect_err(note_consumer).map_err(refused)?;
     if body.len() > SMALL_BODY_BYTES {
         rules.permit_large_body(&caller, code).map_err(refused)?;
     }
     let needs = needs(code, &head.ext, body).map_err(|unfit| unfit.response(code))?;
     for need in needs.iter().filter(|need| !matches!(need, Need::Message { .. })) {
         let permitted = rules.permit(&caller, code, need);
-        permitted.inspect_err(|denied| access.audit.refused_consumer(peer, &needs, denied)).map_err(refused)?;
+        permitted.inspect_err(|denied| access.audit.refused_consumer(peer, Some(&needs), denied)).map_err(refused)?;
     }
     if let Some(what) = describe_change(code, &needs) {
         access.audit.permitted(source, caller.name(), code, &what);
@@ -139,7 +151,7 @@ pub(super) fn check<'a>(
 /// Logs the refusal of a request that was admitted, and returns its response.
 pub(super) fn refuse(access: &AccessControl, ticket: &Ticket, denied: &Denied) -> Response {
     access.audit.refused(ticket.caller.source(), ticket.caller.name(), ticket.code, denied);
-    access.audit.refused_consumer(ticket.caller.peer, &ticket.needs, denied);
+    access.audit.refused_consumer(ticket.caller.peer, Some(&ticket.needs), denied);
     denial(denied)
 }
 

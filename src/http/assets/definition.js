@@ -15,9 +15,8 @@ import { heading } from "./view.js";
 const COLUMNS = [
   { title: "Action", key: "action", cell: (row) => badge(row.action, row.action === "delete" ? "bad" : "") },
   { title: "Name", key: "name", kind: "wrap", cell: (row) => `${t(row.kind)} ${row.name}` },
-  { title: "Field", key: "field", kind: "wrap" },
-  { title: "Current", kind: "wrap", cell: (row) => mono(row.old) },
-  { title: "New", kind: "wrap", cell: (row) => mono(row.new) },
+  { title: "Change", kind: "wrap", cell: (row) =>
+    h("span", "", row.field && `${row.field}: `, mono(row.old), row.field && row.old && " → ", mono(row.new) ?? (row.field && "–")) },
   { title: "Brokers", key: "brokers", kind: "wrap wide" },
 ];
 

@@ -16,7 +16,7 @@ import { go, heading, POLL_MS } from "./view.js";
  *   behindMs: number | null, behind: string | null, expired: number, waitsAt: number | null, client: string | null}} QueueLag */
 /** @typedef {{id: string, address: string, language: string, version: string}} Member */
 /** @typedef {{topic: string, tags: string, kind: string}} Subscription */
-/** @typedef {{perSecond: number, topics: string[], model: string | null, consumeEnabled: boolean | null,
+/** @typedef {{consumedPerSecond: number, topics: string[], model: string | null, consumeEnabled: boolean | null,
  *   retriesMax: number | null, retryQueues: number | null, members: Member[], subscriptions: Subscription[],
  *   orderly: boolean | null, retriesWaiting: number | null, failures: number | null,
  *   differing: {id: string, subscriptions: string[]}[]}} Details */
@@ -127,7 +127,7 @@ export function groupPage(view, _, group) {
       const [slowest] = lags.toSorted((a, b) => (b.behindMs ?? 0) - (a.behindMs ?? 0));
       actions.hidden = false;
       fill(tiles, tile("Lag", number(lag)), tile("In flight", number(sum(lags, (row) => row.inFlight))),
-        tile("Behind", sentence(slowest?.behind ?? "–")), tile("Messages per second", number(details.perSecond)),
+        tile("Behind", sentence(slowest?.behind ?? "–")), tile("Consumed/s", number(details.consumedPerSecond)),
         tile("Members", number(details.members.length)), tile("Waiting for a retry", number(details.retriesWaiting)),
         tile("Dead letters", dead ? link(path`/dead-letters/${group}`, number(dead.new)) : "0"));
       fill(settings, facts([

@@ -2,14 +2,18 @@
 
 import { path } from "./api.js";
 import { ask, change } from "./dialog.js";
-import { action, badge, card, field, input, link } from "./dom.js";
+import { action, badge, card, field, h, input, link } from "./dom.js";
+import { TROUBLE_POLL_MS, troubledGroups } from "./explanation.js";
 import { groupFields } from "./group.js";
 import { t } from "./language.js";
+import { written } from "./sentence.js";
 import { Table } from "./table.js";
 import { go, heading, SLOW_POLL_MS } from "./view.js";
 
+/** @import {Explanation} from "./explanation.js" */
 /** @import {View} from "./view.js" */
-/** @typedef {{group: string, members: number, model: string | null, topics: string[], perSecond: number, lag: number}} Group */
+/** @typedef {{group: string, members: number, model: string | null, topics: string[], consumedPerSecond: number,
+ *   lag: number}} Group */
 
 function create() {
   const name = input({ required: true });
@@ -23,14 +27,29 @@ function create() {
 /** @param {View} view */
 export function groupsPage(view) {
   const all = input({ type: "checkbox", onchange: view.refresh });
+  /** @type {Group[]} */
+  let groups = [];
+  /** @type {Map<string, Explanation>} */
+  let troubled = new Map();
+  /** @param {Group} row */
+  const state = ({ group, members }) => {
+    const finding = troubled.get(group)?.findings[0];
+    if (finding) return h("div", "", badge("in trouble", "warn"), h("p", "muted", ...written(finding.sentences.what)));
+    return members ? badge("online", "good") : badge("offline");
+  };
+  const show = () => table.show(groups.toSorted((a, b) => Number(troubled.has(b.group)) - Number(troubled.has(a.group))));
+  view.panel([], async (get) => {
+    troubled = new Map((await troubledGroups(get)).map((found) => [found.group, found]));
+    show();
+  }, TROUBLE_POLL_MS);
   /** @type {Table<Group>} */
   const table = new Table([
     { title: "Group", key: "group", kind: "wrap", cell: ({ group }) => link(path`/groups/${group}`, group) },
-    { title: "State", cell: ({ members }) => (members ? badge("online", "good") : badge("offline")) },
+    { title: "State", kind: "wrap", cell: state },
     { title: "Topics", key: "topics", kind: "wrap wide", cell: ({ group, topics }) =>
       topics.filter((topic) => topic !== `%RETRY%${group}`).join(", ") },
     { title: "Members", key: "members", kind: "number wide" },
-    { title: "Out/s", key: "perSecond", kind: "number wide" },
+    { title: "Consumed/s", key: "consumedPerSecond", kind: "number wide" },
     { title: "Lag", key: "lag", kind: "number" },
   ], {
     empty: "No groups yet. A group appears when its first consumer connects.",
@@ -39,6 +58,9 @@ export function groupsPage(view) {
   });
   return [
     heading(t("Groups"), null, action("Create group", create, "primary")),
-    card("", view.panel([table.element], async (get) => table.show(await get("/groups", { all: all.checked })), SLOW_POLL_MS)),
+    card("", view.panel([table.element], async (get) => {
+      groups = await get("/groups", { all: all.checked });
+      show();
+    }, SLOW_POLL_MS)),
   ];
 }

@@ -6,32 +6,50 @@ import { modal } from "./dialog.js";
 import { badge, card, facts, fill, h, link, mono, opener } from "./dom.js";
 import { cut, number, time } from "./format.js";
 import { t } from "./language.js";
+import { written } from "./sentence.js";
 import { Table } from "./table.js";
-import { offsetsOf } from "./topic.js";
 import { heading, View } from "./view.js";
 
 /** @import {Body} from "./body.js" */
+/** @import {Sentence} from "./sentence.js" */
 /** @import {Column} from "./table.js" */
 /** @typedef {{topic: string, offset: number, id: string, offsetId: string, tag: string | null, keys: string[],
  *   born: number, stored: number, producer: string, retries: number, body: Body}} Common */
 /** @typedef {Common & {broker: string, queue: number, bodyTruncated: boolean}} Message A row of a list. */
 /** @typedef {Common & {storedIn: string, queue: string, properties: {name: string, value: string}[]}} Details */
+/** @typedef {{group: string, state: string, sentence: Sentence}} Progress */
+
+/** The badge of each state of a group. @type {Record<string, [string, "" | "good" | "warn" | "bad"]>} */
+const STATES = {
+  notReached: ["not reached", ""],
+  inFlight: ["in flight", ""],
+  filteredOut: ["filtered out", ""],
+  waitsForRetry: ["awaits a retry", "warn"],
+  deadLetter: ["dead letter", "bad"],
+  passed: ["passed", "good"],
+};
 
 /** @param {View} view @param {Details} message */
-function consumersPanel(view, message) {
-  /** @type {Table<Awaited<ReturnType<typeof offsetsOf>>[number]>} */
+function whereaboutsPanel(view, message) {
+  /** @type {Table<Progress>} */
   const table = new Table([
     { title: "Group", key: "group", kind: "wrap", cell: ({ group }) => link(path`/groups/${group}`, group) },
-    { title: "State", kind: "wrap", cell: ({ queues, problem }) => {
-      const row = queues?.find(({ broker, queue }) => `${broker}/${queue}` === message.queue);
-      return problem ?? (row && row.committed > message.offset ? badge("consumed", "good") : badge("not consumed yet", "warn"));
-    } },
+    { title: "State", key: "state", cell: ({ state }) => badge(...(STATES[state] ?? ["unknown", ""])) },
+    { title: "Details", kind: "wrap", cell: ({ sentence }) => h("span", "", ...written(sentence)) },
   ], { empty: "No group consumes this topic." });
-  const note = h("p", "muted foot", t("By committed offsets: a group also passes messages that it filters out, skips or retries."));
-  return view.panel([table.element, note], async (get) => {
-    const { groups } = await get(path`/topics/${message.storedIn}`);
-    note.hidden = !groups.length;
-    table.show(await offsetsOf(get, message.storedIn, groups));
+  const where = h("p", "foot");
+  return view.panel([where, table.element], async (get) => {
+    // The id of a retry or a dead letter leads to the message that failed.
+    const id = message.storedIn.startsWith("%") ? message.id : message.offsetId;
+    /** @type {{offsetId: string, queue: number | null, sentence: Sentence, groups: Progress[]}[]} */
+    const all = await get(path`/topics/${message.topic}/explanation`, { id }).catch((/** @type {unknown} */ error) => {
+      if (error instanceof ApiError && error.status === 404) return [];
+      throw error;
+    });
+    const found = all.find(({ offsetId }) => offsetId === message.offsetId) ?? all.at(-1);
+    fill(where, ...(found ? written(found.sentence) : [t("The message that failed is no longer in the key index.")]));
+    table.element.hidden = typeof found?.queue !== "number";
+    table.show(found?.groups ?? []);
   });
 }
 
@@ -82,7 +100,7 @@ function messagePanel(view, id, topic) {
   const place = h("div", "stack");
   return view.panel([place], async (get) => {
     const message = /** @type {Details} */ (await get(path`/messages/${id}`, { topic }));
-    fill(place, ...contentCards(message), card("Consumers", consumersPanel(view, message)), card("Trace", tracePanel(view, message.id)));
+    fill(place, ...contentCards(message), card("Where it is", whereaboutsPanel(view, message)), card("Trace", tracePanel(view, message.id)));
   });
 }
 

@@ -4,6 +4,7 @@ import { path } from "./api.js";
 import { Chart } from "./chart.js";
 import { confirmPlan } from "./dialog.js";
 import { action, badge, card, fill, h, link, mono, prose, tile } from "./dom.js";
+import { troubleCard } from "./explanation.js";
 import { bytes, number, sum, version } from "./format.js";
 import { sentence, t } from "./language.js";
 import { isDenied, isOutage } from "./outage.js";
@@ -222,6 +223,7 @@ export function overviewPage(view) {
     heading(t("Overview"), null, verdict),
     tiles,
     h("div", "columns", card("Messages per second", ratesPanel(view)), card("Consumer lag", lagPanel(view))),
+    troubleCard(view),
     replicaGroupsCard(view),
     card("Brokers", brokersPanel),
     card("Health", healthPanel(view, verdict, (latest) => {

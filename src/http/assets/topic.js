@@ -88,7 +88,7 @@ const remove = (topic) => confirmPlan("Delete topic", ["DELETE", path`/topics/${
 
 /** The offsets of groups in a topic. A group whose offsets are unknown has a `problem` instead.
  * @param {Get} get @param {string} topic @param {string[]} groups */
-export async function offsetsOf(get, topic, groups) {
+async function offsetsOf(get, topic, groups) {
   /** @type {{group: string, queues?: QueueLag[], problem?: string}[]} */
   const all = [];
   for (const group of groups.slice(0, GROUPS_MAX)) {

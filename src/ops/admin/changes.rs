@@ -154,6 +154,15 @@ pub(crate) async fn delete_group(
     save(node, tables, effects, Effect::PersistGroups).await
 }
 
+/// Drops a group's offsets in one topic.
+pub(crate) async fn forget_offsets(node: &Node, tables: &Tables, group: &str, topic: &str) -> Result<(), BrokerError> {
+    only_on_master(node, "its offsets are")?;
+    // First, or a ledger would publish its offset again.
+    tables.end_ledgers(|ledger| &*ledger.group == group && &*ledger.queue.topic == topic).await?;
+    tables.offsets().remove_topic_of(group, topic);
+    Ok(tables.apply(vec![Effect::PersistOffsets]).await?)
+}
+
 /// The group, which is created if the settings allow it.
 pub(crate) async fn find_or_create_group(
     node: &Node,

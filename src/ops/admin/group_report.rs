@@ -14,7 +14,9 @@ use crate::broker::pop::Holder;
 use crate::broker::tier::HOUR_MS;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
-use crate::proto::body::reports::{Barrier, GroupReport, GroupSummary, QueueProgress, TopicProgress};
+use crate::proto::body::reports::{
+    Barrier, Finishing, GroupReport, GroupSummary, QueueProgress, TopicProgress, LATELY_MS,
+};
 use crate::proto::body::{permission, MessageModel};
 use crate::proto::message::names;
 use crate::store::{Boundary, ConsumeQueue};
@@ -30,7 +32,7 @@ pub(crate) struct GroupReporter<'a> {
 }
 
 /// The client ids of a group's members, by the name under which each holds POP messages.
-type Members = BTreeMap<Holder, Arc<str>>;
+pub(super) type Members = BTreeMap<Holder, Arc<str>>;
 
 impl GroupReporter<'_> {
     pub(crate) fn summary(&self, group: &str) -> GroupSummary {
@@ -45,6 +47,7 @@ impl GroupReporter<'_> {
         for progress in progress_of(tables, &log.store, group, Wanted::All) {
             summary.lag += progress.queues(&log.store).map(|(queue, _)| queue.lag()).sum::<i64>();
             summary.per_second += node.statistics.get_rate(progress.topic(), group);
+            *summary.finished_per_second.get_or_insert(0.0) += self.finished_per_second(group, &progress);
         }
         summary
     }
@@ -52,14 +55,19 @@ impl GroupReporter<'_> {
     /// The part of a report that needs no disk.
     pub(crate) fn settings(&self, group: &str) -> GroupReport {
         let config = self.tables.group_directory.get(group).map(|view| view.config().clone());
-        let refusal = self.node.access.audit.last_refusal(group);
-        GroupReport { config, known_topics: self.known_topics(group), refusal, ..GroupReport::default() }
+        let known_topics = self.known_topics(group);
+        let rules = self.node.access.snapshot().rules;
+        let refused = self.node.access.audit.consumers();
+        let refusal = refused.lacking(&rules, group, &known_topics, self.node.now());
+        let failed_login = refused.failed_login(&rules, group, self.node.now());
+        GroupReport { config, known_topics, refusal, failed_login, ..GroupReport::default() }
     }
 
     pub(crate) fn report(&self, group: &str, topic: Option<&str>) -> Result<GroupReport, BrokerError> {
         let GroupReporter { node, log, tables, .. } = *self;
         let mut report = self.settings(group);
-        let members = self.add_members(&mut report, group);
+        self.add_members(&mut report, group);
+        let members = self.members(group);
         let mut all = progress_of(tables, &log.store, group, Wanted::of(topic, None));
         let known = all.len();
         let sharing =
@@ -72,6 +80,18 @@ impl GroupReporter<'_> {
         for (at, progress) in all.iter().enumerate() {
             report.topics.push(TopicProgress { is_new: at >= known, ..self.topic(group, progress, &members)? });
         }
+        if topic.is_none() {
+            let left = report
+                .known_topics
+                .iter()
+                .filter(|known| !names::is_retry_topic(known) && all.iter().all(|it| **it.topic() != ***known));
+            let left = left.map(|left| self.left_topic(group, left, &members)).collect::<Result<Vec<_>, _>>()?;
+            report.left_topics = left.into_iter().flatten().collect();
+        }
+        report.finishing = self.finishing(group, &all, &members);
+        for dead in log.store.queues_of(&names::dlq_topic(group)) {
+            report.new_dead_letters += self.arrivals(&dead, LATELY_MS)? as i64;
+        }
         if !node.role.is_slave() {
             let waiting = self.retries.count(node, log, tables, Some(group));
             report.retries_waiting = Some(waiting.into_values().sum::<u64>() as i64);
@@ -80,19 +100,65 @@ impl GroupReporter<'_> {
         Ok(report)
     }
 
+    fn left_topic(&self, group: &str, topic: &str, members: &Members) -> Result<Option<TopicProgress>, BrokerError> {
+        let Some(topic) = self.tables.topic_directory.get(topic) else { return Ok(None) };
+        let mut progress = Progress::of(topic, group, &self.tables.offsets());
+        self.tables.ledgers.read(|book| progress.follow(book));
+        self.topic(group, &progress, members).map(Some)
+    }
+
+    /// Of each member, the newest acknowledgement in any queue.
+    fn finishing(&self, group: &str, topics: &[Progress], members: &Members) -> BTreeMap<String, Finishing> {
+        let mut newest = BTreeMap::<String, Finishing>::new();
+        self.tables.ledgers.read(|book| {
+            let ledgers = topics.iter().flat_map(keys_of).filter_map(|key| book.get(group, &key));
+            for (holder, last) in ledgers.flat_map(|ledger| ledger.finishers()) {
+                let Some(client) = members.get(holder) else { continue };
+                let acknowledged_ms = self.node.now().since(last.at) as i64;
+                let finishing =
+                    Finishing { acknowledged_ms, delivered_ms: self.node.wall().since(last.delivered) as i64 };
+                let known = newest.entry(client.to_string()).or_insert(finishing);
+                if acknowledged_ms < known.acknowledged_ms {
+                    *known = finishing;
+                }
+            }
+        });
+        newest
+    }
+
+    /// By the movement of offsets, which also pass what a filter leaves out.
+    fn finished_per_second(&self, group: &str, progress: &Progress) -> f64 {
+        let now = self.node.now();
+        let rate = |key: QueueKey| {
+            let received = self.tables.ledgers.read(|book| book.get(group, &key)?.pace().copied()).flatten();
+            let pace = received.or_else(|| Some(self.tables.offsets().activity(group, &key.topic, key.queue_id)?.pace));
+            pace?.per_second(now)
+        };
+        let passed = keys_of(progress).filter_map(rate).fold(0.0, |sum, rate| sum + rate);
+        progress.selection().map_or(passed, |_| passed.min(self.node.statistics.get_rate(progress.topic(), group)))
+    }
+
     fn known_topics(&self, group: &str) -> Vec<String> {
         self.tables.offsets().topics_of(group).map(|topic| topic.to_string()).collect()
     }
 
-    fn add_members(&self, report: &mut GroupReport, group: &str) -> Members {
+    fn add_members(&self, report: &mut GroupReport, group: &str) {
         let clients = self.tables.clients();
         report.members = consumer_connections(group, &clients).ok();
-        let Some(info) = clients.consumers.info(group) else { return Members::new() };
+        let Some(info) = clients.consumers.info(group) else { return };
         if !info.conflicts.is_empty() {
             let all = info.members.iter().map(|member| (member.client.to_string(), member.subscribes_to()));
             report.differing = all.filter(|(_, subscriptions)| !subscriptions.is_empty()).collect();
         }
-        let members: Vec<_> = info.members.iter().map(|it| (Arc::clone(&it.client), it.connection.id)).collect();
+        let now = self.node.now();
+        report.members_ms = info.members.iter().map(|member| now.since(member.joined) as i64).max();
+        report.twins = clients.consumers.twins(group, now);
+    }
+
+    pub(super) fn members(&self, group: &str) -> Members {
+        let clients = self.tables.clients();
+        let members = clients.consumers.info(group).into_iter().flat_map(|info| info.members);
+        let members: Vec<_> = members.map(|it| (Arc::clone(&it.client), it.connection.id)).collect();
         drop(clients);
         let named = |(client, connection): (Arc<str>, _)| {
             let caller = self.peers.caller(connection);
@@ -116,9 +182,13 @@ impl GroupReporter<'_> {
                 true => self.add_ledger(&mut queue, group, &key, members),
                 false => self.add_owner(&mut queue, group, &key, members),
             }
-            queue.in_per_second = Some(stored.map_or(Ok(0.0), |stored| self.arrival_rate(&stored))?);
+            let arrivals = stored.map_or(Ok(0), |stored| self.arrivals(&stored, PACE_WINDOW_MS as i64))?;
+            queue.in_per_second = Some(arrivals as f64 * 1000.0 / PACE_WINDOW_MS as f64);
             queues.push(queue);
         }
+        let is_pulled =
+            |queue: &QueueProgress| tables.offsets().pulled_offset(group, topic.name(), queue.queue).is_some();
+        let is_asked_for = queues.iter().any(|queue| queue.is_shared || is_pulled(queue));
         let lost = tables.losses().of(group, topic.name(), node.now());
         let settings = node.settings();
         let usual_ms = (settings.config.file_reserved_time as i64).saturating_mul(HOUR_MS);
@@ -128,6 +198,10 @@ impl GroupReporter<'_> {
             topic: topic.name().to_string(),
             is_new: false,
             per_second: node.statistics.get_rate(topic.name(), group),
+            finished_per_second: Some(self.finished_per_second(group, progress)),
+            delivered: node.statistics.delivered(topic.name(), group) as i64,
+            is_asked_for,
+            unmatched: progress.selection().and_then(|it| it.unmatched(&log.store, &log.store.queues_of(topic.name()))),
             retention_ms: Some(usual_ms.max(topic.reserve_ms().unwrap_or(in_bucket_ms))),
             barrier: self.barrier(tables.group_directory.get(group).as_deref(), topic),
             bucket_failure: log.tier.get().filter(|_| needs_bucket).and_then(|tier| tier.read_failure()),
@@ -155,6 +229,7 @@ impl GroupReporter<'_> {
         let owner = holder.as_ref().or(activity.and_then(|activity| activity.owner(now)));
         queue.owner = owner.filter(|owner| members.values().any(|member| member == *owner)).map(|it| it.to_string());
         queue.still_ms = activity.map(|activity| activity.pace.still_ms(now) as i64);
+        queue.idle_ms = queue.still_ms;
         queue.out_per_second = activity.and_then(|activity| activity.pace.per_second(now));
     }
 
@@ -169,23 +244,28 @@ impl GroupReporter<'_> {
             queue.is_oldest_retried = oldest.is_some_and(|it| it.is_retried);
             queue.owner = oldest.and_then(|it| members.get(&it.holder?)).map(|client| client.to_string());
             queue.out_per_second = ledger.pace().and_then(|pace| pace.per_second(now));
+            queue.idle_ms = ledger.pace().map(|pace| pace.still_ms(now) as i64);
             queue.still_ms = match oldest.filter(|it| !it.is_retried && !ledger.is_ordered()) {
                 Some(held) => Some(wall.since(held.at) as i64),
-                None => ledger.pace().map(|pace| pace.still_ms(now) as i64),
+                None => queue.idle_ms,
             };
         });
     }
 
-    /// Messages a second that a queue has got lately, by the log.
-    fn arrival_rate(&self, queue: &ConsumeQueue) -> Result<f64, BrokerError> {
+    /// The messages that a queue has got in the last `window_ms`, by the log.
+    fn arrivals(&self, queue: &ConsumeQueue, window_ms: i64) -> Result<u64, BrokerError> {
         let store = &self.log.store;
         let wall = self.node.wall();
-        let since = wall.plus(-(PACE_WINDOW_MS as i64));
+        let since = wall.plus(-window_ms);
         let end = queue.max().0;
         if stored_at(store, Some(queue), end as i64 - 1)?.is_none_or(|newest| newest < since) {
-            return Ok(0.0);
+            return Ok(0);
         }
         let first = store.offset_by_time(queue, since, Boundary::Lower).map_err(unreadable)?;
-        Ok(end.saturating_sub(first.0) as f64 * 1000.0 / PACE_WINDOW_MS as f64)
+        Ok(end.saturating_sub(first.0))
     }
+}
+
+fn keys_of(progress: &Progress) -> impl Iterator<Item = QueueKey> + '_ {
+    (0..progress.view().read_queues()).map(|id| QueueKey::new(Arc::clone(progress.topic()), id))
 }

@@ -5,6 +5,7 @@
 
 pub(crate) mod changes;
 pub(crate) mod clients;
+mod filtered;
 pub(crate) mod group_report;
 pub(crate) mod offsets;
 pub(crate) mod progress;
@@ -15,6 +16,7 @@ pub(crate) mod runtime;
 pub(crate) mod status;
 pub(crate) mod topics;
 pub(crate) mod usage;
+pub(crate) mod whereabouts;
 
 use crate::broker::BrokerError;
 use crate::store::StoreError;

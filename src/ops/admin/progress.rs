@@ -16,6 +16,7 @@ use crate::proto::body::{ConsumeStats, MessageQueue};
 use crate::proto::QueueOffset;
 use crate::store::{ConsumeQueue, Store};
 
+use super::filtered::{subscription_of, Selection};
 use super::runtime::earliest_store_time;
 use super::unreadable;
 use crate::actors::state::Tables;
@@ -67,6 +68,7 @@ pub struct Progress {
     oldest: BTreeMap<i32, i64>,
     /// Queues that the topic has lost before the group had finished them.
     removed: Vec<i32>,
+    selection: Option<Selection>,
 }
 
 impl Progress {
@@ -79,7 +81,7 @@ impl Progress {
         let count =
             offsets.offsets(group, topic.name()).map(|(id, _)| id.saturating_add(1)).fold(topic.queues(), i32::max);
         let queues = (0..count.min(QUEUES_MAX.max(topic.queues()))).map(queue).collect();
-        Progress { topic, group: group.into(), queues, oldest: BTreeMap::new(), removed: Vec::new() }
+        Progress { topic, group: group.into(), queues, oldest: BTreeMap::new(), removed: Vec::new(), selection: None }
     }
 
     /// The topic.
@@ -93,13 +95,17 @@ impl Progress {
     }
 
     /// Where the group consumes by POP, its lag is what is unread plus what is open, wherever the open messages lie.
-    fn follow(&mut self, book: &Book) {
+    pub(super) fn follow(&mut self, book: &Book) {
         for (id, offsets) in (0..).zip(&mut self.queues) {
             if let Some(ledger) = book.get(&self.group, &QueueKey::new(Arc::clone(self.topic.name()), id)) {
                 *offsets = ((ledger.next() - ledger.open() as u64) as i64, ledger.next() as i64);
                 self.oldest.insert(id, ledger.oldest() as i64);
             }
         }
+    }
+
+    pub(super) fn selection(&self) -> Option<&Selection> {
+        self.selection.as_ref()
     }
 
     pub(super) fn view(&self) -> &TopicView {
@@ -118,10 +124,12 @@ impl Progress {
             let open = self.oldest.get(&id);
             let oldest = begin.max(*open.unwrap_or(&committed));
             let is_shared = open.is_some();
-            (
-                QueueProgress { queue: id, begin, end, committed, pulled, oldest, is_shared, ..Default::default() },
-                stored,
-            )
+            let mut queue =
+                QueueProgress { queue: id, begin, end, committed, pulled, oldest, is_shared, ..Default::default() };
+            if let Some((selection, stored)) = self.selection.as_ref().zip(stored.as_ref()) {
+                selection.apply(&mut queue, store, stored);
+            }
+            (queue, stored)
         })
     }
 
@@ -144,7 +152,7 @@ impl QueueProgress {
     pub(super) fn note_ages(&mut self, store: &Store, queue: Option<&ConsumeQueue>, wall: Millis) {
         let age = |offset| stored_at(store, queue, offset).ok().flatten().map(|time| wall.since(time) as i64);
         self.oldest_ms = age(self.oldest);
-        self.unread_ms = age(self.pulled.max(self.begin));
+        self.unread_ms = age(self.pulled.max(self.oldest)).filter(|_| self.lag() > self.in_flight());
     }
 }
 
@@ -189,6 +197,7 @@ pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: W
     let clients = tables.clients();
     let offsets = tables.offsets();
     let mut all = progress(group, wanted, &tables.topic_directory, &clients, &offsets);
+    let subscriptions = Vec::from_iter(all.iter().map(|one| subscription_of(&clients, group, one.topic())));
     drop(clients);
     if wanted == Wanted::All {
         // A ledger reaches the offset table only once its records are safe, and again after a crash.
@@ -206,6 +215,9 @@ pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: W
     }
     all.iter_mut().for_each(|one| one.removed = owed_in_removed_queues(store, &offsets, group, &one.topic));
     drop(offsets);
+    all.iter_mut()
+        .zip(subscriptions)
+        .for_each(|(one, subscription)| one.selection = subscription.and_then(Selection::of));
     if has_ledgers {
         tables.ledgers.read(|book| all.iter_mut().for_each(|one| one.follow(book)));
     }

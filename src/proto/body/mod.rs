@@ -27,6 +27,8 @@ pub mod stats;
 pub mod topic;
 pub(crate) mod unrouted;
 pub(crate) mod usage;
+pub(crate) mod whereabouts;
+pub(crate) mod lists;
 
 pub use client::{CheckClientRequestBody, ConsumeMessageDirectlyResult};
 pub use connection::{Connection, ConsumerConnection, ProducerConnection, ProducerInfo, ProducerTableInfo};

@@ -26,7 +26,9 @@ pub(crate) struct GroupSummary {
     /// Those with offsets.
     pub topics: Vec<String>,
     pub lag: i64,
+    /// Messages delivered in a second.
     pub per_second: f64,
+    pub finished_per_second: Option<f64>,
 }
 
 /// One topic in GET_TOPIC_REPORTS.
@@ -70,6 +72,38 @@ pub(crate) struct GroupReport {
     /// Failed deliveries since the broker's start.
     pub failures: Option<i64>,
     pub refusal: Option<ConsumerRefusal>,
+    pub failed_login: Option<FailedLogin>,
+    /// The topics with offsets that no member subscribes to.
+    pub left_topics: Vec<TopicProgress>,
+    /// For how long its oldest member has been connected.
+    pub members_ms: Option<i64>,
+    /// The addresses of each client id that several processes have.
+    pub twins: BTreeMap<String, Vec<String>>,
+    /// Those of the last [`LATELY_MS`].
+    pub new_dead_letters: i64,
+    /// By client id, for members that hold POP messages under their name.
+    pub finishing: BTreeMap<String, Finishing>,
+}
+
+pub(crate) const LATELY_MS: i64 = 300_000;
+
+/// The last message that a member has acknowledged.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Finishing {
+    pub acknowledged_ms: i64,
+    pub delivered_ms: i64,
+}
+
+/// A filter that wants none of a topic's newest messages.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Unmatched {
+    pub expression: String,
+    pub is_of_tags: bool,
+    pub messages: i64,
+    /// Some of their tags.
+    pub tags: Vec<String>,
 }
 
 /// A group in one topic.
@@ -81,6 +115,12 @@ pub(crate) struct TopicProgress {
     pub is_new: bool,
     /// Messages delivered in a second.
     pub per_second: f64,
+    pub finished_per_second: Option<f64>,
+    /// Messages delivered since the broker's start.
+    pub delivered: i64,
+    /// A member has pulled or received.
+    pub is_asked_for: bool,
+    pub unmatched: Option<Unmatched>,
     pub retention_ms: Option<i64>,
     pub barrier: Option<Barrier>,
     /// Why reads from the bucket fail, if the group's next messages are there.
@@ -110,6 +150,8 @@ pub(crate) struct QueueProgress {
     /// Below `begin` if retention has deleted unread messages.
     pub committed: i64,
     pub pulled: i64,
+    /// Of the messages from there to the end, those that the members' filter leaves out. In a long queue it is an estimate.
+    pub left_out: i64,
     /// When the last consumed message was stored; 0 if that is unknown.
     pub last_consumed: i64,
     /// The oldest message that is not done, and its age.
@@ -121,6 +163,8 @@ pub(crate) struct QueueProgress {
     pub owner: Option<String>,
     /// For how long the group has not got past its oldest message.
     pub still_ms: Option<i64>,
+    /// For how long it has finished no message at all.
+    pub idle_ms: Option<i64>,
     pub in_per_second: Option<f64>,
     pub out_per_second: Option<f64>,
     /// The group consumes by POP, so the queue needs no owner.
@@ -138,11 +182,11 @@ impl QueueProgress {
     }
 
     pub(crate) fn lag(&self) -> i64 {
-        (self.end - self.resumes_at()).max(0)
+        (self.end - self.resumes_at() - self.left_out).max(0)
     }
 
     pub(crate) fn in_flight(&self) -> i64 {
-        (self.pulled.min(self.end) - self.resumes_at()).max(0)
+        (self.pulled.min(self.end) - self.resumes_at()).clamp(0, self.lag())
     }
 
     /// Messages that retention deleted before the group read them.
@@ -161,4 +205,29 @@ pub(crate) struct ConsumerRefusal {
     pub resource: String,
     pub address: String,
     pub age_ms: i64,
+    /// The user's entry that denies the right.
+    pub denied_by: Option<String>,
+    /// Its entry that allows the right only from other addresses.
+    pub limited_by: Option<String>,
+}
+
+/// The last login that was refused to a consumer of the group, or to a client that may be one.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct FailedLogin {
+    /// Absent if it had no credentials.
+    pub user: Option<String>,
+    pub is_disabled: bool,
+    /// Its request named the group. A gRPC client is refused before it names one.
+    pub names_group: bool,
+    pub address: String,
+    pub age_ms: i64,
+}
+
+#[cfg(feature = "operations")]
+impl TopicProgress {
+    /// Messages finished in a second. Other kinds of broker count only what they deliver.
+    pub(crate) fn consumed_per_second(&self) -> f64 {
+        self.finished_per_second.unwrap_or(self.per_second)
+    }
 }

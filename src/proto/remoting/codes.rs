@@ -151,6 +151,10 @@ pub mod request {
         ADD_WRITE_PERM_OF_BROKER = 327;
         GET_ALL_PRODUCER_INFO = 328;
         DELETE_EXPIRED_COMMITLOG = 329;
+        /// Served only for a mapping that an ordinary topic fulfils.
+        UPDATE_AND_CREATE_STATIC_TOPIC = 513;
+        DELETE_TOPIC_IN_BROKER_LIST = 5002;
+        DELETE_SUBSCRIPTION_GROUP_LIST = 5003;
         QUERY_TOPICS_BY_CONSUMER = 343;
         QUERY_SUBSCRIPTION_BY_CONSUMER = 345;
         GET_TOPIC_CONFIG = 351;
@@ -285,6 +289,12 @@ pub mod own_request {
         GET_USAGE = 70041;
         /// Tool to broker: whether the other servers accept a new connection of it.
         PROBE_PEERS = 70042;
+        /// Tool to broker: where the messages with a key are, and how far each group is with them.
+        GET_MESSAGE_STATES = 70043;
+        /// Tool to broker: a page of a topic's messages that wait for their time.
+        GET_WAITING_MESSAGES = 70044;
+        /// Tool to master: drop a group's offsets in one topic.
+        FORGET_OFFSETS = 70045;
     }
 }
 

@@ -1,5 +1,6 @@
 //! `metaq group explain`: each cause with a client that has it.
 
+use std::collections::BTreeSet;
 use std::future::{pending, ready};
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use metaq::client::{
 use metaq::env::real;
 use serde_json::Value;
 
-use crate::support::{set_flags, Server, LIMIT};
+use crate::support::{heartbeat, put, set_flags, Server, LIMIT};
 
 /// Each group has its name's topic.
 fn prepare(server: &Server, group: &str, queues: u32) {
@@ -220,4 +221,138 @@ async fn og_12_a_team_sees_its_own_a_watcher_sees_no_body_and_a_missing_right_is
     for command in ["tail other", "message find other -k key", "message search other --contains private"] {
         assert!(!server.exits(command, 1, "lacks the right").out.contains("private"));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dj_3_ev_14_trouble_without_a_lag_is_found_and_listed_for_scripts() {
+    let server = Server::start();
+    for group in ["dying", "moved", "mute", "twins", "well"] {
+        prepare(&server, group, 1);
+    }
+    server.done("group explain --check");
+    server.done("group forget mute mute --yes");
+    for topic in ["dying", "moved", "mute"] {
+        fill(&server, topic, 5);
+    }
+    let (_client, builder) = member(&server, "dying");
+    let _dying = builder.concurrently(|_| ready(Action::DeadLetter)).await.unwrap();
+    let (_client, builder) = member(&server, "well");
+    let _well = builder.concurrently(|_| ready(Action::Done)).await.unwrap();
+    let mut members = Vec::new();
+    for (group, topic) in [("moved", "Stedy"), ("mute", "mute"), ("twins", "twins"), ("twins", "twins")] {
+        members.push(server.client().await);
+        members.last().unwrap().get(heartbeat("one-id", group, topic, ("*", 1))).await;
+    }
+    assert_eq!(finding(&server, "twins", "30s", "sameClientId")["evidence"].as_array().unwrap().len(), 2);
+    server.process.wait_for("its own instance name");
+    assert_eq!(finding(&server, "moved", "1s", "noTopic")["topic"], "Stedy");
+    assert!(finding(&server, "moved", "1s", "leftTopic")["what"]
+        .as_str()
+        .unwrap()
+        .ends_with("moved, which has 5 messages unread."));
+    finding(&server, "mute", "1s", "neverRead");
+    finding(&server, "dying", "30s", "deadLetters");
+    let listed = server.exits("group explain --patience 1s --check", 1, "").out;
+    let groups = BTreeSet::from_iter(listed.lines().filter_map(|line| line.split(':').next()));
+    assert_eq!(Vec::from_iter(groups), ["dying", "moved", "mute", "twins"]);
+    server.done("group explain well --check");
+    server.fails("group forget twins twins --yes", 1, &["would commit offsets again"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ev_6_9_what_a_filter_leaves_out_is_no_lag_and_a_misspelt_one_is_named() {
+    let server = Server::with_http(&[]);
+    let member = server.client().await;
+    for (group, tags) in [("misspelt", "paid,open"), ("picky", "mine")] {
+        prepare(&server, group, 2);
+        fill(&server, &format!("{group} -t paid"), 200);
+        member.get(heartbeat("a", group, group, (tags, 1))).await;
+    }
+    let named = finding(&server, "misspelt", "30s", "filterMatchesNothing");
+    assert!(
+        named["what"].as_str().unwrap().contains("paid,open has matched none of the last 200")
+            && named["evidence"][0] == "Their tags include paid."
+    );
+    assert_eq!(server.json("group explain picky --patience 1s")["state"], "unknown");
+    server.done("send picky x -t mine");
+    assert_eq!(
+        (server.json("group explain picky")["state"].clone(), server.rows("group list", "{lag}")),
+        ("ok".into(), "0|1".into())
+    );
+    let metrics = server.http().get("/metrics").body;
+    let is_lag = |line: &&str| line.starts_with("rocketmq_consumer_lag_messages") && line.contains(r#"topic="picky""#);
+    assert!(metrics.lines().find(is_lag).unwrap().ends_with(" 1"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dj_5_a_listener_that_hangs_consumes_nothing() {
+    let server = Server::start();
+    prepare(&server, "g", 1);
+    fill(&server, "g", 50);
+    let (_client, builder) = member(&server, "g");
+    let _hanging = builder.concurrently(|_| pending()).await.unwrap();
+    let listed = server.until("group list --json", |ran| !ran.out.contains(r#""perSecond":0.0"#)).out;
+    assert!(listed.contains(r#""consumedPerSecond":0.0"#), "{listed}");
+    assert!(server.run("group lag g").says("consuming 0.0/s"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dj_4_a_refused_consumer_is_named_with_the_reason() {
+    let admin = r#"initAuthenticationUser={"username":"admin","password":"secret"}"#;
+    let mut server = Server::with(&set_flags(&["authenticationEnabled=true", "authorizationEnabled=true", admin]));
+    let secret = put(server.directory(), "secret", "secret");
+    server.tools.connection = ["--user", "admin", "--secret-file", &secret].map(String::from).into();
+    for (name, secret_in_use, change, cause, says) in [
+        ("rotated", "old", "acl grant rotated Sub Topic:rotated", "loginRefused", "its secret is wrong"),
+        ("disabled", "secret", "user update disabled --disable", "loginRefused", "disabled is disabled"),
+        ("denied", "secret", "acl grant denied Sub Topic:denied --deny", "missingRight", "Deny"),
+        (
+            "remote",
+            "secret",
+            "acl grant remote Sub Topic:remote --from 10.0.0.0/8",
+            "missingRight",
+            "does not cover the address 127.0.0.1",
+        ),
+    ] {
+        prepare(&server, name, 1);
+        fill(&server, name, 1);
+        server.done(&format!("user create {name} --new-secret-file {secret}"));
+        server.done(&format!("acl grant {name} Sub Group:{name}"));
+        server.done(change);
+        let options = ClientOptions::new().credentials(Credentials::new(name, secret_in_use));
+        let client = Client::with_options(&real::env(), server.nameserver(), options).unwrap();
+        let _refused = client.push_consumer(name).subscribe(name, "*").concurrently(|_| ready(Action::Done)).await;
+        let found = finding(&server, name, "1s", cause).to_string();
+        assert!(found.contains(says) && !found.contains("acl grant"), "{found}");
+        client.close().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ev_7_16_a_redrive_reaches_its_group_or_is_refused() {
+    let server = Server::start();
+    prepare(&server, "g", 1);
+    fill(&server, "g", 1);
+    let (client, builder) = member(&server, "g");
+    let dying = builder.concurrently(|_| ready(Action::DeadLetter)).await.unwrap();
+    finding(&server, "g", "30s", "deadLetters");
+    dying.stop(LIMIT).await;
+    let (_client, builder) = member(&server, "g");
+    let orderly = builder.orderly(|_| ready(OrderlyAction::Done)).await.unwrap();
+    server.until("dlq redrive g --dry-run", |ran| ran.says("consume in order"));
+    server.done("dlq redrive g --to-own-topic --yes");
+    server.until("group lag g --topic g --format {end},{lag}", |ran| ran.out == "2,0\n");
+    orderly.stop(LIMIT).await;
+
+    // FLD-3: the group receives by POP when the letter is redriven, and pulls afterwards.
+    let popping = client.simple_consumer("g").subscribe("g", "*").start().await.unwrap();
+    assert!(popping.receive(Duration::from_millis(200)).await.unwrap().is_empty());
+    drop(popping);
+    client.close().await;
+    server.done("dlq redrive g --again --yes");
+    let (got, mut delivered) = tokio::sync::mpsc::unbounded_channel();
+    let (_client, builder) = member(&server, "g");
+    let _pulling =
+        builder.concurrently(move |_| ready(got.send(()).map_or(Action::Retry, |()| Action::Done))).await.unwrap();
+    tokio::time::timeout(Duration::from_secs(60), delivered.recv()).await.unwrap();
 }

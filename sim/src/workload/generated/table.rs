@@ -135,9 +135,11 @@ rows! {
         "command_change_group", 3, Any, ["command_show_group"], commands::change_group;
         "command_show_group", 2, Any, [], commands::show_group;
         "command_move_group", 2, Any, ["commit"], commands::move_group;
+        "command_forget", 1, Any, ["commit", "read_offsets"], commands::forget;
         "command_lag", 2, Any, ["commit"], commands::lag;
         "command_tail", 1, Any, ["send"], commands::tail;
         "command_find", 2, Any, ["send"], commands::find;
+        "command_explain", 3, Any, ["send_half", "send_timed", "commit"], commands::explain;
         "command_decide", 3, Any, ["send_half"], commands::decide;
         "command_dead_letters", 3, Any, ["send_back"], commands::dead_letters;
         "command_configure", 2, Any, [], commands::configure;
@@ -223,7 +225,8 @@ pub const UNDRAWN: &[(&str, &str)] = &[
         "REGISTER_BROKER, UNREGISTER_BROKER, QUERY_DATA_VERSION, BROKER_HEARTBEAT, NOTIFY_MIN_BROKER_ID_CHANGE, WAIT_*, \
          GET_KEPT_OFFSETS, PROMOTE_BROKER, LEAVE_MASTER, SUPERSEDE, GET_EXPIRED_QUEUES, REPORT_FENCED, CHECK_ACCESS, \
          CONTROLLER_*, CHANGE_GROUP, ORDER_GROUP, GET_CONTROLLERS, REPEAT_ACCESS_CHANGE, RELAY_*, GET_QUEUE_LOCKS, \
-         CHECK_MASTER, COPY_USERS, ORDER_TIER, DELETE_TOPIC_IN_NAMESRV, QUERY_CONSUME_QUEUE, VIEW_BROKER_STATS_DATA",
+         CHECK_MASTER, COPY_USERS, ORDER_TIER, DELETE_TOPIC_IN_NAMESRV, QUERY_CONSUME_QUEUE, VIEW_BROKER_STATS_DATA, \
+         GET_MESSAGE_STATES, GET_WAITING_MESSAGES, FORGET_OFFSETS",
     ),
     (
         "a broker sends it to a client",
@@ -248,7 +251,7 @@ pub const UNDRAWN: &[(&str, &str)] = &[
         "it only passes on a client's response, or is another form of a request that is drawn",
         "SEND_MESSAGE, INVOKE_BROKER_TO_GET_CONSUMER_STATUS, GET_CONSUMER_RUNNING_INFO, CONSUME_MESSAGE_DIRECTLY, \
          GET_PRODUCER_CONNECTION_LIST, GET_KVLIST_BY_NAMESPACE, REGISTER_TOPIC_IN_NAMESRV, GET_BROKER_EPOCH_CACHE, \
-         CLEAN_BROKER_DATA",
+         CLEAN_BROKER_DATA, UPDATE_AND_CREATE_STATIC_TOPIC, DELETE_TOPIC_IN_BROKER_LIST, DELETE_SUBSCRIPTION_GROUP_LIST",
     ),
     (
         "the command makes requests that are drawn or listed here",

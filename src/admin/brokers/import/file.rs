@@ -1,14 +1,18 @@
 //! Reads a file of topics or groups strictly. On the wire, the same types pass over what they do not know.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use serde::Deserialize;
 use serde_json::{json, Value};
 
 use super::entry::Entry;
+use crate::admin::definition::inventory::{is_applications, is_proxys};
 use crate::admin::{Cluster, Failure};
-use crate::proto::body::from_slice;
+use crate::proto::body::permission::INHERIT;
+use crate::proto::body::{from_slice, to_vec, SubscriptionGroupConfig, TopicConfig};
+use crate::proto::message::system::{is_system_group, is_system_topic};
 
 /// Half a frame, because the request spells out the defaults that a file may omit.
 const FILE_BYTES_MAX: usize = 8 << 20;
@@ -26,9 +30,12 @@ pub fn read<T: Entry>(cluster: &Cluster, file: &Path) -> Result<Vec<T>> {
 }
 
 fn parse<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
-    let mut entries: Vec<T> = from_slice(bytes)?;
-    let written: Vec<Value> = from_slice(bytes)?;
     let noun = T::NOUN;
+    let is_table = bytes.trim_ascii_start().starts_with(b"{");
+    let mut entries: Vec<T> = if is_table { of_table(bytes)? } else { from_slice(bytes)? };
+    // Apache's own files have whatever its release knows.
+    let written: Vec<Value> =
+        if is_table { entries.iter().map(|entry| json!(entry)).collect() } else { from_slice(bytes)? };
     let mut names = BTreeSet::new();
     let has_names = !entries.is_empty() && entries.iter().all(|entry| !entry.name().is_empty());
     anyhow::ensure!(has_names, "it needs at least one object, each with a `{noun}Name`");
@@ -40,6 +47,32 @@ fn parse<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
         *entry.attributes() = std::mem::take(entry.attributes()).into_iter().map(signed).collect();
     }
     Ok(entries)
+}
+
+/// The applications' entries in `topics.json`, `subscriptionGroup.json`, or the file of `mqadmin exportMetadata`.
+fn of_table<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
+    #[derive(Default, Deserialize)]
+    #[serde(default, rename_all = "camelCase")]
+    struct Tables {
+        topic_config_table: BTreeMap<String, TopicConfig>,
+        subscription_group_table: BTreeMap<String, SubscriptionGroupConfig>,
+    }
+    let Tables { topic_config_table: mut topics, subscription_group_table: mut groups } = from_slice(bytes)?;
+    // A broker has one topic of its own name and one of its cluster's, which alone are inherited.
+    topics.retain(|name, it| {
+        is_applications(name)
+            && !is_system_topic(name)
+            && !is_proxys(name)
+            && it.perm & INHERIT == 0
+            && !name.ends_with("_REPLY_TOPIC")
+    });
+    groups.retain(|name, _| !is_system_group(name) && !is_proxys(name));
+    let entries = if T::NOUN == TopicConfig::NOUN {
+        to_vec(&Vec::from_iter(topics.values()))
+    } else {
+        to_vec(&Vec::from_iter(groups.values()))
+    };
+    Ok(from_slice(&entries)?)
 }
 
 /// Refuses what was written under `key` but not understood.

@@ -1,27 +1,53 @@
-//! Why a group is behind: the cause, its evidence, and the next step.
+//! Why a group is behind, or gets nothing: the cause, its evidence, and the next step.
+//!
+//! This file asks brokers and members. The others judge a [`Case`], and do no I/O.
 
-mod causes;
+mod barriers;
+mod case;
+mod members;
+mod outcomes;
+mod pace;
 #[cfg(test)]
 mod tests;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
+use futures::future::{join_all, select, Either};
+use futures::stream::{self, StreamExt, TryStreamExt};
+use schemars::JsonSchema;
+use serde::Serialize;
 
-use self::causes::Case;
+use self::case::Case;
 use super::is_known;
-use crate::admin::text::seconds;
+use crate::admin::record::Cell;
+use crate::admin::text::{seconds, Sentence};
 use crate::admin::{record, Cluster};
 use crate::client::Error;
+use crate::client::{RunningInfo, IN_FLIGHT};
+use crate::proto::body::reports::GroupReport;
+use crate::proto::body::{from_slice, BrokerData};
+use crate::proto::message::system::is_system_group;
+
+/// How long a member or a slave gets for its response.
+const ASK_LIMIT: Duration = Duration::from_secs(2);
+const MEMBERS_ASKED_MAX: usize = 64;
 
 #[derive(Debug, Args)]
 pub struct ExplainArgs {
     /// Consumer group
     pub group: String,
-    /// A queue is behind once a message has waited so long, and stuck once it has not moved for so long
+    #[command(flatten)]
+    pub patience: Patience,
+}
+
+#[derive(Clone, Copy, Debug, Args)]
+pub struct Patience {
+    /// A queue is behind once a message has waited so long, and a member is stuck once it has not got past one for so long
     #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = seconds)]
-    pub patience: Duration,
+    patience: Duration,
 }
 
 record! {
@@ -35,14 +61,17 @@ record! {
     behind_ms: Option<i64>, "";
     /// The most important first.
     findings: Vec<Finding>, "findings";
+    /// The brokers whose master gave no report.
+    silent: Vec<String>, "";
 }
 
 record! {
     /// One cause. It names a member and a message where one of them is at fault.
     #[derive(Default)]
     Finding, "none";
-    /// `missingRight`, `switchedOff`, `bucketFails`, `noMember`, `subscriptions`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`,
-    /// `idleMembers`, `slowConsumers`, `deletedUnread`, `retries` or `unknown`.
+    /// `missingRight`, `loginRefused`, `switchedOff`, `bucketFails`, `noMember`, `noTopic`, `subscriptions`, `sameClientId`,
+    /// `filterMatchesNothing`, `neverRead`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`, `idleMembers`,
+    /// `slowConsumers`, `leftTopic`, `deletedUnread`, `deadLetters`, `retries` or `unknown`.
     cause: &'static str, "CAUSE";
     what: String, "WHAT";
     evidence: Vec<String>, "EVIDENCE";
@@ -52,34 +81,164 @@ record! {
     /// `BROKER/NUMBER`.
     queue: Option<String>, "";
     offset: Option<i64>, "";
+    sentences: Sentences, "";
+}
+
+/// What a finding's texts are written from.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, JsonSchema)]
+pub struct Sentences {
+    what: Sentence,
+    evidence: Vec<Sentence>,
+    next: Sentence,
+}
+
+impl From<Sentences> for Cell {
+    fn from(sentences: Sentences) -> Cell {
+        sentences.what.into()
+    }
+}
+
+impl Finding {
+    fn new(
+        cause: &'static str,
+        what: Sentence,
+        evidence: impl IntoIterator<Item = Sentence>,
+        next: Sentence,
+    ) -> Finding {
+        let evidence = Vec::from_iter(evidence);
+        Finding {
+            cause,
+            what: what.to_string(),
+            evidence: evidence.iter().map(Sentence::to_string).collect(),
+            next: next.to_string(),
+            sentences: Sentences { what, evidence, next },
+            ..Finding::default()
+        }
+    }
+
+    fn in_topic(self, topic: &str) -> Finding {
+        Finding { topic: Some(topic.to_owned()), ..self }
+    }
+}
+
+/// The brokers whose masters can be asked, and the names of the others.
+struct Masters {
+    brokers: Vec<BrokerData>,
+    missing: Vec<String>,
+}
+
+impl Masters {
+    /// A slave knows the offsets, but neither members nor owners.
+    async fn of(cluster: &Cluster) -> Result<Masters> {
+        let (brokers, without): (Vec<_>, Vec<_>) =
+            cluster.admin.brokers().await?.into_iter().partition(|broker| broker.broker_addrs.contains_key(&0));
+        let missing = without.into_iter().map(|broker| broker.broker_name).chain(cluster.admin.lost_brokers().await);
+        Ok(Masters { brokers, missing: missing.collect() })
+    }
+
+    /// Each master's response. One that gives none counts as missing from then on.
+    async fn ask<T>(&mut self, ask: impl AsyncFn(&BrokerData) -> Result<T, Error>) -> Result<Vec<(String, T)>> {
+        let answers = join_all(
+            self.brokers.iter().map(async |broker| (broker.broker_name.clone(), ask(&member(broker, 0)).await)),
+        );
+        let mut answered = Vec::new();
+        for (name, answer) in answers.await {
+            match answer {
+                Ok(answer) => answered.push((name, answer)),
+                Err(refusal @ Error::Refused { .. }) => return Err(refusal.into()),
+                Err(_) => self.missing.push(name),
+            }
+        }
+        self.brokers.retain(|broker| !self.missing.contains(&broker.broker_name));
+        Ok(answered)
+    }
+}
+
+/// A broker of which only this member is asked.
+fn member(broker: &BrokerData, id: i64) -> BrokerData {
+    BrokerData {
+        broker_addrs: broker.broker_addrs.get(&id).map(|address| (0, address.clone())).into_iter().collect(),
+        ..broker.clone()
+    }
 }
 
 pub async fn explain(cluster: Cluster, ExplainArgs { group, patience }: ExplainArgs) -> Result<Explanation> {
-    let mut reports = Vec::new();
-    let mut silent = Vec::new();
-    let brokers = cluster.admin.brokers().await?;
-    for (broker, answer) in cluster.ask(&brokers, |broker| cluster.admin.group_report(broker, &group, None)).await {
-        match answer {
-            Ok(report) => reports.push((broker, report)),
-            Err(refusal @ Error::Refused { .. }) => return Err(refusal.into()),
-            Err(_) => silent.push(broker),
+    match examine(&cluster, Masters::of(&cluster).await?, &group, patience).await? {
+        Some(explanation) => Ok(explanation),
+        None => Err(cluster.no_group(&group).await.into()),
+    }
+}
+
+/// The groups with a finding, those in trouble first; and the brokers whose master gave no report.
+pub async fn explain_all(cluster: &Cluster, patience: Patience) -> Result<(Vec<Explanation>, Vec<String>)> {
+    let mut masters = Masters::of(cluster).await?;
+    let summaries = masters.ask(async |broker| cluster.admin.group_summaries(broker).await).await?;
+    cluster.hint_if_partial(summaries.iter().any(|(_, answer)| answer.is_partial), "groups");
+    let all = || summaries.iter().flat_map(|(_, answer)| &answer.rows).filter(|it| !is_system_group(&it.group));
+    let mut groups = BTreeSet::from_iter(all().filter(|it| it.lag > 0 || !it.members.is_empty()).map(|it| &it.group));
+    all().filter(|it| it.is_broadcasting).for_each(|it| _ = groups.remove(&it.group));
+    let examined = groups.iter().map(|group| {
+        examine(cluster, Masters { brokers: masters.brokers.clone(), missing: Vec::new() }, group, patience)
+    });
+    let examined: Vec<_> = stream::iter(Vec::from_iter(examined)).buffered(IN_FLIGHT).try_collect().await?;
+    let mut found = Vec::from_iter(examined.into_iter().flatten().filter(|it| !it.findings.is_empty()));
+    found.sort_by_key(|it| (it.state != case::TROUBLE, -it.lag));
+    for broker in &masters.missing {
+        cluster.closing_note(format!("warning: the data of {broker} is missing: it is down"));
+    }
+    Ok((found, masters.missing))
+}
+
+/// `None` if there is no such group.
+async fn examine(
+    cluster: &Cluster,
+    mut masters: Masters,
+    group: &str,
+    Patience { patience }: Patience,
+) -> Result<Option<Explanation>> {
+    let mut reports = masters.ask(async |broker| cluster.admin.group_report(broker, group, None).await).await?;
+    let is_named = |report: &GroupReport| {
+        report.refusal.is_some() || report.failed_login.as_ref().is_some_and(|it| it.names_group)
+    };
+    if masters.missing.is_empty() && !reports.iter().any(|(_, report)| is_known(report) || is_named(report)) {
+        return Ok(None);
+    }
+    super::unread::add_parts(cluster, &masters.brokers, group, &mut reports).await?;
+    let command = |command: &str| cluster.command(command);
+    let mut case = Case::new(group, &reports, &masters.missing, patience.as_millis() as i64, &command);
+    if case.waits() {
+        case.of_slaves = ask_slaves(cluster, &masters.brokers, group).await;
+    }
+    case.answers = ask_members(cluster, group, case.members_to_ask()).await;
+    for topic in case.unreported_topics() {
+        if let Err(Error::NoRoute { .. }) = cluster.admin.route(topic).await {
+            case.missing_topics.push(topic);
         }
     }
-    // A slave knows the offsets, but neither members nor owners.
-    let without_master = std::mem::take(&mut cluster.admin.missed_masters().read_from_slave);
-    reports.retain(|(broker, _)| !without_master.contains(broker));
-    silent.extend(without_master.into_iter().chain(cluster.admin.lost_brokers().await));
-    if silent.is_empty() && !reports.iter().any(|(_, report)| is_known(report) || report.refusal.is_some()) {
-        return Err(cluster.no_group(&group).await.into());
+    Ok(Some(case.explain()))
+}
+
+/// A gRPC client is refused by the member whose port it uses.
+async fn ask_slaves(cluster: &Cluster, brokers: &[BrokerData], group: &str) -> Vec<(String, GroupReport)> {
+    let slaves = brokers.iter().flat_map(|broker| broker.broker_addrs.range(1..).map(|(id, _)| member(broker, *id)));
+    let ask = async |slave: BrokerData| {
+        let report = in_time(cluster, cluster.admin.group_settings(&slave, group)).await?;
+        Some((slave.broker_name, report))
+    };
+    join_all(slaves.map(ask)).await.into_iter().flatten().collect()
+}
+
+async fn ask_members(cluster: &Cluster, group: &str, clients: BTreeSet<&str>) -> BTreeMap<String, RunningInfo> {
+    let ask = async |client: &str| {
+        let answer = in_time(cluster, cluster.admin.running_info(group, client)).await?;
+        Some((client.to_owned(), from_slice(&answer).ok()?))
+    };
+    join_all(clients.into_iter().take(MEMBERS_ASKED_MAX).map(ask)).await.into_iter().flatten().collect()
+}
+
+async fn in_time<T>(cluster: &Cluster, answer: impl std::future::Future<Output = Result<T, Error>>) -> Option<T> {
+    match select(Box::pin(answer), cluster.env.clock.sleep(ASK_LIMIT)).await {
+        Either::Left((answer, _)) => answer.ok(),
+        Either::Right(_) => None,
     }
-    super::unread::add_parts(&cluster, &brokers, &group, &mut reports).await?;
-    let command = |command: &str| cluster.command(command);
-    Ok(Case {
-        group: &group,
-        reports: &reports,
-        silent: &silent,
-        patience_ms: patience.as_millis() as i64,
-        command: &command,
-    }
-    .explain())
 }

@@ -1,7 +1,9 @@
-use super::causes::Case;
+use std::collections::BTreeMap;
+
+use super::case::Case;
 use super::Explanation;
-use crate::proto::body::reports::{GroupReport, QueueProgress, TopicProgress};
-use crate::proto::body::{Connection, ConsumerConnection};
+use crate::proto::body::reports::{Finishing, GroupReport, QueueProgress, TopicProgress};
+use crate::proto::body::{from_slice, Connection, ConsumerConnection};
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -15,13 +17,25 @@ fn behind(queue: i32) -> QueueProgress {
         oldest_ms: Some(60_000),
         owner: Some("a".to_owned()),
         still_ms: Some(1_000),
+        idle_ms: Some(1_000),
         in_per_second: Some(10.0),
         out_per_second: Some(5.0),
         ..QueueProgress::default()
     }
 }
 
+/// What is known of member `a`.
+#[derive(Default)]
+struct Told {
+    answer: Option<String>,
+    finishing: BTreeMap<String, Finishing>,
+}
+
 fn explain(queues: Vec<QueueProgress>, silent: &[String]) -> Explanation {
+    explain_with(queues, silent, Told::default())
+}
+
+fn explain_with(queues: Vec<QueueProgress>, silent: &[String], told: Told) -> Explanation {
     let member = Connection { client_id: "a".to_owned(), ..Connection::default() };
     let report = GroupReport {
         members: Some(ConsumerConnection { connection_set: vec![member], ..ConsumerConnection::default() }),
@@ -33,8 +47,10 @@ fn explain(queues: Vec<QueueProgress>, silent: &[String]) -> Explanation {
         }],
         ..GroupReport::default()
     };
-    Case { group: "g", reports: &[("b".to_owned(), report)], silent, patience_ms: 30_000, command: &str::to_owned }
-        .explain()
+    let reports = [("b".to_owned(), GroupReport { finishing: told.finishing, ..report })];
+    let mut case = Case::new("g", &reports, silent, 30_000, &str::to_owned);
+    case.answers.extend(told.answer.map(|answer| ("a".to_owned(), from_slice(answer.as_bytes()).unwrap())));
+    case.explain()
 }
 
 fn causes(queues: Vec<QueueProgress>) -> Vec<&'static str> {
@@ -71,5 +87,59 @@ fn it_says_when_it_cannot_tell() {
     let begun = QueueProgress { out_per_second: None, ..behind(0) };
     for explained in [explain(vec![apaches], &[]), explain(vec![begun], &[]), explain(Vec::new(), &["c".to_owned()])] {
         assert!(explained.state == "unknown" && explained.summary.starts_with("Cannot tell"), "{explained:?}");
+    }
+}
+
+fn stalled(queue: i32) -> QueueProgress {
+    QueueProgress {
+        pulled: 600,
+        still_ms: Some(50_000),
+        idle_ms: Some(50_000),
+        out_per_second: Some(0.0),
+        ..behind(queue)
+    }
+}
+
+/// The first cause, with a member that has these messages of queue 0 in its cache, and 500 of queue 1.
+fn first_cause(queues: Vec<QueueProgress>, threads: u32, cache: &str, rates: &str) -> &'static str {
+    let queue = |id| format!(r#"{{"brokerName":"b","queueId":{id},"topic":"T"}}"#);
+    let answer = format!(
+        r#"{{"mqTable":{{{}:{{{cache}}},{}:{{"cachedMsgCount":500,"lastPullTimestamp":100000}}}},"statusTable":{{"T":{{{rates}}}}},
+        "properties":{{"PROP_THREADPOOL_CORE_SIZE":"{threads}"}}}}"#,
+        queue(0),
+        queue(1)
+    );
+    explain_with(queues, &[], Told { answer: Some(answer), ..Told::default() }).findings[0].cause
+}
+
+#[test]
+fn dj_2_a_member_that_takes_its_queues_in_turn_is_slow_and_one_that_goes_on_without_a_message_is_stuck() {
+    assert_eq!(causes(vec![stalled(0), behind(1)]), ["slowConsumers"]);
+    assert_eq!(causes(vec![stalled(0), stalled(1)]), ["stuckMember"]);
+    let busy = || vec![stalled(0), behind(1)];
+    assert!(explain(busy(), &[]).findings[0].evidence[0].contains("20.0 messages arrive and 5.0"));
+    assert_eq!(first_cause(busy(), 20, r#""cachedMsgCount":500,"cachedMsgMinOffset":100"#, ""), "slowConsumers");
+    assert_eq!(first_cause(busy(), 20, r#""cachedMsgCount":9,"cachedMsgMinOffset":100"#, ""), "stuckMember");
+}
+
+#[test]
+fn dj_2_an_ordered_queue_is_held_up_only_by_a_listener_that_fails_or_hangs() {
+    let busy = || [stalled(0), behind(1)].map(|queue| QueueProgress { is_ordered: true, ..queue }).to_vec();
+    let waiting = r#""cachedMsgCount":500,"cachedMsgMinOffset":100"#;
+    assert_eq!(first_cause(busy(), 1, waiting, r#""consumeOKTPS":1.6"#), "slowConsumers");
+    assert_eq!(first_cause(busy(), 1, waiting, r#""consumeFailedTPS":1.0"#), "orderedQueue");
+    assert_eq!(first_cause(busy(), 20, waiting, r#""consumeOKTPS":1.6"#), "orderedQueue");
+    let hanging = r#""transactionMsgCount":1,"transactionMsgMinOffset":100,"lastConsumeTimestamp":50000"#;
+    assert_eq!(first_cause(busy(), 1, hanging, ""), "orderedQueue");
+}
+
+#[test]
+fn dj_2_a_pop_member_is_slow_while_it_acknowledges_what_it_got_as_long_ago() {
+    for (acknowledged_ms, delivered_ms, cause) in
+        [(1_000, 55_000, "slowConsumers"), (1_000, 1_200, "stuckMember"), (45_000, 55_000, "stuckMember")]
+    {
+        let finishing = [("a".to_owned(), Finishing { acknowledged_ms, delivered_ms })].into();
+        let queues = [stalled(0), behind(1)].map(|queue| QueueProgress { is_shared: true, ..queue }).to_vec();
+        assert_eq!(explain_with(queues, &[], Told { finishing, ..Told::default() }).findings[0].cause, cause);
     }
 }

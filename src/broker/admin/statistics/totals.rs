@@ -105,6 +105,11 @@ impl Statistics {
         self.tables().groups.get(&(topic.into(), group.into())).map_or(0, TrackedGroup::failures)
     }
 
+    /// The messages of a topic that a group has got.
+    pub(crate) fn delivered(&self, topic: &str, group: &str) -> u64 {
+        self.tables().groups.get(&(topic.into(), group.into())).map_or(0, |tracked| tracked.counters.gets.sum())
+    }
+
     /// The rates and the day's counts of a topic, over all its groups.
     pub(crate) fn traffic(&self, topic: &str) -> TopicFigures {
         let tables = self.tables();

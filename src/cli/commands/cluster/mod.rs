@@ -22,12 +22,13 @@ use crate::admin::brokers::vacate::{vacate, VacateArgs};
 use crate::admin::brokers::{kv, list};
 use crate::admin::changes::{self, ChangesArgs};
 use crate::admin::definition::export::{export, ExportArgs};
-use crate::admin::definition::{self, ApplyArgs, Definition, Secrets, FILE_BYTES_MAX};
+use crate::admin::definition::{self, ApplyArgs, Definition, Planned, Secrets, FILE_BYTES_MAX};
 use crate::admin::record::Listing;
 use crate::admin::{Cluster, NoArgs};
 use crate::cli::support::command::{Change, Confirm, List};
 use crate::cli::support::output::{tell, write_data};
 use crate::cli::support::show::ListArgs;
+use crate::cli::support::EXIT_REFUSED;
 
 #[derive(Debug, Args)]
 pub struct ClusterCommands {
@@ -114,8 +115,12 @@ enum KvCommand {
 
 #[derive(Debug, Args)]
 struct ApplyFile {
-    /// YAML or JSON; `-` is standard input
-    file: PathBuf,
+    /// YAML or JSON, read as one file; `-` is standard input
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<PathBuf>,
+    /// With --dry-run: exit with 1 if the cluster is not as the files say
+    #[arg(long, requires = "dry_run")]
+    check: bool,
     #[command(flatten)]
     args: ApplyArgs,
     #[command(flatten)]
@@ -151,10 +156,15 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
             write_data(export(cluster, args).await?.trim_end().as_bytes());
             Ok(())
         }),
-        ClusterCommand::Apply(it) => it.run_with(async |cluster, ApplyFile { file, args, secrets }, confirm| {
-            let definition = read_definition(&cluster, &file)?;
-            confirm.apply_and_list(definition::apply(cluster, definition, args, secrets).await?).await
-        }),
+        ClusterCommand::Apply(it) => {
+            it.run_with(async |cluster, ApplyFile { files, check, args, secrets }, confirm| {
+                let files = files.iter().map(|file| read_definition(&cluster, file)).collect::<Result<Vec<_>>>()?;
+                let Planned { plan, has_drifted } =
+                    definition::apply(cluster, Definition::join(files)?, args, secrets).await?;
+                confirm.apply_and_list(plan).await?;
+                Ok(if check && has_drifted { ExitCode::from(EXIT_REFUSED) } else { ExitCode::SUCCESS })
+            })
+        }
         ClusterCommand::Kv(KvCommand::List(it)) => it.run(kv::list),
         ClusterCommand::Kv(KvCommand::Put(it)) => it.run(kv::put),
         ClusterCommand::Kv(KvCommand::Delete(it)) => it.run(kv::delete),

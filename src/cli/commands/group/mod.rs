@@ -10,10 +10,9 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 
 use crate::admin::groups::change::{self, CreateGroup, UpdateGroup};
-use crate::admin::groups::explain::ExplainArgs;
 use crate::admin::groups::lag::{self, Lag, LagArgs, QueueLag};
 use crate::admin::groups::mode::{self, ModeArgs};
-use crate::admin::groups::remove::{self, DeleteGroup};
+use crate::admin::groups::remove::{self, DeleteGroup, ForgetTopic};
 use crate::admin::groups::reset::{self, CloneArgs, ResetArgs};
 use crate::admin::groups::{self, ListGroups, ProducersArgs, ShowGroup};
 use crate::admin::record::Listing;
@@ -44,8 +43,8 @@ enum GroupCommand {
     ///   metaq group lag billing --watch --exit-when-done    wait until the lag is 0
     #[command(verbatim_doc_comment)]
     Lag(List<WatchedLag>),
-    /// Say why a group is behind: the cause, its evidence, and the next step
-    Explain(Show<ExplainArgs>),
+    /// Say why a group is behind or gets nothing: the cause, its evidence, and the next step
+    Explain(Show<explain::Explained>),
     /// Create a group on every broker. By default brokers also create a group when its first consumer connects
     Create(Change<CreateGroup>),
     /// Change a group's settings on every broker; omitted options keep their values
@@ -73,6 +72,8 @@ enum GroupCommand {
     Reset(Confirm<ResetArgs>),
     /// Copy one group's consumer offsets to another; stop both groups first
     Clone(Confirm<CloneArgs>),
+    /// Drop a group's offsets in a topic that it no longer consumes
+    Forget(Confirm<ForgetTopic>),
     /// Delete a group's settings and offsets
     Delete(Confirm<DeleteGroup>),
 }
@@ -94,7 +95,13 @@ struct WatchedLag {
 
 pub fn run(args: GroupArgs) -> Result<ExitCode> {
     match args.command {
-        GroupCommand::List(it) => it.run(groups::list),
+        GroupCommand::List(it) => it.run_with(async |cluster, args, list| {
+            let groups = groups::list(cluster.clone(), args).await?;
+            if list.is_table() && groups.iter().any(|group| group.lag > 0) {
+                cluster.closing_hint("see which are in trouble with", "group explain");
+            }
+            list.print(groups)
+        }),
         GroupCommand::Show(it) => it.run_with(show),
         GroupCommand::Lag(it) if it.args.watch => it.run_with(watch::watch),
         GroupCommand::Lag(it) => it.run_with(show_lag),
@@ -111,6 +118,9 @@ pub fn run(args: GroupArgs) -> Result<ExitCode> {
             done.filter(|queues| confirm.yes || queues.is_empty()).map_or(Ok(()), |queues| confirm.list.print(queues))
         }),
         GroupCommand::Clone(it) => it.run(reset::clone),
+        GroupCommand::Forget(it) => it.run_with(async |cluster, args, confirm| {
+            confirm.apply(remove::forget(cluster, args).await?, lag_table).await.map(drop)
+        }),
         GroupCommand::Delete(it) => it.run_with(async |cluster, args, confirm| {
             confirm.apply(remove::delete(cluster, args).await?, lag_table).await.map(drop)
         }),

@@ -2,6 +2,7 @@
 
 mod input;
 
+use std::cell::Cell;
 use std::future::ready;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -142,9 +143,13 @@ async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> 
     let is_json = args.input == Input::Json;
     let counts = |line: &Line| ready(args.split.is_none() && !is_json || !line.text.trim_ascii().is_empty());
     let lines = lines(BufReader::new(tokio::io::stdin()), is_json).try_filter(counts);
+    let has_noted_delay = Cell::new(args.send.delay.is_some() || args.send.at.is_some());
     let prepare = |line: Line| {
         let number = line.number;
         let content = if is_json { saved(&line, args) } else { split(line, args.split.as_deref()) }?;
+        if content.had_delay && !has_noted_delay.replace(true) {
+            tell!("note: the delay among the properties of line {number} has no effect; use `--delay` or `--at`");
+        }
         sender.prepare(content).checked().map_err(|reason| Failure::usage(format!("line {number}: {reason}")).into())
     };
     // No line behind a bad one is sent.

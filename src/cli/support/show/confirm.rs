@@ -14,6 +14,8 @@ use crate::cli::support::output::tell;
 
 /// The most messages that a question lists.
 const ASKED_ROWS_MAX: usize = 20;
+/// The same of a dry run's table. Its JSON has all.
+const SHOWN_ROWS_MAX: usize = 100;
 
 /// Options of every command that destroys or moves something.
 #[derive(Clone, Debug, Default, Args)]
@@ -34,6 +36,8 @@ impl ConfirmArgs {
         self.list.limit(limits);
         if !self.dry_run {
             limits.plan_rows = if self.yes { 0 } else { ASKED_ROWS_MAX };
+        } else if self.list.is_table() {
+            limits.plan_rows = SHOWN_ROWS_MAX;
         }
     }
 

@@ -8,11 +8,12 @@ use crate::admin::record::Listing;
 
 /// With the columns that `body` asks for, and those of dead letters if they have them.
 pub fn message_listing(messages: Vec<Message>, body: BodyArg) -> Listing {
-    let has = |field: fn(&Message) -> bool| messages.first().is_some_and(field);
+    let has = |field: fn(&Message) -> bool| messages.iter().any(field);
     let optional = [
         ("bodyTruncated", body.body_max.is_some()),
         ("state", has(|it| it.state.is_some())),
         ("cursor", has(|it| it.cursor.is_some())),
+        ("due", has(|it| it.due.is_some())),
     ];
     optional
         .iter()

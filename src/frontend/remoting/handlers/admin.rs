@@ -1,19 +1,29 @@
 //! Topics, groups and settings, administered. A change is saved before it is answered.
 
+use std::future::Future;
+
+use super::users::forward;
 use super::{json, Call, Refused};
+use crate::access::shown;
 use crate::actors::state::SettingsError;
 use crate::broker::{attributes, BrokerError, Effect};
 use crate::config::broker::{UpdateError, MOVED_TO};
+use crate::frontend::remoting::responses::refusal;
+use crate::frontend::Backend;
 use crate::ops::admin::changes;
+use crate::proto::body::lists::{DeletedGroups, QueueMapping};
 use crate::proto::body::topic::TopicConfigList;
 use crate::proto::body::{
-    from_slice, GroupForbidden, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicFilterType,
+    from_slice, GroupForbidden, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicFilterType, TopicList,
 };
 use crate::proto::remoting::requests::{
-    DeleteSubscriptionGroup, DeleteTopicInBroker, GetSubscriptionGroupConfig, GetTopicConfig, UpdateAndCreateTopic,
-    UpdateAndGetGroupForbidden,
+    DeleteSubscriptionGroup, DeleteTopicInBroker, ForgetOffsets, GetSubscriptionGroupConfig, GetTopicConfig,
+    UpdateAndCreateTopic, UpdateAndGetGroupForbidden,
 };
-use crate::proto::remoting::{response, Response};
+use crate::proto::remoting::{request, response, Response};
+
+/// A field of a request that a slave has passed on.
+const PASSED_ON: &str = "passedOn";
 
 /// 17
 pub async fn update_topic(call: &Call) -> Result<Response, Refused> {
@@ -38,7 +48,44 @@ pub async fn update_topic_list(call: &Call) -> Result<Response, Refused> {
     update_topics(call, body.topic_config_list).await
 }
 
-async fn update_topics(call: &Call, configs: Vec<TopicConfig>) -> Result<Response, Refused> {
+/// 513. The caller gets an ordinary topic, unless its mapping has moved a queue.
+pub async fn update_static_topic(call: &Call) -> Result<Response, Refused> {
+    if !from_slice::<QueueMapping>(&call.command.body)?.is_unmoved() {
+        let why = "static topics are not supported: each queue needs one place, with generation 0 and offsets 0";
+        return Err(why.to_owned().into());
+    }
+    let response = update_topic(call).await?;
+    let topic = shown(call.command.ext("topic").unwrap_or_default());
+    tracing::info!(topic, "created an ordinary topic in place of a static one; its queue ids count for each broker");
+    Ok(response)
+}
+
+/// Some tools create a topic at every member of a cluster, so a slave passes request 17 on to its master.
+pub(super) fn pass_on_topic(call: &Call) -> Option<impl Future<Output = Response> + '_> {
+    let Backend { node, routes, .. } = &*call.backend;
+    // Routes that are out of date must not send it in a circle.
+    let is_direct = || call.command.ext(PASSED_ON).is_none();
+    (call.command.code == request::UPDATE_AND_CREATE_TOPIC && node.role.is_slave() && is_direct()).then_some(async {
+        let settings = node.settings();
+        // Every broker has a topic of its cluster's name.
+        let route = routes.of_own(node, &settings.config.broker_cluster_name).await;
+        let own = route.broker_datas.iter().find(|broker| broker.broker_name == settings.config.broker_name);
+        let Some(master) = own.and_then(|own| own.broker_addrs.get(&0)) else {
+            return refusal(&BrokerError::ChangeOnSlave { what: "its topics are" });
+        };
+        let marked = call.command.clone().with(PASSED_ON, "true");
+        forward(call, marked, master).await.unwrap_or_else(|refused| refused.0)
+    })
+}
+
+async fn update_topics(call: &Call, mut configs: Vec<TopicConfig>) -> Result<Response, Refused> {
+    for config in &mut configs {
+        let stored = call.backend.tables.topic_directory.get(&config.topic_name);
+        attributes::simplify_queue_type(
+            stored.as_ref().map(|topic| &topic.config().attributes),
+            &mut config.attributes,
+        );
+    }
     changes::update_topics(&call.backend.node, &call.backend.tables, call.ordinary_user(), configs).await?;
     Ok(Response::success())
 }
@@ -48,6 +95,14 @@ pub async fn delete_topic(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = DeleteTopicInBroker::decode(&ext)?;
     changes::delete_topic(&call.backend.node, &call.backend.tables, &header.topic).await?;
+    Ok(Response::success())
+}
+
+/// 5002. It stops at the first topic that is refused.
+pub async fn delete_topic_list(call: &Call) -> Result<Response, Refused> {
+    for topic in from_slice::<TopicList>(&call.command.body)?.topic_list {
+        changes::delete_topic(&call.backend.node, &call.backend.tables, &topic).await?;
+    }
     Ok(Response::success())
 }
 
@@ -88,6 +143,22 @@ pub async fn delete_group(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = DeleteSubscriptionGroup::decode(&ext)?;
     changes::delete_group(&call.backend.node, &call.backend.tables, &header.group_name, header.clean_offset).await?;
+    Ok(Response::success())
+}
+
+/// 5003
+pub async fn delete_group_list(call: &Call) -> Result<Response, Refused> {
+    let DeletedGroups { group_name_list, clean_offset } = from_slice(&call.command.body)?;
+    for group in group_name_list {
+        changes::delete_group(&call.backend.node, &call.backend.tables, &group, clean_offset).await?;
+    }
+    Ok(Response::success())
+}
+
+/// 70045
+pub async fn forget_offsets(call: &Call) -> Result<Response, Refused> {
+    let ForgetOffsets { group, topic } = ForgetOffsets::decode(&call.ext()?)?;
+    changes::forget_offsets(&call.backend.node, &call.backend.tables, &group, &topic).await?;
     Ok(Response::success())
 }
 

@@ -23,6 +23,7 @@ mod timers;
 mod transactions;
 mod users;
 mod users_repeat;
+mod whereabouts;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -141,12 +142,17 @@ pub(crate) async fn handle(call: Call) -> Response {
             Err(Invalid::Message(error)) => return refusal(&error),
         }
     }
+    if let Some(passed_on) = admin::pass_on_topic(&call) {
+        return Box::pin(passed_on).await;
+    }
     if is_recorded(call.command.code) {
         return Box::pin(record::around(&call, change(&call))).await;
     }
     let answer = match call.command.code {
         own_request::GET_CHANGES => blocking(call, record::list).await,
         own_request::GET_USAGE => blocking(call, reports::usage).await,
+        own_request::GET_MESSAGE_STATES => Box::pin(whereabouts::states(&call)).await,
+        own_request::GET_WAITING_MESSAGES => Box::pin(whereabouts::waiting(&call)).await,
         own_request::PROBE_PEERS => Ok(Box::pin(probe::peers(&call)).await),
         request::CONSUMER_SEND_MSG_BACK => messages::send_back(&call).await,
         request::ACK_MESSAGE => pop::ack(&call).await,
@@ -244,7 +250,11 @@ async fn change(call: &Call) -> Result<Response, Refused> {
         request::SET_MESSAGE_REQUEST_MODE => modes::set(call).await,
         request::UPDATE_AND_CREATE_TOPIC => admin::update_topic(call).await,
         request::UPDATE_AND_CREATE_TOPIC_LIST => admin::update_topic_list(call).await,
+        request::UPDATE_AND_CREATE_STATIC_TOPIC => admin::update_static_topic(call).await,
         request::DELETE_TOPIC_IN_BROKER => admin::delete_topic(call).await,
+        request::DELETE_TOPIC_IN_BROKER_LIST => admin::delete_topic_list(call).await,
+        request::DELETE_SUBSCRIPTION_GROUP_LIST => admin::delete_group_list(call).await,
+        own_request::FORGET_OFFSETS => admin::forget_offsets(call).await,
         request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP => admin::update_group(call).await,
         request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST => admin::update_group_list(call).await,
         request::DELETE_SUBSCRIPTIONGROUP => admin::delete_group(call).await,

@@ -9,9 +9,10 @@ use crate::frontend::Backend;
 use crate::ops::admin::record::{Recording, Subject};
 use crate::proto::body::access::{AclInfo, UserCopy, UserInfo};
 use crate::proto::body::changes::{self, ChangeList, ChangeQuery, RecordedChange, COMMAND, UNRECORDED};
+use crate::proto::body::lists::DeletedGroups;
 use crate::proto::body::{
     from_slice, ResetOffsetBody, SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList,
-    TopicConfigList,
+    TopicConfigList, TopicList,
 };
 use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
 use crate::proto::remoting::request::*;
@@ -54,9 +55,18 @@ fn subjects(call: &Call) -> Result<Vec<Subject>, Refused> {
         let topics = offsets.topics_of(source).filter(|topic| only.is_none_or(|only| only == &***topic));
         Vec::from_iter(topics.map(|topic| Subject::Offsets { group: group.to_owned(), topic: topic.to_string() }))
     };
+    let deleted_group = |group: &str, with_offsets: bool| {
+        let offsets = if with_offsets { offsets_like(group, group, None) } else { Vec::new() };
+        Vec::from_iter(offsets.into_iter().chain([Subject::Group(group.to_owned())]))
+    };
     Ok(match call.command.code {
-        UPDATE_AND_CREATE_TOPIC => vec![Subject::Topic(header::UpdateAndCreateTopic::decode(ext)?.topic.into())],
+        UPDATE_AND_CREATE_TOPIC | UPDATE_AND_CREATE_STATIC_TOPIC => {
+            vec![Subject::Topic(header::UpdateAndCreateTopic::decode(ext)?.topic.into())]
+        }
         DELETE_TOPIC_IN_BROKER => vec![Subject::Topic(header::DeleteTopicInBroker::decode(ext)?.topic.into())],
+        DELETE_TOPIC_IN_BROKER_LIST => {
+            from_slice::<TopicList>(body)?.topic_list.into_iter().map(Subject::Topic).collect()
+        }
         UPDATE_AND_CREATE_TOPIC_LIST => {
             let topics = from_slice::<TopicConfigList>(body)?.topic_config_list;
             topics.into_iter().map(|topic| Subject::Topic(topic.topic_name)).collect()
@@ -71,8 +81,15 @@ fn subjects(call: &Call) -> Result<Vec<Subject>, Refused> {
         DELETE_SUBSCRIPTIONGROUP => {
             let header::DeleteSubscriptionGroup { group_name: group, clean_offset } =
                 header::DeleteSubscriptionGroup::decode(ext)?;
-            let offsets = if clean_offset { offsets_like(&group, &group, None) } else { Vec::new() };
-            offsets.into_iter().chain([Subject::Group(group.into())]).collect()
+            deleted_group(&group, clean_offset)
+        }
+        DELETE_SUBSCRIPTION_GROUP_LIST => {
+            let DeletedGroups { group_name_list, clean_offset } = from_slice(body)?;
+            group_name_list.iter().flat_map(|group| deleted_group(group, clean_offset)).collect()
+        }
+        own_request::FORGET_OFFSETS => {
+            let header = header::ForgetOffsets::decode(ext)?;
+            vec![Subject::Offsets { group: header.group.into(), topic: header.topic.into() }]
         }
         UPDATE_AND_GET_GROUP_FORBIDDEN => {
             let header = header::UpdateAndGetGroupForbidden::decode(ext)?;

@@ -20,7 +20,7 @@ use crate::proto::body::access::{AclInfo, UserCopy, UserInfo};
 use crate::proto::body::from_slice;
 use crate::proto::remoting::requests::{AclRequest, CheckAccess, ListAcls, ListUsers, UserRequest, WaitAccessChange};
 use crate::proto::remoting::signature::Signed;
-use crate::proto::remoting::{frame, own_request, request, response, Head, Response};
+use crate::proto::remoting::{frame, own_request, request, response, Command, Head, Response};
 
 /// How long a slave waits for its master when it passes a change on.
 const FORWARD_LIMIT: Duration = Duration::from_secs(4);
@@ -39,7 +39,7 @@ pub async fn change(call: &Call) -> Result<Response, Refused> {
     if !node.role.takes_writes() && node.access.has_members() && !node.access.is_from_file() {
         let upstream = node.access.upstream().clone();
         match upstream {
-            Upstream::Master(master) => return forward(call, &master).await,
+            Upstream::Master(master) => return forward(call, call.command.clone(), &master).await,
             Upstream::Unknown => {
                 return Err("users are changed at the master, which this broker cannot reach".to_owned().into())
             }
@@ -150,16 +150,16 @@ fn policy_change(call: &Call, code: i32) -> Result<(String, Change), Refused> {
 }
 
 /// Apache's tools send a change to every broker. The master checks the caller's signature and rights again.
-async fn forward(call: &Call, master: &str) -> Result<Response, Refused> {
+pub(super) async fn forward(call: &Call, command: Command, master: &str) -> Result<Response, Refused> {
     let env = &call.backend.node.env;
     let until = env.clock.monotonic() + FORWARD_LIMIT;
     let failed = |why: String| format!("cannot reach the master {master}: {why}");
     let connection =
         connect(env, master, Arc::new(NoRequests), FORWARD_LIMIT).await.map_err(|error| failed(error.to_string()))?;
     let command = match call.ticket.as_ref().filter(|ticket| ticket.caller.name().is_some()) {
-        Some(ticket) => ticket.caller.forwarded(env, call.command.clone()),
+        Some(ticket) => ticket.caller.forwarded(env, command),
         // This broker has not checked the signature, so it cannot make a new one.
-        None => call.command.clone(),
+        None => command,
     };
     let answer = OwnedConnection(connection).call_until(Request::forwarded(command), until).await;
     let answer = answer.map_err(|error| failed(error.to_string()))?;

@@ -22,3 +22,31 @@ ext_fields! {
         with_figures: Option<bool> = "withFigures",
     }
 }
+
+ext_fields! {
+    /// 70043.
+    pub struct GetMessageStates<'a> {
+        topic: Cow<'a, str> = "topic",
+        /// One of a message's keys, or its unique id.
+        key: Cow<'a, str> = "key",
+        /// A commit log offset whose message counts too, also if only the bucket has it.
+        position: Option<i64> = "position",
+    }
+}
+
+ext_fields! {
+    /// 70044.
+    pub struct GetWaitingMessages<'a> {
+        topic: Cow<'a, str> = "topic",
+        /// `next` of the page before.
+        after: Option<Cow<'a, str>> = "after",
+    }
+}
+
+ext_fields! {
+    /// 70045.
+    pub struct ForgetOffsets<'a> {
+        group: Cow<'a, str> = "group",
+        topic: Cow<'a, str> = "topic",
+    }
+}

@@ -144,6 +144,12 @@ impl Model {
         Err(Violation::new(FACTS, finding))
     }
 
+    /// A response has implied that the fact has one of these values.
+    pub fn saw_one_of(&self, read: &Call, fact: &Fact, values: Values) -> Verdict {
+        let finding = || format!("{fact:?} is said to be in {values:?}, and can only be {}", self.words(fact, read));
+        self.can_be(fact, &values, read).then_some(()).ok_or_else(|| Violation::new(super::TOLD, finding()))
+    }
+
     /// What a fact can be, for a finding.
     pub fn words(&self, fact: &Fact, read: &Call) -> String {
         let mut words = Vec::from_iter(self.values(fact, read).iter().map(word));

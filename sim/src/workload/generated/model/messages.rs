@@ -14,6 +14,8 @@ pub(crate) const SHOWN: &str = "a queue shows only what was sent to it, is due, 
 /// A message that waits gets [`LATE`] after its time, or after the last fault.
 pub(crate) const KEPT: &str = "a queue shows all that was acknowledged, each at its one offset";
 
+pub(crate) const TOLD: &str = "what `message explain` and the lag say does not contradict what has happened";
+
 /// The timer counts in seconds, and a refused delivery is tried again after a pause.
 const LATE: Duration = Duration::from_secs(6);
 /// Two machines' clocks differ by this much at most.
@@ -237,6 +239,34 @@ impl Model {
             }
         }
         Ok(())
+    }
+
+    /// `message explain` has said that a message is in this state, which is none of those in a queue.
+    pub fn saw_state(&self, read: &Call, topic: Name, number: Message, sent: &Sent, state: &str) -> Verdict {
+        let has_decision = |commits| self.decisions(number, commits).next().is_some();
+        let is_over = |call: &Call| call.outcome == Outcome::Done && call.answered < read.shows_from();
+        let is_recalled = self.writers(&Fact::Recall(number)).next().is_some();
+        let is_possible = match (state, sent.kind) {
+            _ if read.calm_since.is_some() && self.must_show(topic, number, sent, read) => false,
+            ("waiting", Kind::Delayed(wait) | Kind::Timed(wait)) => {
+                read.asked < self.calls[sent.call].answered + wait + LATE
+            }
+            ("due", Kind::Delayed(wait) | Kind::Timed(wait)) => {
+                read.answered + CLOCKS_DIFFER >= self.calls[sent.call].asked + wait
+            }
+            ("recalled", Kind::Timed(_)) => is_recalled,
+            ("rolledBack", Kind::Half) => has_decision(false),
+            ("openTransaction", Kind::Half) => read.calm_since.is_none() || !self.decisions(number, false).any(is_over),
+            ("givenUp", Kind::Half) => true,
+            _ => false,
+        };
+        match is_possible {
+            true => Ok(()),
+            false => Err(Violation::new(
+                TOLD,
+                format!("#{number} of {topic:?}, sent as {:?}, is said to be {state}", sent.kind),
+            )),
+        }
     }
 
     /// A decision was acknowledged. The first one stands (INV-TXN-1).

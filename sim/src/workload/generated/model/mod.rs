@@ -26,7 +26,7 @@ pub(crate) use self::facts::{FACTS, VALID};
 pub(super) use self::leases::{Delivery, DEFAULT_RETRIES};
 pub(crate) use self::leases::{LEASES, LOCKS};
 pub(super) use self::messages::{tag_of, Kind, Place, Pulled, Sent};
-pub(crate) use self::messages::{KEPT, SHOWN};
+pub(crate) use self::messages::{KEPT, SHOWN, TOLD};
 use crate::history::Message;
 
 /// A time that never comes.

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::super::client::{Client, Stop, Taken, TENANT};
 use super::super::intent::Intent;
-use super::super::model::{exactly, Call, Fact, Hold, Kind, Name, Outcome, Place, ABSENT, FACTS, KEPT};
+use super::super::model::{exactly, Call, Fact, Hold, Kind, Name, Outcome, Place, ABSENT, FACTS, KEPT, TOLD};
 use super::super::QUEUES;
 use super::reading::saw_lookup;
 use super::sending::{self, key_of, DEAD_LETTERS};
@@ -116,6 +116,18 @@ pub async fn move_group(c: &mut Client) -> Taken {
     Ok(())
 }
 
+/// It fails for a group that has no offsets in the topic, or whose members subscribe to it.
+pub async fn forget(c: &mut Client) -> Taken {
+    let topic = c.topic.name;
+    let group = c.group(&PULLERS);
+    let queues = c
+        .run
+        .brokers()
+        .flat_map(|broker| (0..QUEUES).map(move |queue| Fact::Offset(Name { broker, ..group }, topic, queue)));
+    let intent = queues.fold(Intent::new().may_fail(true), |intent, offset| intent.sets(offset, ABSENT));
+    c.command_with(intent, "group forget", &[group.name, topic]).await.map(drop)
+}
+
 pub async fn lag(c: &mut Client) -> Taken {
     let topic = c.topic;
     let group = c.group(&PULLERS);
@@ -125,6 +137,10 @@ pub async fn lag(c: &mut Client) -> Taken {
         let queue = number(&row["queue"]) as u32;
         c.model(|model| model.saw_end(&call, topic, queue, number(&row["end"]) as u64))?;
         c.model(|model| model.saw(&call, &Fact::Offset(group, topic.name, queue), number(&row["committed"])))?;
+        let unread = number(&row["end"]) - number(&row["committed"]) - number(&row["expired"]);
+        if !(0..=unread.max(0)).contains(&number(&row["lag"])) || number(&row["inFlight"]) > number(&row["lag"]) {
+            return Err(Violation::new(TOLD, format!("the lag does not fit the offsets: {row}")).into());
+        }
     }
     Ok(())
 }
@@ -164,6 +180,37 @@ pub async fn find(c: &mut Client) -> Taken {
     let (call, found) = c.command(of_readable(c).may_fail(!is_owed), "message find", &words).await?;
     let is_found = rows(&found).any(|row| message_of(row) == Some(wanted));
     saw_lookup(c, &call, wanted, is_found)
+}
+
+pub async fn explain(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let Some((wanted, sent)) = sending::choose(c, |_, sent| sent.broker.is_some()) else { return Ok(()) };
+    let look = c.look();
+    let is_owed = c.model(|model| model.must_show(topic, wanted, &sent, &look));
+    let words = format!("{} --key {}", topic.name, key_of(wanted));
+    let (call, found) = c.command(of_readable(c).may_fail(!is_owed), "message explain", &words).await?;
+    for row in rows(&found) {
+        let state = row["state"].as_str().unwrap_or_default();
+        if state != "stored" {
+            c.model(|model| model.saw_state(&call, topic, wanted, &sent, state))?;
+            continue;
+        }
+        let place =
+            Place { broker: topic.broker, queue: number(&row["queue"]) as u32, offset: number(&row["offset"]) as u64 };
+        c.model(|model| model.saw_message(&call, topic.name, wanted, place))?;
+        for reader in rows(&row["groups"]) {
+            let Some(name) = PULLERS.into_iter().find(|name| reader["group"] == *name) else { continue };
+            let offset = place.offset as i64;
+            let committed = match reader["state"].as_str() {
+                Some("passed") => offset + 1..=i64::MAX,
+                Some("notReached" | "inFlight") if reader["retry"].is_null() => ABSENT..=offset,
+                _ => continue,
+            };
+            let fact = Fact::Offset(Name { name, ..topic }, topic.name, place.queue);
+            c.model(|model| model.saw_one_of(&call, &fact, committed))?;
+        }
+    }
+    Ok(())
 }
 
 pub async fn decide(c: &mut Client) -> Taken {
@@ -252,7 +299,7 @@ pub async fn health(c: &mut Client) -> Taken {
 
 /// Commands that change nothing, and of which only the success is judged. `{t}`, `{g}` and `{b}` stand for a topic, a group and
 /// a broker.
-const REPORTS: [(&str, &str); 19] = [
+const REPORTS: [(&str, &str); 20] = [
     ("topic list", ""),
     ("topic stats", "{t}"),
     ("topic brokers", "{t}"),
@@ -260,6 +307,7 @@ const REPORTS: [(&str, &str); 19] = [
     ("group explain", "{g}"),
     ("group mode", "{g}"),
     ("message search", "{t} --contains x --from begin"),
+    ("message waiting", "{t}"),
     ("offset search", "{t} --time 1h"),
     ("dlq list", ""),
     ("txn list", ""),

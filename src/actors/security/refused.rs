@@ -1,0 +1,145 @@
+//! The consumers that were refused lately, so that a report can say why their group gets nothing.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use crate::access::{shown, Actions, Denied, Kind, Need, Right, Rules, User};
+use crate::env::Millis;
+use crate::proto::body::reports::{ConsumerRefusal, FailedLogin};
+use crate::proto::message::names::GROUP_MAX;
+
+/// In each table. Callers without a login can fill only theirs.
+const ENTRIES_MAX: usize = 1024;
+const GROUPS_OF_REQUEST_MAX: usize = 16;
+/// Clients try again every 30 s.
+const KEPT_MS: u64 = 120_000;
+
+/// What a refused request is known by.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Subject {
+    Group(String),
+    /// A request for a route names no group.
+    Topic(String),
+    /// Only the name under which a gRPC client has logged in is known, if it gave one.
+    Client(Option<String>),
+}
+
+struct Entry<T> {
+    at: Millis,
+    peer: SocketAddr,
+    what: T,
+}
+
+struct Table<T>(BTreeMap<Subject, Entry<T>>);
+
+impl<T> Default for Table<T> {
+    fn default() -> Table<T> {
+        Table(BTreeMap::new())
+    }
+}
+
+impl<T: Clone> Table<T> {
+    fn note(&mut self, subjects: Vec<Subject>, what: &T, peer: SocketAddr, now: Millis) {
+        if self.0.len() >= ENTRIES_MAX {
+            self.0.retain(|_, entry| now.since(entry.at) <= KEPT_MS);
+        }
+        for subject in subjects {
+            if self.0.len() < ENTRIES_MAX || self.0.contains_key(&subject) {
+                self.0.insert(subject, Entry { at: now, peer, what: what.clone() });
+            }
+        }
+    }
+
+    fn recent(&self, now: Millis) -> impl Iterator<Item = (&Subject, &Entry<T>)> {
+        self.0.iter().filter(move |(_, entry)| now.since(entry.at) <= KEPT_MS)
+    }
+}
+
+/// `now` is monotonic time.
+#[derive(Default)]
+pub(crate) struct RefusedConsumers {
+    rights: Table<(String, Right<'static>)>,
+    logins: Table<FailedLogin>,
+}
+
+impl RefusedConsumers {
+    /// `needs` is `None` for a request that was refused before it was read.
+    pub(super) fn note(&mut self, peer: SocketAddr, needs: Option<&[Need<'_>]>, denied: &Denied, now: Millis) {
+        let groups = needs.into_iter().flatten().filter_map(|need| match need {
+            Need::Right(need) if need.kind == Kind::Group && need.actions == Actions::SUB => need.name.as_deref(),
+            _ => None,
+        });
+        let groups = groups.filter(|group| group.len() <= GROUP_MAX).take(GROUPS_OF_REQUEST_MAX);
+        let mut subjects: Vec<_> = groups.map(|group| Subject::Group(group.to_owned())).collect();
+        let user = match denied {
+            Denied::Lacks { user, right } => {
+                let is_route = right.kind == Kind::Topic && right.actions == Actions::PUB | Actions::SUB | Actions::GET;
+                let topic = right.name.as_deref().filter(|name| is_route && name.len() <= GROUP_MAX);
+                subjects.extend(topic.map(|topic| Subject::Topic(topic.to_owned())));
+                return self.rights.note(subjects, &(user.clone(), right.clone()), peer, now);
+            }
+            Denied::Signature(user) | Denied::Revoked(user) | Denied::Disabled(user) => Some(shown(user).to_string()),
+            Denied::Unsigned => None,
+            _ => return,
+        };
+        subjects.extend(needs.is_none().then(|| Subject::Client(user.clone())));
+        let is_disabled = matches!(denied, Denied::Disabled(_));
+        let login = FailedLogin { user, is_disabled, names_group: needs.is_some(), ..FailedLogin::default() };
+        self.logins.note(subjects, &login, peer, now);
+    }
+
+    /// The last right that a consumer lacked, and still lacks. `topics` are those that the group has read.
+    pub(crate) fn lacking(
+        &self,
+        rules: &Rules,
+        group: &str,
+        topics: &[String],
+        now: Millis,
+    ) -> Option<ConsumerRefusal> {
+        let refusals = self.rights.recent(now).filter_map(|(subject, entry)| {
+            let (name, right) = &entry.what;
+            let user = rules.table.users.get(name)?;
+            let is_of_group = match subject {
+                Subject::Group(named) => named == group,
+                Subject::Topic(topic) => topics.contains(topic) && may_join(user, group, entry.peer),
+                Subject::Client(_) => false,
+            };
+            is_of_group.then(|| refusal(user, right, entry.peer, now.since(entry.at)))?
+        });
+        refusals.min_by_key(|refusal| refusal.age_ms)
+    }
+
+    /// The last failed login of one of the group's consumers, or else of a client that may be one.
+    pub(crate) fn failed_login(&self, rules: &Rules, group: &str, now: Millis) -> Option<FailedLogin> {
+        let logins = self.logins.recent(now).filter(|(subject, entry)| match subject {
+            Subject::Group(named) => named == group,
+            Subject::Client(Some(name)) => {
+                rules.table.users.get(name).is_some_and(|user| may_join(user, group, entry.peer))
+            }
+            Subject::Client(None) => true,
+            Subject::Topic(_) => false,
+        });
+        let (_, last) =
+            logins.max_by_key(|(_, entry)| (entry.what.names_group, entry.what.user.is_some(), entry.at))?;
+        Some(FailedLogin { address: last.peer.to_string(), age_ms: now.since(last.at) as i64, ..last.what.clone() })
+    }
+}
+
+fn may_join(user: &User, group: &str, peer: SocketAddr) -> bool {
+    let right = Right { kind: Kind::Group, name: Some(group.into()), actions: Actions::SUB };
+    user.is_super || user.policy.decide(&right, Some(peer.ip())).is_some_and(|entry| entry.allows)
+}
+
+/// `None` if the user has the right by now.
+fn refusal(user: &User, right: &Right<'_>, peer: SocketAddr, age_ms: u64) -> Option<ConsumerRefusal> {
+    let right = Right { actions: Actions::SUB, ..right.clone() };
+    let deciding = user.policy.decide(&right, Some(peer.ip()));
+    deciding.is_none_or(|entry| !entry.allows).then(|| ConsumerRefusal {
+        user: user.name.clone(),
+        resource: right.resource(),
+        address: peer.to_string(),
+        age_ms: age_ms as i64,
+        denied_by: deciding.map(ToString::to_string),
+        limited_by: user.policy.allowing_elsewhere(&right).map(ToString::to_string),
+    })
+}

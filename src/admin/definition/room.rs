@@ -1,0 +1,35 @@
+//! Refuses a plan that a broker's tables cannot hold, before anything is changed.
+
+use anyhow::Result;
+
+use super::Master;
+use crate::access::USERS_MAX;
+use crate::admin::{Cluster, Failure};
+use crate::config::properties;
+
+/// What `--prune` deletes makes no room: it goes last.
+pub(super) async fn check(cluster: &Cluster, Master { broker, address, has, change }: &Master) -> Result<()> {
+    let refuse_above = |what: &str, count: usize, (limit, max): (&str, usize)| match count > max {
+        true => Err(Failure::usage(format!("{} would have {count} {what}, and {limit} is {max}", broker.broker_name))),
+        false => Ok(()),
+    };
+    let new_users = change.users.keys().filter(|user| !has.users.contains_key(*user)).count();
+    refuse_above("users", has.users.len() + new_users, ("the limit", USERS_MAX))?;
+    let new_topics = change.topics.iter().filter(|topic| !has.topics.contains_key(&topic.topic_name)).count();
+    let new_groups = change.groups.iter().filter(|group| !has.groups.contains_key(&group.group_name)).count();
+    if new_topics + new_groups == 0 {
+        return Ok(());
+    }
+    // Not every caller may read the settings.
+    let settings = properties::parse(&cluster.admin.broker_settings(address).await.unwrap_or_default());
+    let limit = |key: &'static str| {
+        settings.iter().find(|(name, _)| name == key).and_then(|(_, max)| Some((key, max.parse().ok()?)))
+    };
+    if let Some(limit) = limit("topicsMax").filter(|_| new_topics > 0) {
+        refuse_above("topics", has.all_topics + new_topics, limit)?;
+    }
+    if let Some(limit) = limit("groupsMax").filter(|_| new_groups > 0) {
+        refuse_above("groups", has.groups.len() + new_groups, limit)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,223 @@
+//! What is known of one group, and the order of its findings.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Explanation, Finding};
+use crate::admin::text::Value::{Messages, Millis};
+use crate::admin::text::{sentence, Sentence, Value};
+use crate::client::RunningInfo;
+use crate::proto::body::reports::{GroupReport, QueueProgress, TopicProgress};
+use crate::proto::body::{ConsumerConnection, MessageModel};
+use crate::proto::message::names::is_retry_topic;
+
+/// Of members, queues or topics, one cause names so many.
+pub(super) const NAMED_MAX: usize = 5;
+pub(super) const UNKNOWN: &str = "unknown";
+pub(super) const TROUBLE: &str = "trouble";
+
+pub(super) struct Case<'a> {
+    pub group: &'a str,
+    /// By broker name.
+    pub reports: &'a [(String, GroupReport)],
+    /// The brokers whose master gave no report.
+    silent: &'a [String],
+    pub patience_ms: i64,
+    command: &'a dyn Fn(&str) -> String,
+    /// They have only the refusals.
+    pub of_slaves: Vec<(String, GroupReport)>,
+    /// What members say of themselves, by client id.
+    pub answers: BTreeMap<String, RunningInfo>,
+    /// Subscribed topics without a route.
+    pub missing_topics: Vec<&'a str>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Queue<'a> {
+    pub broker: &'a str,
+    pub topic: &'a TopicProgress,
+    pub at: &'a QueueProgress,
+}
+
+impl Queue<'_> {
+    pub(super) fn place(&self) -> String {
+        format!("{}/{}", self.broker, self.at.queue)
+    }
+
+    pub(super) fn name(&self) -> String {
+        format!("{} {}", self.topic.topic, self.place())
+    }
+
+    pub(super) fn waiting(&self) -> Sentence {
+        let age = Millis(self.at.oldest_ms.unwrap_or(0));
+        sentence!("{0}: a lag of {1}; the oldest is {2} old.", self.name(), Messages(self.at.lag()), age)
+    }
+
+    /// How long its oldest message has been the next to finish.
+    pub(super) fn stalled_ms(&self) -> i64 {
+        self.at.oldest_ms.unwrap_or(0).min(self.at.still_ms.unwrap_or(i64::MAX))
+    }
+
+    /// The finding, with this queue's oldest message and its owner.
+    pub(super) fn blamed_in(&self, finding: Finding) -> Finding {
+        let finding = finding.in_topic(&self.topic.topic);
+        Finding { client: self.at.owner.clone(), queue: Some(self.place()), offset: Some(self.at.oldest), ..finding }
+    }
+}
+
+pub(super) fn queues_in<'a>(topics: impl Iterator<Item = (&'a str, &'a TopicProgress)>) -> Vec<Queue<'a>> {
+    topics.flat_map(|(broker, topic)| topic.queues.iter().map(move |at| Queue { broker, topic, at })).collect()
+}
+
+pub(super) fn lag_of(queues: &[Queue<'_>]) -> i64 {
+    queues.iter().map(|queue| queue.at.lag()).sum()
+}
+
+/// A line for each of the queues with the most lag.
+pub(super) fn waiting_in(queues: &[Queue<'_>]) -> Vec<Sentence> {
+    let mut worst: Vec<_> = queues.iter().filter(|queue| queue.at.lag() > 0).collect();
+    worst.sort_by_key(|queue| -queue.at.lag());
+    worst.iter().take(NAMED_MAX).map(|queue| queue.waiting()).collect()
+}
+
+/// When retention takes the first unread message, if its age grows by `ageing` seconds a second.
+pub(super) fn expiry(queues: &[Queue<'_>], ageing: f64) -> Option<Sentence> {
+    let left_ms = queues.iter().filter_map(|queue| Some(queue.topic.retention_ms? - queue.at.oldest_ms?)).min()?;
+    let time = Millis((left_ms.max(0) as f64 / ageing) as i64);
+    (ageing > 0.0)
+        .then(|| sentence!("Retention can delete unread messages in {0}, or earlier if the disk fills.", time))
+}
+
+impl<'a> Case<'a> {
+    /// `command` completes a command for the reader.
+    pub(super) fn new(
+        group: &'a str,
+        reports: &'a [(String, GroupReport)],
+        silent: &'a [String],
+        patience_ms: i64,
+        command: &'a dyn Fn(&str) -> String,
+    ) -> Case<'a> {
+        let answers = BTreeMap::new();
+        Case {
+            group,
+            reports,
+            silent,
+            patience_ms,
+            command,
+            of_slaves: Vec::new(),
+            answers,
+            missing_topics: Vec::new(),
+        }
+    }
+
+    pub(super) fn explain(&self) -> Explanation {
+        let group = self.group;
+        let queues = self.queues();
+        let findings = self.findings();
+        let state = match findings.iter().filter(|finding| finding.cause != UNKNOWN).count() {
+            _ if findings.is_empty() => "ok",
+            0 => UNKNOWN,
+            _ => TROUBLE,
+        };
+        let summary =
+            findings.first().map_or_else(|| format!("Group {group} is not behind."), |first| first.what.clone());
+        let behind_ms = queues.iter().filter_map(|queue| queue.at.oldest_ms).max();
+        let silent = self.silent.to_vec();
+        Explanation { group: group.to_owned(), state, summary, lag: lag_of(&queues), behind_ms, findings, silent }
+    }
+
+    pub(super) fn command(&self, words: &str) -> Value {
+        Value::command(&(self.command)(words))
+    }
+
+    /// Each with its broker's name.
+    pub(super) fn topics(&self) -> impl Iterator<Item = (&'a str, &'a TopicProgress)> {
+        self.reports.iter().flat_map(|(broker, report)| report.topics.iter().map(move |topic| (&**broker, topic)))
+    }
+
+    pub(super) fn queues(&self) -> Vec<Queue<'a>> {
+        queues_in(self.topics().filter(|(_, topic)| !topic.is_new))
+    }
+
+    /// Those that nothing keeps from the members.
+    pub(super) fn open_queues(&self) -> Vec<Queue<'a>> {
+        self.queues().into_iter().filter(|it| it.topic.barrier.is_none() && it.topic.bucket_failure.is_none()).collect()
+    }
+
+    pub(super) fn connections(&self) -> impl Iterator<Item = &'a ConsumerConnection> {
+        self.reports.iter().filter_map(|(_, report)| report.members.as_ref())
+    }
+
+    pub(super) fn members(&self) -> BTreeSet<&'a str> {
+        self.connections().flat_map(|members| &members.connection_set).map(|it| it.client_id.as_str()).collect()
+    }
+
+    /// The subscribed topics that no broker has reported on.
+    pub(super) fn unreported_topics(&self) -> Vec<&'a str> {
+        let subscribed = BTreeSet::from_iter(self.connections().flat_map(|members| members.subscription_table.keys()));
+        let is_unreported = |topic: &&str| !is_retry_topic(topic) && self.topics().all(|(_, it)| it.topic != *topic);
+        subscribed.into_iter().map(String::as_str).filter(is_unreported).take(4 * NAMED_MAX).collect()
+    }
+
+    /// A POP message that waits for its retry holds nothing else up, unless its queue is ordered.
+    pub(super) fn is_behind(&self, queue: &Queue<'_>) -> bool {
+        let age =
+            if queue.at.is_oldest_retried && !queue.at.is_ordered { queue.at.unread_ms } else { queue.at.oldest_ms };
+        queue.at.lag() > 0 && age.is_some_and(|age| age >= self.patience_ms)
+    }
+
+    /// Whether a refused consumer would explain something.
+    pub(super) fn waits(&self) -> bool {
+        match self.members().is_empty() {
+            true => self.queues().is_empty() || lag_of(&self.queues()) > 0,
+            false => self.open_queues().iter().any(|queue| self.is_behind(queue)),
+        }
+    }
+
+    fn has_members_at(&self, broker: &str) -> bool {
+        let mut members =
+            self.reports.iter().filter(|(name, _)| name == broker).filter_map(|(_, report)| report.members.as_ref());
+        members.any(|members| !members.connection_set.is_empty())
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        if self.connections().any(|members| members.message_model == MessageModel::Broadcasting) {
+            let what = sentence!("Cannot tell: the members of a broadcasting group keep their offsets themselves.");
+            let cannot_tell = Finding::new(UNKNOWN, what, [], sentence!("Look at each member's own log and metrics."));
+            return self.no_topics().into_iter().chain([cannot_tell]).collect();
+        }
+        let queues = self.queues();
+        let mut found = Vec::new();
+        if self.waits() {
+            found.extend(self.missing_right(&queues));
+            found.extend(self.login_refused(&queues));
+        }
+        let switched_off = self.switched_off(&queues);
+        let is_open = switched_off.is_none();
+        found.extend(switched_off);
+        found.extend(self.bucket_fails(&queues));
+        if !self.members().is_empty() {
+            found.extend(self.no_topics());
+            found.extend(self.subscriptions());
+            found.extend(self.same_client_id());
+            found.extend(self.unmatched_filters());
+            found.extend(self.never_read().filter(|_| is_open));
+            let open = self.open_queues();
+            let behind = open.iter().filter(|queue| self.is_behind(queue));
+            let (unreached, behind): (Vec<_>, _) = behind.partition(|queue| !self.has_members_at(queue.broker));
+            found.extend(self.unreached_brokers(&unreached));
+            found.extend(self.of_members(&open, behind));
+            found.extend(self.left_topics());
+        } else if is_open && lag_of(&queues) > 0 {
+            found.push(self.no_member(&queues));
+        }
+        found.extend(self.deleted_unread());
+        found.extend(self.dead_letters());
+        found.extend(self.retries());
+        found.extend(self.silent.iter().take(NAMED_MAX).map(|broker| {
+            let what = sentence!("Cannot tell what waits at {0}: its master does not respond.", broker);
+            Finding::new(UNKNOWN, what, [], sentence!("See what is wrong with {0}.", self.command("cluster health")))
+        }));
+        found.sort_by_key(|finding| finding.cause == UNKNOWN);
+        found
+    }
+}

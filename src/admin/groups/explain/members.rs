@@ -1,0 +1,192 @@
+//! What the members do with the queues that are behind. A client fetches ahead and takes its queues in turn, so an offset that
+//! stands still says little: its member is stuck only if it finishes nothing, or goes on without that message.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::case::{expiry, waiting_in, Case, Queue, NAMED_MAX, UNKNOWN};
+use super::pace::hot_queue;
+use super::Finding;
+use crate::admin::text::Value::{Members, Messages, Millis, Queues};
+use crate::admin::text::{sentence, words};
+use crate::client::RunningInfo;
+use crate::proto::body::ConsumeType;
+
+/// A member has gone on without a message once it has finished so many later ones of its queue.
+const OVERTAKEN_MIN: i64 = 64;
+/// A client's rates cover about this time.
+const CLIENT_RATE_MS: i64 = 75_000;
+
+impl<'a> Case<'a> {
+    /// The pulling members that have a stalled queue. Of a POP member the broker knows more than its client tells.
+    pub(super) fn members_to_ask(&self) -> BTreeSet<&'a str> {
+        let stalled = self.open_queues().into_iter().filter(|it| self.is_behind(it) && self.is_stalled(it));
+        stalled.filter(|it| !it.at.is_shared).filter_map(|it| it.at.owner.as_deref()).collect()
+    }
+
+    /// Only metaq's brokers report rates and movement.
+    fn is_stalled(&self, queue: &Queue<'_>) -> bool {
+        queue.at.in_per_second.is_some() && queue.stalled_ms() >= self.patience_ms
+    }
+
+    fn has_moved(&self, queue: &Queue<'_>) -> bool {
+        queue.at.idle_ms.is_some_and(|ms| ms < self.patience_ms) && queue.at.out_per_second != Some(0.0)
+    }
+
+    /// Sorts the queues that are `behind` by what their members do.
+    pub(super) fn of_members(&self, all: &[Queue<'a>], behind: Vec<Queue<'a>>) -> Vec<Finding> {
+        let pops = self.connections().any(|members| members.consume_type == ConsumeType::ConsumePop);
+        let (watched, unwatched): (Vec<_>, Vec<_>) = behind.into_iter().partition(|it| it.at.in_per_second.is_some());
+        let (owned, unowned): (Vec<_>, Vec<_>) =
+            watched.into_iter().partition(|it| pops || it.at.is_shared || it.at.owner.is_some());
+        let (mut stuck, moving): (Vec<_>, Vec<_>) =
+            owned.into_iter().partition(|it| self.is_stalled(it) && !self.waits_its_turn(it, all));
+        stuck.sort_by_key(|queue| -queue.stalled_ms());
+        let mut by_member = BTreeMap::<_, Vec<Queue<'_>>>::new();
+        for queue in stuck {
+            by_member.entry((!queue.at.is_ordered, &queue.at.owner)).or_default().push(queue);
+        }
+        let mut found: Vec<_> = by_member.values().take(NAMED_MAX).map(|queues| self.stuck(queues)).collect();
+        found.extend((!unowned.is_empty()).then(|| self.unowned(&unowned)));
+        let mut is_slow = false;
+        for topic in moving.iter().map(|queue| &queue.topic.topic).collect::<BTreeSet<_>>() {
+            let all = Vec::from_iter(all.iter().filter(|it| it.topic.topic == *topic).copied());
+            let hot = moving.iter().filter(|it| it.topic.topic == *topic).find_map(|queue| hot_queue(queue, &all));
+            is_slow |= hot.is_none();
+            found.extend(hot.or_else(|| self.idle_members(&all).filter(|_| !pops)));
+        }
+        found.extend(is_slow.then(|| self.slow(all)));
+        found.extend((!unwatched.is_empty()).then(|| self.unwatched(&unwatched)));
+        found
+    }
+
+    /// Whether the member of a stalled queue is busy with other messages.
+    fn waits_its_turn(&self, queue: &Queue<'_>, all: &[Queue<'_>]) -> bool {
+        if queue.at.is_shared || queue.at.owner.is_none() {
+            return self.waits_in_a_receiver(queue, all);
+        }
+        let own = || all.iter().filter(|it| it.at.owner == queue.at.owner);
+        match queue.at.owner.as_ref().and_then(|member| self.answers.get(member)) {
+            Some(answer) if answer.of(queue.broker, &queue.topic.topic, queue.at.queue).is_some() => {
+                self.waits_in_the_cache(queue, answer, own().any(|it| self.has_moved(it)))
+            }
+            _ => own().any(|it| self.is_behind(it) && self.has_moved(it)),
+        }
+    }
+
+    fn waits_in_a_receiver(&self, queue: &Queue<'_>, all: &[Queue<'_>]) -> bool {
+        if queue.at.is_ordered && queue.at.is_oldest_retried {
+            return false;
+        }
+        let Some(member) = &queue.at.owner else {
+            return all.iter().any(|it| self.is_behind(it) && self.has_moved(it) && it.at.lag() > it.at.in_flight());
+        };
+        let finishing = self.reports.iter().filter_map(|(_, report)| report.finishing.get(member));
+        finishing.min_by_key(|last| last.acknowledged_ms).is_some_and(|last| {
+            let is_overtaken = queue.stalled_ms() - last.delivered_ms >= self.patience_ms;
+            last.acknowledged_ms < self.patience_ms && !is_overtaken
+        })
+    }
+
+    /// By what a pulling member says of itself.
+    fn waits_in_the_cache(&self, queue: &Queue<'_>, answer: &RunningInfo, has_moved: bool) -> bool {
+        let Some(cache) = answer.of(queue.broker, &queue.topic.topic, queue.at.queue) else { return false };
+        if cache.first().is_some_and(|first| first > queue.at.oldest) {
+            // It has not committed that yet.
+            return true;
+        }
+        let rates = answer.status_table.get(&queue.topic.topic).cloned().unwrap_or_default();
+        let finishes = has_moved || rates.finished > 0.0 && queue.stalled_ms() < CLIENT_RATE_MS;
+        if queue.at.is_ordered {
+            let hangs = cache.transaction_msg_count > 0
+                && answer.clock().saturating_sub(cache.last_consume_timestamp) >= self.patience_ms / 2;
+            return finishes && !hangs && rates.failed == 0.0 && answer.busy_queues() > answer.threads();
+        }
+        let finished_later = queue.at.pulled - queue.at.oldest - cache.messages() - queue.at.left_out;
+        let is_overtaken = cache.messages() > 0 && finished_later >= OVERTAKEN_MIN;
+        finishes && !is_overtaken && answer.cached() > answer.threads()
+    }
+
+    /// `queues` have one owner, and the first has stood still longest.
+    fn stuck(&self, queues: &[Queue<'_>]) -> Finding {
+        let first = &queues[0];
+        let queue = first.name();
+        let offset = first.at.oldest;
+        let time = Millis(first.stalled_ms());
+        let command = self.command(&words!(
+            "tail {} --queue {} --from offset:{} --max 1",
+            first.topic.topic,
+            first.place(),
+            offset
+        ));
+        let (cause, what, next) = match (first.at.is_ordered, &first.at.owner) {
+            (true, _) => (
+                "orderedQueue",
+                sentence!("The ordered queue {0} has waited for {1} behind the message at offset {2}.", queue, time, offset),
+                sentence!("Its listener fails or hangs at that message: see it with {0}. Fix the listener, or reset the group past it.", command),
+            ),
+            (false, Some(member)) => (
+                "stuckMember",
+                sentence!("Member {0} has been stuck for {1} at offset {2} of {3}.", member, time, offset, queue),
+                sentence!("See the message with {0}. Take a thread dump of that member, then restart it.", command),
+            ),
+            (false, None) => (
+                "stuckMember",
+                sentence!("Members are connected, but for {0} none has finished the message at offset {1} of {2}.", time, offset, queue),
+                sentence!("See the message with {0}. Check that the members receive and acknowledge.", command),
+            ),
+        };
+        let owner = first.at.owner.as_ref();
+        let holder = owner.filter(|_| first.at.is_ordered).map(|member| sentence!("Member {0} has the queue.", member));
+        let answer = owner.and_then(|member| self.answers.get(member)).filter(|answer| answer.cached() > 0);
+        let cached = answer.map(|answer| sentence!("It has {0} in its cache.", Messages(answer.cached())));
+        let evidence = holder.into_iter().chain(waiting_in(queues)).chain(cached).chain(expiry(queues, 1.0));
+        first.blamed_in(Finding::new(cause, what, evidence, next))
+    }
+
+    fn unowned(&self, unowned: &[Queue<'_>]) -> Finding {
+        let what = sentence!(
+            "No member reads {0}, although the group has {1}.",
+            Queues(unowned.len() as i64),
+            Members(self.members().len() as i64)
+        );
+        let next = sentence!("A rebalance takes up to 20 seconds. If this lasts, give all members the same subscriptions and allocation strategy, and each its own client id.");
+        Finding::new("unownedQueues", what, waiting_in(unowned).into_iter().chain(expiry(unowned, 1.0)), next)
+    }
+
+    /// `all` are the queues of one topic.
+    fn idle_members(&self, all: &[Queue<'_>]) -> Option<Finding> {
+        let members = self.members();
+        let topic = &all[0].topic.topic;
+        if members.len() <= all.len() || all.iter().any(|queue| queue.at.is_shared) {
+            return None;
+        }
+        let idle = members.iter().filter(|member| all.iter().all(|queue| queue.at.owner.as_deref() != Some(**member)));
+        let evidence = idle.take(NAMED_MAX).map(|member| sentence!("Member {0} has no queue of it.", *member));
+        let what = sentence!(
+            "The group has {0}, but topic {1} has only {2}.",
+            Members(members.len() as i64),
+            topic,
+            Queues(all.len() as i64)
+        );
+        let command = self.command(&words!("topic update {} --queues {}", topic, members.len()));
+        let next = sentence!(
+            "Add queues with {0}. They spread new messages only, and move the keys of ordered ones.",
+            command
+        );
+        Some(Finding::new("idleMembers", what, evidence, next).in_topic(topic))
+    }
+
+    fn unwatched(&self, queues: &[Queue<'_>]) -> Finding {
+        let owners: BTreeSet<_> =
+            queues.iter().filter_map(|queue| Some((queue.at.owner.as_ref()?, queue.name()))).collect();
+        let owners =
+            owners.iter().take(NAMED_MAX).map(|(member, queue)| sentence!("Member {0} has {1}.", *member, queue));
+        let what = sentence!(
+            "Cannot tell why the group is behind: {0} does not report whether its offsets move.",
+            queues[0].broker
+        );
+        let next =
+            sentence!("See whether it catches up with {0}.", self.command(&words!("group lag {} --watch", self.group)));
+        Finding::new(UNKNOWN, what, waiting_in(queues).into_iter().chain(owners), next)
+    }
+}

@@ -1,0 +1,141 @@
+//! A topic's messages that are not in its queues yet.
+
+use anyhow::Result;
+use clap::Args;
+
+use super::explain::{is_unknown, whereabouts};
+use super::list::MessageList;
+use crate::admin::each_broker::of_broker;
+use crate::admin::{record, Cluster, Failure};
+use crate::client::Received;
+use crate::env::Millis;
+use crate::proto::body::whereabouts::{FoundMessage, MessageState};
+use crate::proto::body::BrokerData;
+
+/// Pages that are read of one broker. Each covers up to 20,000 delayed messages of all topics.
+const PAGES_MAX: usize = 50;
+
+#[derive(Debug, Args)]
+pub struct ListWaiting {
+    /// Topic name
+    pub topic: String,
+    /// Maximum number of messages per broker
+    #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    pub max: u32,
+}
+
+record! {
+    WaitingMessage, "no message waits for its time";
+    due: Option<Millis>, "DUE";
+    broker: String, "BROKER";
+    id: String, "ID";
+    offset_id: String, "";
+    tag: Option<String>, "TAG";
+    keys: Vec<String>, "KEYS";
+}
+
+/// The first to be due comes first.
+pub async fn list(cluster: Cluster, args: ListWaiting) -> Result<Vec<WaitingMessage>> {
+    cluster.route(&args.topic).await?;
+    let mut rows = Vec::new();
+    for broker in cluster.admin.brokers_of(&args.topic).await? {
+        let name = &broker.broker_name;
+        let mut messages = Vec::new();
+        let is_whole = each_page(&cluster, &broker, &args.topic, |page| {
+            messages.extend(page);
+            messages.len() <= args.max as usize
+        });
+        if !is_whole.await? {
+            cluster
+                .closing_note(format!("warning: {name} may have more; find one by its key with `metaq message find`"));
+        }
+        rows.extend(messages.into_iter().take(args.max as usize).map(
+            |FoundMessage { id, offset_id, tag, keys, due, .. }| WaitingMessage {
+                due: due.map(Millis),
+                broker: name.clone(),
+                id,
+                offset_id,
+                tag,
+                keys,
+            },
+        ));
+    }
+    cluster.name_lost_brokers().await;
+    rows.sort_by_key(|row| row.due);
+    Ok(rows)
+}
+
+/// How many wait at one broker, as far as it tells.
+pub(in crate::admin) async fn count(cluster: &Cluster, broker: &BrokerData, topic: &str) -> i64 {
+    let mut count = 0;
+    let add = |page: Vec<FoundMessage>| {
+        count += page.len() as i64;
+        true
+    };
+    // The right to delete a topic is none to read it.
+    let _ = each_page(cluster, broker, topic, add).await;
+    count
+}
+
+/// Goes on while `take` returns `true`. The result says whether it has taken all.
+async fn each_page(
+    cluster: &Cluster,
+    broker: &BrokerData,
+    topic: &str,
+    mut take: impl FnMut(Vec<FoundMessage>) -> bool,
+) -> Result<bool> {
+    let name = &broker.broker_name;
+    let mut after = None;
+    for _ in 0..PAGES_MAX {
+        let page = cluster.admin.waiting_messages(broker, topic, after.as_deref()).await;
+        if is_unknown(&page) {
+            return Err(Failure::refused(format!(
+                "{name} cannot list waiting messages: that needs metaq 0.4.0 or later"
+            ))
+            .into());
+        }
+        let page = of_broker(name, page)?;
+        after = page.next;
+        let wants_more = take(page.messages);
+        if !wants_more || after.is_none() {
+            return Ok(wants_more);
+        }
+    }
+    Ok(false)
+}
+
+/// Adds the messages with this key that are yet to enter the topic, and were stored within `times`.
+pub(super) async fn add_found(
+    cluster: &Cluster,
+    (topic, key): (&str, &str),
+    times: std::ops::RangeInclusive<Millis>,
+    found: &mut MessageList,
+) -> Result<()> {
+    for broker in cluster.admin.brokers_of(topic).await? {
+        // Other kinds of broker refuse it.
+        let Ok(states) = cluster.admin.message_states(&broker, topic, key, None).await else { continue };
+        for message in states
+            .messages
+            .iter()
+            .filter(|it| it.keys.iter().any(|own| own == key) && times.contains(&Millis(it.stored)))
+        {
+            if matches!(message.state, MessageState::Waiting | MessageState::Due | MessageState::OpenTransaction) {
+                let (state, _) = whereabouts(&broker.broker_name, message, cluster.now());
+                let record = cluster.admin.packed_message_by_id(&message.offset_id).await?;
+                found.push_waiting(record, topic, state, message.due.map(Millis))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The newest record of a message that is not in its topic.
+pub(super) async fn by_id(cluster: &Cluster, topic: &str, id: &str) -> Option<Received> {
+    for broker in cluster.admin.brokers_of(topic).await.ok()? {
+        let states = cluster.admin.message_states(&broker, topic, id, None).await.unwrap_or_default();
+        if let Some(message) = states.messages.iter().find(|message| message.id == id) {
+            return cluster.admin.packed_message_by_id(&message.offset_id).await.ok();
+        }
+    }
+    None
+}

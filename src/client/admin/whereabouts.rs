@@ -1,0 +1,37 @@
+//! Where one broker has the messages of a topic.
+
+use super::Admin;
+use crate::client::error::Error;
+use crate::client::nameservers::read_body;
+use crate::proto::body::whereabouts::{MessageStates, WaitingMessages};
+use crate::proto::body::BrokerData;
+use crate::proto::remoting::requests::{ForgetOffsets, GetMessageStates, GetWaitingMessages};
+use crate::proto::remoting::{own_request, Command};
+
+impl Admin {
+    pub(crate) async fn message_states(
+        &self,
+        broker: &BrokerData,
+        topic: &str,
+        key: &str,
+        position: Option<i64>,
+    ) -> Result<MessageStates, Error> {
+        let header = GetMessageStates { topic: topic.into(), key: key.into(), position };
+        read_body(&self.read(broker, &Command::request(own_request::GET_MESSAGE_STATES).with_ext(&header)).await?)
+    }
+
+    pub(crate) async fn waiting_messages(
+        &self,
+        broker: &BrokerData,
+        topic: &str,
+        after: Option<&str>,
+    ) -> Result<WaitingMessages, Error> {
+        let header = GetWaitingMessages { topic: topic.into(), after: after.map(Into::into) };
+        read_body(&self.read(broker, &Command::request(own_request::GET_WAITING_MESSAGES).with_ext(&header)).await?)
+    }
+
+    pub(crate) async fn forget_offsets_on(&self, master: &str, group: &str, topic: &str) -> Result<(), Error> {
+        let header = ForgetOffsets { group: group.into(), topic: topic.into() };
+        self.change(master, Command::request(own_request::FORGET_OFFSETS).with_ext(&header)).await.map(drop)
+    }
+}

@@ -1,0 +1,62 @@
+//! Where the messages of a topic are. The topic's rights count, also for those that wait in a topic of the system.
+
+use std::sync::Arc;
+
+use super::{json, Call, Refused};
+use crate::access::{Actions, Need};
+use crate::broker::BrokerError;
+use crate::frontend::Backend;
+use crate::ops::admin::whereabouts::{await_index, Finder};
+use crate::ops::messages::record_at;
+use crate::proto::remoting::requests::{GetMessageStates, GetWaitingMessages};
+use crate::proto::remoting::Response;
+
+/// 70043
+pub async fn states(call: &Call) -> Result<Response, Refused> {
+    let GetMessageStates { topic, key, position } = GetMessageStates::decode(&call.ext()?)?;
+    let Backend { node, log, .. } = &*call.backend;
+    if !node.settings().config.message_index_enable {
+        return Err("messages are found by the key index, and messageIndexEnable is false".to_owned().into());
+    }
+    let is_indexed = await_index(node, log).await;
+    let named = match position {
+        Some(offset) => match record_at(log, &call.lane, offset, BrokerError::NoRecord { offset }).await {
+            Err(BrokerError::NoRecord { .. }) => Vec::new(),
+            record => record?,
+        },
+        None => Vec::new(),
+    };
+    let is_expired = named.is_empty() && position.is_some_and(|at| (0..log.store.min().0 as i64).contains(&at));
+    let key = key.into_owned();
+    let ticket = call.ticket.clone();
+    let may_see = move |group: &str| {
+        let need = Need::group(group, Actions::WATCH);
+        ticket.as_ref().is_none_or(|ticket| ticket.seen.rules.permit(&ticket.caller, ticket.code, &need).is_ok())
+    };
+    let mut states = find(call, &topic, move |finder| finder.states(&key, &named, may_see)).await?;
+    states.is_cut |= !is_indexed;
+    states.is_expired = is_expired;
+    Ok(json(&states))
+}
+
+/// 70044
+pub async fn waiting(call: &Call) -> Result<Response, Refused> {
+    let GetWaitingMessages { topic, after } = GetWaitingMessages::decode(&call.ext()?)?;
+    let parse = |(level, offset): (&str, &str)| level.parse().ok().zip(offset.parse().ok());
+    let from = after.as_deref().map_or(Some((0, 0)), |after| after.split_once(':').and_then(parse));
+    let from = from.ok_or_else(|| "the field `after` is not the `next` of a page".to_owned())?;
+    await_index(&call.backend.node, &call.backend.log).await;
+    Ok(json(&find(call, &topic, move |finder| finder.waiting(from)).await?))
+}
+
+/// Runs `work` where it may wait for the device.
+async fn find<T: Send + 'static>(
+    call: &Call,
+    topic: &str,
+    work: impl FnOnce(&Finder<'_>) -> Result<T, BrokerError> + Send + 'static,
+) -> Result<T, BrokerError> {
+    let backend = Arc::clone(&call.backend);
+    let deleted_at = backend.log.store.deleted_at(topic).await;
+    let topic = topic.to_owned();
+    call.lane.run(move || work(&Finder { parts: backend.group_reporter(), topic: &topic, deleted_at })).await
+}

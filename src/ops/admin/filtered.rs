@@ -1,0 +1,116 @@
+//! What a group's filter makes of a queue: its share of the lag, and whether it wants anything at all.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use crate::access::shown;
+use crate::broker::clients::Clients;
+use crate::proto::body::reports::{QueueProgress, Unmatched};
+use crate::proto::filter::{Filter, SubscriptionData};
+use crate::proto::message::{parse, properties, BodyCrc, Parsed};
+use crate::proto::QueueOffset;
+use crate::store::{ConsumeQueue, QueueEntry, Store};
+
+/// Of one queue's lag, so many messages are looked at: by their entries for tags, by their records for SQL92.
+const ENTRIES_MAX: u64 = 4096;
+const RECORDS_MAX: u64 = 128;
+/// The newest messages of a topic that are tried, and how many of their tags are named.
+const NEWEST: u64 = 200;
+const TAGS_MAX: usize = 5;
+
+/// What all members of a group subscribe to in a topic.
+pub(super) fn subscription_of(clients: &Clients, group: &str, topic: &str) -> Option<SubscriptionData> {
+    let info = clients.consumers.info(group).filter(|info| info.conflicts.is_empty())?;
+    let own = info.subscriptions.into_iter().find(|data| data.topic == topic);
+    own.or_else(|| clients.pull_subscriptions.get(group, topic)).cloned()
+}
+
+/// A filter that leaves messages out. That of a module is too costly for a report.
+#[derive(Debug)]
+pub(super) struct Selection {
+    filter: Filter,
+    expression: String,
+}
+
+impl Selection {
+    pub(super) fn of(subscription: SubscriptionData) -> Option<Selection> {
+        let filter =
+            Filter::of(&subscription).ok().filter(|it| *it != Filter::ALL && !matches!(it, Filter::Module(_)))?;
+        Some(Selection { filter, expression: subscription.sub_string })
+    }
+
+    fn is_of_tags(&self) -> bool {
+        matches!(self.filter, Filter::Tags(_))
+    }
+
+    /// A message that cannot be read counts as wanted.
+    fn wants(&self, store: &Store, entry: &QueueEntry) -> bool {
+        match &self.filter {
+            Filter::Sql(sql) => properties_of(store, entry).is_none_or(|text| sql.matches(&text)),
+            filter => filter.matches_code(entry.tags_code),
+        }
+    }
+
+    /// Takes the unwanted messages out of the lag, and moves `oldest` to the first wanted one.
+    pub(super) fn apply(&self, progress: &mut QueueProgress, store: &Store, queue: &ConsumeQueue) {
+        // The open messages of a POP group are wanted.
+        let from = if progress.is_shared { progress.pulled.max(progress.begin) } else { progress.resumes_at() } as u64;
+        let end = progress.end as u64;
+        let looked_at =
+            entries(store, queue, from..end.min(from + if self.is_of_tags() { ENTRIES_MAX } else { RECORDS_MAX }));
+        let Some((last, _)) = looked_at.last() else { return };
+        let wanted = Vec::from_iter(looked_at.iter().filter(|(_, entry)| self.wants(store, entry)).map(|(at, _)| at.0));
+        let waiting = end - from;
+        let is_whole = last.0 + 1 == end;
+        let estimate = (wanted.len() as u64 * waiting).div_ceil(looked_at.len() as u64).max(1);
+        progress.left_out = (waiting - if is_whole { wanted.len() as u64 } else { estimate }) as i64;
+        if progress.oldest >= from as i64 {
+            progress.oldest = wanted.first().map_or(progress.pulled.max(last.0 as i64 + 1), |first| *first as i64);
+        }
+    }
+
+    /// `None` if it wants one of the newest messages of these queues.
+    pub(super) fn unmatched(&self, store: &Store, queues: &[Arc<ConsumeQueue>]) -> Option<Unmatched> {
+        let filled = Vec::from_iter(queues.iter().filter(|queue| queue.max() > queue.min()));
+        let each = NEWEST.div_ceil(filled.len().max(1) as u64);
+        let newest = |queue: &&Arc<ConsumeQueue>| {
+            entries(store, queue, queue.max().0.saturating_sub(each).max(queue.min().0)..queue.max().0)
+        };
+        let tried = Vec::from_iter(filled.iter().flat_map(newest).map(|(_, entry)| entry));
+        if tried.iter().any(|entry| self.wants(store, entry)) {
+            return None;
+        }
+        let by_tag = BTreeMap::from_iter(tried.iter().map(|entry| (entry.tags_code, entry)));
+        let tag = |entry: &&QueueEntry| {
+            Some(shown(properties::find(&properties_of(store, entry)?, properties::TAGS)?).to_string())
+        };
+        Some(Unmatched {
+            expression: self.expression.clone(),
+            is_of_tags: self.is_of_tags(),
+            messages: tried.len() as i64,
+            tags: by_tag.values().take(TAGS_MAX).filter_map(tag).collect(),
+        })
+    }
+}
+
+/// As many as can be read from the local log.
+pub(super) fn entries(store: &Store, queue: &ConsumeQueue, offsets: Range<u64>) -> Vec<(QueueOffset, QueueEntry)> {
+    let mut entries = Vec::new();
+    let mut from = offsets.start;
+    while from < offsets.end && from >= queue.min().0 {
+        let read = store.entries(queue, QueueOffset(from), (offsets.end - from) as usize, &mut entries);
+        match entries.last() {
+            Some((last, _)) if read.is_ok() && last.0 >= from => from = last.0 + 1,
+            _ => break,
+        }
+    }
+    entries
+}
+
+fn properties_of(store: &Store, entry: &QueueEntry) -> Option<String> {
+    let mut bytes = Vec::new();
+    store.record_at(entry.physical, &mut bytes).ok()?;
+    let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Trust) else { return None };
+    Some(record.properties().into_owned())
+}

@@ -1,0 +1,165 @@
+//! Where the messages of a topic are, by the key index, the offsets and the ledgers. All of it reads the disk.
+
+mod readers;
+mod records;
+mod waiting;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use self::records::{Identity, Record};
+use super::filtered::entries;
+use super::group_report::GroupReporter;
+use super::unreadable;
+use crate::actors::state::{Log, Node};
+use crate::broker::transaction::named_by_op;
+use crate::broker::BrokerError;
+use crate::env::Canary;
+use crate::ops::messages::reach_of_keys;
+use crate::proto::body::whereabouts::{FoundMessage, MessageState, MessageStates};
+use crate::proto::message::system::{self, SCHEDULE_TOPIC, TIMER_TOPIC, TRANS_CHECK_MAX_TIME_TOPIC, TRANS_HALF_TOPIC};
+use crate::proto::message::{parse, BodyCrc, Parsed};
+use crate::proto::{PhysicalOffset, QueueOffset};
+use crate::store::index::QUERY_RECORDS_MAX;
+use crate::store::{Boundary, Store};
+
+/// Where a message can be before it is in its topic.
+const ANTEROOMS: [&str; 4] = [SCHEDULE_TOPIC, TIMER_TOPIC, TRANS_HALF_TOPIC, TRANS_CHECK_MAX_TIME_TOPIC];
+/// The decisions that are searched for that of one transaction.
+const OPS_MAX: u64 = 100_000;
+const OPS_AT_ONCE: u64 = 256;
+/// A clock may have stepped back between a half message and its decision.
+const CLOCK_STEP_MS: i64 = 5_000;
+
+/// Gives the index a moment to reach what is confirmed now. `false` if it is still behind.
+pub(crate) async fn await_index(node: &Node, log: &Log) -> bool {
+    const LOOKS: usize = 100;
+    let wanted = log.store.confirmed();
+    for _ in 0..LOOKS {
+        if log.store.dispatched() >= wanted {
+            return true;
+        }
+        node.env.clock.sleep(Duration::from_millis(20)).await;
+    }
+    false
+}
+
+/// Looks for messages of one topic.
+pub(crate) struct Finder<'a> {
+    pub parts: GroupReporter<'a>,
+    pub topic: &'a str,
+    /// Records below this belong to a deleted topic of the same name.
+    pub deleted_at: PhysicalOffset,
+}
+
+impl Finder<'_> {
+    fn store(&self) -> &Store {
+        &self.parts.log.store
+    }
+
+    /// `named` is a record that counts besides those with the key. `may_see` picks groups.
+    pub(crate) fn states(
+        &self,
+        key: &str,
+        named: &[u8],
+        may_see: impl Fn(&str) -> bool,
+    ) -> Result<MessageStates, BrokerError> {
+        // Whatever lies below is in the index during all lookups.
+        let indexed = self.store().dispatched();
+        let reach = reach_of_keys(self.parts.log).map(|reach| reach.trim_start_matches("; ").to_owned());
+        let mut states = MessageStates { reach, ..MessageStates::default() };
+        self.add_groups(&mut states, may_see);
+        let mut identities = BTreeSet::new();
+        for topic in ANTEROOMS.into_iter().chain([self.topic]) {
+            let records = Record::by_key(self.store(), topic, key)?;
+            states.is_cut |= records.len() >= QUERY_RECORDS_MAX;
+            identities.extend(records.iter().filter(|record| self.is_own(record)).map(Record::identity));
+        }
+        identities.extend(Record::all_in(named).iter().filter(|record| self.is_own(record)).map(Record::identity));
+        for identity in &identities {
+            let mut records = self.records_of(identity, key)?;
+            let is_new = |named: &Record| records.iter().all(|known| known.position != named.position);
+            let mut named = Record::all_in(named);
+            named.retain(|named| self.is_own(named) && named.identity() == *identity && is_new(named));
+            records.append(&mut named);
+            records.sort_by_key(|record| record.position);
+            let found = self.found(&records, &states.groups, indexed)?;
+            states.messages.extend(found);
+        }
+        states.failures = self.failures(key, &states.groups)?;
+        Ok(states)
+    }
+
+    fn is_own(&self, record: &Record) -> bool {
+        record.destination() == self.topic && record.position >= self.deleted_at
+    }
+
+    fn records_of(&self, identity: &Identity, key: &str) -> Result<Vec<Record>, BrokerError> {
+        let key = if let Identity::Unique(id) = identity { id } else { key };
+        let mut records = Vec::new();
+        for topic in ANTEROOMS.into_iter().chain([self.topic]).collect::<BTreeSet<_>>() {
+            records.extend(Record::by_key(self.store(), topic, key)?);
+        }
+        records.retain(|record| self.is_own(record) && record.identity() == *identity);
+        Ok(records)
+    }
+
+    /// `records` are those of one message, oldest first. A message that was sent again is in its topic more than once.
+    fn found(
+        &self,
+        records: &[Record],
+        groups: &BTreeSet<String>,
+        indexed: PhysicalOffset,
+    ) -> Result<Vec<FoundMessage>, BrokerError> {
+        let stored = records.iter().filter(|record| record.topic == self.topic).map(|record| {
+            let state =
+                if record.position < self.store().min() { MessageState::InBucket } else { MessageState::Stored };
+            let readers = groups.iter().map(|group| self.reader(group, record)).collect();
+            FoundMessage {
+                queue: Some(record.queue_id),
+                offset: Some(record.offset as i64),
+                readers,
+                ..record.found(state, None)
+            }
+        });
+        let stored: Vec<_> = stored.collect();
+        let Some(newest) = records.iter().rfind(|record| !record.is_recall()).filter(|_| stored.is_empty()) else {
+            return Ok(stored);
+        };
+        Ok(vec![match &*newest.topic {
+            TRANS_HALF_TOPIC => newest.found(self.transaction(newest, indexed)?, None),
+            _ if newest.is_given_up() => newest.found(MessageState::GivenUp, None),
+            _ => self.delayed(newest, records),
+        }])
+    }
+
+    /// The state of a transaction whose message is not in its topic. A commit stores the message before the op.
+    fn transaction(&self, half: &Record, indexed: PhysicalOffset) -> Result<MessageState, BrokerError> {
+        let store = self.store();
+        // A half message in the bucket is older than the index.
+        if half.position < store.min() {
+            return Ok(MessageState::Unknown);
+        }
+        let Some(ops) = store.queue(system::TRANS_OP_HALF_TOPIC, 0) else { return Ok(MessageState::OpenTransaction) };
+        let first =
+            store.offset_by_time(&ops, half.stored.plus(-CLOCK_STEP_MS), Boundary::Lower).map_err(unreadable)?;
+        let first = first.max(ops.min()).0;
+        let end = ops.max().0;
+        let chunks = (first..end.min(first + OPS_MAX)).step_by(OPS_AT_ONCE as usize);
+        let all = chunks.flat_map(|from| entries(store, &ops, from..end.min(from + OPS_AT_ONCE)));
+        let mut bytes = Vec::new();
+        for (_, op) in all.filter(|(_, op)| (half.position..indexed).contains(&op.physical)) {
+            bytes.clear();
+            store.record_at(op.physical, &mut bytes).map_err(unreadable)?;
+            if matches!(parse(&bytes, BodyCrc::Trust), Ok(Parsed::Record(op)) if named_by_op(op.body()).contains(&QueueOffset(half.offset)))
+            {
+                return Ok(MessageState::RolledBack);
+            }
+        }
+        Ok(match end - first.min(end) > OPS_MAX {
+            true => MessageState::Unknown,
+            false if self.parts.node.env.canary(Canary::OpenCalledRolledBack) => MessageState::RolledBack,
+            false => MessageState::OpenTransaction,
+        })
+    }
+}

@@ -1,0 +1,152 @@
+//! How far each group is with a message.
+
+use std::collections::BTreeSet;
+
+use super::records::Record;
+use super::Finder;
+use crate::broker::pull::Chosen;
+use crate::broker::{BrokerError, QueueKey};
+use crate::ops::admin::filtered::subscription_of;
+use crate::ops::pop::retries::received_topics;
+use crate::proto::body::whereabouts::{FailedMessage, MessageStates, Reader, ReaderState};
+use crate::proto::body::MessageModel;
+use crate::proto::filter::Filter;
+use crate::proto::message::system::{is_system_group, SCHEDULE_TOPIC, TIMER_TOPIC};
+use crate::proto::message::{hash, names, properties};
+use crate::store::MessageFilter;
+
+const GROUPS_MAX: usize = 200;
+
+impl Finder<'_> {
+    pub(super) fn add_groups(&self, states: &mut MessageStates, may_see: impl Fn(&str) -> bool) {
+        let tables = self.parts.tables;
+        let mut all: BTreeSet<_> = tables.offsets().groups_of(self.topic).cloned().collect();
+        all.extend(tables.clients().consumers.groups_of(self.topic).cloned());
+        all.extend(tables.ledgers.read(|book| book.groups_of(self.topic)).unwrap_or_default());
+        let (seen, hidden): (Vec<_>, Vec<_>) =
+            all.iter().filter(|group| !is_system_group(group)).partition(|group| may_see(group));
+        states.is_partial = !hidden.is_empty();
+        states.is_cut |= seen.len() > GROUPS_MAX;
+        states.groups = seen.iter().take(GROUPS_MAX).map(|group| group.to_string()).collect();
+    }
+
+    /// For a record in a queue that the group reads. Its retries and dead letters are other records.
+    pub(super) fn reader(&self, group: &str, record: &Record) -> Reader {
+        let model = self.parts.tables.clients().consumers.info(group).map(|info| info.message_model);
+        let received = || self.by_ledger(group, record);
+        let reader = match model {
+            Some(MessageModel::Broadcasting) => Reader::default(),
+            _ => received().unwrap_or_else(|| self.by_offsets(group, record)),
+        };
+        // What a POP member holds has passed the filter of its time.
+        let is_held = reader.retry.is_some() || reader.state == ReaderState::DeadLetter;
+        let reader = match self.filter_against(group, record).filter(|_| !is_held) {
+            Some(filter) => Reader { state: ReaderState::FilteredOut, filter: Some(filter), ..Reader::default() },
+            None => reader,
+        };
+        Reader { group: group.to_owned(), retry: reader.retry.filter(|retry| *retry > 0), ..reader }
+    }
+
+    /// The members' expression, if it leaves the record out.
+    fn filter_against(&self, group: &str, record: &Record) -> Option<String> {
+        let subscription = subscription_of(&self.parts.tables.clients(), group, &record.topic)?;
+        let filter = Filter::of(&subscription).ok()?;
+        let tags_code = record.property(properties::TAGS).map_or(0, hash::tags_code);
+        let is_wanted = filter.matches_code(tags_code)
+            && Chosen::new(&filter, &self.parts.node.modules).ok()?.matches_record(&record.bytes);
+        (!is_wanted).then_some(subscription.sub_string)
+    }
+
+    /// `None` unless the group receives the record's queue by POP.
+    fn by_ledger(&self, group: &str, record: &Record) -> Option<Reader> {
+        let node = self.parts.node;
+        let tables = self.parts.tables;
+        let key = QueueKey::new(&*record.topic, record.queue_id);
+        let look = |ledger: &crate::broker::pop::Ledger| (ledger.next(), ledger.delivery(record.offset, node.now()));
+        let (next, delivery) =
+            tables.ledgers.read(|book| book.get(group, &key).map(look)).flatten().filter(|_| tables.is_master())?;
+        let Some(delivery) = delivery else {
+            let state = if record.offset < next { ReaderState::Passed } else { ReaderState::NotReached };
+            return Some(Reader { state, ..Reader::default() });
+        };
+        let attempt = delivery.attempt as i32;
+        Some(match delivery.returns_at {
+            _ if delivery.is_dying => Reader { state: ReaderState::DeadLetter, ..Reader::default() },
+            Some(at) => Reader {
+                state: ReaderState::WaitsForRetry,
+                retry: Some(attempt),
+                due: Some(node.wall().plus(at.since(node.now()) as i64).0),
+                ..Reader::default()
+            },
+            None => Reader {
+                state: ReaderState::InFlight,
+                retry: Some(attempt - 1),
+                client: delivery
+                    .holder
+                    .and_then(|holder| self.parts.members(group).remove(&holder))
+                    .map(|it| it.to_string()),
+                ..Reader::default()
+            },
+        })
+    }
+
+    fn by_offsets(&self, group: &str, record: &Record) -> Reader {
+        let tables = self.parts.tables;
+        let members = tables.clients().consumers.client_ids(group);
+        let offsets = tables.offsets();
+        let is_beyond = |offset: Option<i64>| offset > Some(record.offset as i64);
+        let activity = offsets.activity(group, &record.topic, record.queue_id);
+        let owner = activity.and_then(|it| it.owner(self.parts.node.now())).filter(|owner| members.contains(*owner));
+        let state = if is_beyond(offsets.committed_offset(group, &record.topic, record.queue_id)) {
+            ReaderState::Passed
+        } else if !tables.is_master() {
+            ReaderState::Unknown
+        } else if owner.is_some() && is_beyond(offsets.pulled_offset(group, &record.topic, record.queue_id)) {
+            ReaderState::InFlight
+        } else {
+            ReaderState::NotReached
+        };
+        let client = owner.filter(|_| state == ReaderState::InFlight).map(|owner| owner.to_string());
+        Reader { state, client, ..Reader::default() }
+    }
+
+    /// The retries and dead letters with this key, oldest first in each group.
+    pub(super) fn failures(&self, key: &str, groups: &BTreeSet<String>) -> Result<Vec<FailedMessage>, BrokerError> {
+        let waiting =
+            [Record::by_key(self.store(), SCHEDULE_TOPIC, key)?, Record::by_key(self.store(), TIMER_TOPIC, key)?];
+        let mut failures = Vec::new();
+        for group in groups {
+            let received = received_topics(self.parts.tables, group, self.topic).into_iter().map(|(_, topic)| topic);
+            let topics = Vec::from_iter(received.chain([names::retry_topic(group), names::dlq_topic(group)]));
+            let stored =
+                topics.iter().map(|topic| Record::by_key(self.store(), topic, key)).collect::<Result<Vec<_>, _>>()?;
+            let mut copies = Vec::from_iter(stored.iter().chain(&waiting).flatten().filter(|copy| {
+                let is_of_topic = copy.property(properties::RETRY_TOPIC) == Some(self.topic);
+                is_of_topic
+                    && copy.position >= self.deleted_at
+                    && topics.iter().any(|topic| topic == copy.destination())
+            }));
+            copies.sort_by_key(|copy| copy.position);
+            failures.extend(copies.iter().map(|copy| FailedMessage {
+                id: copy.id(),
+                stored: copy.stored.0,
+                reader: self.of_copy(group, copy),
+            }));
+        }
+        Ok(failures)
+    }
+
+    fn of_copy(&self, group: &str, copy: &Record) -> Reader {
+        let reader = if names::is_dlq_topic(&copy.topic) {
+            Reader { state: ReaderState::DeadLetter, ..Reader::default() }
+        } else if names::is_retry_topic(&copy.topic) {
+            let reader = self.reader(group, copy);
+            let is_unread = reader.state == ReaderState::NotReached;
+            Reader { state: if is_unread { ReaderState::WaitsForRetry } else { reader.state }, ..reader }
+        } else {
+            Reader { state: ReaderState::WaitsForRetry, due: Some(self.due(copy).0), ..Reader::default() }
+        };
+        let retry = copy.retries.saturating_add(reader.retry.unwrap_or(0));
+        Reader { group: group.to_owned(), retry: Some(retry).filter(|retry| *retry > 0), ..reader }
+    }
+}

@@ -1,0 +1,98 @@
+//! The messages of a topic that wait in a delay level or in the timer.
+
+use super::records::{Identity, Record};
+use super::Finder;
+use crate::actors::broker::delayed;
+use crate::broker::timer::record::{ROLL_WINDOW_SEC, TIMER_QUEUE};
+use crate::broker::BrokerError;
+use crate::env::Millis;
+use crate::ops::admin::filtered::entries;
+use crate::ops::admin::unreadable;
+use crate::proto::body::whereabouts::{FoundMessage, MessageState, WaitingMessages};
+use crate::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
+use crate::proto::message::DelayLevels;
+use crate::store::Boundary;
+
+/// One page reads no more records and bytes than these, and has no more messages.
+const READ_RECORDS_MAX: u64 = 20_000;
+const READ_BYTES_MAX: usize = 64 << 20;
+const MESSAGES_MAX: usize = 1_000;
+/// A page's cursor is a level and an offset. The timer counts as the last level.
+const TIMER_LEVEL: i32 = i32::MAX;
+
+impl Finder<'_> {
+    /// When a record of a delay level or of the timer is due.
+    pub(super) fn due(&self, record: &Record) -> Millis {
+        let by_level = || {
+            let queue = self.store().queue(SCHEDULE_TOPIC, record.queue_id as u32)?;
+            entries(self.store(), &queue, record.offset..record.offset + 1)
+                .pop()
+                .map(|(_, entry)| Millis(entry.tags_code))
+        };
+        record.timer_due().or_else(by_level).unwrap_or(record.stored)
+    }
+
+    /// A message that is not in its topic, by the `newest` of its `records`.
+    pub(super) fn delayed(&self, newest: &Record, records: &[Record]) -> FoundMessage {
+        let due = self.due(newest);
+        let state = match records.iter().any(|other| other.is_recall() && other.timer_due() == Some(due)) {
+            true => MessageState::Recalled,
+            false if due > self.parts.node.wall() => MessageState::Waiting,
+            false => MessageState::Due,
+        };
+        newest.found(state, Some(due))
+    }
+
+    /// The offsets at which waiting messages begin, by level.
+    fn beginnings(&self) -> Result<Vec<(i32, u64)>, BrokerError> {
+        let store = self.store();
+        let levels = delayed::progress(self.parts.node, self.parts.log, self.parts.tables);
+        let mut all = Vec::from_iter(levels.iter().map(|it| (it.level, it.delivered)));
+        if let Some(timer) = store.queue(TIMER_TOPIC, TIMER_QUEUE) {
+            // A record that has longer to wait is written again.
+            let since = self.parts.node.wall().plus(-2 * ROLL_WINDOW_SEC * 1000);
+            all.push((TIMER_LEVEL, store.offset_by_time(&timer, since, Boundary::Lower).map_err(unreadable)?.0));
+        }
+        Ok(all)
+    }
+
+    /// The page from a cursor on. It may be empty although another follows.
+    pub(crate) fn waiting(&self, from: (i32, u64)) -> Result<WaitingMessages, BrokerError> {
+        let store = self.store();
+        let mut page = WaitingMessages::default();
+        let mut records_left = READ_RECORDS_MAX;
+        let mut bytes = 0;
+        for (level, first) in self.beginnings()?.into_iter().filter(|(level, _)| *level >= from.0) {
+            let queue = match level {
+                TIMER_LEVEL => store.queue(TIMER_TOPIC, TIMER_QUEUE),
+                _ => store.queue(SCHEDULE_TOPIC, DelayLevels::queue_id(level) as u32),
+            };
+            let Some(queue) = queue else { continue };
+            let first = first.max(queue.min().0).max(if level == from.0 { from.1 } else { 0 });
+            for (offset, entry) in
+                entries(store, &queue, first..queue.max().0.min(first.saturating_add(records_left + 1)))
+            {
+                if records_left == 0 || bytes > READ_BYTES_MAX || page.messages.len() >= MESSAGES_MAX {
+                    page.next = Some(format!("{level}:{}", offset.0));
+                    return Ok(page);
+                }
+                records_left -= 1;
+                bytes += entry.size as usize;
+                let record = Record::at(store, entry.physical).filter(|it| self.is_own(it) && !it.is_recall());
+                page.messages.extend(record.map(|record| self.if_waiting(&record)).transpose()?.flatten());
+            }
+        }
+        Ok(page)
+    }
+
+    fn if_waiting(&self, record: &Record) -> Result<Option<FoundMessage>, BrokerError> {
+        let others = match (record.timer_due(), record.identity()) {
+            (Some(due), _) if due <= self.parts.node.wall() => return Ok(None),
+            (Some(_), Identity::Unique(id)) => Record::by_key(self.store(), TIMER_TOPIC, &id)?,
+            _ => Vec::new(),
+        };
+        let others = Vec::from_iter(others.into_iter().filter(|other| self.is_own(other)));
+        let is_written_again = others.iter().any(|other| !other.is_recall() && other.position > record.position);
+        Ok(Some(self.delayed(record, &others)).filter(|it| !is_written_again && it.state != MessageState::Recalled))
+    }
+}

@@ -1,0 +1,113 @@
+//! Scripts and products that were written for Apache's brokers.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use metaq::proto::remoting::Command;
+
+use crate::support::{create_topic, heartbeat, set_flags, Server};
+
+/// With runs of spaces as one.
+fn lines(server: &Server, args: &str) -> Vec<String> {
+    server
+        .done(&format!("mqadmin {args}"))
+        .lines()
+        .map(|line| Vec::from_iter(line.split_whitespace()).join(" "))
+        .collect()
+}
+
+#[test]
+fn ev_10_12_13_mqadmin_takes_apaches_spellings_and_prints_its_lines() {
+    let server = Server::start();
+    let address = server.broker();
+    let made = lines(&server, &format!("updatetopic -b localhost:{} -t T -r 1 -w 1", address.port()));
+    assert!(
+        made[0] == format!("create topic to {address} success.") && made[1].contains("topicName=T, readQueueNums=1"),
+        "{made:?}"
+    );
+    assert_eq!(
+        lines(&server, "updateSubGroup -c DefaultCluster -g g"),
+        [format!("create subscription group to {address} success.")]
+    );
+    server.done("group reset g T --to begin --yes");
+    server.done("send T a b");
+    assert!(server.done("mqadmin topicList").lines().any(|line| line == "T"));
+    assert!(server.json("mqadmin topicList").as_array().unwrap().iter().any(|row| row["topic"] == "T"));
+    assert!(lines(&server, "topicRoute -t T").contains(&r#""writeQueueNums":1"#.to_owned()));
+    assert!(lines(&server, "topicStatus -t T")[1].starts_with("broker-a 0 0 2 20"));
+    let progress = lines(&server, "consumerProgress -g g");
+    assert_eq!([&*progress[1], &*progress[4]], ["T broker-a 0 2 0 2 0 N/A", "Consume Diff Total: 2"]);
+    assert_eq!(lines(&server, "consumerProgress")[1], "g 0 OFFLINE 0 2");
+    let brokers = lines(&server, "clusterList");
+    assert!(
+        brokers[1].starts_with(&format!("DefaultCluster broker-a 0 {address} V")) && brokers[1].ends_with(" true"),
+        "{brokers:?}"
+    );
+    assert!(lines(&server, "getBrokerConfig -c DefaultCluster").contains(&"brokerName = broker-a".to_owned()));
+    assert!(lines(&server, &format!("brokerStatus -b localhost:{}", address.port()))
+        .contains(&"brokerActive : true".to_owned()));
+    server.fails("mqadmin updateTopic -t T -u true", 2, &["metaq topic create --help"]);
+    assert_eq!(
+        lines(&server, "deleteTopic -c DefaultCluster -t T")[0],
+        "delete topic [T] from cluster [DefaultCluster] success."
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ap_2_6_a_static_topic_without_moves_is_an_ordinary_one_and_lists_are_deleted() {
+    let server = Server::with(&set_flags(&["batchDeleteTopicMaxRate=5"]));
+    let client = server.client().await;
+    let mapped = |generation: i32| {
+        let place = format!(
+            r#"{{"bname":"broker-a","endOffset":-1,"gen":{generation},"logicOffset":0,"queueId":0,"startOffset":0}}"#
+        );
+        let mut request =
+            create_topic("Shuffle", 8, "").with_body(format!(r#"{{"hostedQueues":{{0:[{place}]}},"totalQueues":8}}"#));
+        request.code = 513;
+        request
+    };
+    assert!(client.ask(mapped(1)).await.remark.unwrap().contains("static topics are not supported"));
+    client.get(mapped(0)).await;
+    server.done("topic create Second");
+    server.done("group create g");
+    assert_eq!(server.rows("topic list", "{topic}"), "Second|Shuffle");
+    client.get(Command::request(5002).with_body(r#"{"topicList":["Second","Shuffle"]}"#)).await;
+    client.get(Command::request(5003).with_body(r#"{"groupNameList":["g"],"cleanOffset":true}"#)).await;
+    assert_eq!([server.rows("topic list", "{topic}"), server.rows("group list", "{group}")], ["", ""]);
+    assert!(server.done("cluster changes Shuffle --json").contains("DELETE_TOPIC_IN_BROKER_LIST"));
+    let compacted = client.ask(create_topic("State", 1, "+cleanup.policy=COMPACTION")).await;
+    assert!(compacted.remark.unwrap().contains("reserve.time"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ap_3_a_batch_queue_is_created_through_a_slave() {
+    let server = Server::with(&["--slaves", "1"]);
+    let brokers = server.until("cluster list --json", |ran| ran.out.matches("\"address\"").count() == 2).out;
+    let brokers: serde_json::Value = serde_json::from_str(&brokers).unwrap();
+    let slave = crate::support::Client::connect(brokers[1]["address"].as_str().unwrap()).await;
+    for _ in 0..2 {
+        slave.get(create_topic("Bench", 4, "+queue.type=BatchCQ")).await;
+    }
+    assert_eq!(server.rows("topic list", "{topic}"), "Bench");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ap_4_the_delivery_time_of_ons_client_counts() {
+    let server = Server::start();
+    server.done("topic create T -q 1");
+    let client = server.client().await;
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis();
+    for (body, at) in [("later", now + 600_000), ("soon", now + 1_500), ("past", now - 1)] {
+        client.send("T", body, &[("__STARTDELIVERTIME", &at.to_string()), ("KEYS", body)]).await;
+    }
+    server.until("tail T --from begin --format {body}", |ran| ran.out == "past\nsoon\n");
+    assert_eq!(server.rows("message waiting T", "{keys}"), "later");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ev_16_a_namespace_gets_a_warning_and_the_machines_own_name_may_scrape() {
+    let server = Server::with_http(&[]);
+    server.client().await.get(heartbeat("a", "g", "T", ("*", 1)).with("nsd", "true").with("ns", "team")).await;
+    server.process.wait_for("namespace has no effect");
+    let host = format!("Host: {}", metaq::env::real::env().net.own_name());
+    assert_eq!(server.http().ask("GET /metrics", &[&host], "").status, 200);
+}
