@@ -158,6 +158,9 @@ fn client_hint(error: &Error) -> Option<&'static str> {
             response::NO_PERMISSION if remark.contains("lacks the right") => {
                 Some("an administrator sees why with `metaq acl check`, and grants it with `metaq acl grant`")
             }
+            response::NO_PERMISSION if remark.contains("may create") => {
+                Some("an administrator raises the limit with `metaq user update --topics`")
+            }
             response::NO_PERMISSION if remark.contains("super user") || remark.starts_with("access denied") => None,
             response::NO_PERMISSION => {
                 Some("`metaq topic show TOPIC` shows the permission; `topic update --perm rw` changes it")

@@ -33,7 +33,7 @@ record! {
     new_hours: i64, "NEW HOURS";
     /// When it happens by itself.
     due: Option<Millis>, "DUE";
-    /// The messages that are older than the new retention.
+    /// The messages that are older than the new retention now.
     messages: Option<i64>, "MESSAGES";
 }
 
@@ -112,9 +112,10 @@ pub(in crate::admin) async fn on_reserve_time_set(
     };
     let (masters, all_hours): (Vec<_>, Vec<_>) = masters.into_iter().filter_map(shortened).unzip();
     let Some(hours) = all_hours.iter().min() else { return Ok(()) };
+    let delay = if at_once { 0 } else { SHORTENING_DELAY_MS / HOUR_MS };
     let mut messages = 0;
     for (master, hours) in masters.iter().zip(&all_hours) {
-        messages += older_than(cluster, topic, &master.name, *hours).await.unwrap_or(0);
+        messages += older_than(cluster, topic, &master.name, hours - delay).await.unwrap_or(0);
     }
     let has_any = messages > 0;
     let messages = count(messages, "message");
@@ -123,10 +124,9 @@ pub(in crate::admin) async fn on_reserve_time_set(
         return shorten_now(cluster, &masters, Some(topic.to_owned())).await;
     }
     if has_any {
-        let delay = SHORTENING_DELAY_MS / HOUR_MS;
         note!(
             cluster,
-            "warning: {messages} of {topic} are older than {hours} hours; the bucket lets them expire in {delay} hours"
+            "warning: {messages} of {topic} will be older than {hours} hours when the bucket takes that retention, in {delay} hours"
         );
         cluster.hint(
             "until then a longer `reserve.time` keeps them; let them go now with",
@@ -139,13 +139,13 @@ pub(in crate::admin) async fn on_reserve_time_set(
 /// For a command that has lowered `tieredStoreFileReservedTime` at a master.
 pub(super) async fn on_default_shortened(cluster: &Cluster, master: &Target, hours: i64) {
     if cluster.admin.tier_status(&master.address).await.is_ok_and(|status| !status.url.is_empty()) {
-        let messages = older_by_default(cluster, master, hours)
+        let delay = SHORTENING_DELAY_MS / HOUR_MS;
+        let messages = older_by_default(cluster, master, hours - delay)
             .await
             .map_or("some messages".to_owned(), |it| count(it, "message"));
-        let delay = SHORTENING_DELAY_MS / HOUR_MS;
         note!(
             cluster,
-            "warning: {messages} are older than {hours} hours; the bucket of {} lets them expire in {delay} hours",
+            "warning: {messages} will be older than {hours} hours when the bucket of {} takes that retention, in {delay} hours",
             master.name
         );
         cluster.hint("until then a higher value keeps them; let them go now with", "tier shorten");

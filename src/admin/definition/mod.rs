@@ -26,6 +26,7 @@ use self::file::Pruning;
 pub use self::file::{Definition, FILE_BYTES_MAX};
 use self::inventory::{users_of, Inventory};
 pub use self::users::Secrets;
+use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::each_broker::only_master;
 use crate::admin::moving::named;
 use crate::admin::text::count;
@@ -163,6 +164,7 @@ async fn plan(
     }
     let keys = plan_keys(&cluster, &definition, &masters, ordered, &args.keys).await?;
     refuse_lockout(&cluster, &masters)?;
+    warn_of_shorter_retentions(&cluster, &masters).await?;
     prune::name_surplus(&cluster, &surplus);
     if has_extras {
         cluster.closing_note("note: the cluster has more than the file names; `--prune --dry-run` lists it".to_owned());
@@ -228,6 +230,26 @@ pub(super) async fn keep_backlogs(
         if !kept.is_empty() {
             note!(cluster, "note: the removed queues of {name} on {broker} stay readable: {kept}; repeat this once they are drained");
         }
+    }
+    Ok(())
+}
+
+async fn warn_of_shorter_retentions(cluster: &Cluster, masters: &[Master]) -> Result<()> {
+    const COUNTED_MAX: usize = 20;
+    let mut changed = BTreeMap::<&str, (Option<i64>, BTreeMap<&str, Option<i64>>)>::new();
+    for Master { broker, has, change, .. } in masters {
+        for row in change
+            .rows
+            .iter()
+            .filter(|row| row.action == "update" && row.field.as_deref() == Some("attributes.reserve.time"))
+        {
+            let hours = row.new.as_ref().and_then(|hours| hours.parse().ok()).filter(|hours| *hours > 0);
+            let before = has.topics.get(&row.name).and_then(reserve_hours);
+            changed.entry(&row.name).or_insert((hours, BTreeMap::new())).1.insert(&broker.broker_name, before);
+        }
+    }
+    for (topic, (hours, before)) in changed.iter().take(COUNTED_MAX) {
+        on_reserve_time_set(cluster, topic, *hours, before, false).await?;
     }
     Ok(())
 }

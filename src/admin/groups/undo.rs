@@ -8,7 +8,8 @@ use crate::admin::each_broker::only_master;
 use crate::admin::text::words;
 use crate::admin::{Cluster, Failure};
 use crate::env::Millis;
-use crate::proto::body::changes::{ChangeQuery, RecordedChange, OFFSETS};
+use crate::proto::body::changes::{ChangeQuery, RecordedChange, OFFSETS, TOPIC};
+use crate::proto::body::BrokerData;
 
 /// The requests of one command lie so close together.
 const GAP_MS_MAX: u64 = 10_000;
@@ -43,11 +44,28 @@ pub(super) async fn last_move(cluster: &Cluster, group: &str, topic: &str) -> Re
         _ if moves.last().is_some_and(|(_, last)| last.lacks_values) => {
             Err(Failure::refused("the last reset had too many queues to be recorded").into())
         }
+        Some(last) if was_deleted_since(cluster, &masters, topic, last.time).await? => Err(Failure::refused(format!(
+            "topic {topic} was deleted after that reset, so the old offsets name other messages"
+        ))
+        .into()),
         Some(last) => Ok(last),
         None => {
             Err(Failure::not_found(format!("no reset of group {group} in {topic} is recorded")).hint(listed()).into())
         }
     }
+}
+
+/// As far as the caller may see the topic's changes.
+async fn was_deleted_since(cluster: &Cluster, masters: &[BrokerData], topic: &str, time: Millis) -> Result<bool> {
+    let query = ChangeQuery {
+        kind: Some(TOPIC.to_owned()),
+        name: Some(topic.to_owned()),
+        limit: usize::MAX,
+        ..Default::default()
+    };
+    let lists = cluster.ask_all(masters, |master| cluster.admin.changes(master, &query)).await?;
+    let is_deletion = |it: &RecordedChange| it.name == topic && it.request.starts_with("DELETE_") && it.error.is_none();
+    Ok(lists.iter().flat_map(|(_, list)| &list.changes).any(|it| is_deletion(it) && Millis(it.time) >= time))
 }
 
 /// A command makes one request for each broker, or for each queue. It moves no queue twice.

@@ -95,6 +95,9 @@ fn a_group_forgets_one_topic_and_that_is_undone() {
     server.fails("group forget g Left --yes", 1, &["has no offsets"]);
     server.done("group reset g Left --undo --yes");
     assert_eq!(server.rows("group lag g", "{topic} {lag}"), "Kept 2|Left 2");
+    server.done("topic delete Left --yes");
+    server.done("topic create Left");
+    server.fails("group reset g Left --undo --yes", 1, &["was deleted after that reset"]);
 }
 
 #[test]

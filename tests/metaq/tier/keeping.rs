@@ -171,10 +171,20 @@ async fn bk_3_a_lower_default_says_what_it_expires() {
     let site = Site::with_folder();
     let server = site.filled(&[]).await;
     fill(&server.client().await, "Logs").await;
-    server.exits("cluster config set broker-a tieredStoreFileReservedTime=0", 0, "100 messages are older than 0 hours");
+    server.exits(
+        "cluster config set broker-a tieredStoreFileReservedTime=0",
+        0,
+        "100 messages will be older than 0 hours",
+    );
     server.exits("topic update Logs --queues 5 --expire-now", 2, "needs a `reserve.time`");
     server.done("topic update Logs -a reserve.time=8760");
-    server.exits("topic update Logs -a reserve.time=-1", 0, "100 messages of Logs are older than 0 hours");
+    let file = crate::support::put(
+        server.directory(),
+        "logs.yaml",
+        "topics: [{name: Logs, queues: 1, attributes: {reserve.time: 12}}]",
+    );
+    server.exits(&format!("cluster apply {file} --dry-run"), 0, "100 messages of Logs will be older than 12 hours");
+    server.exits("topic update Logs -a reserve.time=-1", 0, "100 messages of Logs will be older than 0 hours");
 }
 
 #[tokio::test]

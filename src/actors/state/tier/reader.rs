@@ -142,7 +142,8 @@ impl Tier {
                 if !self.is_loaded_or_loading(Key::Block(queue.serial(), entry.end)) {
                     lock(&self.reads.readers).on_missed(queue.serial(), entry.first..entry.end);
                 }
-                self.block(queue, &range, entry).await?
+                let of_pack = blocks.iter().take_while(|it| it.pack == entry.pack);
+                self.block_before(queue, &range, entry, of_pack.last().map_or(entry.end, |it| it.end)).await?
             }
             None => {
                 let hole = Arc::new(Block::hole(offset));
@@ -160,11 +161,25 @@ impl Tier {
         range: &LogRange,
         entry: BlockEntry,
     ) -> Result<Arc<Block>, TierError> {
+        self.block_before(queue, range, entry, entry.end).await
+    }
+
+    /// `pack_end` is the queue's first offset behind the block's pack, for an error.
+    async fn block_before(
+        &self,
+        queue: &ConsumeQueue,
+        range: &LogRange,
+        entry: BlockEntry,
+        pack_end: u64,
+    ) -> Result<Arc<Block>, TierError> {
         let key = Key::Block(queue.serial(), entry.end);
         let name = name_of(queue);
         let decode = move |bytes: Bytes| Ok(Value::Block(Arc::new(Block::decode(&bytes, &name, &entry)?)));
         let last = entry.end.saturating_sub(1);
-        let holds = || format!("offsets {} to {last} of queue {} of {}", entry.first, queue.id(), queue.topic());
+        let more =
+            || if pack_end > entry.end { format!(", and further ones up to {}", pack_end - 1) } else { String::new() };
+        let holds =
+            || format!("offsets {} to {last} of queue {} of {}{}", entry.first, queue.id(), queue.topic(), more());
         let value = self.cached(key, range.pack_name(entry.pack), entry.place.behind(0), decode).await;
         match value.map_err(|error| error.holding(&holds()))? {
             Value::Block(block) => Ok(block),
