@@ -118,7 +118,7 @@ fn with_spaces_before_comments(text: &str) -> Cow<'_, str> {
 }
 
 fn options(text_len: usize, values_max: usize, documents: usize) -> Options {
-    let aliased_items = ALIASED_ITEMS_MIN.max(text_len / 4) / documents;
+    let aliased_items = ALIASED_ITEMS_MIN.max(text_len / 4);
     serde_saphyr::options! {
         budget: serde_saphyr::budget! {
             max_nodes: values_max,
@@ -134,7 +134,7 @@ fn options(text_len: usize, values_max: usize, documents: usize) -> Options {
             max_recorded_anchor_bytes: text_len + ALIASED_BYTES,
             max_total_scalar_bytes: 2 * text_len + ALIASED_BYTES,
         },
-        alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: aliased_items },
+        alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: aliased_items / documents },
         // `no`, `010` and `1_000` mean one thing in YAML 1.1 and another in 1.2, so they are only text here.
         strict_booleans: true,
         leading_zero_numbers_as_strings: true,

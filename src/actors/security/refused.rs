@@ -127,7 +127,7 @@ impl RefusedConsumers {
 
 fn may_join(user: &User, group: &str, peer: SocketAddr) -> bool {
     let right = Right { kind: Kind::Group, name: Some(group.into()), actions: Actions::SUB };
-    user.is_super || user.policy.decide(&right, Some(peer.ip())).is_some_and(|entry| entry.allows)
+    user.policy.decide(&right, Some(peer.ip())).is_some_and(|entry| entry.allows)
 }
 
 /// `None` if the user has the right by now.

@@ -65,7 +65,7 @@ async fn was_deleted_since(cluster: &Cluster, masters: &[BrokerData], topic: &st
     };
     let lists = cluster.ask_all(masters, |master| cluster.admin.changes(master, &query)).await?;
     let is_deletion = |it: &RecordedChange| it.name == topic && it.request.starts_with("DELETE_") && it.error.is_none();
-    Ok(lists.iter().flat_map(|(_, list)| &list.changes).any(|it| is_deletion(it) && Millis(it.time) >= time))
+    Ok(lists.iter().flat_map(|(_, list)| &list.changes).any(|it| is_deletion(it) && it.time >= time))
 }
 
 /// A command makes one request for each broker, or for each queue. It moves no queue twice.

@@ -137,7 +137,7 @@ pub async fn find(cluster: Cluster, args: FindMessages) -> Result<Partial<Vec<Me
     let mut found = MessageList::new(&cluster, args.body);
     let search = Search::Key { key: &args.key, from, to, limit: args.max };
     let reach = cluster.admin.search(&args.topic, search, |message| found.push(message)).await?;
-    waiting::add_found(&cluster, (&args.topic, &args.key), from..=to, &mut found).await?;
+    waiting::add_found(&cluster, (&args.topic, &args.key), from..=to, (&mut found, args.max)).await?;
     found.sort();
     cluster.name_lost_brokers().await;
     if found.len() >= args.max.min(FOUND_MAX) {

@@ -14,6 +14,7 @@ use crate::proto::body::BrokerData;
 
 /// Pages that are read of one broker. Each covers up to 20,000 delayed messages of all topics.
 const PAGES_MAX: usize = 50;
+const COUNTED_PAGES_MAX: usize = 3;
 
 #[derive(Debug, Args)]
 pub struct ListWaiting {
@@ -65,16 +66,18 @@ pub async fn list(cluster: Cluster, args: ListWaiting) -> Result<Vec<WaitingMess
     Ok(rows)
 }
 
-/// How many wait at one broker, as far as it tells.
-pub(in crate::admin) async fn count(cluster: &Cluster, broker: &BrokerData, topic: &str) -> i64 {
+/// How many wait among one broker's newest delayed messages, and whether those are all.
+pub(in crate::admin) async fn count(cluster: &Cluster, broker: &BrokerData, topic: &str) -> (i64, bool) {
     let mut count = 0;
+    let mut pages = 0;
     let add = |page: Vec<FoundMessage>| {
         count += page.len() as i64;
-        true
+        pages += 1;
+        pages < COUNTED_PAGES_MAX
     };
     // The right to delete a topic is none to read it.
-    let _ = each_page(cluster, broker, topic, add).await;
-    count
+    let is_whole = each_page(cluster, broker, topic, add).await.unwrap_or(true);
+    (count, is_whole)
 }
 
 /// Goes on while `take` returns `true`. The result says whether it has taken all.
@@ -109,9 +112,11 @@ pub(super) async fn add_found(
     cluster: &Cluster,
     (topic, key): (&str, &str),
     times: std::ops::RangeInclusive<Millis>,
-    found: &mut MessageList,
+    (found, max_per_broker): (&mut MessageList, usize),
 ) -> Result<()> {
-    for broker in cluster.admin.brokers_of(topic).await? {
+    let brokers = cluster.admin.brokers_of(topic).await?;
+    let max = max_per_broker.saturating_mul(brokers.len());
+    for broker in brokers {
         // Other kinds of broker refuse it.
         let Ok(states) = cluster.admin.message_states(&broker, topic, key, None).await else { continue };
         for message in states
@@ -119,7 +124,9 @@ pub(super) async fn add_found(
             .iter()
             .filter(|it| it.keys.iter().any(|own| own == key) && times.contains(&Millis(it.stored)))
         {
-            if matches!(message.state, MessageState::Waiting | MessageState::Due | MessageState::OpenTransaction) {
+            if found.len() < max
+                && matches!(message.state, MessageState::Waiting | MessageState::Due | MessageState::OpenTransaction)
+            {
                 let (state, _) = whereabouts(&broker.broker_name, message, cluster.now());
                 let record = cluster.admin.packed_message_by_id(&message.offset_id).await?;
                 found.push_waiting(record, topic, state, message.due.map(Millis))?;

@@ -391,16 +391,17 @@ pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<Plan<Vec<Dele
     for broker in &route.broker_datas {
         waiting.insert(&*broker.broker_name, waiting::count(&cluster, broker, &args.topic).await);
     }
-    let delayed = match waiting.values().sum() {
+    let delayed = match waiting.values().map(|(count, _)| count).sum() {
         0 => String::new(),
-        all => format!(" and {}", count(all, "waiting message")),
+        all if waiting.values().all(|(_, is_whole)| *is_whole) => format!(" and {}", count(all, "waiting message")),
+        some => format!(" and at least {}", count(some, "waiting message")),
     };
     let changes = of_brokers.iter().map(|(broker, &(queues, messages))| DeletedQueues {
         topic: args.topic.clone(),
         broker: broker.to_string(),
         queues,
         messages,
-        waiting: waiting.get(broker).copied().unwrap_or(0),
+        waiting: waiting.get(broker).map_or(0, |(count, _)| *count),
     });
     let messages: i64 = of_brokers.values().map(|(_, messages)| messages).sum();
     let consumed = if groups.is_empty() { String::new() } else { format!(", consumed by {}", groups.join(", ")) };

@@ -19,13 +19,14 @@ const OWNER_MS: u64 = 60_000;
 pub(crate) struct Pace {
     done: i64,
     moved_at: Millis,
+    has_advanced: bool,
     /// The count at two earlier moments, the older first.
     samples: [(Millis, i64); 2],
 }
 
 impl Pace {
     pub(crate) fn new(done: i64, now: Millis) -> Pace {
-        Pace { done, moved_at: now, samples: [(now, done); 2] }
+        Pace { done, moved_at: now, has_advanced: false, samples: [(now, done); 2] }
     }
 
     #[inline]
@@ -33,8 +34,12 @@ impl Pace {
         if done == self.done {
             return;
         }
-        if done < self.done || now.since(self.moved_at) > 2 * PACE_WINDOW_MS {
+        self.has_advanced = done > self.done;
+        if done < self.done {
             self.samples = [(now, done); 2];
+        } else if now.since(self.moved_at) > 2 * PACE_WINDOW_MS {
+            // A slow member comes to each of its queues only now and then.
+            self.samples = [(now.plus(-(PACE_WINDOW_MS as i64)), self.done), (now, done)];
         } else if now.since(self.samples[1].0) >= PACE_WINDOW_MS {
             self.samples = [self.samples[1], (now, done)];
         }
@@ -44,6 +49,11 @@ impl Pace {
 
     pub(crate) fn still_ms(&self, now: Millis) -> u64 {
         now.since(self.moved_at)
+    }
+
+    /// Since its last step forward; `None` before the first.
+    pub(crate) fn idle_ms(&self, now: Millis) -> Option<i64> {
+        self.has_advanced.then(|| self.still_ms(now) as i64)
     }
 
     /// `None` while it has been watched too briefly.
@@ -104,8 +114,9 @@ mod tests {
         assert_eq!(pace.per_second(Millis(124_000)), Some(10.0));
         (1..=12).for_each(|commit| pace.note(1_200 + commit * 5, Millis(120_000 + commit * 5_000)));
         assert_eq!((pace.per_second(Millis(180_000)), pace.still_ms(Millis(187_000))), (Some(1.0), 7_000));
-        pace.note(2_000, Millis(900_000));
-        assert_eq!(pace.per_second(Millis(900_000)), None, "the pause does not count");
+        assert_eq!(pace.per_second(Millis(800_000)), Some(0.0));
+        pace.note(1_290, Millis(900_000));
+        assert_eq!(pace.per_second(Millis(900_000)), Some(1.0), "the pause counts as one window");
     }
 
     #[test]

@@ -65,6 +65,13 @@ impl Selection {
         let is_whole = last.0 + 1 == end;
         let estimate = (wanted.len() as u64 * waiting).div_ceil(looked_at.len() as u64).max(1);
         progress.left_out = (waiting - if is_whole { wanted.len() as u64 } else { estimate }) as i64;
+        let pulled = (progress.pulled as u64).clamp(from, end);
+        progress.is_in_flight_estimated = pulled > last.0 + 1;
+        let wanted_pulled = match progress.is_in_flight_estimated {
+            true => wanted.len() as u64 * (pulled - from) / looked_at.len() as u64,
+            false => wanted.iter().filter(|at| **at < pulled).count() as u64,
+        };
+        progress.left_out_pulled = (pulled - from - wanted_pulled) as i64;
         if progress.oldest >= from as i64 {
             progress.oldest = wanted.first().map_or(progress.pulled.max(last.0 as i64 + 1), |first| *first as i64);
         }

@@ -229,7 +229,7 @@ impl GroupReporter<'_> {
         let owner = holder.as_ref().or(activity.and_then(|activity| activity.owner(now)));
         queue.owner = owner.filter(|owner| members.values().any(|member| member == *owner)).map(|it| it.to_string());
         queue.still_ms = activity.map(|activity| activity.pace.still_ms(now) as i64);
-        queue.idle_ms = queue.still_ms;
+        queue.idle_ms = activity.and_then(|activity| activity.pace.idle_ms(now));
         queue.out_per_second = activity.and_then(|activity| activity.pace.per_second(now));
     }
 
@@ -244,10 +244,10 @@ impl GroupReporter<'_> {
             queue.is_oldest_retried = oldest.is_some_and(|it| it.is_retried);
             queue.owner = oldest.and_then(|it| members.get(&it.holder?)).map(|client| client.to_string());
             queue.out_per_second = ledger.pace().and_then(|pace| pace.per_second(now));
-            queue.idle_ms = ledger.pace().map(|pace| pace.still_ms(now) as i64);
+            queue.idle_ms = ledger.pace().and_then(|pace| pace.idle_ms(now));
             queue.still_ms = match oldest.filter(|it| !it.is_retried && !ledger.is_ordered()) {
                 Some(held) => Some(wall.since(held.at) as i64),
-                None => queue.idle_ms,
+                None => ledger.pace().map(|pace| pace.still_ms(now) as i64),
             };
         });
     }

@@ -152,6 +152,9 @@ pub(crate) struct QueueProgress {
     pub pulled: i64,
     /// Of the messages from there to the end, those that the members' filter leaves out. In a long queue it is an estimate.
     pub left_out: i64,
+    /// Those of them below `pulled`.
+    pub left_out_pulled: i64,
+    pub is_in_flight_estimated: bool,
     /// When the last consumed message was stored; 0 if that is unknown.
     pub last_consumed: i64,
     /// The oldest message that is not done, and its age.
@@ -163,7 +166,7 @@ pub(crate) struct QueueProgress {
     pub owner: Option<String>,
     /// For how long the group has not got past its oldest message.
     pub still_ms: Option<i64>,
-    /// For how long it has finished no message at all.
+    /// For how long it has finished no message at all, if it has ever finished one.
     pub idle_ms: Option<i64>,
     pub in_per_second: Option<f64>,
     pub out_per_second: Option<f64>,
@@ -186,7 +189,7 @@ impl QueueProgress {
     }
 
     pub(crate) fn in_flight(&self) -> i64 {
-        (self.pulled.min(self.end) - self.resumes_at()).clamp(0, self.lag())
+        (self.pulled.min(self.end) - self.resumes_at() - self.left_out_pulled).clamp(0, self.lag())
     }
 
     /// Messages that retention deleted before the group read them.

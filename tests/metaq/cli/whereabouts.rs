@@ -66,6 +66,7 @@ fn ev_8_a_waiting_message_is_found_and_listed_with_the_rights_of_its_topic() {
         );
         assert_eq!(server.json(&format!("message show {} --topic T", message["id"].as_str().unwrap()))["topic"], "T");
     }
+    assert_eq!(server.rows("message waiting T --max 1", "{keys}"), "level");
     assert_eq!(explained(&server, "recalled")["state"], "recalled");
     let stored = explained(&server, "now");
     assert!(stored["state"] == "stored" && stored["groups"] == serde_json::json!([]), "{stored}");

@@ -6,7 +6,7 @@ use super::case::{expiry, lag_of, queues_in, waiting_in, Case, Queue, NAMED_MAX,
 use super::Finding;
 use crate::admin::text::Value::{Command, Messages, Millis};
 use crate::admin::text::{sentence, with_flags, words};
-use crate::proto::body::reports::{Barrier, GroupReport, TopicProgress, Unmatched};
+use crate::proto::body::reports::{Barrier, GroupReport, QueueProgress, TopicProgress, Unmatched};
 
 /// A filter that may only be selective is reported once it has left out so many messages.
 const UNMATCHED_MIN: i64 = 100;
@@ -219,9 +219,10 @@ impl Case<'_> {
             .filter_map(|(_, report)| report.members_ms)
             .max()
             .filter(|ms| *ms >= self.patience_ms)?;
+        // A client needs up to 50 s to find a new topic.
+        let has_waited = |queue: &QueueProgress| queue.lag() > 0 && queue.oldest_ms >= Some(2 * self.patience_ms);
         let is_unread = |topic: &str| self.topics().all(|(_, it)| it.topic != topic || it.is_new && !it.is_asked_for);
-        let (_, topic) =
-            self.topics().find(|(_, it)| it.queues.iter().any(|queue| queue.lag() > 0) && is_unread(&it.topic))?;
+        let (_, topic) = self.topics().find(|(_, it)| it.queues.iter().any(has_waited) && is_unread(&it.topic))?;
         let what = sentence!(
             "Members have been connected for {0}, and none has ever read topic {1}.",
             Millis(connected_ms),

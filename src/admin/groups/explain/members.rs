@@ -29,7 +29,7 @@ impl<'a> Case<'a> {
     }
 
     fn has_moved(&self, queue: &Queue<'_>) -> bool {
-        queue.at.idle_ms.is_some_and(|ms| ms < self.patience_ms) && queue.at.out_per_second != Some(0.0)
+        queue.at.idle_ms.is_some_and(|ms| ms < self.patience_ms)
     }
 
     /// Sorts the queues that are `behind` by what their members do.
@@ -92,7 +92,7 @@ impl<'a> Case<'a> {
         let Some(cache) = answer.of(queue.broker, &queue.topic.topic, queue.at.queue) else { return false };
         if cache.first().is_some_and(|first| first > queue.at.oldest) {
             // It has not committed that yet.
-            return true;
+            return has_moved || queue.stalled_ms() < 2 * self.patience_ms;
         }
         let rates = answer.status_table.get(&queue.topic.topic).cloned().unwrap_or_default();
         let finishes = has_moved || rates.finished > 0.0 && queue.stalled_ms() < CLIENT_RATE_MS;
@@ -101,8 +101,8 @@ impl<'a> Case<'a> {
                 && answer.clock().saturating_sub(cache.last_consume_timestamp) >= self.patience_ms / 2;
             return finishes && !hangs && rates.failed == 0.0 && answer.busy_queues() > answer.threads();
         }
-        let finished_later = queue.at.pulled - queue.at.oldest - cache.messages() - queue.at.left_out;
-        let is_overtaken = cache.messages() > 0 && finished_later >= OVERTAKEN_MIN;
+        let finished_later = queue.at.in_flight() - cache.messages();
+        let is_overtaken = cache.messages() > 0 && !queue.at.is_in_flight_estimated && finished_later >= OVERTAKEN_MIN;
         finishes && !is_overtaken && answer.cached() > answer.threads()
     }
 

@@ -125,6 +125,8 @@ impl Finding {
 struct Masters {
     brokers: Vec<BrokerData>,
     missing: Vec<String>,
+    /// Others are missing, which the caller reports once for all groups.
+    lacks_some: bool,
 }
 
 impl Masters {
@@ -133,7 +135,7 @@ impl Masters {
         let (brokers, without): (Vec<_>, Vec<_>) =
             cluster.admin.brokers().await?.into_iter().partition(|broker| broker.broker_addrs.contains_key(&0));
         let missing = without.into_iter().map(|broker| broker.broker_name).chain(cluster.admin.lost_brokers().await);
-        Ok(Masters { brokers, missing: missing.collect() })
+        Ok(Masters { brokers, missing: missing.collect(), lacks_some: false })
     }
 
     /// Each master's response. One that gives none counts as missing from then on.
@@ -178,7 +180,12 @@ pub async fn explain_all(cluster: &Cluster, patience: Patience) -> Result<(Vec<E
     let mut groups = BTreeSet::from_iter(all().filter(|it| it.lag > 0 || !it.members.is_empty()).map(|it| &it.group));
     all().filter(|it| it.is_broadcasting).for_each(|it| _ = groups.remove(&it.group));
     let examined = groups.iter().map(|group| {
-        examine(cluster, Masters { brokers: masters.brokers.clone(), missing: Vec::new() }, group, patience)
+        examine(
+            cluster,
+            Masters { brokers: masters.brokers.clone(), missing: Vec::new(), lacks_some: !masters.missing.is_empty() },
+            group,
+            patience,
+        )
     });
     let examined: Vec<_> = stream::iter(Vec::from_iter(examined)).buffered(IN_FLIGHT).try_collect().await?;
     let mut found = Vec::from_iter(examined.into_iter().flatten().filter(|it| !it.findings.is_empty()));
@@ -210,7 +217,8 @@ async fn examine(
         case.of_slaves = ask_slaves(cluster, &masters.brokers, group).await;
     }
     case.answers = ask_members(cluster, group, case.members_to_ask()).await;
-    for topic in case.unreported_topics() {
+    // The topics of a replica group that is down have no route.
+    for topic in case.unreported_topics().into_iter().filter(|_| masters.missing.is_empty() && !masters.lacks_some) {
         if let Err(Error::NoRoute { .. }) = cluster.admin.route(topic).await {
             case.missing_topics.push(topic);
         }

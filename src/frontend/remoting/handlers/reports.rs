@@ -50,10 +50,17 @@ pub fn group_report(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetGroupReport::decode(&ext)?;
     let reporter = call.backend.group_reporter();
-    if header.settings_only == Some(true) {
-        return Ok(json(&reporter.settings(&header.group)));
+    let mut report = match header.settings_only {
+        Some(true) => reporter.settings(&header.group),
+        _ => reporter.report(&header.group, header.topic.as_deref())?,
+    };
+    // A client that has named no group may be another team's.
+    let own_name = call.ticket.as_ref().and_then(|ticket| ticket.caller.name());
+    let sees_all = call.may(&Need::cluster(Actions::GET));
+    report.failed_login.take_if(|login| !login.names_group && !sees_all && login.user.as_deref() != own_name);
+    for topic in report.topics.iter_mut().filter(|it| !call.may(&Need::topic(&*it.topic, Actions::WATCH))) {
+        topic.unmatched = None;
     }
-    let mut report = reporter.report(&header.group, header.topic.as_deref())?;
     // The right on a group shows only the topics that it has read.
     let read = &report.known_topics;
     report.topics.retain(|it| read.contains(&it.topic) || call.may(&Need::topic(&*it.topic, Actions::WATCH)));

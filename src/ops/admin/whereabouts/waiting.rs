@@ -17,7 +17,8 @@ use crate::store::Boundary;
 const READ_RECORDS_MAX: u64 = 20_000;
 const READ_BYTES_MAX: usize = 64 << 20;
 const MESSAGES_MAX: usize = 1_000;
-/// A page's cursor is a level and an offset. The timer counts as the last level.
+/// A page's cursor is a level, and the offset below which it goes on: most older records of the timer are delivered.
+/// The timer counts as the last level.
 const TIMER_LEVEL: i32 = i32::MAX;
 
 impl Finder<'_> {
@@ -68,12 +69,11 @@ impl Finder<'_> {
                 _ => store.queue(SCHEDULE_TOPIC, DelayLevels::queue_id(level) as u32),
             };
             let Some(queue) = queue else { continue };
-            let first = first.max(queue.min().0).max(if level == from.0 { from.1 } else { 0 });
-            for (offset, entry) in
-                entries(store, &queue, first..queue.max().0.min(first.saturating_add(records_left + 1)))
-            {
+            let end = queue.max().0.min(if level == from.0 { from.1 } else { u64::MAX });
+            let first = first.max(queue.min().0).max(end.saturating_sub(records_left + 1));
+            for (offset, entry) in entries(store, &queue, first..end).into_iter().rev() {
                 if records_left == 0 || bytes > READ_BYTES_MAX || page.messages.len() >= MESSAGES_MAX {
-                    page.next = Some(format!("{level}:{}", offset.0));
+                    page.next = Some(format!("{level}:{}", offset.0 + 1));
                     return Ok(page);
                 }
                 records_left -= 1;
