@@ -12,17 +12,18 @@ from pathlib import Path
 from . import across, apache_broker, cli, drivers, migration, mqadmin, process, processes, replace, sdk, security
 from . import frameworks, toolchain
 from .cluster import ApacheCluster, MetaqCluster
+from .explain import group as explain
 from .failover import group as failover
 from .report import Report
 
 RESULTS = toolchain.HERE / "results-apache.txt"
 # Groups of checks that are no client's driver; all but `cli` need Java.
 GROUPS = ["across", "cli", "mqadmin", "apache-broker", "processes", "migration", "security", "grpc", "pop"]
-GROUPS += ["frameworks", "replace", "grpc-faults", "failover"]
+GROUPS += ["frameworks", "replace", "grpc-faults", "explain", "failover"]
 # These follow the drivers, which end long before the other groups do.
 AFTER_DRIVERS = ["grpc", "pop", "frameworks"]
 # These measure times, so they come last, when nothing else runs.
-ALONE = ["replace", "grpc-faults", "failover"]
+ALONE = ["replace", "grpc-faults", "explain", "failover"]
 
 
 def main():
@@ -145,6 +146,7 @@ class Target:
             "grpc-faults": self.run_grpc_faults,
             "pop": self.run_pop,
             "frameworks": self.run_frameworks,
+            "explain": self.run_explain,
             "failover": self.run_failover,
         }
         for group in groups:
@@ -204,6 +206,10 @@ class Target:
     def run_frameworks(self) -> None:
         if self.name == "metaq":
             frameworks.run(self.report, self.options.metaq.resolve(), self.directory / "frameworks")
+
+    def run_explain(self) -> None:
+        if self.name == "metaq":
+            explain.run(self.report, self.options.metaq.resolve(), self.directory / "explain")
 
     def run_failover(self) -> None:
         binary, directory = self.options.metaq.resolve(), self.directory / "failover"

@@ -7,6 +7,7 @@ import json
 import os
 import sys
 import threading
+import time
 import uuid
 from typing import Any
 
@@ -44,8 +45,9 @@ def letter(message: rocketmq.Message) -> Json:
 
 
 class Callbacks(rocketmq.MessageListener, rocketmq.TransactionChecker):
-    def __init__(self, client: str):
+    def __init__(self, client: str, pause_ms: int):
         self.client = client
+        self.pause_ms = pause_ms
         self.seen: set[str] = set()  # the SDK does not count the attempts at a FIFO message
 
     def refuses(self, message: rocketmq.Message) -> bool:
@@ -58,6 +60,7 @@ class Callbacks(rocketmq.MessageListener, rocketmq.TransactionChecker):
         refused = self.refuses(message)
         if self.client in releases:
             releases[self.client].wait()
+        time.sleep(self.pause_ms / 1000)
         return rocketmq.ConsumeResult.FAILURE if refused else rocketmq.ConsumeResult.SUCCESS
 
     def check(self, message: rocketmq.Message) -> int:
@@ -70,7 +73,7 @@ def start(request: Json) -> None:
     defaults, tls = request.get("defaults"), request.get("tls", False)
     timeout = {} if defaults else {"request_timeout": request["seconds"]}
     config = rocketmq.ClientConfiguration(request["endpoint"], credentials, **timeout)
-    callbacks = Callbacks(request["client"])
+    callbacks = Callbacks(request["client"], request.get("pauseMs", 0))
     if request.get("held"):
         releases[request["client"]] = threading.Event()
     if request["op"] == "producer":
@@ -82,6 +85,8 @@ def start(request: Json) -> None:
             client = rocketmq.SimpleConsumer(config, request["group"], subscription, await_duration=5, tls_enable=tls)
         else:
             threads = {} if defaults else {"consumption_thread_count": 4}
+            if "threads" in request:
+                threads = {"consumption_thread_count": request["threads"]}
             client = rocketmq.PushConsumer(config, request["group"], callbacks, subscription, tls_enable=tls, **threads)
     client.startup()
     clients[request["client"]] = client

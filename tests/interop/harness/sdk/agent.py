@@ -9,6 +9,18 @@ A listener or transaction checker reports each message as {`client`, `message`}.
 "refuse", and on the first attempt one that begins with "once". The listener of a gRPC consumer that was started
 with `held` reports, and then waits for `release`. With `brief`, a Java listener reports only the body's first word
 and its CRC-32. With `orderly`, a remoting consumer locks its queues. An agent ends when its standard input does.
+
+These arguments make a push consumer that is in trouble:
+
+| argument | clients | effect |
+| `pauseMs` | Java, remoting, Python | The listener takes so long for each message. |
+| `fails`, `hangs` | Java, remoting | It fails, or never returns, at a body that begins with this text. |
+| `threads` | remoting, Python | The number of listener threads. |
+| `retries`, `broadcast`, `instance` | remoting | `maxReconsumeTimes`, the message model, and the instance name. |
+| `queues` | remoting | It takes only so many of its queues. |
+| `unreachable` | remoting, with `user` | No request to this address leaves the client. |
+
+The remoting agent also starts a `lite` pull consumer, and sends a message with a delay `level`.
 """
 
 from __future__ import annotations

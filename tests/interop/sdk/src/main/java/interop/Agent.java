@@ -34,6 +34,15 @@ abstract class Agent {
         boolean held;
         boolean brief;
         boolean orderly;
+        boolean broadcast;
+        String instance;
+        String unreachable;
+        String fails;
+        String hangs;
+        int pauseMs;
+        Integer threads;
+        Integer retries;
+        Integer queues;
         Letter message;
         String transaction;
         String handle;
@@ -50,6 +59,7 @@ abstract class Agent {
         Map<String, String> properties = Map.of();
         String group;
         Long at;
+        Integer level;
         Integer priority;
         String id;
         int attempt;
@@ -75,6 +85,20 @@ abstract class Agent {
             told = Map.of("body", message.body.split(" ", 2)[0] + " " + checksum.getValue());
         }
         OUT.println(JSON.toJson(Map.of("client", start.client, "message", told)));
+    }
+
+    /** Takes as long over a message as the listener of {@code start} should. Returns whether it succeeds. */
+    static boolean work(Request start, Letter message) {
+        boolean hangs = start.hangs != null && message.body.startsWith(start.hangs);
+        if (hangs || start.pauseMs > 0) {
+            try {
+                Thread.sleep(hangs ? Long.MAX_VALUE : start.pauseMs);
+            } catch (InterruptedException closed) {
+                Thread.currentThread().interrupt();
+                return false;
+            }
+        }
+        return start.fails == null || !message.body.startsWith(start.fails);
     }
 
     void serve() throws IOException {

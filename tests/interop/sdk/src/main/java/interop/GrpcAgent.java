@@ -128,7 +128,7 @@ public final class GrpcAgent extends Agent {
                 if (request.held) {
                     releases.get(request.client).join();
                 }
-                return letter.refused() ? ConsumeResult.FAILURE : ConsumeResult.SUCCESS;
+                return work(request, letter) && !letter.refused() ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE;
             })
             .build();
     }

@@ -8,11 +8,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.apache.rocketmq.acl.common.AclClientRPCHook;
 import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.client.ClientConfig;
+import org.apache.rocketmq.client.consumer.DefaultLitePullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
+import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendResult;
 import org.apache.rocketmq.client.producer.SendStatus;
@@ -20,9 +22,12 @@ import org.apache.rocketmq.client.producer.selector.SelectMessageQueueByHash;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
+import org.apache.rocketmq.common.message.MessageQueue;
 import org.apache.rocketmq.remoting.RPCHook;
+import org.apache.rocketmq.remoting.protocol.RemotingCommand;
+import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
 
-/** The remoting client: plain and ordered sends, and push consumers. Its endpoint is a NameServer. */
+/** The remoting client: plain and ordered sends, push and lite pull consumers. Its endpoint is a NameServer. */
 public final class RemotingAgent extends Agent {
     private final Map<String, DefaultMQProducer> producers = new ConcurrentHashMap<>();
     private final Map<String, Runnable> closers = new ConcurrentHashMap<>();
@@ -36,6 +41,7 @@ public final class RemotingAgent extends Agent {
         switch (request.op) {
             case "producer" -> producer(request);
             case "push" -> push(request);
+            case "lite" -> lite(request);
             case "send" -> {
                 return send(producers.get(request.client), request.message);
             }
@@ -47,7 +53,7 @@ public final class RemotingAgent extends Agent {
 
     private static void configure(ClientConfig client, Request request) {
         client.setNamesrvAddr(request.endpoint);
-        client.setInstanceName(request.client);
+        client.setInstanceName(request.instance == null ? request.client : request.instance);
         if (!request.defaults) {
             client.setMqClientApiTimeout(request.seconds * 1000);
             client.setClientCallbackExecutorThreads(2);
@@ -55,7 +61,18 @@ public final class RemotingAgent extends Agent {
     }
 
     private static RPCHook signing(Request request) {
-        return request.user == null ? null : new AclClientRPCHook(new SessionCredentials(request.user, request.secret));
+        if (request.user == null) {
+            return null;
+        }
+        return new AclClientRPCHook(new SessionCredentials(request.user, request.secret)) {
+            @Override
+            public void doBeforeRequest(String address, RemotingCommand command) {
+                if (request.unreachable != null && address.endsWith(request.unreachable)) {
+                    throw new IllegalStateException(address + " is unreachable");
+                }
+                super.doBeforeRequest(address, command);
+            }
+        };
     }
 
     private void producer(Request request) throws Exception {
@@ -80,28 +97,69 @@ public final class RemotingAgent extends Agent {
             consumer.setConsumeThreadMin(4);
             consumer.setConsumeThreadMax(4);
         }
+        customize(consumer, request);
         consumer.subscribe(request.topic, request.filter);
         if (request.orderly) {
             consumer.registerMessageListener((MessageListenerOrderly) (one, context) -> {
-                tell(request, letter(one.get(0)));
-                return ConsumeOrderlyStatus.SUCCESS;
+                Letter letter = letter(one.get(0));
+                tell(request, letter);
+                return work(request, letter)
+                    ? ConsumeOrderlyStatus.SUCCESS
+                    : ConsumeOrderlyStatus.SUSPEND_CURRENT_QUEUE_A_MOMENT;
             });
         } else {
             consumer.registerMessageListener((MessageListenerConcurrently) (one, context) -> {
                 Letter letter = letter(one.get(0));
                 tell(request, letter);
-                return letter.refused()
-                    ? ConsumeConcurrentlyStatus.RECONSUME_LATER
-                    : ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
+                return work(request, letter) && !letter.refused()
+                    ? ConsumeConcurrentlyStatus.CONSUME_SUCCESS
+                    : ConsumeConcurrentlyStatus.RECONSUME_LATER;
             });
         }
         consumer.start();
         closers.put(request.client, consumer::shutdown);
     }
 
+    private static void customize(DefaultMQPushConsumer consumer, Request request) {
+        if (request.threads != null) {
+            consumer.setConsumeThreadMin(request.threads);
+            consumer.setConsumeThreadMax(request.threads);
+        }
+        if (request.retries != null) {
+            consumer.setMaxReconsumeTimes(request.retries);
+        }
+        if (request.broadcast) {
+            consumer.setMessageModel(MessageModel.BROADCASTING);
+        }
+        if (request.queues != null) {
+            consumer.setAllocateMessageQueueStrategy(new AllocateMessageQueueAveragely() {
+                @Override
+                public List<MessageQueue> allocate(String group, String id, List<MessageQueue> all, List<String> ids) {
+                    return super.allocate(group, id, all, ids).stream().limit(request.queues).toList();
+                }
+            });
+        }
+    }
+
+    private void lite(Request request) throws Exception {
+        DefaultLitePullConsumer consumer = new DefaultLitePullConsumer(request.group, signing(request));
+        configure(consumer, request);
+        consumer.subscribe(request.topic, request.filter);
+        consumer.start();
+        closers.put(request.client, consumer::shutdown);
+        new Thread(() -> {
+            while (consumer.isRunning()) {
+                consumer.poll().forEach(message -> tell(request, letter(message)));
+            }
+        }).start();
+    }
+
     private static Map<String, String> send(DefaultMQProducer producer, Letter letter) throws Exception {
         Message message = new Message(letter.topic, letter.tag, String.join(" ", letter.keys), letter.bytes());
         letter.properties.forEach(message::putUserProperty);
+        if (letter.level != null) {
+            message.setDelayTimeLevel(letter.level);
+        }
         SendResult result = letter.group == null
             ? producer.send(message)
             : producer.send(message, new SelectMessageQueueByHash(), letter.group);
