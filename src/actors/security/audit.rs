@@ -55,7 +55,7 @@ impl AuditLog {
     }
 
     /// Remembers the refusal of a request that may be a consumer's.
-    pub(crate) fn refused_consumer(&self, peer: SocketAddr, needs: Option<&[Need<'_>]>, denied: &Denied) {
+    pub(crate) fn refused_consumer(&self, peer: SocketAddr, needs: &[Need<'_>], denied: &Denied) {
         self.consumers().note(peer, needs, denied, self.clock.monotonic_ms());
     }
 

@@ -20,8 +20,19 @@ enum Subject {
     Group(String),
     /// A request for a route names no group.
     Topic(String),
-    /// Only the name under which a gRPC client has logged in is known, if it gave one.
-    Client(Option<String>),
+}
+
+impl Subject {
+    fn of(need: &Need<'_>) -> Option<Subject> {
+        let Need::Right(Right { kind, name: Some(name), actions }) = need else { return None };
+        let is_route = *actions == Actions::PUB | Actions::SUB | Actions::GET;
+        match kind {
+            _ if name.len() > GROUP_MAX => None,
+            Kind::Group if *actions == Actions::SUB => Some(Subject::Group(name.to_string())),
+            Kind::Topic if is_route => Some(Subject::Topic(name.to_string())),
+            _ => None,
+        }
+    }
 }
 
 struct Entry<T> {
@@ -63,29 +74,24 @@ pub(crate) struct RefusedConsumers {
 }
 
 impl RefusedConsumers {
-    /// `needs` is `None` for a request that was refused before it was read.
-    pub(super) fn note(&mut self, peer: SocketAddr, needs: Option<&[Need<'_>]>, denied: &Denied, now: Millis) {
-        let groups = needs.into_iter().flatten().filter_map(|need| match need {
-            Need::Right(need) if need.kind == Kind::Group && need.actions == Actions::SUB => need.name.as_deref(),
-            _ => None,
-        });
-        let groups = groups.filter(|group| group.len() <= GROUP_MAX).take(GROUPS_OF_REQUEST_MAX);
-        let mut subjects: Vec<_> = groups.map(|group| Subject::Group(group.to_owned())).collect();
+    pub(super) fn note(&mut self, peer: SocketAddr, needs: &[Need<'_>], denied: &Denied, now: Millis) {
+        let subjects = Vec::from_iter(needs.iter().filter_map(Subject::of).take(GROUPS_OF_REQUEST_MAX));
         let user = match denied {
             Denied::Lacks { user, right } => {
-                let is_route = right.kind == Kind::Topic && right.actions == Actions::PUB | Actions::SUB | Actions::GET;
-                let topic = right.name.as_deref().filter(|name| is_route && name.len() <= GROUP_MAX);
-                subjects.extend(topic.map(|topic| Subject::Topic(topic.to_owned())));
-                return self.rights.note(subjects, &(user.clone(), right.clone()), peer, now);
+                return self.rights.note(subjects, &(user.clone(), right.clone()), peer, now)
             }
             Denied::Signature(user) | Denied::Revoked(user) | Denied::Disabled(user) => Some(shown(user).to_string()),
             Denied::Unsigned => None,
             _ => return,
         };
-        subjects.extend(needs.is_none().then(|| Subject::Client(user.clone())));
         let is_disabled = matches!(denied, Denied::Disabled(_));
-        let login = FailedLogin { user, is_disabled, names_group: needs.is_some(), ..FailedLogin::default() };
-        self.logins.note(subjects, &login, peer, now);
+        let names_group = subjects.iter().any(|subject| matches!(subject, Subject::Group(_)));
+        self.logins.note(
+            subjects,
+            &FailedLogin { user, is_disabled, names_group, ..FailedLogin::default() },
+            peer,
+            now,
+        );
     }
 
     /// The last right that a consumer lacked, and still lacks. `topics` are those that the group has read.
@@ -102,7 +108,6 @@ impl RefusedConsumers {
             let is_of_group = match subject {
                 Subject::Group(named) => named == group,
                 Subject::Topic(topic) => topics.contains(topic) && may_join(user, group, entry.peer),
-                Subject::Client(_) => false,
             };
             is_of_group.then(|| refusal(user, right, entry.peer, now.since(entry.at)))?
         });
@@ -110,14 +115,19 @@ impl RefusedConsumers {
     }
 
     /// The last failed login of one of the group's consumers, or else of a client that may be one.
-    pub(crate) fn failed_login(&self, rules: &Rules, group: &str, now: Millis) -> Option<FailedLogin> {
+    pub(crate) fn failed_login(
+        &self,
+        rules: &Rules,
+        group: &str,
+        topics: &[String],
+        now: Millis,
+    ) -> Option<FailedLogin> {
         let logins = self.logins.recent(now).filter(|(subject, entry)| match subject {
             Subject::Group(named) => named == group,
-            Subject::Client(Some(name)) => {
-                rules.table.users.get(name).is_some_and(|user| may_join(user, group, entry.peer))
+            Subject::Topic(topic) => {
+                let user = entry.what.user.as_ref().and_then(|name| rules.table.users.get(name));
+                topics.contains(topic) && user.is_none_or(|user| may_join(user, group, entry.peer))
             }
-            Subject::Client(None) => true,
-            Subject::Topic(_) => false,
         });
         let (_, last) =
             logins.max_by_key(|(_, entry)| (entry.what.names_group, entry.what.user.is_some(), entry.at))?;

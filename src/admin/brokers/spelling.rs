@@ -28,9 +28,13 @@ pub async fn registered_address(cluster: &Cluster, typed: &str) -> Option<String
     let setting = |key: &str| settings.iter().find(|(name, _)| name == key).map(|(_, value)| value);
     let broker =
         brokers.get(setting("brokerName")?).filter(|broker| Some(&broker.cluster) == setting("brokerClusterName"))?;
-    let own = broker
-        .broker_addrs
-        .values()
-        .find(|address| Some(address.as_str()) == setting("brokerIP1").map(|ip| format!("{ip}:{port}")).as_deref());
-    own.or_else(|| broker.broker_addrs.get(&setting("brokerId")?.parse().ok()?)).cloned()
+    let own = broker.broker_addrs.values().find(|address| {
+        Some(address.as_str())
+            == setting("brokerIP1")
+                .map(|ip| format!("{ip}:{}", setting("listenPort").map_or(port, String::as_str)))
+                .as_deref()
+    });
+    // With failover, the id in the routes is not that of the settings.
+    let id = setting("brokerId").filter(|_| setting("enableFailover").is_none_or(|it| it != "true"));
+    own.or_else(|| broker.broker_addrs.get(&id?.parse().ok()?)).cloned()
 }

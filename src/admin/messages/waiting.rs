@@ -20,7 +20,7 @@ const COUNTED_PAGES_MAX: usize = 3;
 pub struct ListWaiting {
     /// Topic name
     pub topic: String,
-    /// Maximum number of messages per broker
+    /// Maximum number of messages per broker; of more, those that were sent last
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub max: u32,
 }

@@ -35,14 +35,14 @@ enum Kind {
     GroupProgress { group: String, topic: Option<String>, shows_clients: bool },
     TopicUpdated(String),
     TopicDeleted(String),
-    GroupUpdated,
+    GroupUpdated(String),
 }
 
 impl Lines {
     pub(super) fn of(command: &Mqadmin) -> Option<Lines> {
         let (cluster, broker, kind) = match command {
             Mqadmin::TopicList(Listed { cluster: None, broker: None }) => (None, None, Kind::TopicList),
-            Mqadmin::TopicRoute(it) => (it.cluster.as_ref(), None, Kind::TopicRoute(it.topic.clone())),
+            Mqadmin::TopicRoute(it) if !it.list => (it.cluster.as_ref(), None, Kind::TopicRoute(it.topic.clone())),
             Mqadmin::TopicStatus(it) => (it.cluster.as_ref(), None, Kind::TopicStatus(it.topic.clone())),
             Mqadmin::ClusterList(it) if !it.more => (it.cluster.as_ref(), None, Kind::ClusterList),
             Mqadmin::BrokerStatus(it) => (it.cluster.iter().flatten().next(), it.broker.as_ref(), Kind::BrokerStatus),
@@ -53,7 +53,7 @@ impl Lines {
             }
             Mqadmin::DeleteTopic(it) => (it.cluster.as_ref(), None, Kind::TopicDeleted(it.topic.clone())),
             Mqadmin::UpdateSubGroup(it) => {
-                (it.brokers.cluster.as_ref(), it.brokers.broker.as_ref(), Kind::GroupUpdated)
+                (it.brokers.cluster.as_ref(), it.brokers.broker.as_ref(), Kind::GroupUpdated(it.group.clone()))
             }
             _ => return None,
         };
@@ -63,7 +63,7 @@ impl Lines {
 
     /// Whether they report a change, which has to be made first.
     pub fn follow_a_change(&self) -> bool {
-        matches!(self.kind, Kind::TopicUpdated(_) | Kind::TopicDeleted(_) | Kind::GroupUpdated)
+        matches!(self.kind, Kind::TopicUpdated(_) | Kind::TopicDeleted(_) | Kind::GroupUpdated(_))
     }
 
     pub async fn print(self, cluster: Cluster) -> Result<()> {
@@ -113,10 +113,7 @@ impl Lines {
                 }
                 say!("delete topic [{topic}] from NameServer success.");
             }
-            Kind::GroupUpdated => masters(&cluster)
-                .await?
-                .iter()
-                .for_each(|master| say!("create subscription group to {master} success.")),
+            Kind::GroupUpdated(group) => group_updated(&cluster, group).await?,
         }
         Ok(())
     }
@@ -155,6 +152,7 @@ async fn masters(cluster: &Cluster) -> Result<Vec<String>> {
 async fn topic_status(cluster: &Cluster, topic: &str) -> Result<()> {
     cluster.route(topic).await?;
     let queues = cluster.admin.topic_stats(topic).await?.offset_table;
+    let traffic = cluster.admin.topic_traffic(topic).await.unwrap_or_default();
     cluster.name_lost_brokers().await;
     say!("{:<32}  {:<4}  {:<20}  {:<20}    #Last Updated", "#Broker Name", "#QID", "#Min Offset", "#Max Offset");
     for (queue, at) in queues {
@@ -169,6 +167,8 @@ async fn topic_status(cluster: &Cluster, topic: &str) -> Result<()> {
             updated.unwrap_or_default()
         );
     }
+    say!("");
+    say!("Topic Put TPS: {:?}", traffic.in_per_second);
     Ok(())
 }
 
@@ -315,6 +315,25 @@ async fn topic_updated(cluster: &Cluster, topic: &str) -> Result<()> {
         say!(
             "TopicConfig [topicName={topic}, readQueueNums={}, writeQueueNums={}, perm={perm}, topicFilterType=SINGLE_TAG, topicSysFlag={}, order={}, attributes={{{attributes}}}]",
             it.read_queue_nums, it.write_queue_nums, it.topic_sys_flag, it.order
+        );
+    }
+    Ok(())
+}
+
+async fn group_updated(cluster: &Cluster, group: &str) -> Result<()> {
+    masters(cluster).await?.iter().for_each(|master| say!("create subscription group to {master} success."));
+    if let Ok(Some(it)) = groups::settings(cluster, group).await {
+        let fields = [
+            ("consumeEnable", it.consume_enable.to_string()),
+            ("consumeFromMinEnable", it.consume_from_min_enable.to_string()),
+            ("consumeBroadcastEnable", it.consume_broadcast_enable.to_string()),
+            ("consumeMessageOrderly", it.consume_message_orderly.to_string()),
+            ("retryQueueNums", it.retry_queue_nums.to_string()),
+            ("retryMaxTimes", it.retry_max_times.to_string()),
+        ];
+        say!(
+            "SubscriptionGroupConfig{{groupName={group}{}}}",
+            fields.map(|(key, value)| format!(", {key}={value}")).concat()
         );
     }
     Ok(())

@@ -31,7 +31,7 @@ pub struct OfTopic {
     #[arg(short = 't', long = "topic")]
     pub topic: String,
     #[arg(short = 'l', long = "list", hide = true)]
-    pub _list: bool,
+    pub list: bool,
     /// Only this cluster
     #[arg(short = 'c', long = "clusterName", alias = "cluster")]
     pub cluster: Option<String>,

@@ -98,7 +98,7 @@ impl Call {
     pub(super) fn refuse(&self, denied: &Denied) -> Status {
         if let Some(Ticket { caller, code, needs, .. }) = &self.ticket {
             self.node().access.audit.refused(caller.peer, caller.name(), *code, denied);
-            self.node().access.audit.refused_consumer(caller.peer, Some(needs), denied);
+            self.node().access.audit.refused_consumer(caller.peer, needs, denied);
         }
         denial(denied)
     }
@@ -126,7 +126,11 @@ pub(super) async fn serve(
             let stopwatch = Stopwatch::start(&connection.backend.node, Protocol::Grpc, request_code(method));
             let served = match admitted {
                 Ok(call) => dispatch(method, call, &mut body, &mut responder).await,
-                Err(status) => Err(status),
+                Err(Unadmitted::Other(status)) => Err(status),
+                Err(Unadmitted::Login(denied)) => {
+                    Box::pin(super::strangers::note(&connection, method, &mut body, &denied)).await;
+                    Err(denial(&denied))
+                }
             };
             stopwatch.iter().for_each(Stopwatch::stop);
             if let Err(status) = served {
@@ -161,18 +165,29 @@ fn request_code(method: Method) -> i32 {
     }
 }
 
+enum Unadmitted {
+    Login(Denied),
+    Other(Status),
+}
+
+impl From<Status> for Unadmitted {
+    fn from(status: Status) -> Unadmitted {
+        Unadmitted::Other(status)
+    }
+}
+
 /// Nothing of the request's body is kept before this has succeeded.
-fn admit(connection: &Arc<Connection>, method: Method, all: &Known<'_>) -> Result<Call, Status> {
+fn admit(connection: &Arc<Connection>, method: Method, all: &Known<'_>) -> Result<Call, Unadmitted> {
     let node = &connection.backend.node;
     let id = all.client_id;
     if id.is_empty() || id.len() > CLIENT_ID_BYTES_MAX {
         let why = format!("the header {} is required, with at most {CLIENT_ID_BYTES_MAX} bytes", headers::CLIENT_ID);
-        return Err(Status::refusal(code::CLIENT_ID_REQUIRED, why));
+        return Err(Status::refusal(code::CLIENT_ID_REQUIRED, why).into());
     }
-    let ticket = authenticate(connection, request_code(method), all)?;
+    let ticket = authenticate(connection, request_code(method), all).map_err(Unadmitted::Login)?;
     let meter = meter_of(connection, ticket.as_ref().map(|ticket| &ticket.caller))?;
     meter.requests.fetch_add(1, Ordering::Relaxed);
-    let permit = connection.requests.acquire(CALL_BYTES)?;
+    let permit = connection.requests.acquire(CALL_BYTES).map_err(Status::from)?;
     let language = headers::language(all.language);
     connection.backend.note_namespace(all.namespace);
     let visit = Visit::of(connection, id, language, ticket.as_ref().map(|ticket| &ticket.caller))?;
@@ -193,7 +208,7 @@ fn meter_of(connection: &Connection, caller: Option<&Caller>) -> Result<Arc<Mete
     Ok(entered?)
 }
 
-fn authenticate(connection: &Connection, code: i32, all: &Known<'_>) -> Result<Option<Ticket>, Status> {
+fn authenticate(connection: &Connection, code: i32, all: &Known<'_>) -> Result<Option<Ticket>, Denied> {
     let Some(mut seen) = connection.seen.as_ref().map(lock) else { return Ok(None) };
     let access = &connection.backend.node.access;
     access.refresh(&mut seen);
@@ -204,8 +219,7 @@ fn authenticate(connection: &Connection, code: i32, all: &Known<'_>) -> Result<O
         Ok(caller) => Ok(Some(Ticket { caller, code, needs: Vec::new(), seen: seen.clone() })),
         Err(denied) => {
             access.audit.refused(connection.peer, name, code, &denied);
-            access.audit.refused_consumer(connection.peer, None, &denied);
-            Err(denial(&denied))
+            Err(denied)
         }
     }
 }

@@ -245,7 +245,7 @@ pub(super) async fn watch_rights(client: &Arc<Client>) {
         let Some(mut ticket) = lock(&client.state).ticket.clone() else { continue };
         if let Err(denied) = ticket.renew(access) {
             access.audit.refused(ticket.caller.peer, ticket.caller.name(), ticket.code, &denied);
-            access.audit.refused_consumer(ticket.caller.peer, Some(&ticket.needs), &denied);
+            access.audit.refused_consumer(ticket.caller.peer, &ticket.needs, &denied);
             end_leases(client, "").await;
             return client.close();
         }

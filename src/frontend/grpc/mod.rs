@@ -23,6 +23,7 @@ mod renewal;
 mod routes;
 mod send;
 mod status;
+mod strangers;
 mod targets;
 mod telemetry;
 mod transactions;

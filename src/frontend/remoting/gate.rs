@@ -130,7 +130,7 @@ pub(super) fn check<'a>(
         if let Some(Ok(needs)) =
             (is_consumers && body.len() <= UNSIGNED_BODY_BYTES).then(|| needs(code, &head.ext, body))
         {
-            access.audit.refused_consumer(peer, Some(&needs), denied);
+            access.audit.refused_consumer(peer, &needs, denied);
         }
     };
     let caller = rules.authenticate(source, code, name, is_by).inspect_err(note_consumer).map_err(refused)?;
@@ -140,7 +140,7 @@ pub(super) fn check<'a>(
     let needs = needs(code, &head.ext, body).map_err(|unfit| unfit.response(code))?;
     for need in needs.iter().filter(|need| !matches!(need, Need::Message { .. })) {
         let permitted = rules.permit(&caller, code, need);
-        permitted.inspect_err(|denied| access.audit.refused_consumer(peer, Some(&needs), denied)).map_err(refused)?;
+        permitted.inspect_err(|denied| access.audit.refused_consumer(peer, &needs, denied)).map_err(refused)?;
     }
     if let Some(what) = describe_change(code, &needs) {
         access.audit.permitted(source, caller.name(), code, &what);
@@ -151,7 +151,7 @@ pub(super) fn check<'a>(
 /// Logs the refusal of a request that was admitted, and returns its response.
 pub(super) fn refuse(access: &AccessControl, ticket: &Ticket, denied: &Denied) -> Response {
     access.audit.refused(ticket.caller.source(), ticket.caller.name(), ticket.code, denied);
-    access.audit.refused_consumer(ticket.caller.peer, Some(&ticket.needs), denied);
+    access.audit.refused_consumer(ticket.caller.peer, &ticket.needs, denied);
     denial(denied)
 }
 

@@ -130,4 +130,9 @@ export const FINDINGS = new Map([
   ["The group has passed it: it was finished, skipped or filtered out.", "消费组的位点已越过它：消息已处理完、被跳过或被过滤。"],
   ["It has failed before, and the group has passed retry {0}.", "曾消费失败，消费组的位点已越过第 {0} 次重试。"],
   ["Cannot tell: the group broadcasts, or the master is down.", "无法判断：该消费组为广播消费，或主节点已宕机。"],
+  ["Cannot tell: no consumer is connected, and the group has no offsets.", "无法判断：没有在线的消费者，该消费组也没有位点。"],
+  ["If its consumers run, check their topics with {0}: a client finds no broker until one of them exists.",
+    "若消费者已在运行，请用 {0} 核对其主题：订阅的主题都不存在时，客户端找不到 Broker。"],
+  ["It has {0}. They are no lag yet: the first read chooses where the group begins.",
+    "该主题有 {0}。它们暂不计入堆积：消费起点由首次读取决定。"],
 ]);

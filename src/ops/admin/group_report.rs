@@ -59,7 +59,7 @@ impl GroupReporter<'_> {
         let rules = self.node.access.snapshot().rules;
         let refused = self.node.access.audit.consumers();
         let refusal = refused.lacking(&rules, group, &known_topics, self.node.now());
-        let failed_login = refused.failed_login(&rules, group, self.node.now());
+        let failed_login = refused.failed_login(&rules, group, &known_topics, self.node.now());
         GroupReport { config, known_topics, refusal, failed_login, ..GroupReport::default() }
     }
 

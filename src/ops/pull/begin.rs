@@ -81,7 +81,8 @@ impl Pull {
         let key = QueueKey::new(Arc::clone(topic.name()), request.queue_id);
         let (client, holder) = tables.committer(request.group, &key, request.connection);
         let commit = wanted.commit(queue.as_deref(), node.role.is_slave());
-        if commit.is_some() && client.is_some() {
+        // Some clients commit only once they have got a message, and until the ledger ends, the group's retries wait for receives.
+        if client.is_some() && (commit.is_some() || tables.has_idle_ledger(request.group, &key)) {
             tables.end_ledger(request.group, &key);
         }
         let mut effects = Vec::new();

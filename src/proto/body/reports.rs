@@ -221,7 +221,7 @@ pub(crate) struct FailedLogin {
     /// Absent if it had no credentials.
     pub user: Option<String>,
     pub is_disabled: bool,
-    /// Its request named the group. A gRPC client is refused before it names one.
+    /// Its request named the group. A gRPC client that starts names only a topic.
     pub names_group: bool,
     pub address: String,
     pub age_ms: i64,

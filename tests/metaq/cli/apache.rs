@@ -20,7 +20,7 @@ fn mqadmins_names_and_options_work() {
     let brokers = server.json(&["cluster", "list"]);
     let address = brokers[0]["address"].as_str().unwrap();
     done(&["updateTopicPerm", "-t", "Orders", "-p", "4", "-b", address]);
-    assert!(done(&["topicRoute", "-t", "Orders"]).contains("broker-a     4      2  r\n"));
+    assert!(done(&["topicRoute", "-t", "Orders"]).replace([' ', '\n'], "").contains(r#""perm":4,"readQueueNums":4"#));
     done(&["updateTopic", "-t", "Orders", "-r", "4", "-w", "2", "-b", address]);
     assert!(done(&["topicList"]).contains("Orders"));
     done(&["updateTopic", "-t", "Once", "-r", "1", "-w", "1", "-a", "+deduplication.window=600000"]);
@@ -34,7 +34,7 @@ fn mqadmins_names_and_options_work() {
     for body in ["one", "-two"] {
         done(&["sendMessage", "-t", "Orders", "-p", body, "-k", "k1", "-c", "tagA"]);
     }
-    assert!(done(&["topicStatus", "-t", "Orders"]).contains("messages    2"));
+    assert!(done(&["topicStatus", "-t", "Orders", "--json"]).contains(r#""messages":2"#));
     assert!(done(&["topicRoute", "-t", "Orders", "-l"]).contains("broker-a"));
     assert!(done(&["printMsg", "-t", "Orders", "-s", "tagA"]).contains("-two"));
     server.until(&["message", "find", "Orders", "-k", "k1"], |ran| ran.out.contains("one") && ran.out.contains("-two"));
@@ -52,7 +52,7 @@ fn mqadmins_names_and_options_work() {
     done(&["consumeMessage", "-t", "Orders", "-g", "billing", "-c", "2"]);
     server.done(&["tail", "Orders", "-g", "billing", "--from", "begin", "--max", "2"]);
     assert!(done(&["consumerProgress"]).contains("billing"));
-    assert!(done(&["consumerProgress", "-g", "billing", "-t", "Orders"]).contains("COMMITTED"));
+    assert!(done(&["consumerProgress", "-g", "billing", "-t", "Orders"]).contains("#Consumer Offset"));
     assert!(done(&["consumerConnection", "-g", "billing"]).contains("no clients are connected"));
     done(&["consumerStatus", "-g", "billing", "-i", "somebody", "-s"]);
     let sent = done(&["sendMessage", "-t", "Orders", "-p", "three", "-b", "broker-a", "-i", "1"]);
@@ -62,7 +62,7 @@ fn mqadmins_names_and_options_work() {
     done(&["skipAccumulatedMessage", "-g", "billing", "-t", "Orders"]);
     done(&["cloneGroupOffset", "-s", "billing", "-d", "copy", "-t", "Orders"]);
     assert!(done(&["clusterList"]).contains("broker-a") && done(&["clusterList", "-m"]).contains("OUT TODAY"));
-    assert!(done(&["brokerStatus", "-c", "DefaultCluster"]).contains("broker-a"));
+    assert!(done(&["brokerStatus", "-c", "DefaultCluster"]).contains("putTps"));
     assert!(done(&["statsAll", "-a"]).contains("Orders"));
     assert!(done(&["getBrokerConfig", "-b", address]).contains("brokerName"));
     assert!(done(&["producerConnection", "-g", "pg", "-t", "Orders"]).contains("no clients are connected"));

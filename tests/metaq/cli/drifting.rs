@@ -15,8 +15,8 @@ fn dj_6_rights_beyond_a_users_list_are_named_and_go_only_when_asked() {
     server.done(&format!("cluster apply {file} --dry-run --check"));
     server.done("acl grant shop Sub Topic:Payroll");
     server.done("acl grant shop Pub Topic:Orders --deny --from 10.9.0.0/16");
-    let named = ["Topic:Payroll", "10.9.0.0/16", "--prune-rights"];
-    server.fails(&format!("cluster apply {file} --dry-run --check"), 1, &named);
+    let drifted = server.exits(&format!("cluster apply {file} --dry-run --check"), 1, "--prune-rights");
+    assert!(drifted.says("Topic:Payroll") && drifted.says("10.9.0.0/16"));
     let ran = server.run(&format!("cluster apply {file} --yes"));
     assert!(ran.code == Some(0) && !ran.says("the cluster is as the file says"));
     assert_eq!(server.rows("acl list shop", "{resource}"), "Topic:Orders|Topic:Orders|Topic:Payroll");

@@ -304,7 +304,7 @@ async fn dj_4_a_refused_consumer_is_named_with_the_reason() {
     server.tools.connection = ["--user", "admin", "--secret-file", &secret].map(String::from).into();
     for (name, secret_in_use, change, cause, says) in [
         ("rotated", "old", "acl grant rotated Sub Topic:rotated", "loginRefused", "its secret is wrong"),
-        ("disabled", "secret", "user update disabled --disable", "loginRefused", "disabled is disabled"),
+        ("disabled", "secret", "user update disabled --status disable", "loginRefused", "disabled is disabled"),
         ("denied", "secret", "acl grant denied Sub Topic:denied --deny", "missingRight", "Deny"),
         (
             "remote",

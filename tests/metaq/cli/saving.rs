@@ -64,7 +64,7 @@ fn saved_messages_keep_their_content_and_a_bad_line_stops_the_load() {
     let good = "{\"body\":\"x\"}\n".repeat(100);
     for (topic, bad, reason) in [
         ("A", r#"{"body":"x","tga":"t"}"#, "unknown key `tga`"),
-        ("B", "{", "EOF"),
+        ("B", "{", "each object needs one line"),
         ("C", r#"{"body":{"base64":"*"}}"#, "not base64"),
         ("D", r#"{"body":"x","properties":{"note":""}}"#, "the property `note`"),
         ("E", &json!({ "body": "x".repeat(5 << 20) }).to_string(), "more than 4194304"),

@@ -25,8 +25,8 @@ fn ev_10_12_13_mqadmin_takes_apaches_spellings_and_prints_its_lines() {
         "{made:?}"
     );
     assert_eq!(
-        lines(&server, "updateSubGroup -c DefaultCluster -g g"),
-        [format!("create subscription group to {address} success.")]
+        lines(&server, "updateSubGroup -c DefaultCluster -g g")[0],
+        format!("create subscription group to {address} success.")
     );
     server.done("group reset g T --to begin --yes");
     server.done("send T a b");

@@ -24,6 +24,8 @@ fn full(code: i32) -> Command {
         "consumerDataSet": [{ "groupName": "g" }],
         "acks": [{ "c": "g", "t": "Orders" }],
         "topicConfigList": [{ "topicName": "Orders" }],
+        "topicList": ["Orders"],
+        "groupNameList": ["g"],
         "groupConfigList": [{ "groupName": "g" }],
     });
     command.with("msgId", "7F00000100002A9F0000000000000000").with("isForce", "true").with_body(body.to_string())

@@ -114,6 +114,15 @@ impl Case<'_> {
         Finding::new("noMember", what, waiting_in(queues).into_iter().chain(expiry(queues, 1.0)), next)
     }
 
+    pub(super) fn never_seen(&self) -> Finding {
+        let what = sentence!("Cannot tell: no consumer is connected, and the group has no offsets.");
+        let next = sentence!(
+            "If its consumers run, check their topics with {0}: a client finds no broker until one of them exists.",
+            self.command("topic list")
+        );
+        Finding::new(UNKNOWN, what, [], next)
+    }
+
     /// The queues wait at brokers to which none of the group's members is connected.
     pub(super) fn unreached_brokers(&self, queues: &[Queue<'_>]) -> Vec<Finding> {
         let brokers: BTreeSet<&str> = queues.iter().map(|queue| queue.broker).collect();
@@ -228,7 +237,11 @@ impl Case<'_> {
             Millis(connected_ms),
             &topic.topic
         );
-        let evidence = waiting_in(&queues_in(self.topics().filter(|(_, it)| it.topic == topic.topic)));
+        let stored = lag_of(&queues_in(self.topics().filter(|(_, it)| it.topic == topic.topic)));
+        let evidence = [sentence!(
+            "It has {0}. They are no lag yet: the first read chooses where the group begins.",
+            Messages(stored)
+        )];
         let next = sentence!("Check that the application receives or polls, and read its log.");
         Some(Finding::new("neverRead", what, evidence, next).in_topic(&topic.topic))
     }

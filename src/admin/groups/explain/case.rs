@@ -209,6 +209,8 @@ impl<'a> Case<'a> {
             found.extend(self.left_topics());
         } else if is_open && lag_of(&queues) > 0 {
             found.push(self.no_member(&queues));
+        } else if found.is_empty() && queues.is_empty() && self.silent.is_empty() {
+            found.push(self.never_seen());
         }
         found.extend(self.deleted_unread());
         found.extend(self.dead_letters());

@@ -168,7 +168,8 @@ impl<'a> Case<'a> {
             topic,
             Queues(all.len() as i64)
         );
-        let command = self.command(&words!("topic update {} --queues {}", topic, members.len()));
+        let brokers = BTreeSet::from_iter(all.iter().map(|queue| queue.broker)).len();
+        let command = self.command(&words!("topic update {} --queues {}", topic, members.len().div_ceil(brokers)));
         let next = sentence!(
             "Add queues with {0}. They spread new messages only, and move the keys of ordered ones.",
             command

@@ -46,7 +46,11 @@ impl Case<'_> {
         let command = self.command(&words!("dlq show {}", self.group));
         let next =
             sentence!("Find the error in the consumers' logs. Messages that keep failing end up in {0}.", command);
-        (waiting > 0).then(|| Finding::new("retries", what, self.failures(), next))
+        // With POP, a message without retries stays open until the next receive makes it a dead letter.
+        let has_retries =
+            self.reports.iter().any(|(_, report)| report.config.as_ref().is_none_or(|it| it.retry_max_times > 0));
+        let is_pulled = self.queues().iter().any(|queue| !queue.at.is_shared);
+        (waiting > 0 && (has_retries || is_pulled)).then(|| Finding::new("retries", what, self.failures(), next))
     }
 
     fn sum(&self, of: fn(&GroupReport) -> Option<i64>) -> i64 {

@@ -16,7 +16,7 @@ use crate::store::Boundary;
 /// One page reads no more records and bytes than these, and has no more messages.
 const READ_RECORDS_MAX: u64 = 20_000;
 const READ_BYTES_MAX: usize = 64 << 20;
-const MESSAGES_MAX: usize = 1_000;
+const MESSAGES_MAX: usize = 5_000;
 /// A page's cursor is a level, and the offset below which it goes on: most older records of the timer are delivered.
 /// The timer counts as the last level.
 const TIMER_LEVEL: i32 = i32::MAX;

@@ -99,7 +99,8 @@ TROUBLED = [
     Case("dj-3-dead-letters", "Trickle", [Member(fails=EVERY_BODY, retries=0)], "deadLetters"),
     Case("dj-3-left-topic", "Steady", [Member(topic="Stedy")], "noTopic leftTopic", names=("Stedy", "Steady")),
     # This client knows no broker. The next one does, because it shares its instance with a healthy group.
-    Case("dj-3-no-topic", "Steady", [Member(topic="Nowhere")], "noTopic", names=("Nowhere",)),
+    # A client without any route reaches no broker, so no broker can know its topic.
+    Case("dj-3-no-topic", "Steady", [Member(topic="Nowhere")], "unknown", names=("topic list",)),
     Case("dj-3-no-topic-shared", "Steady", [Member(topic="Nowhere", instance="shared")], "noTopic", names=("Nowhere",)),
     Case("dj-3-never-receives", "Steady", [Member("java", "simple")], "neverRead"),
     refused("dj-4-secret", "Trickle", Member(user="rotated", secret="old"), "loginRefused", "rotated", "127.0.0.1"),

@@ -52,7 +52,7 @@ def run(report: Report, binary: Path, directory: Path) -> None:
 
         for case in cases.ALL:
             check(case.group, partial(judge, case, samples[case.group]))
-        for figure in (dj_2_no_false_forecast, dj_3_lag_of_unread_topic, ev_5_lag_of_both_brokers, ev_9_lag_of_own_tag):
+        for figure in (dj_2_no_false_forecast, dj_3_size_of_unread_topic, ev_5_lag_of_both_brokers, ev_9_lag_of_own_tag):
             check(name_of(figure), partial(figure, samples))
         for live in (dj_5_rates, ev_9_metric, all_groups):
             check(name_of(live), partial(live, scene))
@@ -119,11 +119,11 @@ def dj_2_no_false_forecast(samples: Samples) -> None:
             expect("will catch up" not in json.dumps(sample.explain), f"{group} will catch up, at {sample.time}")
 
 
-def dj_3_lag_of_unread_topic(samples: Samples) -> None:
-    """The lag is of the whole topic, also where no member has read."""
+def dj_3_size_of_unread_topic(samples: Samples) -> None:
+    """A group has no lag before its first read has chosen where it begins, so the finding has the topic's messages."""
     for sample in samples["dj-3-never-receives"]:
-        expect(sample.explain["lag"] > 0, f"`group explain` has a lag of 0 at {sample.time}")
-        expect(sum(row["lag"] for row in sample.lag) > 0, f"`group lag` has a lag of 0 at {sample.time}")
+        counted = sample.explain["findings"][0]["sentences"]["evidence"][0]["values"][0]["messages"]
+        expect(counted > 100, f"the finding counts {counted} messages at {sample.time}")
 
 
 def ev_5_lag_of_both_brokers(samples: Samples) -> None:

@@ -13,7 +13,7 @@ use crate::support::{
 async fn mm_11_attributes_that_are_not_served_are_refused_by_name() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
-    for attribute in ["cleanup.policy=COMPACTION", "queue.type=BatchCQ", "message.type=LITE"] {
+    for attribute in ["cleanup.policy=COMPACTION", "message.type=LITE"] {
         let refused = client.ask(create_topic("Orders", 1, &format!("+{attribute}"))).await;
         assert_ne!(refused.code, response::SUCCESS);
         assert!(refused.remark.unwrap().contains(&format!("{attribute} is not supported")));

@@ -1,0 +1,45 @@
+//! Which topic or group a call without a valid login was for, so that `group explain` can name the refused consumer.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use h2::RecvStream;
+use prost::Message;
+
+use super::connection::Connection;
+use crate::access::{Actions, Denied, Need};
+use crate::proto::grpc::{HeartbeatRequest, Method, QueryRouteRequest};
+
+/// Only the body's first frame is read, if it comes within this time and is this small.
+const READ_LIMIT: Duration = Duration::from_millis(200);
+const BODY_BYTES_MAX: usize = 2048;
+/// A message's flag for compression, and its length.
+const PREFIX_BYTES: usize = 5;
+
+pub(super) async fn note(connection: &Connection, method: Method, body: &mut RecvStream, denied: &Denied) {
+    if !matches!(method, Method::QueryRoute | Method::Heartbeat) {
+        return;
+    }
+    let node = &connection.backend.node;
+    let bytes = match select(pin!(body.data()), node.env.clock.sleep(READ_LIMIT)).await {
+        Either::Left((Some(Ok(bytes)), _)) => bytes,
+        _ => return,
+    };
+    let _ = body.flow_control().release_capacity(bytes.len());
+    if let Some(need) =
+        bytes.get(PREFIX_BYTES..).filter(|it| it.len() <= BODY_BYTES_MAX).and_then(|it| need(method, it))
+    {
+        node.access.audit.refused_consumer(connection.peer, &[need], denied);
+    }
+}
+
+fn need(method: Method, message: &[u8]) -> Option<Need<'static>> {
+    Some(match method {
+        Method::Heartbeat => Need::group(HeartbeatRequest::decode(message).ok()?.group?.name, Actions::SUB),
+        _ => Need::topic(
+            QueryRouteRequest::decode(message).ok()?.topic?.name,
+            Actions::PUB | Actions::SUB | Actions::GET,
+        ),
+    })
+}
