@@ -87,7 +87,6 @@ pub const MARKS: &[&str] = &[
     "a doubted member was elected",
     "the in-sync set shrank",
     "limits and the record held at the next master",
-    "a send waited for its user's rate",
     "a member returned to the in-sync set",
     "an old master had not heard of its successor",
     "an operator switched the master",

@@ -118,7 +118,7 @@ pub fn broker_request(code: i32) -> Option<(&'static [Field], Vec<u8>)> {
         ],
         request::QUERY_CONSUMER_OFFSET => &[GROUP, TOPIC, QUEUE, ("setZeroIfNotFound", Truth, false, "true")],
         request::UPDATE_CONSUMER_OFFSET => &[GROUP, TOPIC, QUEUE, ("commitOffset", Number, true, "0")],
-        request::UPDATE_AND_CREATE_TOPIC => &[
+        request::UPDATE_AND_CREATE_TOPIC | request::UPDATE_AND_CREATE_STATIC_TOPIC => &[
             TOPIC,
             ("defaultTopic", Text, false, "TBW102"),
             ("readQueueNums", Number, true, "1"),
@@ -227,6 +227,8 @@ pub fn broker_request(code: i32) -> Option<(&'static [Field], Vec<u8>)> {
         | request::SET_MESSAGE_REQUEST_MODE
         | request::GET_ALL_MESSAGE_REQUEST_MODE => &[],
         request::UPDATE_AND_CREATE_TOPIC_LIST
+        | request::DELETE_TOPIC_IN_BROKER_LIST
+        | request::DELETE_SUBSCRIPTION_GROUP_LIST
         | request::GET_ALL_TOPIC_CONFIG
         | request::UPDATE_BROKER_CONFIG
         | request::GET_BROKER_CONFIG
@@ -256,6 +258,9 @@ fn broker_body(code: i32) -> Vec<u8> {
         request::UPDATE_AND_CREATE_TOPIC_LIST => {
             to_vec(&TopicConfigList { topic_config_list: vec![TopicConfig::new("Listed", 1, 6)] })
         }
+        request::UPDATE_AND_CREATE_STATIC_TOPIC => br#"{"hostedQueues":{}}"#.to_vec(),
+        request::DELETE_TOPIC_IN_BROKER_LIST => br#"{"topicList":["Listed"]}"#.to_vec(),
+        request::DELETE_SUBSCRIPTION_GROUP_LIST => br#"{"groupNameList":["made"]}"#.to_vec(),
         request::AUTH_CREATE_USER | request::AUTH_UPDATE_USER => br#"{"password":"secret"}"#.to_vec(),
         request::UPDATE_BROKER_CONFIG => b"traceOn=true\n".to_vec(),
         request::SET_MESSAGE_REQUEST_MODE => br#"{"topic":"Orders","consumerGroup":"cg","mode":"PULL"}"#.to_vec(),
@@ -284,6 +289,9 @@ fn has_json_body(code: i32) -> bool {
     matches!(
         code,
         request::UPDATE_AND_CREATE_TOPIC_LIST
+            | request::UPDATE_AND_CREATE_STATIC_TOPIC
+            | request::DELETE_TOPIC_IN_BROKER_LIST
+            | request::DELETE_SUBSCRIPTION_GROUP_LIST
             | request::HEART_BEAT
             | request::LOCK_BATCH_MQ
             | request::UNLOCK_BATCH_MQ

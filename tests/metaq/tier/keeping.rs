@@ -179,7 +179,7 @@ async fn bk_3_a_lower_default_says_what_it_expires() {
     server.exits("topic update Logs --queues 5 --expire-now", 2, "needs a `reserve.time`");
     server.done("topic update Logs -a reserve.time=8760");
     let file = crate::support::put(
-        server.directory(),
+        site.path("files"),
         "logs.yaml",
         "topics: [{name: Logs, queues: 1, attributes: {reserve.time: 12}}]",
     );

@@ -52,7 +52,12 @@ def run(report: Report, binary: Path, directory: Path) -> None:
 
         for case in cases.ALL:
             check(case.group, partial(judge, case, samples[case.group]))
-        for figure in (dj_2_no_false_forecast, dj_3_size_of_unread_topic, ev_5_lag_of_both_brokers, ev_9_lag_of_own_tag):
+        for figure in (
+            dj_2_no_false_forecast,
+            dj_3_size_of_unread_topic,
+            ev_5_lag_of_both_brokers,
+            ev_9_lag_of_own_tag,
+        ):
             check(name_of(figure), partial(figure, samples))
         for live in (dj_5_rates, ev_9_metric, all_groups):
             check(name_of(live), partial(live, scene))
