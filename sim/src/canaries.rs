@@ -150,7 +150,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::PullsForCommits, "registers", &[model::FACTS]),
     row(Canary::OffsetsAboveEnd, "broker_async_power_cut", &[DELIVERED]),
     row(Canary::OffsetsAboveEnd, "promotion_behind_group", &[DELIVERED]),
-    row(Canary::NoDirectorySync, "segment_inherited", &[KEPT, VOUCHED, SYNCED_IN_TIME]),
+    row(Canary::NoDirectorySync, "segment_inherited", &[KEPT, "a broker starts", VOUCHED, SYNCED_IN_TIME]),
     row(Canary::ExpiredQueuesForgotten, "replication_expired", &[SHOWN]),
     row(Canary::OldMasterNotTold, "superseded_master_returns", &["a broker has one master"]),
     row(Canary::NewGroupAtEnd, "members", &["consumers skip nothing", DELIVERED]),

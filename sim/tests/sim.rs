@@ -170,7 +170,7 @@ fn a_failure_becomes_a_small_plan() {
 
 #[test]
 fn a_failure_of_the_generated_workload_becomes_two_steps() {
-    let mut plan = scenarios::find("deleted_topic").expect("a scenario").plan(0);
+    let mut plan = scenarios::find("deleted_topic").expect("a scenario").plan(1);
     plan.canaries.insert(Canary::DueIntoDeletedTopic);
     let effort = Effort { binary: binary().to_owned(), jobs: JOBS, runs_max: 300, cpu_ms_max: 120_000, schedules: 2 };
     let small = shrink(&plan, &effort, &|_, _| {}).expect("this plan fails");
