@@ -96,3 +96,6 @@ pub fn of_broker<T>(broker: &str, answer: Result<T, Error>) -> Result<T> {
 fn named<T>(answers: Vec<(String, Result<T, Error>)>) -> Result<Vec<(String, T)>> {
     answers.into_iter().map(|(broker, answer)| of_broker(&broker, answer).map(|answer| (broker, answer))).collect()
 }
+
+/// Requests about single rows that a command has under way at one server.
+pub const REQUESTS_AT_ONCE: usize = 32;

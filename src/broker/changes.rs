@@ -3,8 +3,10 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
-/// Changes that are told one by one.
-pub(super) const RECENT_CHANGES_MAX: usize = 128;
+/// Changes that are told one by one in a small table.
+pub(super) const RECENT_CHANGES_MIN: usize = 128;
+/// The same in a large one, where they have to outlast a few requests of a thousand rows.
+const RECENT_CHANGES_MAX: usize = 4096;
 
 /// The names of the last entries that were changed or deleted.
 #[derive(Debug, Default)]
@@ -15,10 +17,11 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
-    pub(super) fn add(&mut self, name: Arc<str>) {
+    /// Notes a change of a table that has so many `rows`.
+    pub(super) fn add(&mut self, name: Arc<str>, rows: usize) {
         self.count += 1;
         self.recent.push_back(name);
-        if self.recent.len() > RECENT_CHANGES_MAX {
+        while self.recent.len() > (rows / 2).clamp(RECENT_CHANGES_MIN, RECENT_CHANGES_MAX) {
             self.recent.pop_front();
         }
     }

@@ -366,12 +366,12 @@ impl Shared {
 
     /// Removes the queues of a deleted topic.
     pub async fn drop_queues(&self, topic: &str) -> Result<(), String> {
-        self.backend.log.drop_queues(topic).await
+        self.backend.log.drop_queues(&[topic]).await
     }
 
     /// Removes a topic's messages below a position.
     pub async fn drop_queues_below(&self, topic: &str, deleted_at: PhysicalOffset) -> Result<(), String> {
-        self.backend.log.drop_queues_below(topic, deleted_at).await
+        self.backend.log.drop_queues_below(&[(topic, deleted_at)]).await
     }
 
     /// Queues effects.

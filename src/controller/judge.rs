@@ -6,12 +6,12 @@ use super::adoption::{copy_of, has_history_of, Adoption, OTHER_HISTORY};
 use super::contacts::Contacts;
 use super::election::Ballot;
 use super::groups::{admit, because, Change, Groups, Refusal, Step};
-use super::marks::MARKS_MAX;
 use super::spread::Load;
 use crate::env::{Canaries, Canary, Millis};
 use crate::proto::controller::{
     Application, Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Wish, RETIRED,
 };
+use crate::proto::marks::MARKS_MAX;
 
 /// How often [`Judge::on_tick`] is to be called, in ms.
 pub(crate) const TICK_MS: u64 = 125;

@@ -4,10 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::groups::{because, Refusal};
 use crate::proto::controller::Group;
-use crate::proto::marks::{Edit, Mark, MissedChange, Row, Served};
+use crate::proto::marks::{Edit, Mark, MissedChange, Row, Served, MARKS_MAX};
 
-/// Marks of one group. Each save rewrites the controller's whole state.
-pub(super) const MARKS_MAX: usize = 256;
 /// Holders that a mark names. Any one of them is enough.
 const HOLDERS_MAX: usize = 8;
 const NAME_BYTES_MAX: usize = 300;

@@ -7,10 +7,10 @@
 //! | queue files in an fsync | 1/32, split evenly among the stores |
 //! | replication connections | 1/32 |
 //! | reserve | 32, and 48 for each store |
-//! | client connections | the rest, at least 1/4 |
+//! | client connections, and those opened for clients | the rest, at least 1/4 |
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use super::file_cache::{FileCache, FileKey};
 use super::{SeatBounds, Seats};
@@ -37,6 +37,10 @@ pub(crate) struct Descriptors {
     last_segment: AtomicU64,
     clients: Arc<AtomicUsize>,
     replication: Arc<AtomicUsize>,
+    /// The connections among `clients` that this process has opened to other brokers.
+    pub(crate) forwarding: Arc<AtomicUsize>,
+    /// Their number among the servers of `seats`.
+    forwarding_server: OnceLock<usize>,
     pub(crate) seats: Arc<Seats>,
 }
 
@@ -71,6 +75,8 @@ impl Descriptors {
             last_segment: AtomicU64::new(0),
             clients: Arc::default(),
             replication: Arc::default(),
+            forwarding: Arc::default(),
+            forwarding_server: OnceLock::new(),
             seats: Arc::default(),
         })
     }
@@ -124,6 +130,11 @@ impl Descriptors {
         let share = self.sockets_max(SocketUse::Client);
         let guests = (share / 16).clamp(2, GUESTS_MAX);
         SeatBounds { server, of_process: share.saturating_sub(2 * guests), guests }
+    }
+
+    /// The same for [`Descriptors::forwarding`], which has no bound of its own.
+    pub(crate) fn forwarding_bounds(&self) -> SeatBounds {
+        self.seat_bounds(*self.forwarding_server.get_or_init(|| self.seats.add_server(usize::MAX)))
     }
 
     fn divide(&self, stores: &[Member]) {

@@ -164,6 +164,21 @@ pub(crate) async fn offload<T: Send + 'static>(disk: &dyn Disk, work: impl Futur
     }
 }
 
+/// Rows of a table from which work on all of them would hold up sends.
+pub(crate) const MANY_ROWS: usize = 1024;
+
+/// Does work on all `rows` of a table, on another thread if they are [many](MANY_ROWS).
+pub(crate) async fn offload_if_many<T: Send + 'static>(
+    disk: &dyn Disk,
+    rows: usize,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> T {
+    match rows < MANY_ROWS {
+        true => work(),
+        false => offload(disk, async move { work() }).await,
+    }
+}
+
 /// A held [`Disk::lock`].
 pub trait FileLock: Send + Sync + 'static {}
 

@@ -35,7 +35,7 @@ pub(crate) use bucket::{Bucket, BucketCall, BucketError, Listed};
 pub(crate) use checked_clock::{CheckedClock, Doubt, SKEW_MS_MAX};
 pub use clock::{Clock, Millis};
 pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
-pub(crate) use disk::offload;
+pub(crate) use disk::{offload, offload_if_many, MANY_ROWS};
 pub use disk::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
 pub(crate) use failures::Failures;
 pub use faults::{BuggifySite, Canaries, Canary, Faults};

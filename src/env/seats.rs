@@ -119,6 +119,19 @@ impl Seats {
         (Seat { seats: Arc::clone(self), id, bounds, ejection }, is_guest)
     }
 
+    /// A seat for a connection that this process opens for `party`, by the rule of [`Seat::claim`].
+    pub(crate) fn take(self: &Arc<Self>, party: Party, bounds: SeatBounds) -> Option<Seat> {
+        let mut table = self.table();
+        if !table.has_room(bounds) && !table.make_room(bounds, &party, false) {
+            return None;
+        }
+        table.last_id += 1;
+        let id = table.last_id;
+        let ejection = Arc::<Ejection>::default();
+        table.insert(id, Entry { server: bounds.server, party, ejection: Arc::clone(&ejection) }, false);
+        Some(Seat { seats: Arc::clone(self), id, bounds, ejection })
+    }
+
     /// The first bound of which at least `percent` are in use.
     pub(crate) fn crowd(&self, of_process: usize, percent: usize) -> Option<Crowd> {
         let table = self.table();
@@ -246,6 +259,18 @@ mod tests {
         assert!(!enter().claim(user("shop"), false), "it would hold more than the other");
         let crowd = seats.crowd(100, 90).unwrap().to_string();
         assert_eq!(crowd, "4 of 4 connections are in use (sessionsMax), 2 of them by user `leak`");
+    }
+
+    #[test]
+    fn connections_to_other_brokers_share_the_bound_of_the_process() {
+        let seats = Arc::<Seats>::default();
+        let bounds = SeatBounds { server: seats.add_server(100), of_process: 4, guests: 2 };
+        let outgoing = SeatBounds { server: seats.add_server(usize::MAX), ..bounds };
+        let links = [(); 4].map(|()| seats.take(user("wide"), outgoing).unwrap());
+        assert!(seats.take(user("wide"), outgoing).is_none());
+        assert!(seats.enter([10, 0, 0, 1].into(), bounds).0.claim(user("shop"), false));
+        assert!(seats.take(user("shop"), outgoing).is_some());
+        assert_eq!(links.each_ref().map(Seat::is_ejected), [false, false, true, true]);
     }
 
     #[test]

@@ -74,6 +74,16 @@ pub(super) struct Group {
     pub acting_master: bool,
     /// With automatic failover: the epoch of the last master that registered, or 0.
     pub epoch: Option<i64>,
+    /// Who has registered a whole topic table, if the routes have followed only its changes since.
+    pub table_of: Option<TableSource>,
+}
+
+/// The process whose topics are in the routes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct TableSource {
+    pub broker_id: i64,
+    pub connection: ConnectionId,
+    pub takes_sends: bool,
 }
 
 impl Group {

@@ -77,7 +77,7 @@ mod tests {
             complete: true,
             filter_servers: &[],
         };
-        let traits = Traits { has_failover, service_address: None, key_queues: None };
+        let traits = Traits { has_failover, ..Traits::default() };
         let registered = table.register_member(Millis(0), ConnectionId(connection), &new, traits, &mut Vec::new());
         table.check();
         registered.unwrap()

@@ -28,7 +28,7 @@ pub use registration::{
     Master, RegisterError, Registered, Registration, BROKER_TIMEOUT_MS, FILTER_SERVERS_MAX, NAME_BYTES_MAX,
 };
 pub use requests::{body_checksum, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY};
-pub(crate) use requests::{GROUP_ID, HAS_FAILOVER, SERVICE_ADDRESS};
+pub(crate) use requests::{GROUP_ID, HAS_FAILOVER, HAS_TOPIC_TABLE, REMOVED_TOPICS, SERVICE_ADDRESS};
 pub use routes::RouteTable;
 pub use server::NameServer;
 pub(crate) use shedding::{Freshness, Shedding};

@@ -7,7 +7,7 @@ use crate::env::{Canary, ConnectionId, Millis, Pass};
 use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::DataVersion;
 
-use super::brokers::{Group, Member, MASTER_ID};
+use super::brokers::{Group, Member, TableSource, MASTER_ID};
 use super::topics::{Queues, PERM_WRITE};
 use super::{Effect, RouteTable};
 
@@ -59,6 +59,8 @@ pub(super) struct Traits<'a> {
     pub service_address: Option<&'a str>,
     /// The attribute `key.queues` of those topics that have it.
     pub key_queues: Option<&'a BTreeMap<&'a str, &'a str>>,
+    /// The topics that it no longer has.
+    pub removed: &'a [String],
 }
 
 /// The master that a slave should follow.
@@ -208,9 +210,20 @@ impl RouteTable {
         if new.broker_id == MASTER_ID || is_prime_slave {
             // Behind a service address, sends reach the next master before this NameServer hears of it.
             let takes_sends = new.broker_id == MASTER_ID || has_failover && group.service_address().is_some();
+            let source = TableSource { broker_id: new.broker_id, connection, takes_sends };
+            let goes_on = !fresh && group.table_of == Some(source);
+            group.table_of = (new.complete || goes_on).then_some(source);
             self.take_topics(&name, (new, traits), fresh, takes_sends);
         }
         Ok(Registered { master, displaced, outranked_by: None })
+    }
+
+    /// Whether a broker that has just registered need not send its whole table: the routes have it, or follow another member.
+    pub(super) fn has_table_of(&self, connection: ConnectionId, new: &Registration<'_>) -> bool {
+        let Some(group) = self.brokers.get(new.broker) else { return false };
+        let is_member = group.members.get(&new.broker_id).is_some_and(|member| member.address == new.address);
+        let is_source = |source: TableSource| (source.broker_id, source.connection) == (new.broker_id, connection);
+        is_member && (group.min_id() != Some(new.broker_id) || group.table_of.is_some_and(is_source))
     }
 
     /// Refuses what is illegal or too much, before anything is changed.
@@ -257,6 +270,9 @@ impl RouteTable {
             self.topics.set_key_queues(topic, name, traits.key_queues.and_then(|lists| lists.get(topic).copied()));
         }
         // A slave's table may lag behind its master's, so what it does not name is not gone.
+        for topic in traits.removed.iter().filter(|_| is_master) {
+            self.topics.remove_topic(topic, Some(&BTreeSet::from([&**name])));
+        }
         let complete = is_master && (new.complete || self.settings.delete_topic_with_broker_registration);
         if complete && self.topics.count_of(name) > new.topics.len() {
             let named: BTreeSet<&str> = new.topics.iter().map(|(topic, _)| *topic).collect();
@@ -337,5 +353,54 @@ fn member_of(now: Millis, connection: ConnectionId, new: &Registration<'_>, serv
         timeout_ms: new.timeout_ms.filter(|timeout| *timeout > 0).unwrap_or(BROKER_TIMEOUT_MS),
         version: new.version,
         filter_servers: new.filter_servers.to_vec(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const QUEUES: Queues = Queues { read: 4, write: 4, perm: 6, system_flag: 0 };
+    const WHOLE: [(&str, Queues); 3] = [("T", QUEUES), ("U", QUEUES), ("V", QUEUES)];
+
+    /// Registers the whole table, or only what is `removed`. Returns whether the NameServer confirms that it has the table.
+    fn register(table: &mut RouteTable, broker_id: i64, removed: Option<&[String]>) -> bool {
+        let new = Registration {
+            cluster: "c",
+            broker: "a",
+            broker_id,
+            address: &format!("host-{broker_id}"),
+            ha_address: "",
+            zone: None,
+            timeout_ms: None,
+            acting_master: Some(false),
+            version: DataVersion::default(),
+            topics: if removed.is_some() { &[] } else { &WHOLE },
+            complete: removed.is_none(),
+            filter_servers: &[],
+        };
+        let connection = ConnectionId(broker_id as u64);
+        let traits = Traits { removed: removed.unwrap_or_default(), ..Traits::default() };
+        table.register_member(Millis(0), connection, &new, traits, &mut Vec::new()).unwrap();
+        table.has_table_of(connection, &new)
+    }
+
+    #[test]
+    fn changes_are_enough_until_somebody_else_has_changed_the_routes() {
+        let mut table = RouteTable::new(Default::default());
+        assert!(!register(&mut table, 0, Some(&[])), "it has never had the table");
+        assert!(register(&mut table, 0, None) && register(&mut table, 1, None));
+        assert!(register(&mut table, 1, Some(&["U".to_owned()])), "the routes follow the master");
+        assert!(register(&mut table, 0, Some(&["T".to_owned()])));
+        assert_eq!(Vec::from_iter(table.topics.names()), ["U", "V"]);
+
+        table.delete_topic("T", None);
+        assert!(register(&mut table, 0, Some(&[])), "it was gone already");
+        table.delete_topic("U", None);
+        assert!(!register(&mut table, 0, Some(&[])));
+        assert!(register(&mut table, 0, None));
+
+        table.connection_closed(ConnectionId(0), &mut Vec::new());
+        assert!(!register(&mut table, 1, Some(&[])), "the routes still have the master's permissions");
     }
 }

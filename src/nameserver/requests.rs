@@ -35,6 +35,13 @@ pub(crate) const SERVICE_ADDRESS: &str = "serviceAddress";
 /// Ext field of REGISTER_BROKER, unknown to RocketMQ: the id that the controllers gave this broker's group.
 pub(crate) const GROUP_ID: &str = "groupId";
 
+/// Ext field of the answer to REGISTER_BROKER, unknown to RocketMQ: `true` states that the registrant's whole table would change
+/// no route. This NameServer also reads [`REMOVED_TOPICS`].
+pub(crate) const HAS_TOPIC_TABLE: &str = "hasTopicTable";
+
+/// Ext field of REGISTER_BROKER, unknown to RocketMQ: a JSON array of the topics that are gone since the last registration.
+pub(crate) const REMOVED_TOPICS: &str = "removedTopics";
+
 impl NameServer {
     pub(super) fn register_broker(
         &mut self,
@@ -81,7 +88,16 @@ impl NameServer {
         });
         let lists = lists.collect();
         let service_address = ext.str(SERVICE_ADDRESS);
-        let traits = Traits { has_failover, service_address: service_address.as_deref(), key_queues: Some(&lists) };
+        let removed = ext.str(REMOVED_TOPICS).map(|names| serde_json::from_str::<Vec<String>>(&names));
+        let Ok(removed) = removed.unwrap_or(Ok(Vec::new())) else {
+            return refused(format!("{REMOVED_TOPICS} must be a JSON array of names"));
+        };
+        let traits = Traits {
+            has_failover,
+            service_address: service_address.as_deref(),
+            key_queues: Some(&lists),
+            removed: &removed,
+        };
         let Registered { master, displaced, outranked_by } =
             match self.routes.register_member(now, connection, &registration, traits, effects) {
                 Ok(registered) => registered,
@@ -89,6 +105,9 @@ impl NameServer {
             };
         self.note_name(&asked.broker_name, (!has_failover).then_some(&asked.cluster_name));
         let mut answer = Response::success();
+        if self.routes.has_table_of(connection, &registration) {
+            answer = answer.with(HAS_TOPIC_TABLE, "true");
+        }
         if let Some(Master { address, ha_address }) = master {
             let told =
                 RegisterBrokerResponse { ha_server_addr: Some(ha_address.into()), master_addr: Some(address.into()) };

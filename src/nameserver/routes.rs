@@ -123,7 +123,16 @@ impl RouteTable {
     /// Forgets `topic`, or what the brokers of `cluster` hold of it. A broker that still has it brings it back.
     pub fn delete_topic(&mut self, topic: &str, cluster: Option<&str>) {
         let brokers = cluster.map(|cluster| names_in_cluster(&self.brokers, cluster));
-        self.topics.remove_topic(topic, brokers.as_ref());
+        for broker in self.topics.remove_topic(topic, brokers.as_ref()) {
+            self.want_whole_table(&broker);
+        }
+    }
+
+    /// A tool has changed the routes of this broker name. Its next whole table sets them right.
+    fn want_whole_table(&mut self, broker: &str) {
+        if let Some(group) = self.brokers.get_mut(broker) {
+            group.table_of = None;
+        }
     }
 
     /// Adds the queues of a single topic for the broker names that are known.
@@ -140,6 +149,7 @@ impl RouteTable {
                 return Err(RegisterError::TooManyTopics(self.settings.max_route_entries));
             }
             self.topics.accept(topic, name, *queues, true);
+            self.want_whole_table(broker);
         }
         Ok(())
     }

@@ -75,7 +75,8 @@ mod tests {
     use super::*;
     use crate::env::{ConnectionId, Millis};
 
-    const ELECTED: Traits<'_> = Traits { has_failover: true, service_address: Some("lb"), key_queues: None };
+    const ELECTED: Traits<'_> =
+        Traits { has_failover: true, service_address: Some("lb"), key_queues: None, removed: &[] };
     const BY_HAND: Traits<'_> = Traits { has_failover: false, ..ELECTED };
     const UNSET: Traits<'_> = Traits { service_address: None, ..ELECTED };
 

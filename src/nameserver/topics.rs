@@ -109,9 +109,9 @@ impl TopicTable {
         self.set_count(broker, left);
     }
 
-    /// Removes `topic` from all broker names, or only from `brokers`.
-    pub fn remove_topic(&mut self, topic: &str, brokers: Option<&BTreeSet<&str>>) {
-        let Some(holders) = self.topics.get_mut(topic) else { return };
+    /// Removes `topic` from all broker names, or only from `brokers`, and returns those that had it.
+    pub fn remove_topic(&mut self, topic: &str, brokers: Option<&BTreeSet<&str>>) -> Vec<Arc<str>> {
+        let Some(holders) = self.topics.get_mut(topic) else { return Vec::new() };
         let gone: Vec<Arc<str>> =
             holders.keys().filter(|name| brokers.is_none_or(|only| only.contains(&***name))).cloned().collect();
         for name in &gone {
@@ -123,6 +123,7 @@ impl TopicTable {
         for name in &gone {
             self.set_count(name, self.count_of(name) - 1);
         }
+        gone
     }
 
     fn set_count(&mut self, broker: &str, count: usize) {

@@ -1,5 +1,6 @@
-//! Keeps accepted connections within their share of the process's open files.
+//! Keeps accepted connections, and those that are opened for clients, within their share of the process's open files.
 
+use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -8,7 +9,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use super::Budget;
-use crate::env::{BoxFuture, Env, Listener, LogLimit, Pass, Seat, SocketUse, Stream};
+use crate::env::{BoxFuture, Env, Listener, LogLimit, Party, Pass, Seat, SocketUse, Stream};
 
 /// Connections that a listener gets even if the other listeners of the process have used up the share.
 const GUARANTEED: usize = 4;
@@ -24,6 +25,26 @@ pub(crate) fn for_replication(env: &Env, listener: Box<dyn Listener>) -> Box<dyn
 pub(crate) fn for_clients(env: &Env, listener: Box<dyn Listener>, budget: &Budget, max: usize) -> Box<dyn Listener> {
     let server = *budget.server.get_or_init(|| env.descriptors().seats.add_server(max));
     Admission::boxed(env, listener, SocketUse::Client, Some(server))
+}
+
+/// Opens a connection to another broker for a client of `party`, with `connect`. It takes a seat like the client's own.
+///
+/// # Errors
+/// `QuotaExceeded` if there is no seat for it.
+pub(crate) async fn forwarding(
+    env: &Env,
+    party: Party,
+    connect: impl Future<Output = io::Result<Box<dyn Stream>>>,
+) -> io::Result<Box<dyn Stream>> {
+    let descriptors = env.descriptors();
+    let Some(seat) = descriptors.seats.take(party, descriptors.forwarding_bounds()) else {
+        let why = "client connections have used up their share of the open files (ulimit -n)";
+        return Err(io::Error::new(io::ErrorKind::QuotaExceeded, why));
+    };
+    let counts = [Arc::clone(descriptors.sockets(SocketUse::Client)), Arc::clone(&descriptors.forwarding)];
+    counts.iter().for_each(|count| _ = count.fetch_add(1, Ordering::Relaxed));
+    let place = Place { counts, seat: Some(seat) };
+    Ok(Box::new(Counted { stream: connect.await?, place }))
 }
 
 struct Admission {
@@ -59,7 +80,7 @@ impl Admission {
         let descriptors = self.env.descriptors();
         let counts = [Arc::clone(descriptors.sockets(self.usage)), Arc::clone(&self.own)];
         let [connections, own] = counts.each_ref().map(|count| count.fetch_add(1, Ordering::Relaxed));
-        let counted = Counted { stream, counts, seat: None };
+        let counted = Counted { stream, place: Place { counts, seat: None } };
         if own < GUARANTEED || connections < descriptors.sockets_max(self.usage) {
             return Some(counted);
         }
@@ -91,7 +112,7 @@ impl Listener for Admission {
                 let (stream, peer) = self.listener.accept().await?;
                 let Some(mut counted) = self.admit(stream, peer) else { continue };
                 let (seat, is_guest) = self.server.map(|server| self.seat(server, peer)).unzip();
-                counted.seat = seat;
+                counted.place.seat = seat;
                 if is_guest == Some(true) {
                     // The guest that has made room closes meanwhile.
                     self.env.clock.yield_now().await;
@@ -105,6 +126,10 @@ impl Listener for Admission {
 /// A connection that is counted until it is closed.
 struct Counted {
     stream: Box<dyn Stream>,
+    place: Place,
+}
+
+struct Place {
     counts: [Arc<AtomicUsize>; 2],
     seat: Option<Seat>,
 }
@@ -113,7 +138,7 @@ impl Counted {
     /// Makes a read or a write fail once the seat has gone to somebody else.
     #[inline]
     fn unless_ejected(&self, cx: &Context<'_>, poll: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
-        let Some(seat) = &self.seat else { return poll };
+        let Some(seat) = &self.place.seat else { return poll };
         if poll.is_pending() {
             seat.watch(cx.waker());
         }
@@ -134,7 +159,7 @@ impl Stream for Counted {
     }
 
     fn seat(&self) -> Option<Seat> {
-        self.seat.clone()
+        self.place.seat.clone()
     }
 
     fn adopt(&mut self) -> io::Result<()> {
@@ -156,7 +181,7 @@ impl Stream for Counted {
     }
 }
 
-impl Drop for Counted {
+impl Drop for Place {
     fn drop(&mut self) {
         self.seat.iter().for_each(Seat::leave);
         for count in &self.counts {

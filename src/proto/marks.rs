@@ -6,6 +6,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+/// Marks of one replica group. Each save rewrites the controller's whole state.
+pub(crate) const MARKS_MAX: usize = 256;
+
 /// A topic, a consumer group or a user.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

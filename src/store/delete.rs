@@ -11,7 +11,7 @@ use super::consume_queue::ConsumeQueue;
 use super::error::StoreError;
 use super::handle::Store;
 use super::{paths, trash};
-use crate::env::Canary;
+use crate::env::{BoxFuture, Canary};
 use crate::proto::message::system;
 use crate::proto::PhysicalOffset;
 
@@ -21,24 +21,34 @@ impl Store {
     /// anew at offset 0. When this returns `Ok`, no crash brings the queues back; after an error one may, and deleting the
     /// topic again makes it sure.
     pub async fn delete_topic(&self, topic: &str) -> Result<Vec<Arc<ConsumeQueue>>, StoreError> {
-        if !paths::is_directory_name(topic) {
+        self.delete_topics(&[topic]).await
+    }
+
+    /// The same for several, with one save and one fsync for all.
+    pub(crate) async fn delete_topics(&self, topics: &[&str]) -> Result<Vec<Arc<ConsumeQueue>>, StoreError> {
+        let topics = Vec::from_iter(topics.iter().copied().filter(|topic| paths::is_directory_name(topic)));
+        if topics.is_empty() {
             return Ok(Vec::new());
         }
-        let removed = self.queues.remove_topic(topic);
-        self.abandon(&removed);
-        // From here on the writer takes nothing for these queues, and a new topic's records come behind.
-        let log_end = self.log.end();
         let directory = paths::consume_queue_dir(&self.options.root);
-        let its_own = directory.join(topic);
-        // Before anything is waited for: a new topic of that name may make the directory again.
-        let removal = trash::discard(&self.env.disk, &directory, &its_own, removed.first());
         let may_have_waiting = self.has_waiting_messages() && !self.env.canary(Canary::WaitingOutlivesDeletion);
-        let had_messages = removed.iter().any(|queue| queue.next() > 0) || may_have_waiting;
-        let (files_gone, noted) = join(removal, self.note_deleted(topic, had_messages.then_some(log_end))).await;
-        noted?;
-        files_gone.map_err(StoreError::io("delete the topic's queues"))?;
+        let mut all_removed = Vec::new();
+        let mut removals = Vec::new();
+        let mut ends = Vec::new();
+        for topic in topics {
+            let removed = self.queues.remove_topic(topic);
+            self.abandon(&removed);
+            // From here on the writer takes nothing for these queues, and a new topic's records come behind.
+            if may_have_waiting || removed.iter().any(|queue| queue.next() > 0) {
+                ends.push((topic, self.log.end()));
+            }
+            // Before anything is waited for: a new topic of that name may make the directory again.
+            removals.push(trash::discard(&self.env.disk, &directory, &directory.join(topic), removed.first()));
+            all_removed.extend(removed);
+        }
+        self.finish_deletion(removals, &ends).await?;
         self.env.disk.sync_dir(&directory).await.map_err(StoreError::io("fsync the consume queue directory"))?;
-        Ok(removed)
+        Ok(all_removed)
     }
 
     /// Deletes what a topic has of records below `deleted_at`: its master deleted it when the log ended there. What lies
@@ -49,33 +59,41 @@ impl Store {
         topic: &str,
         deleted_at: PhysicalOffset,
     ) -> Result<Vec<Arc<ConsumeQueue>>, StoreError> {
-        if !paths::is_directory_name(topic) {
+        self.delete_topics_below(&[(topic, deleted_at)]).await
+    }
+
+    /// The same for several, with one save for all.
+    pub(crate) async fn delete_topics_below(
+        &self,
+        deletions: &[(&str, PhysicalOffset)],
+    ) -> Result<Vec<Arc<ConsumeQueue>>, StoreError> {
+        let deletions = Vec::from_iter(deletions.iter().copied().filter(|(topic, _)| paths::is_directory_name(topic)));
+        if deletions.is_empty() {
             return Ok(Vec::new());
         }
         // First of all: from here on the writer makes no queue of an older record.
-        self.deleted_topics.lock().await.add(topic, deleted_at.0);
-        // A queue's numbers begin anew with the topic, and the queue with them: none has records on both sides.
-        let is_old = |queue: &ConsumeQueue| queue.extent().last_end <= deleted_at.0;
-        let removed = self.queues.remove_some(topic, is_old);
-        self.abandon(&removed);
+        let mut deleted_topics = self.deleted_topics.lock().await;
+        deletions.iter().for_each(|(topic, deleted_at)| deleted_topics.add(topic, deleted_at.0));
+        drop(deleted_topics);
         let queues_folder = paths::consume_queue_dir(&self.options.root);
-        let directory = queues_folder.join(topic);
+        let mut removed = Vec::new();
+        for (topic, deleted_at) in &deletions {
+            // A queue's numbers begin anew with the topic, and the queue with them: none has records on both sides.
+            removed.extend(self.queues.remove_some(topic, |queue| queue.extent().last_end <= deleted_at.0));
+        }
+        self.abandon(&removed);
         let discard = |queue: &Arc<ConsumeQueue>| {
-            trash::discard(&self.env.disk, &queues_folder, &directory.join(queue.id().to_string()), Some(queue))
+            let folder = queues_folder.join(&**queue.topic()).join(queue.id().to_string());
+            trash::discard(&self.env.disk, &queues_folder, &folder, Some(queue))
         };
-        let removals: Vec<_> = removed.iter().map(discard).collect();
-        let removal = async {
-            let mut files_gone = Ok(());
-            for removal in removals {
-                files_gone = removal.await.and(files_gone);
+        let removals = removed.iter().map(discard).collect();
+        self.finish_deletion(removals, &[]).await?;
+        for (topic, _) in deletions {
+            let directory = queues_folder.join(topic);
+            if self.env.disk.exists(&directory) {
+                let synced = self.env.disk.sync_dir(&directory).await;
+                synced.map_err(StoreError::io("fsync the consume queue directory"))?;
             }
-            files_gone
-        };
-        let (files_gone, noted) = join(removal, self.note_deleted(topic, None)).await;
-        noted?;
-        files_gone.map_err(StoreError::io("delete the topic's queues"))?;
-        if self.env.disk.exists(&directory) {
-            self.env.disk.sync_dir(&directory).await.map_err(StoreError::io("fsync the consume queue directory"))?;
         }
         Ok(removed)
     }
@@ -137,11 +155,26 @@ impl Store {
         self.queues_changed.fetch_or(!queues.is_empty(), Ordering::AcqRel);
     }
 
-    async fn note_deleted(&self, topic: &str, deleted_at: Option<u64>) -> Result<(), StoreError> {
-        let mut deleted_topics = self.deleted_topics.lock().await;
-        if let Some(deleted_at) = deleted_at {
-            deleted_topics.add(topic, deleted_at);
-        }
-        deleted_topics.save(self.log.min()).await.map_err(StoreError::io("record the topic's deletion"))
+    /// Waits for the `removals` of files, and meanwhile saves where the log ended for each topic.
+    async fn finish_deletion(
+        &self,
+        removals: Vec<BoxFuture<'static, io::Result<()>>>,
+        ends: &[(&str, u64)],
+    ) -> Result<(), StoreError> {
+        let remove = async {
+            let mut files_gone = Ok(());
+            for removal in removals {
+                files_gone = removal.await.and(files_gone);
+            }
+            files_gone
+        };
+        let note = async {
+            let mut deleted_topics = self.deleted_topics.lock().await;
+            ends.iter().for_each(|(topic, end)| deleted_topics.add(topic, *end));
+            deleted_topics.save(self.log.min()).await
+        };
+        let (files_gone, noted) = join(remove, note).await;
+        noted.map_err(StoreError::io("record the topic's deletion"))?;
+        files_gone.map_err(StoreError::io("delete the topic's queues"))
     }
 }

@@ -41,10 +41,16 @@ pub(crate) struct QueueTable {
 impl QueueTable {
     /// The lengths of `queues`; the rest is the caller's to fill in.
     pub(crate) fn of(queues: &[Arc<ConsumeQueue>]) -> QueueTable {
-        let extents = queues.iter().map(|queue| ((Arc::clone(queue.topic()), queue.id()), queue.extent()));
+        QueueTable { queues: QueueTable::extents(queues, ConsumeQueue::extent), ..QueueTable::default() }
+    }
+
+    pub(crate) fn extents(
+        queues: &[Arc<ConsumeQueue>],
+        extent: impl Fn(&ConsumeQueue) -> QueueExtent,
+    ) -> BTreeMap<(Arc<str>, u32), QueueExtent> {
+        let extents = queues.iter().map(|queue| ((Arc::clone(queue.topic()), queue.id()), extent(queue)));
         // A queue that never had an entry has no file to miss.
-        let queues = extents.filter(|(_, extent)| extent.next > 0).collect();
-        QueueTable { queues, ..QueueTable::default() }
+        extents.filter(|(_, extent)| extent.next > 0).collect()
     }
 
     pub(crate) fn encode(&self) -> Result<Vec<u8>, SnapshotError> {

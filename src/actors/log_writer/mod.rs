@@ -253,6 +253,7 @@ impl State {
         if let Some(refusal) = self.quorum.refusal() {
             writing.extract_if(.., |batch| batch.needs_slaves).for_each(|batch| batch.refuse(&refusal));
         }
+        let is_lone = matches!(&writing[..], [only] if only.batch.items.len() == 1);
         let mut rest = writing.drain(..).peekable();
         while let Some(first) = rest.next() {
             // Through the mapping one write is as good as another.
@@ -274,7 +275,15 @@ impl State {
         }
         drop(rest);
         self.writing = writing;
-        self.after_write(myself)
+        self.after_write(myself)?;
+        if let Some(writer) = self.writer.as_mut().filter(|writer| is_lone && writer.wants_pages()) {
+            // The session writes its response meanwhile.
+            self.env.clock.yield_now().await;
+            if lock(&self.gathered).is_empty() {
+                writer.make_pages_ahead();
+            }
+        }
+        Ok(())
     }
 
     /// Writes a batch by itself.

@@ -72,27 +72,35 @@ impl Log {
         }
     }
 
-    /// Removes the queues of a deleted topic and wakes their long polls. The error names what could not be removed.
-    pub(crate) async fn drop_queues(&self, topic: &str) -> Result<(), String> {
-        if self.node.env.canary(Canary::SlaveDeletesByItsOwnEnd) {
-            return self.dropped(topic, self.store.delete_topic(topic).await);
+    /// Removes the queues of deleted topics and wakes their long polls. The error names what could not be removed.
+    pub(crate) async fn drop_queues(&self, topics: &[&str]) -> Result<(), String> {
+        let is_told_where = self.node.role.is_slave() && self.knows_deletions.load(Ordering::Acquire);
+        if !is_told_where || self.node.env.canary(Canary::SlaveDeletesByItsOwnEnd) {
+            return self.dropped(topics, self.store.delete_topics(topics).await);
         }
-        if self.node.role.is_slave() && self.knows_deletions.load(Ordering::Acquire) {
-            // Where this log ends says nothing: a newer topic's messages may be here already.
-            let deleted_at = self.store.deleted_at(topic).await.max(self.store.pinned().unwrap_or_default());
-            return self.drop_queues_below(topic, deleted_at).await;
+        // Where this log ends says nothing: a newer topic's messages may be here already.
+        let mut deletions = Vec::new();
+        for &topic in topics {
+            deletions.push((topic, self.store.deleted_at(topic).await.max(self.store.pinned().unwrap_or_default())));
         }
-        self.dropped(topic, self.store.delete_topic(topic).await)
+        self.drop_queues_below(&deletions).await
     }
 
-    /// Removes a topic's messages below this position, see [`Store::delete_topic_below`].
-    pub(crate) async fn drop_queues_below(&self, topic: &str, deleted_at: PhysicalOffset) -> Result<(), String> {
-        self.dropped(topic, self.store.delete_topic_below(topic, deleted_at).await)
+    /// Removes each topic's messages below its position, see [`Store::delete_topic_below`].
+    pub(crate) async fn drop_queues_below(&self, deletions: &[(&str, PhysicalOffset)]) -> Result<(), String> {
+        if deletions.is_empty() {
+            return Ok(());
+        }
+        let topics = Vec::from_iter(deletions.iter().map(|(topic, _)| *topic));
+        self.dropped(&topics, self.store.delete_topics_below(deletions).await)
     }
 
-    fn dropped(&self, topic: &str, removed: Result<Vec<Arc<ConsumeQueue>>, StoreError>) -> Result<(), String> {
+    fn dropped(&self, topics: &[&str], removed: Result<Vec<Arc<ConsumeQueue>>, StoreError>) -> Result<(), String> {
         self.writer.topic_deleted();
-        let removed = removed.map_err(|error| format!("the queues of {topic} were not removed: {error}"))?;
+        let removed = removed.map_err(|error| match topics {
+            [topic] => format!("the queues of {topic} were not removed: {error}"),
+            _ => format!("the queues of {} topics were not all removed: {error}", topics.len()),
+        })?;
         for queue in removed {
             for waiter in queue.take_waiters() {
                 waiter(queue.max());

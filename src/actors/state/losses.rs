@@ -18,13 +18,15 @@ impl Tables {
         losses
     }
 
-    /// To be called after each deletion in the log or the bucket. It holds the offsets for one topic at a time.
+    /// To be called after each deletion in the log or the bucket. It holds the offsets for one group at a time.
     pub(crate) fn note_losses(&self, store: &Store) {
-        let topics = Vec::from_iter(self.topics().iter().map(|topic| Arc::clone(topic.name())));
+        let groups = Vec::from_iter(self.offsets().groups().cloned());
+        let is_applications =
+            |topic: &&Arc<str>| !is_internal_topic(topic) && self.topic_directory.get(topic).is_some();
         let mut logged = 0..LOGGED_MAX;
-        for topic in topics.iter().filter(|topic| !is_internal_topic(topic)) {
-            let groups = Vec::from_iter(self.offsets().groups_of(topic).cloned());
-            for group in groups {
+        for group in groups {
+            let topics = Vec::from_iter(self.offsets().topics_of(&group).cloned());
+            for topic in topics.iter().filter(is_applications) {
                 let messages = self.note_loss(store, &group, topic);
                 if messages > 0 && logged.next().is_some() {
                     tracing::warn!(

@@ -3,15 +3,16 @@
 mod journal;
 mod tables;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
 
 use self::journal::Journal;
-use crate::env::{Disk, Env};
+use crate::actors::offloaded::Offloaded;
+use crate::env::{Disk, Env, MANY_ROWS};
 use crate::proto::body::config_files::ConfigFile as Content;
-use crate::store::config_file::{ConfigFile, Loaded};
+use crate::store::config_file::{ConfigFile, ConfigSaveError, Loaded};
 use crate::store::config_journal::ContentId;
 use crate::store::Trouble;
 
@@ -20,7 +21,8 @@ const LEN_MAX: u64 = 256 << 20;
 
 /// One of the files in `config/`.
 pub struct Saved {
-    file: ConfigFile,
+    file: Offloaded<ConfigFile>,
+    path: PathBuf,
     /// What it holds, if that is known.
     content: Option<ContentId>,
     trouble: Trouble,
@@ -48,15 +50,16 @@ impl Saved {
             crate::sometimes!("a config file was read from its backup");
             tracing::warn!(path = %path.display(), reason = main, "the file cannot be read, its backup is used");
         }
+        let file = Offloaded::new(Arc::clone(&env.disk), file);
         Ok((
-            Saved { file, content, trouble: Trouble::blocking_writes_in(env), journal: None },
+            Saved { file, path, content, trouble: Trouble::blocking_writes_in(env), journal: None },
             loaded.into_value().unwrap_or_default(),
         ))
     }
 
     /// The file.
     pub fn path(&self) -> &Path {
-        self.file.path()
+        &self.path
     }
 
     /// What a start would load; `None` if that is not known, because there is none or a save has failed.
@@ -69,11 +72,35 @@ impl Saved {
     /// # Errors
     /// A text for the answer's remark. The first of several in a row is logged too.
     pub async fn save(&mut self, content: &impl Content) -> Result<(), String> {
-        let bytes = content.print();
-        let saved = self.file.save(&bytes).await;
-        self.content = saved.is_ok().then(|| ContentId::of(&bytes));
-        let name = self.file.path().file_name().unwrap_or_default();
-        self.trouble.note(format_args!("save {}", name.display()), &saved);
-        saved.map_err(|error| error.to_string())
+        let written = write(self.file.here(), content.print()).await;
+        self.on_written(written)
     }
+
+    /// The same for a table of so many `rows`. If they are many, another thread makes, prints and writes the content.
+    pub(crate) async fn save_rows<C: Content>(
+        &mut self,
+        rows: usize,
+        content: impl FnOnce() -> C + Send + 'static,
+    ) -> Result<(), String> {
+        let written = match rows < MANY_ROWS {
+            true => {
+                let bytes = content().print();
+                write(self.file.here(), bytes).await
+            }
+            false => self.file.run(|file| Box::pin(write(file, content().print()))).await,
+        };
+        self.on_written(written)
+    }
+
+    fn on_written(&mut self, written: Result<ContentId, ConfigSaveError>) -> Result<(), String> {
+        self.content = written.as_ref().ok().copied();
+        let name = self.path.file_name().unwrap_or_default();
+        self.trouble.note(format_args!("save {}", name.display()), &written);
+        written.map(drop).map_err(|error| error.to_string())
+    }
+}
+
+async fn write(file: &mut ConfigFile, bytes: Vec<u8>) -> Result<ContentId, ConfigSaveError> {
+    file.save(&bytes).await?;
+    Ok(ContentId::of(&bytes))
 }

@@ -20,6 +20,7 @@ use crate::broker::topics::{TopicTable, TopicView};
 use crate::broker::BrokerError;
 use crate::broker::{Effect, QueueKey};
 use crate::env::{Canary, ConnectionId, Millis};
+use crate::proto::body::ConsumerOffsetSerializeWrapper;
 
 /// Plain state machines behind one short lock each. Code that holds several locks takes them in the order of the fields.
 pub(crate) struct Tables {
@@ -187,6 +188,19 @@ impl Tables {
         match self.is_master() && self.ledgers.change(|book| book.drop_where(goes)) == Ok(true) {
             true => self.ledgers.saved().await,
             false => Ok(()),
+        }
+    }
+
+    /// The content of `consumerOffset.json`. Each group's offsets are of one moment.
+    pub(crate) fn offsets_file(&self) -> ConsumerOffsetSerializeWrapper {
+        let mut file = ConsumerOffsetSerializeWrapper::default();
+        let mut after = None;
+        loop {
+            after = self.offsets().add_groups(&mut file, after, self.node.wall());
+            if after.is_none() {
+                file.derive_group_topic_map();
+                return file;
+            }
         }
     }
 

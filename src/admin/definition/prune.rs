@@ -1,18 +1,21 @@
 //! The topics, groups and users that brokers have and the file does not name.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
+use futures::future::try_join_all;
 
 use super::change::Difference;
 use super::entries::Entry;
 use super::file::{Definition, List};
 use super::inventory::{is_applications, Inventory};
 use super::Master;
+use crate::admin::each_broker::REQUESTS_AT_ONCE;
 use crate::admin::text::count;
 use crate::admin::users::warn;
 use crate::admin::{groups, note, topics, Cluster, Failure};
 use crate::proto::body::access::UserInfo;
+use crate::proto::marks::MARKS_MAX;
 use crate::proto::remoting::request;
 
 pub(super) fn unnamed(definition: &Definition, master: &Master) -> Vec<Difference> {
@@ -75,7 +78,7 @@ pub(super) async fn check(
         ));
         return Err(failure.hint(format!("export it again, or add {broker} to its `exportedFrom`")).into());
     }
-    for row in rows {
+    for row in &*rows {
         if row.kind == "user" && cluster.user() == Some(&row.name) {
             return Err(Failure::refused(format!("`--prune` would delete user `{}`, who runs this command", row.name))
                 .hint("add it to the file")
@@ -83,36 +86,55 @@ pub(super) async fn check(
         } else if row.kind == "topic" && cluster.is_one_broker() {
             let failure = Failure::usage(format!("`--prune` cannot delete topic `{}` from one broker alone", row.name));
             return Err(failure.hint("omit `--broker`").into());
-        } else if row.kind == "topic" {
-            let queues = cluster.admin.topic_stats_on(&master.broker, &row.name).await?.offset_table;
-            row.old = Some(count(queues.values().map(|queue| queue.max_offset - queue.min_offset).sum(), "message"));
-        } else if row.kind == "group" {
-            // The right to delete a group is none to watch it.
-            let report = cluster.admin.group_report(&master.broker, &row.name, None).await.unwrap_or_default();
-            let members = report.members.map_or(0, |members| members.connection_set.len());
-            let lag: i64 = report.topics.iter().flat_map(|topic| &topic.queues).map(|queue| queue.lag()).sum();
-            row.old = (members > 0 || lag > 0).then(|| format!("{}, lag {lag}", count(members as i64, "member")));
         }
+    }
+    for part in rows.chunks_mut(REQUESTS_AT_ONCE) {
+        try_join_all(part.iter_mut().map(|row| add_affected(cluster, master, row))).await?;
+    }
+    Ok(())
+}
+
+async fn add_affected(cluster: &Cluster, master: &Master, row: &mut Difference) -> Result<()> {
+    if row.kind == "topic" {
+        let queues = cluster.admin.topic_stats_on(&master.broker, &row.name).await?.offset_table;
+        row.old = Some(count(queues.values().map(|queue| queue.max_offset - queue.min_offset).sum(), "message"));
+    } else if row.kind == "group" {
+        // The right to delete a group is none to watch it.
+        let report = cluster.admin.group_report(&master.broker, &row.name, None).await.unwrap_or_default();
+        let members = report.members.map_or(0, |members| members.connection_set.len());
+        let lag: i64 = report.topics.iter().flat_map(|topic| &topic.queues).map(|queue| queue.lag()).sum();
+        row.old = (members > 0 || lag > 0).then(|| format!("{}, lag {lag}", count(members as i64, "member")));
     }
     Ok(())
 }
 
 pub(super) async fn delete(cluster: &Cluster, masters: &[Master], rows: &[Difference]) -> Result<()> {
-    let doomed: BTreeSet<_> = rows.iter().map(|row| (row.kind, &row.name)).collect();
-    let mut progress = cluster.progress("deleting", doomed.len() as u64);
-    for (done, (kind, name)) in (1..).zip(doomed) {
-        match kind {
-            "topic" => topics::change::delete_everywhere(cluster, name, false).await?,
-            "group" => groups::remove::delete_everywhere(cluster, name, true).await?,
-            _ => {
-                let user = UserInfo { username: Some(name.clone()), ..UserInfo::default() };
-                for master in masters {
-                    let remark = cluster.admin.change_user(&master.address, request::AUTH_DELETE_USER, &user).await?;
-                    warn(cluster, &master.broker.broker_name, remark);
-                }
+    let mut doomed = BTreeMap::<&str, BTreeSet<String>>::new();
+    rows.iter().for_each(|row| _ = doomed.entry(row.kind).or_default().insert(row.name.clone()));
+    let mut progress = cluster.progress("deleting", doomed.values().map(|names| names.len() as u64).sum());
+    let mut done = 0;
+    for (kind, names) in doomed {
+        // A replica group that fails meanwhile can catch up on one part.
+        for part in Vec::from_iter(names).chunks(MARKS_MAX) {
+            match kind {
+                "topic" => topics::change::delete_everywhere(cluster, part, false).await?,
+                "group" => groups::remove::delete_everywhere(cluster, part, true).await?,
+                _ => delete_users(cluster, masters, part).await?,
             }
+            done += part.len() as u64;
+            progress(done);
         }
-        progress(done);
+    }
+    Ok(())
+}
+
+async fn delete_users(cluster: &Cluster, masters: &[Master], names: &[String]) -> Result<()> {
+    for name in names {
+        let user = UserInfo { username: Some(name.clone()), ..UserInfo::default() };
+        for master in masters {
+            let remark = cluster.admin.change_user(&master.address, request::AUTH_DELETE_USER, &user).await?;
+            warn(cluster, &master.broker.broker_name, remark);
+        }
     }
     Ok(())
 }

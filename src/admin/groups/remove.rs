@@ -47,12 +47,17 @@ pub(in crate::admin) async fn members_of(cluster: &Cluster, group: &str) -> Resu
     Ok(members.map(|member| format!("{} at {}", member.client_id, member.client_addr)).collect())
 }
 
-pub(in crate::admin) async fn delete_everywhere(cluster: &Cluster, group: &str, with_offsets: bool) -> Result<()> {
+pub(in crate::admin) async fn delete_everywhere(
+    cluster: &Cluster,
+    groups: &[String],
+    with_offsets: bool,
+) -> Result<()> {
     let edit = if with_offsets { Edit::Delete } else { Edit::DeleteSettings };
     let delete = async |_: &BrokerData, master: &str| {
-        Ok(cluster.admin.delete_group_on(master, group, with_offsets).await.map(|()| true)?)
+        Ok(cluster.admin.delete_groups_on(master, groups, with_offsets).await.map(|()| true)?)
     };
-    cluster.change_every_group(vec![(Row::Group(group.to_owned()), edit)], delete).await.map(drop)
+    let edits = groups.iter().map(|group| (Row::Group(group.clone()), edit));
+    cluster.change_every_group(edits.collect(), delete).await.map(drop)
 }
 
 pub async fn delete(cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<QueueLag>>> {
@@ -71,9 +76,9 @@ pub async fn delete(cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<Queu
     };
     let what = format!("delete group {}{offsets}{also}{}{}{connected}", args.group, cluster.place(), cluster.context());
     Ok(Plan::new(what, changes, async move {
-        delete_everywhere(&cluster, &args.group, !args.keep_offsets).await?;
+        delete_everywhere(&cluster, std::slice::from_ref(&args.group), !args.keep_offsets).await?;
         for topic in &topics {
-            topics::change::delete_everywhere(&cluster, topic, false).await?;
+            topics::change::delete_everywhere(&cluster, std::slice::from_ref(topic), false).await?;
         }
         note!(cluster, "deleted group {}{also}{}", args.group, cluster.place());
         if members_count > 0 {

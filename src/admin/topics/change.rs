@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
+use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 
 use super::groups_of;
@@ -12,7 +13,7 @@ use super::keys::{at_all_brokers, KeyPlan, OrderedArgs, Wanted};
 use super::order::{configs_at, is_ordered_anywhere};
 use super::shrink::{warn_of_unread_queues, Backlog};
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
-use crate::admin::each_broker::only_master;
+use crate::admin::each_broker::{only_master, REQUESTS_AT_ONCE};
 use crate::admin::failure::{self, Kind};
 use crate::admin::groups::remove::members_of;
 use crate::admin::messages::waiting;
@@ -361,14 +362,17 @@ record! {
 }
 
 /// With `keeps_pins`, as RocketMQ's `deleteTopic`.
-pub(in crate::admin) async fn delete_everywhere(cluster: &Cluster, topic: &str, keeps_pins: bool) -> Result<()> {
+pub(in crate::admin) async fn delete_everywhere(cluster: &Cluster, topics: &[String], keeps_pins: bool) -> Result<()> {
     cluster.admin.refuse_deletion_at_one_broker()?;
     let delete =
-        async |_: &BrokerData, master: &str| Ok(cluster.admin.delete_topic_on(master, topic).await.map(|()| true)?);
-    cluster.change_every_group(vec![(Row::Topic(topic.to_owned()), Edit::Delete)], delete).await?;
-    cluster.admin.delete_routes(topic).await?;
-    if !keeps_pins {
-        cluster.admin.drop_fixed_queues(topic).await?;
+        async |_: &BrokerData, master: &str| Ok(cluster.admin.delete_topics_on(master, topics).await.map(|()| true)?);
+    let edits = topics.iter().map(|topic| (Row::Topic(topic.clone()), Edit::Delete));
+    cluster.change_every_group(edits.collect(), delete).await?;
+    for part in topics.chunks(REQUESTS_AT_ONCE) {
+        try_join_all(part.iter().map(|topic| cluster.admin.delete_routes(topic))).await?;
+        if !keeps_pins {
+            try_join_all(part.iter().map(|topic| cluster.admin.drop_fixed_queues(topic))).await?;
+        }
     }
     Ok(())
 }
@@ -424,7 +428,7 @@ pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<Plan<Vec<Dele
         count(messages, "message")
     );
     Ok(Plan::new(what, changes.collect(), async move {
-        delete_everywhere(&cluster, &args.topic, args.keep_order).await?;
+        delete_everywhere(&cluster, std::slice::from_ref(&args.topic), args.keep_order).await?;
         note!(cluster, "deleted topic {}{place}", args.topic);
         Ok(())
     }))

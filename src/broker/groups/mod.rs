@@ -374,14 +374,14 @@ impl GroupTable {
     fn publish(&mut self, view: Arc<GroupView>) -> Arc<GroupView> {
         self.groups.insert(view.name.clone(), view.clone());
         self.directory.publish(view.name.clone(), view.clone());
-        self.recent.add(view.name.clone());
+        self.recent.add(view.name.clone(), self.groups.len());
         view
     }
 
     fn withdraw(&mut self, name: &str) {
         self.groups.remove(name);
         self.directory.withdraw(name);
-        self.recent.add(name.into());
+        self.recent.add(name.into(), self.groups.len());
     }
 
     fn changed(&mut self, wall: Millis, out: &mut Vec<Effect>) {

@@ -12,7 +12,7 @@ mod snapshot;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -300,8 +300,13 @@ impl OffsetTable {
 
     /// A topic is deleted: nothing of it stays, so a new one of that name begins anew (OFF-4).
     pub fn remove_topic(&mut self, topic: &str) {
+        self.remove_topics(&BTreeSet::from([topic]));
+    }
+
+    /// The same for several, in one pass over the table.
+    pub(crate) fn remove_topics(&mut self, deleted: &BTreeSet<&str>) {
         self.groups.retain(|_, topics| {
-            topics.remove(topic);
+            topics.retain(|topic, _| !deleted.contains(&**topic));
             !topics.is_empty()
         });
         self.recount();
@@ -317,9 +322,21 @@ impl OffsetTable {
 
     /// A group is deleted with its offsets.
     pub fn remove_group(&mut self, group: &str) {
-        self.groups.remove(group);
-        self.groups.remove(&*format!("{group}@broadcast"));
+        self.remove_groups(&BTreeSet::from([group]));
+    }
+
+    /// The same for several.
+    pub(crate) fn remove_groups(&mut self, deleted: &BTreeSet<&str>) {
+        for group in deleted {
+            self.groups.remove(*group);
+            self.groups.remove(&*format!("{group}@broadcast"));
+        }
         self.recount();
+    }
+
+    /// The groups that have positions, those of broadcasting left out.
+    pub(crate) fn groups(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.groups.keys().filter(|group| !group.contains('@'))
     }
 
     /// Whether the table changed since it was last asked; the one who asks writes the file.

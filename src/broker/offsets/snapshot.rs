@@ -12,6 +12,9 @@ use super::{OffsetTable, Position};
 /// About how long a queue and its offset are in JSON.
 const QUEUE_BYTES: usize = 16;
 
+/// Pairs of group and topic after which [`OffsetTable::add_groups`] stops.
+const ENTRIES_IN_A_STEP: usize = 128;
+
 /// Group, topic, and where the group stands in its queues.
 pub(super) type Entry<'a> = (&'a Arc<str>, &'a Arc<str>, &'a BTreeMap<i32, Position>);
 
@@ -90,6 +93,32 @@ impl OffsetTable {
         let (mut page, next) = self.collect(self.behind(after), bytes, |_| true);
         page.data_version = Some(self.version);
         (page, next)
+    }
+
+    /// Adds the next few groups behind `after` to a [snapshot](OffsetTable::snapshot) that is taken in steps, so that pulls get
+    /// the table in between. A group is never split. Returns the last one, or `None` when there was none.
+    pub(crate) fn add_groups(
+        &mut self,
+        table: &mut Wrapper,
+        after: Option<Arc<str>>,
+        wall: Millis,
+    ) -> Option<Arc<str>> {
+        self.step_version(wall);
+        table.data_version = Some(self.version);
+        let mut last = None;
+        let mut added = 0;
+        for (group, topics) in self.groups.range::<Arc<str>, _>((after.map_or(Unbounded, Excluded), Unbounded)) {
+            let entries = topics.iter().map(|(topic, queues)| (group, topic, queues));
+            let (part, _) = self.collect(entries, usize::MAX, |_| true);
+            table.offset_table.extend(part.offset_table);
+            table.reset_table.extend(part.reset_table);
+            last = Some(Arc::clone(group));
+            added += topics.len();
+            if added >= ENTRIES_IN_A_STEP {
+                break;
+            }
+        }
+        last
     }
 
     fn step_version(&mut self, wall: Millis) {

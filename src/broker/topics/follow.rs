@@ -38,9 +38,7 @@ impl TopicTable {
             self.publish(topic);
         }
         for name in taken.remove {
-            self.topics.remove(&name);
-            self.directory.withdraw(&name);
-            self.changes.add(Arc::clone(&name));
+            self.withdraw(&name);
             out.push(Effect::DropQueues { topic: Arc::clone(&name) });
             out.push(Effect::ForgetTopicOffsets { topic: name });
         }

@@ -100,9 +100,7 @@ impl TopicTable {
             }
         }
         for name in removed {
-            let Some((name, _)) = self.topics.remove_entry(name.as_str()) else { continue };
-            self.directory.withdraw(&name);
-            self.changes.add(Arc::clone(&name));
+            let Some(name) = self.withdraw(&name) else { continue };
             out.push(Effect::DropQueues { topic: Arc::clone(&name) });
             out.push(Effect::ForgetTopicOffsets { topic: name });
         }

@@ -4,9 +4,11 @@
 //! a new version with an old table or the reverse (NSR-2).
 
 mod creators;
+mod deletion;
 mod follow;
 mod member;
 mod routed;
+mod rows;
 mod shared;
 #[cfg(test)]
 mod tests;
@@ -21,7 +23,6 @@ use crate::proto::body::{permission, DataVersion, TopicConfig, TopicConfigSerial
 use crate::proto::message::names;
 use crate::proto::message::system::{self, BootOptions};
 use crate::proto::pages::page_of;
-use crate::store::paths::is_directory_name;
 
 use super::attributes::{alter, unserved, CREATOR, STORED_TOPIC_ATTRIBUTES};
 use super::changes::Changes;
@@ -31,6 +32,7 @@ use super::role::Role;
 use super::{BrokerError, Effect};
 
 pub(crate) use routed::hide_switched_off;
+pub(crate) use rows::Rows;
 pub use view::{deduplication_ms, TopicView};
 
 /// The most queues of a topic.
@@ -79,7 +81,9 @@ pub struct TopicTable {
     /// So many of the changes are on disk.
     saved: u64,
     /// Deletions whose queues are still there. A new topic of such a name would lose its first messages with them.
-    deleting: Vec<Arc<str>>,
+    deleting: BTreeMap<Arc<str>, usize>,
+    /// The `reserve.time` of the topics that have one, in ms.
+    reserve_times: BTreeMap<Arc<str>, i64>,
     /// On a slave: the master's topics when it was asked last.
     followed: Option<Table<TopicView>>,
     role: Role,
@@ -112,7 +116,8 @@ impl TopicTable {
             directory: Arc::default(),
             changes: Changes::default(),
             saved: 0,
-            deleting: Vec::new(),
+            deleting: BTreeMap::new(),
+            reserve_times: BTreeMap::new(),
             followed: None,
             role: Role::master(),
             unconfirmed: member::Unconfirmed::default(),
@@ -167,6 +172,11 @@ impl TopicTable {
         self.topics.values()
     }
 
+    /// The `reserve.time` of each topic that has one, in ms.
+    pub(crate) fn reserve_times(&self) -> &BTreeMap<Arc<str>, i64> {
+        &self.reserve_times
+    }
+
     /// How many there are.
     pub fn len(&self) -> usize {
         self.topics.len()
@@ -184,14 +194,7 @@ impl TopicTable {
 
     /// Table and version of one moment: for `topics.json`, for registrations and for GET_ALL_TOPIC_CONFIG.
     pub fn snapshot(&self) -> TopicConfigSerializeWrapper {
-        TopicConfigSerializeWrapper {
-            data_version: self.version,
-            topic_config_table: self
-                .topics
-                .iter()
-                .map(|(name, topic)| (name.to_string(), topic.config().clone()))
-                .collect(),
-        }
+        self.rows().into_table()
     }
 
     /// A part of that, with the key it ends with unless it is the last one; see [`pages`](crate::proto::pages).
@@ -344,46 +347,6 @@ impl TopicTable {
         Ok(())
     }
 
-    /// DELETE_TOPIC_IN_BROKER: the topic, its queues, all offsets in it, and its POP retry topics, as far as their names
-    /// tell that they are (`%RETRY%<group>+<topic>`; `%RETRY%a_b` may as well hold the retries of a group `a_b`). A
-    /// topic that is not there is deleted already. Any name that a stored topic can have is taken: older brokers had fewer rules.
-    pub fn delete(&mut self, topic: &str, wall: Millis, out: &mut Vec<Effect>) -> Result<(), BrokerError> {
-        if !self.topics.contains_key(topic) && (topic.trim().is_empty() || !is_directory_name(topic)) {
-            names::validate_topic(topic)?;
-        }
-        self.refuse_system(topic)?;
-        let retries_of_topic = |name: &&Arc<str>| {
-            let rest = names::group_of_retry_topic(name).and_then(|rest| rest.strip_suffix(topic));
-            rest.is_some_and(|group| group.ends_with('+'))
-        };
-        let mut gone: Vec<Arc<str>> = self.topics.keys().filter(retries_of_topic).cloned().collect();
-        gone.insert(0, topic.into());
-        let mut changed = false;
-        for name in gone {
-            if self.topics.remove(&name).is_some() {
-                self.directory.withdraw(&name);
-                self.unconfirmed.on_deleted(&name);
-                self.shared.unseeded.remove(&name);
-                self.changes.add(Arc::clone(&name));
-                changed = true;
-            }
-            self.deleting.push(Arc::clone(&name));
-            out.push(Effect::DropQueues { topic: name.clone() });
-            out.push(Effect::ForgetTopicOffsets { topic: name });
-        }
-        if changed {
-            self.changed(wall, out);
-        }
-        Ok(())
-    }
-
-    /// The effects of a deletion are carried out: the name is free again.
-    pub fn on_deleted(&mut self, topic: &str) {
-        if let Some(place) = self.deleting.iter().position(|name| **name == *topic) {
-            self.deleting.swap_remove(place);
-        }
-    }
-
     /// The NameServers have a fixed list of queues for these topics: their order counts more than their availability here,
     /// too. As in RocketMQ, a topic that is in no list stays what it was made.
     pub fn set_ordered<'a>(&mut self, topics: impl IntoIterator<Item = &'a str>, wall: Millis, out: &mut Vec<Effect>) {
@@ -432,7 +395,7 @@ impl TopicTable {
     }
 
     fn refuse_deleting(&self, topic: &str) -> Result<(), BrokerError> {
-        match self.is_doomed(topic) || self.deleting.iter().any(|name| **name == *topic) {
+        match self.is_doomed(topic) || self.deleting.contains_key(topic) {
             true => Err(BrokerError::TopicBeingDeleted { topic: topic.to_owned() }),
             false => Ok(()),
         }
@@ -473,8 +436,21 @@ impl TopicTable {
         if !self.is_doomed(&name) {
             self.directory.publish(Arc::clone(&name), Arc::clone(&view));
         }
+        match view.reserve_ms() {
+            Some(ms) => self.reserve_times.insert(Arc::clone(&name), ms),
+            None => self.reserve_times.remove(&name),
+        };
         self.topics.insert(Arc::clone(&name), view);
-        self.changes.add(name);
+        self.changes.add(name, self.topics.len());
+    }
+
+    /// Takes a topic out, and returns its name if it was there.
+    fn withdraw(&mut self, topic: &str) -> Option<Arc<str>> {
+        let (name, _) = self.topics.remove_entry(topic)?;
+        self.directory.withdraw(&name);
+        self.reserve_times.remove(&name);
+        self.changes.add(Arc::clone(&name), self.topics.len());
+        Some(name)
     }
 
     /// Has the table saved and registered under a new version, without which RocketMQ's NameServers do not look at it.

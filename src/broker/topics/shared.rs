@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::TopicTable;
 use crate::broker::{BrokerError, Effect};
-use crate::proto::body::{TopicConfig, TopicConfigSerializeWrapper};
+use crate::proto::body::TopicConfig;
 use crate::proto::key_queues;
 
 #[derive(Debug, Default)]
@@ -28,18 +28,13 @@ impl TopicTable {
                 true => self.directory.withdraw(topic.name()),
                 false => self.directory.publish(Arc::clone(topic.name()), Arc::clone(topic)),
             }
-            self.changes.add(Arc::clone(topic.name()));
+            self.changes.add(Arc::clone(topic.name()), self.topics.len());
             out.push(Effect::Register);
         }
     }
 
     pub(crate) fn is_doomed(&self, topic: &str) -> bool {
         self.shared.doomed.contains(topic)
-    }
-
-    /// Takes the doomed topics out of a registration.
-    pub(crate) fn hide_doomed(&self, registered: &mut TopicConfigSerializeWrapper) {
-        self.shared.doomed.iter().for_each(|topic| drop(registered.topic_config_table.remove(topic)));
     }
 
     pub(crate) fn unseeded(&self) -> &BTreeSet<Arc<str>> {

@@ -1,5 +1,5 @@
 use super::*;
-use crate::broker::changes::RECENT_CHANGES_MAX;
+use crate::broker::changes::RECENT_CHANGES_MIN;
 use crate::proto::body::config_files::ConfigFile;
 
 const WALL: Millis = Millis(1_700_000_000_000);
@@ -188,10 +188,10 @@ fn what_changed_lately_is_told_by_itself() {
     table.delete("b", WALL, &mut Vec::new()).unwrap();
     assert_eq!(names(&table, start), None, "only a whole table says that a topic is gone");
     let after = table.changes();
-    for n in 0..RECENT_CHANGES_MAX {
+    for n in 0..RECENT_CHANGES_MIN {
         table.ensure(&format!("t{n}"), 1, false, 0, WALL, &mut Vec::new()).unwrap();
     }
-    assert_eq!(names(&table, after).map(|names| names.len()), Some(RECENT_CHANGES_MAX));
+    assert_eq!(names(&table, after).map(|names| names.len()), Some(RECENT_CHANGES_MIN));
     assert_eq!(names(&table, after - 1), None, "too long ago");
     assert_eq!(names(&table, table.changes() + 1), None, "a number of another life");
 }
@@ -223,4 +223,24 @@ fn who_finds_a_topic_that_is_not_saved_has_it_saved() {
     table.on_saved(table.changes());
     table.ensure_saved(&mut out);
     assert_eq!(out, []);
+}
+
+#[test]
+fn dj_10_a_large_table_tells_a_thousand_changes_by_themselves() {
+    let mut table = table();
+    table.set_rules(TopicRules { auto_create: true, validate_system: true, topics_max: 10_000 });
+    let names = Vec::from_iter((0..4_000).map(|n| format!("t{n}")));
+    table.update(names.iter().map(|name| asked(name, &[])).collect(), WALL, &mut Vec::new()).unwrap();
+    for name in ["%RETRY%g+t7", "%RETRY%g+t3000", "%RETRY%g_t7"] {
+        table.ensure(name, 1, false, 0, WALL, &mut Vec::new()).unwrap();
+    }
+    let before = table.changes();
+    assert!(table.delete_all(&BTreeSet::from(["t7", "TBW102"]), WALL, &mut Vec::new()).is_err());
+    assert_eq!(table.changes(), before, "all are deleted, or none");
+
+    let mut effects = Vec::new();
+    table.delete_all(&names[..1_000].iter().map(String::as_str).collect(), WALL, &mut effects).unwrap();
+    assert_eq!(table.delta(before).unwrap().removed.len(), 1_001);
+    assert_eq!(effects.iter().filter(|effect| **effect == Effect::PersistTopics).count(), 1);
+    assert_eq!(["%RETRY%g+t7", "%RETRY%g+t3000", "%RETRY%g_t7"].map(|it| table.get(it).is_some()), [false, true, true]);
 }

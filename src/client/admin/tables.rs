@@ -9,9 +9,10 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::client::MessageQueue;
+use crate::proto::body::lists::DeletedGroups;
 use crate::proto::body::{
     permission, to_vec, ConsumerOffsetSerializeWrapper, SubscriptionGroupConfig, SubscriptionGroupList,
-    SubscriptionGroupWrapper, TopicConfig, TopicConfigList, TopicRouteData,
+    SubscriptionGroupWrapper, TopicConfig, TopicConfigList, TopicList, TopicRouteData,
 };
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::{GetRouteInfoByTopic, QueryConsumeQueue, UpdateAndGetGroupForbidden};
@@ -47,6 +48,42 @@ impl Admin {
             self.change_with(address, request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, body).await?;
         }
         Ok(())
+    }
+
+    pub(crate) async fn delete_topics_on(&self, master: &str, topics: &[String]) -> Result<(), Error> {
+        let list = to_vec(&TopicList { broker_addr: None, topic_list: topics.iter().cloned().collect() });
+        if topics.len() == 1 || !self.delete_list(master, request::DELETE_TOPIC_IN_BROKER_LIST, list).await? {
+            for topic in topics {
+                self.delete_topic_on(master, topic).await?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn delete_groups_on(
+        &self,
+        master: &str,
+        groups: &[String],
+        with_offsets: bool,
+    ) -> Result<(), Error> {
+        let list = to_vec(&DeletedGroups { group_name_list: groups.to_vec(), clean_offset: with_offsets });
+        if groups.len() == 1 || !self.delete_list(master, request::DELETE_SUBSCRIPTION_GROUP_LIST, list).await? {
+            for group in groups {
+                self.delete_group_on(master, group, with_offsets).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// `false` if the rows have to be deleted one by one. Older brokers do not know these requests, and some of them leave unknown
+    /// requests to super users.
+    async fn delete_list(&self, master: &str, code: i32, list: Vec<u8>) -> Result<bool, Error> {
+        match self.change_with(master, code, list).await {
+            Err(Error::Refused { code: response::REQUEST_CODE_NOT_SUPPORTED | response::NO_PERMISSION, .. }) => {
+                Ok(false)
+            }
+            outcome => outcome.map(|_| true),
+        }
     }
 
     pub(crate) async fn set_readable_on(

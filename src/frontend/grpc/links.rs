@@ -1,9 +1,11 @@
 //! A client's remoting connections to other masters.
 //!
 //! Each client has its own, so that the master sees one member for it and sends its back-checks there. A request is signed
-//! with the client's credentials, never with the broker's: the master checks it as if the client had sent it.
+//! with the client's credentials, never with the broker's: the master checks it as if the client had sent it. Each takes a
+//! seat among the process's client connections.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,11 +20,11 @@ use super::relays;
 use super::status::of_remoting;
 use crate::access::Caller;
 use crate::actors::state::lock;
-use crate::env::Millis;
+use crate::env::{Millis, Party};
 use crate::frontend::remoting::relay::HOLD;
 use crate::frontend::remoting::responses::ReplyTo;
 use crate::frontend::Backend;
-use crate::net::{connect, CallError, ConnectionHandle, Output, OwnedConnection, Request, Service};
+use crate::net::{admission, serve_dialed, CallError, ConnectionHandle, Output, OwnedConnection, Request, Service};
 use crate::proto::grpc::handles::TransactionHandle;
 use crate::proto::grpc::{code, Status};
 use crate::proto::remoting::requests::CheckTransactionState;
@@ -82,6 +84,12 @@ impl Client {
         Forwarder { client: Arc::clone(self), caller: self.caller().unwrap_or_else(|| Caller::trusted(self.peer)) }
     }
 
+    /// Whom its links count for.
+    fn party(&self) -> Party {
+        let user = self.caller().and_then(|caller| caller.name().map(Arc::from));
+        user.map_or(Party::Address(self.peer.ip().to_canonical()), Party::User)
+    }
+
     /// The link to a master. After an error nothing was sent.
     pub(super) async fn link(self: &Arc<Self>, master: &Master) -> Result<Arc<Link>, Status> {
         let Master { name, address } = master;
@@ -103,11 +111,15 @@ impl Client {
             _ => slot.link = None,
         }
         let relay = Arc::new(Relay { client: Arc::downgrade(self), broker_name: name.clone() });
-        match connect(&node.env, address, relay, CONNECT_LIMIT).await {
-            Ok(handle) => {
-                let connection = OwnedConnection(handle);
+        match admission::forwarding(&node.env, self.party(), node.env.connect_within(address, CONNECT_LIMIT)).await {
+            Ok(stream) => {
+                let connection = OwnedConnection(serve_dialed(&node.env, stream, address, relay));
                 let master = master.clone();
                 Ok(Arc::clone(slot.link.insert(Arc::new(Link { connection, master, is_suspect: false.into() }))))
+            }
+            // The master is not at fault, so other clients do not avoid it.
+            Err(error) if error.kind() == io::ErrorKind::QuotaExceeded => {
+                Err(Status::refusal(code::TOO_MANY_REQUESTS, format!("cannot connect to broker {name}: {error}")))
             }
             Err(error) => {
                 let status =

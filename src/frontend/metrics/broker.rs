@@ -157,6 +157,9 @@ fn budgets(report: &mut Report, backend: &Backend) {
         ("topics", backend.tables.topics().len(), config.topics_max),
     ];
     budgets.push(("offsets", backend.tables.offsets().len(), config.offsets_max));
+    let descriptors = node.env.descriptors();
+    let forwarding = descriptors.forwarding.load(Ordering::Relaxed);
+    budgets.push(("forwarding_connections", forwarding, descriptors.seat_bounds(0).of_process));
     if let Some(shared) = backend.budget.get() {
         budgets.extend([
             ("connections", shared.sessions(), config.sessions_max),

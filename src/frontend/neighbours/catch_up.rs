@@ -15,7 +15,7 @@ use crate::broker::attributes;
 use crate::broker::modes::Mode;
 use crate::env::Canary;
 use crate::ops::access::change_users;
-use crate::ops::admin::changes::{delete_group, delete_topic, save_topics, set_readable, update_groups};
+use crate::ops::admin::changes::{delete_groups, delete_topics, save_topics, set_readable, update_groups};
 use crate::ops::assignment::set_mode;
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{
@@ -95,9 +95,9 @@ async fn delete(Parts { node, tables, .. }: &Parts, mark: &Mark) -> Result<()> {
         Row::Topic(topic) => {
             // The agent hides it when it sees the mark. Until then a send could create it again.
             anyhow::ensure!(tables.topics().is_doomed(topic), "the topic is not hidden yet");
-            delete_topic(node, tables, topic).await?;
+            delete_topics(node, tables, &[topic]).await?;
         }
-        Row::Group(group) => delete_group(node, tables, group, mark.deletion == Some(Edit::Delete)).await?,
+        Row::Group(group) => delete_groups(node, tables, &[group], mark.deletion == Some(Edit::Delete)).await?,
         Row::User(_) | Row::AllUsers => {}
     }
     Ok(())

@@ -1,7 +1,7 @@
 //! Gives an ordered topic that several replica groups share its list of queues, if no command did. An older release or Apache's
 //! tool has created it. The list is the route with all groups up, so no key moves.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use anyhow::Result;
@@ -26,7 +26,7 @@ const TOPICS_MAX: usize = 200;
 pub(super) struct KeyLists {
     next_look: Millis,
     /// The ordered topics without a list, after so many changes of the table.
-    listless: (Option<u64>, Vec<Arc<str>>),
+    listless: (Option<u64>, BTreeSet<Arc<str>>),
     /// What their routes were at the last look.
     seen: BTreeMap<Arc<str>, KeyQueues>,
     /// Where the next look begins among them, once `seen` is empty.
@@ -74,9 +74,16 @@ impl KeyLists {
 
     fn find_listless(&mut self, parts: &Parts) {
         let table = parts.tables.topics();
-        if self.listless.0 != Some(table.changes()) {
-            let names = table.iter().filter(|topic| is_listless(topic)).map(|topic| Arc::clone(topic.name()));
-            self.listless = (Some(table.changes()), names.collect());
+        let (seen, listless) = &mut self.listless;
+        let Some(changed) = seen.replace(table.changes()).and_then(|seen| table.changes_since(seen)) else {
+            *listless = table.iter().filter(|topic| is_listless(topic)).map(|it| Arc::clone(it.name())).collect();
+            return;
+        };
+        for (name, _) in changed {
+            match table.get(&name).is_some_and(|topic| is_listless(topic)) {
+                true => listless.insert(name),
+                false => listless.remove(&name),
+            };
         }
     }
 

@@ -31,6 +31,8 @@ pub(super) struct LateQueues {
     has_begun: bool,
     /// The new topics that are being seen to.
     topics: BTreeSet<Arc<str>>,
+    /// They were taken after so many changes of the table.
+    seen_changes: Option<u64>,
     /// The replica groups that have responded since the last of them was created.
     asked: BTreeSet<String>,
     retry_at: Millis,
@@ -45,7 +47,8 @@ impl LateQueues {
             if !self.has_begun {
                 table.add_unseeded(tables.offsets().topics_of(UNSEEDED_GROUP));
             }
-            let is_news = *table.unseeded() != self.topics;
+            let has_changed = self.seen_changes.replace(table.changes()) != Some(table.changes());
+            let is_news = (has_changed || !self.has_begun) && *table.unseeded() != self.topics;
             if is_news {
                 self.topics = table.unseeded().clone();
                 self.asked.clear();

@@ -1,6 +1,6 @@
 //! Changes of topics, groups and settings. Each is saved when its operation returns.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -79,12 +79,13 @@ pub(crate) async fn save_topics(
     save(node, tables, effects, Effect::PersistTopics).await
 }
 
-/// Deletes a topic with its queues and all offsets in it.
-pub(crate) async fn delete_topic(node: &Node, tables: &Arc<Tables>, topic: &str) -> Result<(), BrokerError> {
+/// Deletes topics with their queues and all offsets in them: all of them or none.
+pub(crate) async fn delete_topics(node: &Node, tables: &Arc<Tables>, topics: &[&str]) -> Result<(), BrokerError> {
     only_on_master(node, "its topics are")?;
     let mut effects = Vec::new();
-    tables.topics().delete(topic, node.wall(), &mut effects)?;
-    tables.modes().retain(|of, _| of != topic, &mut effects);
+    let topics = BTreeSet::from_iter(topics.iter().copied());
+    tables.topics().delete_all(&topics, node.wall(), &mut effects)?;
+    tables.modes().retain(|of, _| !topics.contains(of), &mut effects);
     if node.member().is_some() {
         return delete_when_confirmed(node.env.clone(), Arc::clone(tables), effects).await;
     }
@@ -141,16 +142,17 @@ pub(crate) async fn update_groups(
     save(node, tables, effects, Effect::PersistGroups).await
 }
 
-pub(crate) async fn delete_group(
+pub(crate) async fn delete_groups(
     node: &Node,
     tables: &Tables,
-    group: &str,
+    groups: &[&str],
     with_offsets: bool,
 ) -> Result<(), BrokerError> {
     only_on_master(node, "its groups are")?;
     let mut effects = Vec::new();
-    tables.groups().delete(group, with_offsets, node.wall(), &mut effects);
-    tables.modes().retain(|_, of| of != group, &mut effects);
+    let groups = BTreeSet::from_iter(groups.iter().copied());
+    groups.iter().for_each(|group| tables.groups().delete(group, with_offsets, node.wall(), &mut effects));
+    tables.modes().retain(|_, of| !groups.contains(of), &mut effects);
     save(node, tables, effects, Effect::PersistGroups).await
 }
 

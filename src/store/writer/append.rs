@@ -232,6 +232,7 @@ impl LogWriter {
     ) {
         let mut last = None;
         let mut entries = entries.into_iter().inspect(|(number, entry)| last = Some((entry.end().0, number + 1)));
+        self.upkeep.before_push(queue);
         let (before, unwritten) = queue.push(&mut entries);
         // A deleted queue takes none.
         entries.for_each(drop);

@@ -2,6 +2,7 @@
 
 mod append;
 mod close;
+mod lengths;
 mod pages;
 mod replicated;
 mod sync;
@@ -124,11 +125,16 @@ impl LogWriter {
 
     /// The lengths of all queues as they follow from the log up to its end.
     fn queue_table(&self) -> QueueTable {
+        QueueTable { queues: QueueTable::of(&self.store.queues.all()).queues, ..self.table_position() }
+    }
+
+    /// The same without the queues.
+    fn table_position(&self) -> QueueTable {
         QueueTable {
             log_end: self.position,
             last_record: self.last_record,
             last_store_time: self.last_store_time,
-            ..QueueTable::of(&self.store.queues.all())
+            ..QueueTable::default()
         }
     }
 

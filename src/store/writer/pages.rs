@@ -9,6 +9,9 @@
 //! the zeros have another use: the first sync of a page has the file system write down that its space is in use, and it does so
 //! for a whole piece.
 //!
+//! A sender that waits for each response would meet the making of a piece once in a hundred sends. So after a lone send the writer
+//! makes a smaller piece ahead, while the response is on its way.
+//!
 //! A copy-on-write file system gets only `pwrite`. Zeros would use up the space that was taken, and a write through the mapping
 //! that finds no space is a SIGBUS.
 //!
@@ -26,7 +29,9 @@ use crate::store::LogWriter;
 const SMALL: usize = 32 << 10;
 /// Bytes of pages that are made and mapped at once for small writes, whose senders wait meanwhile.
 const PIECE_OF_SMALL: u64 = 128 << 10;
-/// The same for large writes. Larger pieces measured no faster.
+/// Bytes that are made ahead after a lone send. That takes about as long as a client on the same machine needs for its next one.
+const PIECE_AHEAD: u64 = 16 << 10;
+/// Bytes of pages that are made at once for large writes. Larger pieces measured no faster.
 const PIECE_OF_LARGE: u64 = 256 << 10;
 /// The same under SYNC_FLUSH, where each piece makes one sync slower.
 const PIECE_OF_SYNCED: u64 = 1 << 20;
@@ -89,6 +94,27 @@ impl Pages {
 }
 
 impl LogWriter {
+    /// Whether the pages that are ready for small writes are nearly used up.
+    #[inline]
+    pub(crate) fn wants_pages(&self) -> bool {
+        let Pages { made, mapped, .. } = self.pages;
+        let is_near = made == mapped && (self.position..self.position + PIECE_AHEAD / 2).contains(&made);
+        is_near && self.active.as_ref().is_some_and(|segment| (segment.base() + 1..segment.end()).contains(&made))
+    }
+
+    /// Makes the next few, if it [wants them](LogWriter::wants_pages). After a failure the write that needs them tries again.
+    pub(crate) fn make_pages_ahead(&mut self) {
+        let Some(segment) = self.active.as_ref().filter(|it| self.wants_pages() && it.is_allocated()) else { return };
+        let from = self.pages.made - segment.base();
+        let end = segment.end().min(segment.base() + (from + 1).next_multiple_of(PIECE_AHEAD));
+        let len = end - self.pages.made;
+        if let (Ok(()), Ok(mapping)) = (segment.file().and_then(|file| file.make_pages(from, len)), segment.mapping()) {
+            mapping.prefault(from as usize, len as usize);
+            self.pages.made = end;
+            self.pages.mapped = end;
+        }
+    }
+
     /// Writes where the log ends, into the active segment, which has the room. On an error the store is poisoned.
     pub(super) fn put(&mut self, action: &'static str, bytes: &[u8]) -> Result<(), StoreError> {
         let segment = self.active.as_ref().expect("a segment with the room");

@@ -283,6 +283,7 @@ impl LogWriter {
         let mut queue = self.store.queues.get_or_create(topic, id)?;
         if number < queue.next() && queue.is_bare() {
             // Its number is that of an older topic of this name, or of a master that is further on.
+            self.upkeep.before_push(&queue);
             queue.begin_at(0);
         } else if number < queue.next() {
             if number > 0 {
@@ -326,6 +327,7 @@ impl LogWriter {
             return false;
         }
         if queue.is_bare() {
+            self.upkeep.before_push(queue);
             queue.begin_at(number);
         }
         for missing in queue.next()..number {
@@ -335,6 +337,7 @@ impl LogWriter {
     }
 
     fn add_filler(&mut self, queue: &Arc<ConsumeQueue>, number: u64) {
+        self.upkeep.before_push(queue);
         if queue.push([(number, QueueEntry::FILLER)]) == (0, 1) {
             self.dirty.push_back(Arc::clone(queue));
         }

@@ -4,19 +4,19 @@
 use std::collections::VecDeque;
 use std::io;
 use std::sync::atomic::Ordering;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use futures::future::{FutureExt, Shared};
 
 use super::append::KEPT_ENTRIES;
+use super::lengths::Lengths;
 use super::LogWriter;
-use crate::env::{BoxFuture, Canary, Env, Millis};
+use crate::env::{offload_if_many, BoxFuture, Canary, Env, Millis};
 use crate::proto::PhysicalOffset;
 use crate::store::checkpoint::{Checkpoint, CheckpointFile};
 use crate::store::config_file::ConfigFile;
 use crate::store::consume_queue::ConsumeQueue;
 use crate::store::error::{is_out_of_space, Refusal, StoreError};
-use crate::store::queue_table::QueueTable;
 use crate::store::segment::Segment;
 use crate::store::trouble::Trouble;
 use crate::store::Store;
@@ -57,6 +57,8 @@ pub(super) struct Upkeep {
     /// Queues by the time their entries were written, with their length then.
     cooling: VecDeque<(Millis, Arc<ConsumeQueue>, u64)>,
     checkpoint: CheckpointState,
+    /// Those of a queue sync that is under way.
+    lengths: Weak<Lengths>,
     preparing_ahead: Trouble,
     /// When the last preparation ended.
     prepared_at: Millis,
@@ -85,7 +87,7 @@ pub(crate) struct StateFiles {
 
 struct Gathering {
     /// The lengths of all queues when it began: what has to be in their files.
-    table: QueueTable,
+    lengths: Arc<Lengths>,
     store_time: Millis,
     /// Dirty queues that stood before the others when it began and are still to be written.
     left: usize,
@@ -115,6 +117,7 @@ impl Upkeep {
                 gathering: None,
                 queues_synced_at: now,
             },
+            lengths: Weak::new(),
             preparing_ahead: Trouble::blocking_writes_in(env),
             prepared_at: now,
             allocating: Trouble::blocking_writes_in(env),
@@ -126,6 +129,14 @@ impl Upkeep {
     /// What was confirmed when the checkpoint was last saved.
     pub(super) fn confirmed_before(&self) -> PhysicalOffset {
         self.checkpoint.saved.confirmed()
+    }
+
+    /// To be called before entries are added to a queue.
+    #[inline]
+    pub(super) fn before_push(&self, queue: &ConsumeQueue) {
+        if let Some(lengths) = self.lengths.upgrade() {
+            lengths.note(queue);
+        }
     }
 
     /// The prepared segment, if there is one.
@@ -245,7 +256,7 @@ impl LogWriter {
                     Ok(()) => {
                         state.saved = saved;
                         if let Some(queues) = queues {
-                            self.store.queue_table_end.fetch_max(queues.table.log_end, Ordering::AcqRel);
+                            self.store.queue_table_end.fetch_max(queues.lengths.position.log_end, Ordering::AcqRel);
                         }
                     }
                     // Entries may be gone from memory and disk alike, and retention would never go on.
@@ -375,8 +386,10 @@ impl LogWriter {
         let flushed = self.store.log.flushed();
         self.upkeep.checkpoint.current = self.checkpoint();
         let state = &mut self.upkeep.checkpoint;
-        let gathered =
-            state.gathering.as_ref().is_some_and(|queues| queues.left == 0 && queues.table.log_end <= flushed);
+        let gathered = state
+            .gathering
+            .as_ref()
+            .is_some_and(|queues| queues.left == 0 && queues.lengths.position.log_end <= flushed);
         let due = now.since(state.saved_at) >= CHECKPOINT_MS && state.current != state.saved;
         if !gathered && !due {
             return None;
@@ -389,11 +402,14 @@ impl LogWriter {
         }
         let saved = state.current;
         let store = Arc::clone(&self.store);
-        let table =
-            queues.as_ref().map(|queues| (store.files.take_unsynced(), queues.table.log_end, queues.table.encode()));
+        let to_sync = queues.as_ref().map(|queues| (store.files.take_unsynced(), Arc::clone(&queues.lengths)));
         Some(Box::pin(async move {
             let result = async {
-                if let Some((unsynced, log_end, table)) = table {
+                if let Some((unsynced, lengths)) = to_sync {
+                    let log_end = lengths.position.log_end;
+                    let read = Arc::clone(&store);
+                    let encode = move || lengths.table(&read.queues.all()).encode();
+                    let table = offload_if_many(&*store.env.disk, store.queues.len(), encode).await;
                     if !store.env.canary(Canary::QueuesNotSynced) {
                         store.files.sync(unsynced).await?;
                     }
@@ -423,9 +439,10 @@ impl LogWriter {
             new && now.since(state.queues_synced_at) >= if is_awaited { QUEUE_SYNC_MS / 10 } else { QUEUE_SYNC_MS };
         if due || self.store.queues_changed.swap(false, Ordering::AcqRel) {
             state.queues_synced_at = now;
-            let table = self.queue_table();
+            let lengths = Lengths::at(self.table_position());
+            self.upkeep.lengths = Arc::downgrade(&lengths);
             let state = &mut self.upkeep.checkpoint;
-            state.gathering = Some(Gathering { table, store_time: self.last_store_time, left: self.dirty.len() });
+            state.gathering = Some(Gathering { lengths, store_time: self.last_store_time, left: self.dirty.len() });
         }
     }
 }

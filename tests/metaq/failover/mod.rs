@@ -4,6 +4,7 @@ mod administered;
 mod faults;
 mod groups;
 mod growing;
+mod large_tables;
 mod operating;
 mod moving;
 mod released;

@@ -41,8 +41,7 @@ impl Promises for BrokerPromises {
     }
 
     fn reserve_times(&self) -> Vec<(Arc<str>, i64)> {
-        let topics = self.tables.topics();
-        topics.iter().filter_map(|topic| Some((Arc::clone(topic.name()), topic.reserve_ms()?))).collect()
+        self.tables.topics().reserve_times().clone().into_iter().collect()
     }
 
     fn on_pass(&self) {

@@ -6,6 +6,7 @@
 //! save for all: its mailbox is FIFO, so that the `Commit` it tells itself comes behind everything that waits already.
 
 mod confirm;
+mod deletions;
 mod reconfigure;
 
 use std::pin::pin;
@@ -22,7 +23,7 @@ use crate::actors::state::{Done, FlusherMessage, Log, Node, Peers, Replication, 
 use crate::broker::admin::statistics::local_day;
 use crate::broker::clients::{Notices, TELL_EVERY_MS};
 use crate::broker::Effect;
-use crate::env::{spawn, Canary, ConnectionId, LogLimit, Pass};
+use crate::env::{offload_if_many, spawn, Canary, ConnectionId, LogLimit, Pass};
 
 /// How often members that are silent for too long are looked for.
 const SCAN_EVERY: Duration = Duration::from_secs(10);
@@ -153,7 +154,7 @@ impl Actor for MetadataFlusher {
                 }
             }
             FlusherMessage::Sample => {
-                state.sample();
+                state.sample().await;
                 for (group, members) in state.notices.on_second() {
                     state.notify(&group, &members);
                 }
@@ -225,10 +226,9 @@ impl State {
             }
         }
         for asked in gathered.iter_mut() {
-            for effect in std::mem::take(&mut asked.effects) {
-                asked.add(self.apply_one(&effect).await);
-                asked.effects.push(effect);
-            }
+            let deleted = deletions::apply(&self.arguments, &asked.effects).await;
+            asked.add(deleted);
+            asked.effects.iter().for_each(|effect| self.apply_one(effect));
         }
         if gathered.iter().any(Asked::wants_offsets) {
             let saved = self.save_offsets().await;
@@ -236,25 +236,10 @@ impl State {
         }
     }
 
-    /// Carries out an effect that is no save.
-    async fn apply_one(&mut self, effect: &Effect) -> Result<(), String> {
-        let FlusherArguments { node, log, tables, .. } = &self.arguments;
+    /// Carries out an effect that is no save and no deletion.
+    fn apply_one(&mut self, effect: &Effect) {
+        let node = &self.arguments.node;
         match effect {
-            Effect::DropQueues { topic } => return log.drop_queues(topic).await,
-            Effect::ForgetTopicOffsets { topic } => {
-                // First, or a ledger would publish its offset again.
-                let ended = tables.end_ledgers(|ledger| ledger.queue.topic == *topic).await;
-                tables.offsets().remove_topic(topic);
-                node.statistics.forget_topic(topic);
-                tables.topics().on_deleted(topic);
-                return ended.map_err(|error| error.to_string());
-            }
-            Effect::ForgetGroupOffsets { group } => {
-                let ended = tables.end_ledgers(|ledger| ledger.group == *group).await;
-                tables.offsets().remove_group(group);
-                node.statistics.forget_group(group);
-                return ended.map_err(|error| error.to_string());
-            }
             Effect::NotifyIdsChanged { group, connections } => {
                 let at_once = node.settings().config.real_time_notify_consumer_change;
                 let members = self.notices.on_changed(group, connections.clone(), at_once);
@@ -266,6 +251,8 @@ impl State {
                     tracing::warn!(held_back, "{report}");
                 }
             }
+            // Carried out together, before this step.
+            Effect::DropQueues { .. } | Effect::ForgetTopicOffsets { .. } | Effect::ForgetGroupOffsets { .. } => {}
             // Saved once for all requests, before and after this step.
             Effect::PersistTopics
             | Effect::PersistGroups
@@ -275,7 +262,6 @@ impl State {
             // Done last, with the response.
             Effect::Register => {}
         }
-        Ok(())
     }
 
     /// Tells the members of a group that it changed. A member that does not read misses it and asks within 20 s.
@@ -292,11 +278,14 @@ impl State {
         }
     }
 
-    fn sample(&self) {
+    async fn sample(&mut self) {
         let node = &self.arguments.node;
         let clock = &node.env.clock;
         let day = local_day(clock.now(), clock.local_offset_seconds());
-        node.statistics.on_tick(node.now(), day);
+        let now = node.now();
+        let Some(rows) = node.statistics.sample_broker(now, day) else { return };
+        let sampled = Arc::clone(node);
+        offload_if_many(&*node.env.disk, rows, move || sampled.statistics.sample_rows(now)).await;
     }
 
     async fn scan(&mut self) {
@@ -341,7 +330,7 @@ impl State {
     }
 
     async fn save_offsets(&mut self) -> Result<(), String> {
-        let snapshot = {
+        let rows = {
             let mut offsets = self.arguments.tables.offsets();
             if !offsets.take_dirty() {
                 return Ok(());
@@ -349,9 +338,10 @@ impl State {
             if self.arguments.node.env.canary(Canary::OffsetsNotSaved) {
                 return Ok(());
             }
-            offsets.snapshot(self.arguments.node.wall())
+            offsets.len()
         };
-        let saved = self.arguments.offsets.save(&snapshot).await;
+        let tables = Arc::clone(&self.arguments.tables);
+        let saved = self.arguments.offsets.save_rows(rows, move || tables.offsets_file()).await;
         if saved.is_err() {
             self.arguments.tables.offsets().mark_dirty();
         }

@@ -5,8 +5,9 @@
 //! has one registration under way at most, and whatever changes meanwhile goes into the next.
 //!
 //! A change is told by itself, as RocketMQ's brokers do: with thousands of topics the whole table costs more than all
-//! the rest of making one. The whole table goes to a NameServer at first, every 30 s, under a new broker id, when a topic was
-//! deleted, when too much changed, and after anything went wrong; it repairs whatever a NameServer has missed.
+//! the rest of making one. The whole table goes to a NameServer at first, under a new broker id, when too much changed, and
+//! after anything went wrong; it repairs whatever a NameServer has missed. One that does not confirm that it has the table, as
+//! RocketMQ's and those of older releases, also gets it every 30 s and when a topic was deleted.
 //!
 //! With failover, clients depend on finding a new master within seconds. So a master also registers its changes, usually
 //! none, every 3 s, which shows a connection that has died silently, and no member waits long for a response.
@@ -167,8 +168,8 @@ struct NameServer {
     accepted: Option<Accepted>,
     /// The connection of the last failed attempt. It stays until there is another one: the route may hang on it.
     given_up: Option<OwnedConnection>,
-    /// The next registration brings the whole table.
-    whole: bool,
+    /// The next registration brings the whole table, unless the NameServer confirms that it has it.
+    repairs: bool,
     /// Up to which change it was told, or could not be.
     told: u64,
     /// A registration is under way; one more follows if something changed meanwhile.
@@ -251,7 +252,7 @@ impl Actor for Registrar {
                 state.register_all(&myself);
             }
             RegistrarMessage::Tick => {
-                state.nameservers.values_mut().for_each(|nameserver| nameserver.whole = true);
+                state.nameservers.values_mut().for_each(|nameserver| nameserver.repairs = true);
                 state.said.on_tick(state.node.now());
                 state.register_all(&myself);
             }
@@ -331,7 +332,7 @@ impl State {
         }
         for address in wanted {
             if self.nameservers.values().all(|nameserver| nameserver.address != address) {
-                let new = NameServer { address, whole: true, ..NameServer::default() };
+                let new = NameServer { address, ..NameServer::default() };
                 self.nameservers.insert(self.listed, new);
                 self.listed += 1;
             }
@@ -398,7 +399,7 @@ impl State {
         nameserver.retry_at = None;
         let known = nameserver.accepted.take();
         let was_failing = nameserver.failing;
-        let whole = std::mem::take(&mut nameserver.whole);
+        let repairs = std::mem::take(&mut nameserver.repairs);
         let myself = myself.clone();
         let change = self.change;
         spawn(async move {
@@ -423,8 +424,7 @@ impl State {
             };
             let outcome = match reach(&node, on_notice, &address, known).await {
                 Ok((connection, told)) => {
-                    let accepted =
-                        register_on(&node, &tables, connection.clone(), told.filter(|_| !whole), limit).await;
+                    let accepted = register_on(&node, &tables, &connection, told, repairs, limit).await;
                     accepted.map_err(|error| failed(Some(connection), error))
                 }
                 Err(error) => Err(failed(None, error)),

@@ -7,10 +7,12 @@ use std::time::Duration;
 use crate::actors::by_name;
 use crate::actors::state::options::boot_options;
 use crate::actors::state::{Node, Tables};
-use crate::broker::topics::hide_switched_off;
-use crate::env::Millis;
+use crate::broker::topics::{hide_switched_off, Rows};
+use crate::config::broker::BrokerConfig;
+use crate::env::{offload_if_many, Millis};
 use crate::nameserver::{
-    Master, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, GROUP_ID, HAS_FAILOVER, OUTRANKED_BY, SERVICE_ADDRESS,
+    Master, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, GROUP_ID, HAS_FAILOVER, HAS_TOPIC_TABLE, OUTRANKED_BY,
+    REMOVED_TOPICS, SERVICE_ADDRESS,
 };
 use crate::net::{connect, ConnectionHandle, NoRequests, Output, OwnedConnection, Service};
 use crate::proto::body::small::KvTable;
@@ -34,8 +36,19 @@ pub(super) struct ToldTopics {
     broker_id: u64,
     /// With these bits of their permissions.
     permission: i32,
-    /// With the template for new topics, or without.
-    auto_create: bool,
+    /// With or without the template for new topics, the trace topic, and the topics of the cluster's and the broker's name.
+    shown: [bool; 4],
+    /// It has said after each registration since the last whole table that it has all of them.
+    is_confirmed: bool,
+}
+
+/// What one registration says of topics.
+struct Topics {
+    rows: Rows,
+    /// The names that are gone; `None` if the rows are the whole table.
+    removed: Option<Vec<String>>,
+    /// What the NameServer knows afterwards.
+    told: ToldTopics,
 }
 
 /// A registration that a NameServer has taken.
@@ -88,17 +101,46 @@ pub(super) async fn reach(
     Ok((by_name::connect(&node.env, address, notices, CONNECT_LIMIT, on_misled).await?, None))
 }
 
+/// Registers what has changed since what was `told`. With `repairs`, a NameServer that may lack something gets the whole table.
 pub(super) async fn register_on(
-    node: &Node,
+    node: &Arc<Node>,
     tables: &Tables,
-    connection: ConnectionHandle,
+    connection: &ConnectionHandle,
+    told: Option<ToldTopics>,
+    repairs: bool,
+    limit: Duration,
+) -> anyhow::Result<Accepted> {
+    let told = told.filter(|told| told.is_confirmed || !repairs);
+    let outcome = register_once(node, tables, connection, told, limit).await;
+    let has_forgotten = match &outcome {
+        Ok(accepted) => !accepted.topics.is_confirmed,
+        Err(error) => error.is::<Refused>(),
+    };
+    match repairs && told.is_some() && has_forgotten {
+        true => register_once(node, tables, connection, None, limit).await,
+        false => outcome,
+    }
+}
+
+async fn register_once(
+    node: &Arc<Node>,
+    tables: &Tables,
+    connection: &ConnectionHandle,
     told: Option<ToldTopics>,
     limit: Duration,
 ) -> anyhow::Result<Accepted> {
     // Taken now, not when the registration was asked for: what arrives last is then the newest.
     let began = node.now();
     let address = node.route_address();
-    let (command, topics) = registration(node, tables, &address, told);
+    let to_tell = Topics::after(told, &node.settings().config, node.role.broker_id(), tables);
+    let mut topics = to_tell.told;
+    let rows = to_tell.rows.count();
+    let encode = {
+        let node = Arc::clone(node);
+        let address = address.clone();
+        move || registration(&node, &address, to_tell)
+    };
+    let command = offload_if_many(&*node.env.disk, rows, encode).await;
     let answer = connection.call(&*node.env.clock, command, limit).await?;
     if answer.code != response::SUCCESS {
         return Err(Refused { code: answer.code, remark: answer.remark.unwrap_or_default() }.into());
@@ -108,7 +150,8 @@ pub(super) async fn register_on(
     let master = master_of(&answer)?;
     // A NameServer without such topics sends none. One that says something else is registered with all the same.
     let ordered = from_slice(&answer.body).unwrap_or_default();
-    Ok(Accepted { connection, address, began, topics, displaced, outranked_by, master, ordered })
+    topics.is_confirmed &= answer.ext(HAS_TOPIC_TABLE) == Some("true");
+    Ok(Accepted { connection: connection.clone(), address, began, topics, displaced, outranked_by, master, ordered })
 }
 
 /// The master that an answer names, to a slave.
@@ -121,26 +164,30 @@ fn master_of(answer: &Command) -> anyhow::Result<Option<Master>> {
     }))
 }
 
-/// The request, and which topics are known after it: it brings those that changed since what was `told` under the same
-/// broker id and settings, if a registration can say that much, else all.
-fn registration(node: &Node, tables: &Tables, address: &str, told: Option<ToldTopics>) -> (Command, ToldTopics) {
+impl Topics {
+    /// Those that changed since what was `told` under the same broker id and settings, if a registration can say that much. Else all.
+    fn after(told: Option<ToldTopics>, config: &BrokerConfig, broker_id: u64, tables: &Tables) -> Topics {
+        let permission = config.route_permission();
+        let boot = boot_options(config);
+        let shown = [boot.auto_create_topic, boot.trace_topic, boot.cluster_topic, boot.broker_topic];
+        let table = tables.topics();
+        let now = ToldTopics { changes: table.changes(), broker_id, permission, shown, is_confirmed: true };
+        let told = told.filter(|told| (told.broker_id, told.permission, told.shown) == (broker_id, permission, shown));
+        match told.and_then(|told| Some((table.routed_since(told.changes)?, told.is_confirmed))) {
+            // Other NameServers take a topic out of the routes only for a whole table.
+            Some(((rows, removed), is_confirmed)) if is_confirmed || removed.is_empty() => {
+                Topics { rows, removed: Some(removed), told: ToldTopics { is_confirmed, ..now } }
+            }
+            _ => Topics { rows: table.routed_rows(), removed: None, told: now },
+        }
+    }
+}
+
+fn registration(node: &Node, address: &str, Topics { rows, removed, told }: Topics) -> Command {
+    let ToldTopics { broker_id, permission, .. } = told;
     let settings = node.settings();
     let config = &settings.config;
-    let broker_id = node.role.broker_id();
-    let permission = config.route_permission();
-    let auto_create = config.auto_create_topic_enable;
-    let (mut topics, complete, changes) = {
-        let table = tables.topics();
-        let told = told
-            .filter(|told| (told.broker_id, told.permission, told.auto_create) == (broker_id, permission, auto_create));
-        // Only a whole table takes a topic out of the routes.
-        let changed = told.and_then(|told| table.changed_since(told.changes));
-        let changed = changed.filter(|it| !it.topic_config_table.keys().any(|topic| table.is_doomed(topic)));
-        let complete = changed.is_none();
-        let mut topics = changed.unwrap_or_else(|| table.snapshot());
-        table.hide_doomed(&mut topics);
-        (topics, complete, table.changes())
-    };
+    let mut topics = rows.into_table();
     hide_switched_off(&mut topics.topic_config_table, &boot_options(config));
     topics.topic_config_table.values_mut().for_each(|topic| topic.perm &= permission);
     let version = topics.data_version;
@@ -163,17 +210,20 @@ fn registration(node: &Node, tables: &Tables, address: &str, told: Option<ToldTo
             zone_name: None,
         })
         .with_body(body);
-    let command = if complete { command.with(COMPLETE_TOPIC_TABLE, "true") } else { command };
+    let command = match removed {
+        None => command.with(COMPLETE_TOPIC_TABLE, "true"),
+        Some(removed) if removed.is_empty() => command,
+        Some(removed) => command.with(REMOVED_TOPICS, &serde_json::Value::from(removed).to_string()),
+    };
     let command = if node.member().is_some() { command.with(HAS_FAILOVER, "true") } else { command };
     let command = match node.member().and_then(|member| member.group()) {
         Some(group) => command.with(GROUP_ID, &group.id.to_string()),
         None => command,
     };
-    let command = match node.settings().extra.service_address.as_str() {
+    match settings.extra.service_address.as_str() {
         "" => command,
         service_address => command.with(SERVICE_ADDRESS, service_address),
-    };
-    (command, ToldTopics { changes, broker_id, permission, auto_create })
+    }
 }
 
 /// The request that takes this broker, as it is registered, out of the routes.

@@ -82,9 +82,7 @@ impl Job {
     fn wishes(&self) -> Wishes {
         let hours = self.parts.node.settings().extra.tiered_store_file_reserved_time;
         let mut wishes = Wishes { default_ms: i64::from(hours) * HOUR_MS, ..Wishes::default() };
-        wishes
-            .topics
-            .extend(self.parts.tables.topics().iter().filter_map(|it| Some((Arc::clone(it.name()), it.reserve_ms()?))));
+        wishes.topics.extend(self.parts.tables.topics().reserve_times().clone());
         self.parts.log.store.tier.catalog(|catalog| {
             wishes.owner = catalog.paused_until;
             wishes.oldest = catalog.ranges.front().map(|range| range.newest);

@@ -282,10 +282,10 @@ impl Worker {
         let mut backup = Backup { time: wall, segment_size: log.segment_size, start, ..Backup::default() };
         self.take_progress(&mut backup);
         backup.end = local.store.end().0;
-        let topics = tables.topics().snapshot();
+        let topics = tables.topics().rows();
         let groups = tables.groups().snapshot();
         let modes = tables.modes().snapshot();
-        backup.tables.extend([file(&topics), file(&groups), file(&modes)]);
+        backup.tables.extend([file(&topics.into_table()), file(&groups), file(&modes)]);
         let origin = Origin {
             address: node.route_address(),
             has_access_control: node.settings().access.is_on(),

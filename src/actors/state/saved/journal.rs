@@ -13,8 +13,12 @@ use crate::proto::body::config_files::ConfigFile as Content;
 use crate::proto::body::{from_slice, to_vec, DataVersion};
 use crate::store::config_journal::{Change, ConfigJournal, ContentId};
 
-/// Bytes of changes above which the file is written again.
-const JOURNAL_LEN_MAX: u64 = 1 << 20;
+/// Bytes of changes above which the file of a small table is written again.
+const JOURNAL_LEN_MIN: u64 = 1 << 20;
+/// What each entry of a large table adds to that, so that rewriting it costs about as much as the changes before.
+const JOURNAL_LEN_OF_ENTRY: u64 = 200;
+/// The longest journal that is read. Half of it is written at most.
+const JOURNAL_LEN_MAX: u64 = 16 << 20;
 /// Saves of offsets after which changes go into the file itself, so that RocketMQ finds them there too.
 const TICKS_MAX: u32 = 6;
 /// The name under which a change of the table's version stands: no entry can have it.
@@ -23,7 +27,7 @@ const VERSION: &str = "";
 /// A table that can list its recent changes.
 pub(crate) trait Journaled {
     /// Its file.
-    type Content: Content + Default;
+    type Content: Content + Default + 'static;
 
     /// With fewer entries the file itself is written each time, as RocketMQ does.
     const JOURNAL_FROM: usize;
@@ -37,7 +41,8 @@ pub(crate) trait Journaled {
 
     fn data_version(&self) -> DataVersion;
 
-    fn content(&self) -> Self::Content;
+    /// Makes the file's content as it is now, without the table.
+    fn content(&self) -> Box<dyn FnOnce() -> Self::Content + Send>;
 
     /// The entries changed after the first `seen` changes, as they are now; `None` if that was too long ago.
     fn encode_changes(&self, seen: u64) -> Option<Vec<Change>>;
@@ -68,7 +73,7 @@ impl Saved {
         let (mut saved, mut content) = Saved::open::<T::Content>(env, root)?;
         let unreadable = || format!("cannot read the changes of {}", saved.path().display());
         let (file, mut changes) =
-            ConfigJournal::open(Arc::clone(&env.disk), saved.path(), saved.content(), 16 * JOURNAL_LEN_MAX)
+            ConfigJournal::open(Arc::clone(&env.disk), saved.path(), saved.content(), JOURNAL_LEN_MAX)
                 .with_context(unreadable)?;
         if env.canary(T::FORGETS) {
             changes.clear();
@@ -112,11 +117,11 @@ impl Saved {
         &mut self,
         table: impl Fn() -> L,
     ) -> Result<(), String> {
-        let (content, count) = {
+        let (rows, content, count) = {
             let table = table();
-            (table.content(), table.change_count())
+            (table.entry_count(), table.content(), table.change_count())
         };
-        self.save(&content).await?;
+        self.save_rows(rows, content).await?;
         if let Some(journal) = &mut self.journal {
             journal.saved = count;
             journal.ticks = 0;
@@ -141,11 +146,13 @@ impl Saved {
 
     /// The content that the next block follows, its changes, and the table's change count; `None` if the file is to be rewritten.
     fn changes_due<T: Journaled>(&self, table: &T) -> Option<(ContentId, Vec<Change>, u64)> {
-        let journal = self.journal.as_ref().filter(|journal| journal.file.len() < JOURNAL_LEN_MAX)?;
+        let len_max = JOURNAL_LEN_MIN.max(table.entry_count() as u64 * JOURNAL_LEN_OF_ENTRY);
+        let journal = self.journal.as_ref().filter(|journal| journal.file.len() < len_max)?;
         let follows = self.content().filter(|_| table.entry_count() >= journal.entries_min)?;
         let mut changes = table.encode_changes(journal.saved)?;
         changes.push((VERSION.to_owned(), Some(to_vec(&table.data_version()))));
-        Some((follows, changes, table.change_count()))
+        let added: usize = changes.iter().map(|(name, entry)| name.len() + entry.as_ref().map_or(0, Vec::len)).sum();
+        (journal.file.len() + added as u64 <= JOURNAL_LEN_MAX / 2).then(|| (follows, changes, table.change_count()))
     }
 }
 

@@ -32,8 +32,9 @@ impl Journaled for TopicTable {
         self.version()
     }
 
-    fn content(&self) -> Self::Content {
-        self.snapshot()
+    fn content(&self) -> Box<dyn FnOnce() -> Self::Content + Send> {
+        let rows = self.rows();
+        Box::new(|| rows.into_table())
     }
 
     fn encode_changes(&self, seen: u64) -> Option<Vec<Change>> {
@@ -79,8 +80,9 @@ impl Journaled for GroupTable {
         self.version()
     }
 
-    fn content(&self) -> Self::Content {
-        self.snapshot()
+    fn content(&self) -> Box<dyn FnOnce() -> Self::Content + Send> {
+        let table = self.snapshot();
+        Box::new(|| table)
     }
 
     fn encode_changes(&self, seen: u64) -> Option<Vec<Change>> {

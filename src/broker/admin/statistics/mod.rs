@@ -9,7 +9,8 @@ mod requests;
 mod series;
 mod totals;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::env::Millis;
@@ -242,24 +243,39 @@ impl Statistics {
 
     /// A topic is deleted: it is forgotten. Whoever still counts in its counters counts for nobody.
     pub fn forget_topic(&self, topic: &str) {
+        self.forget_topics(&BTreeSet::from([topic]));
+    }
+
+    pub(crate) fn forget_topics(&self, deleted: &BTreeSet<&str>) {
         let mut tables = self.tables();
-        tables.topics.remove(topic);
-        tables.groups.retain(|(of, _), _| &**of != topic);
+        deleted.iter().for_each(|topic| drop(tables.topics.remove(*topic)));
+        tables.groups.retain(|(of, _), _| !deleted.contains(&**of));
     }
 
     /// A group is deleted: it is forgotten.
     pub fn forget_group(&self, group: &str) {
+        self.forget_groups(&BTreeSet::from([group]));
+    }
+
+    pub(crate) fn forget_groups(&self, deleted: &BTreeSet<&str>) {
         let Tables { groups, deleted_system_gets, .. } = &mut *self.tables();
         groups.retain(|(_, of), tracked| {
-            if &**of == group && tracked.is_system {
+            if deleted.contains(&**of) && tracked.is_system {
                 *deleted_system_gets += tracked.counters.gets.sum();
             }
-            &**of != group
+            !deleted.contains(&**of)
         });
     }
 
     /// Samples; due every second. `day` is the number of the local day: at its change the day's totals begin anew.
     pub fn on_tick(&self, now: Millis, day: i64) {
+        if self.sample_broker(now, day).is_some() {
+            self.sample_rows(now);
+        }
+    }
+
+    /// The first part of [`Statistics::on_tick`]. If [`Statistics::sample_rows`] is due too, it returns how many there are.
+    pub(crate) fn sample_broker(&self, now: Millis, day: i64) -> Option<usize> {
         let broker = &self.broker;
         let mut tables = self.tables();
         tables.now = now;
@@ -276,18 +292,45 @@ impl Statistics {
         ];
         tables.rates.iter_mut().zip(growing).for_each(|(rate, value)| rate.note(now, value));
         if now < tables.next_sample {
-            return;
+            return None;
         }
         tables.next_sample = now.plus(MINUTE_STEP_MS);
         tables.put_latency.on_tick(&self.put_latency);
         for (series, counter) in tables.broker.iter_mut().zip([&broker.puts, &broker.gets]) {
             series.on_tick(now, counter);
         }
-        for TrackedTopic { counters, series, .. } in tables.topics.values_mut() {
-            series.iter_mut().zip(counters.all()).for_each(|(series, counter)| series.on_tick(now, counter));
-        }
-        for TrackedGroup { counters, series, .. } in tables.groups.values_mut() {
-            series.iter_mut().zip(counters.all()).for_each(|(series, counter)| series.on_tick(now, counter));
+        Some(tables.topics.len() + tables.groups.len())
+    }
+
+    /// Samples the counters of topics and groups.
+    pub(crate) fn sample_rows(&self, now: Millis) {
+        self.in_steps(
+            |tables| &mut tables.topics,
+            |TrackedTopic { counters, series, .. }| {
+                series.iter_mut().zip(counters.all()).for_each(|(series, counter)| series.on_tick(now, counter));
+            },
+        );
+        self.in_steps(
+            |tables| &mut tables.groups,
+            |TrackedGroup { counters, series, .. }| {
+                series.iter_mut().zip(counters.all()).for_each(|(series, counter)| series.on_tick(now, counter));
+            },
+        );
+    }
+
+    /// Visits all rows of a table, and frees the lock after every few.
+    fn in_steps<K: Ord + Clone, V>(&self, table: impl Fn(&mut Tables) -> &mut BTreeMap<K, V>, visit: impl Fn(&mut V)) {
+        const ROWS_IN_A_STEP: usize = 128;
+        let mut from = Unbounded;
+        loop {
+            let mut tables = self.tables();
+            let mut last = None;
+            for (key, row) in table(&mut tables).range_mut((from, Unbounded)).take(ROWS_IN_A_STEP) {
+                visit(row);
+                last = Some(key);
+            }
+            let Some(last) = last else { return };
+            from = Excluded(last.clone());
         }
     }
 

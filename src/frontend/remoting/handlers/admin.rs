@@ -94,15 +94,15 @@ async fn update_topics(call: &Call, mut configs: Vec<TopicConfig>) -> Result<Res
 pub async fn delete_topic(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = DeleteTopicInBroker::decode(&ext)?;
-    changes::delete_topic(&call.backend.node, &call.backend.tables, &header.topic).await?;
+    changes::delete_topics(&call.backend.node, &call.backend.tables, &[&header.topic]).await?;
     Ok(Response::success())
 }
 
-/// 5002. It stops at the first topic that is refused.
+/// 5002
 pub async fn delete_topic_list(call: &Call) -> Result<Response, Refused> {
-    for topic in from_slice::<TopicList>(&call.command.body)?.topic_list {
-        changes::delete_topic(&call.backend.node, &call.backend.tables, &topic).await?;
-    }
+    let list: TopicList = from_slice(&call.command.body)?;
+    let topics = Vec::from_iter(list.topic_list.iter().map(String::as_str));
+    changes::delete_topics(&call.backend.node, &call.backend.tables, &topics).await?;
     Ok(Response::success())
 }
 
@@ -142,16 +142,16 @@ async fn update_groups(call: &Call, configs: Vec<SubscriptionGroupConfig>) -> Re
 pub async fn delete_group(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = DeleteSubscriptionGroup::decode(&ext)?;
-    changes::delete_group(&call.backend.node, &call.backend.tables, &header.group_name, header.clean_offset).await?;
+    changes::delete_groups(&call.backend.node, &call.backend.tables, &[&header.group_name], header.clean_offset)
+        .await?;
     Ok(Response::success())
 }
 
 /// 5003
 pub async fn delete_group_list(call: &Call) -> Result<Response, Refused> {
     let DeletedGroups { group_name_list, clean_offset } = from_slice(&call.command.body)?;
-    for group in group_name_list {
-        changes::delete_group(&call.backend.node, &call.backend.tables, &group, clean_offset).await?;
-    }
+    let groups = Vec::from_iter(group_name_list.iter().map(String::as_str));
+    changes::delete_groups(&call.backend.node, &call.backend.tables, &groups, clean_offset).await?;
     Ok(Response::success())
 }
 

@@ -13,7 +13,7 @@ use futures::future::{select, BoxFuture, Either};
 use futures::stream::{FuturesUnordered, StreamExt};
 
 use super::held::{put, Request, ENTRY_BYTES};
-use crate::env::{Env, Stream};
+use crate::env::{Env, Party, Stream};
 use crate::frontend::remoting::owed::Owed;
 use crate::net::{self, Charge, ConnectionHandle};
 use crate::proto::remoting::{frame, own_request, response, Command, Head, RawFrame, Response, Serialization};
@@ -73,7 +73,8 @@ impl Link {
             open = open.signed(&credentials);
         }
         let opened = pin!(async {
-            let mut link = Link::over(env.connect(&address).await?);
+            let party = Party::Address(client.ip().to_canonical());
+            let mut link = Link::over(net::admission::forwarding(&env, party, env.connect(&address)).await?);
             open.encode(Serialization::Json, &mut link.unwritten).map_err(io::Error::other)?;
             let answer = poll_fn(|cx| link.poll_first(cx)).await?;
             match answer.code {

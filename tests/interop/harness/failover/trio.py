@@ -20,6 +20,7 @@ NAME = "broker-a"
 QUEUES = 4
 GET_CONTROLLERS = 70018
 WAIT_SECONDS = 30
+PORTS_BETWEEN_GROUPS = 100
 # For one request. A node that has just been resumed or started may not respond yet.
 ASK_SECONDS = 1
 SMALL_FILES = {"mappedFileSizeCommitLog": 16 << 20}
@@ -28,12 +29,12 @@ SMALL_FILES = {"mappedFileSizeCommitLog": 16 << 20}
 class Member:
     """One process. Each start has the same command line, and appends to the same log."""
 
-    def __init__(self, name: str, directory: Path) -> None:
+    def __init__(self, name: str, directory: Path, groups: int = 1) -> None:
         self.name = name
         self.data = directory / name
         self.log = directory / f"{name}.log"
         self.nameserver = f"127.0.0.1:{free_port()}"
-        self.broker = f"127.0.0.1:{free_port(below=2, above=1)}"
+        self.broker = f"127.0.0.1:{free_port(below=2, above=1 + PORTS_BETWEEN_GROUPS * (groups - 1))}"
         self.grpc = f"127.0.0.1:{free_port()}"
         self.argv: list[str] = []
         self.child: Child | None = None
@@ -91,15 +92,16 @@ class State:
 
 class Trio:
     def __init__(
-        self, binary: Path, directory: Path, settings: dict[str, Any] | None = None, grpc: bool = False
+        self, binary: Path, directory: Path, settings: dict[str, Any] | None = None, grpc: bool = False, groups: int = 1
     ) -> None:
         self.binary = binary
-        self.members = [Member(f"m{n}", directory) for n in (1, 2, 3)]
+        self.members = [Member(f"m{n}", directory, groups) for n in (1, 2, 3)]
         self.peers = ";".join(member.nameserver for member in self.members)
         for member in self.members:
             member.argv = [str(binary), "up", "--data", str(member.data), "--peers", self.peers]
             member.argv += ["--nameserver", member.nameserver, "--broker", member.broker]
             member.argv += ["--http", "off", "--grpc", member.grpc if grpc else "off"]
+            member.argv += ["--groups", str(groups)] if groups > 1 else []
             for key, value in {**SMALL_FILES, **(settings or {})}.items():
                 member.argv += ["--set", f"{key}={value}"]
 
@@ -164,9 +166,11 @@ class Trio:
                 f"a route of {topic} at {member.name}",
             )
 
-    def tool(self, *words: str) -> str:
+    def tool(self, *words: str, seconds: float = 60) -> str:
         argv = [str(self.binary), *words, "-n", self.peers]
-        done = subprocess.run(argv, check=False, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+        done = subprocess.run(
+            argv, check=False, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=seconds
+        )
         if done.returncode != 0:
             raise RuntimeError(f"`metaq {' '.join(words)}` failed: {done.stderr.strip()}")
         return done.stdout

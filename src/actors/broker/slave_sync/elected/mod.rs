@@ -271,10 +271,8 @@ impl Mirror {
         let log = &self.parts.log;
         log.knows_deletions.store(true, Ordering::Release);
         log.store.expect_deletions_of(deleted.epoch).await?;
-        for (topic, deleted_at) in deleted.deleted {
-            log.drop_queues_below(&topic, PhysicalOffset(deleted_at)).await.map_err(anyhow::Error::msg)?;
-        }
-        Ok(())
+        let deletions = Vec::from_iter(deleted.deleted.iter().map(|(topic, at)| (topic.as_str(), PhysicalOffset(*at))));
+        log.drop_queues_below(&deletions).await.map_err(anyhow::Error::msg)
     }
 
     /// Completes when no progress waits for the log any more.

@@ -7,6 +7,7 @@
 pub(super) mod poll;
 
 use std::collections::BTreeSet;
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
@@ -299,14 +300,19 @@ impl Poller {
         if let Err(error) = log.store.expect_deletions_of(deleted.epoch).await {
             tracing::error!(%error, "cannot clear the topic deletions recorded for a former master");
         }
-        for (topic, deleted_at) in deleted.deleted {
-            // A slave that was away may see the topic before and after, and never without.
-            if log.store.deleted_at(&topic).await.0 < deleted_at && self.seen.is_none() {
-                tables.offsets().remove_topic(&topic);
+        let deletions = Vec::from_iter(deleted.deleted.iter().map(|(topic, at)| (topic.as_str(), PhysicalOffset(*at))));
+        // A slave that was away may see the topic before and after, and never without.
+        let mut missed = BTreeSet::new();
+        for &(topic, deleted_at) in &deletions {
+            if self.seen.is_none() && log.store.deleted_at(topic).await < deleted_at {
+                missed.insert(topic);
             }
-            if let Err(why) = log.drop_queues_below(&topic, PhysicalOffset(deleted_at)).await {
-                tracing::error!(why, "cannot remove the queues of a topic that the master deleted");
-            }
+        }
+        if !missed.is_empty() {
+            tables.offsets().remove_topics(&missed);
+        }
+        if let Err(why) = log.drop_queues_below(&deletions).await {
+            tracing::error!(why, "cannot remove the queues of a topic that the master deleted");
         }
     }
 }

@@ -1,0 +1,48 @@
+//! Removes what deleted topics and groups leave behind. All deletions of a request share one pass over each table.
+
+use std::collections::BTreeSet;
+
+use super::FlusherArguments;
+use crate::broker::Effect;
+
+/// A step that fails does not hold up the next. The first failure is returned.
+pub(super) async fn apply(parts: &FlusherArguments, effects: &[Effect]) -> Result<(), String> {
+    let mut queues = Vec::new();
+    let mut topics = Vec::new();
+    let mut groups = BTreeSet::new();
+    for effect in effects {
+        match effect {
+            Effect::DropQueues { topic } => queues.push(&**topic),
+            Effect::ForgetTopicOffsets { topic } => topics.push(&**topic),
+            Effect::ForgetGroupOffsets { group } => drop(groups.insert(&**group)),
+            _ => {}
+        }
+    }
+    let dropped = if queues.is_empty() { Ok(()) } else { parts.log.drop_queues(&queues).await };
+    let of_topics = if topics.is_empty() { Ok(()) } else { forget_topics(parts, &topics).await };
+    let of_groups = if groups.is_empty() { Ok(()) } else { forget_groups(parts, &groups).await };
+    dropped.and(of_topics).and(of_groups)
+}
+
+async fn forget_topics(
+    FlusherArguments { node, tables, .. }: &FlusherArguments,
+    topics: &[&str],
+) -> Result<(), String> {
+    let deleted = BTreeSet::from_iter(topics.iter().copied());
+    // First, or a ledger would publish its offset again.
+    let ended = tables.end_ledgers(|ledger| deleted.contains(&*ledger.queue.topic)).await;
+    tables.offsets().remove_topics(&deleted);
+    node.statistics.forget_topics(&deleted);
+    topics.iter().for_each(|topic| tables.topics().on_deleted(topic));
+    ended.map_err(|error| error.to_string())
+}
+
+async fn forget_groups(
+    FlusherArguments { node, tables, .. }: &FlusherArguments,
+    deleted: &BTreeSet<&str>,
+) -> Result<(), String> {
+    let ended = tables.end_ledgers(|ledger| deleted.contains(&*ledger.group)).await;
+    tables.offsets().remove_groups(deleted);
+    node.statistics.forget_groups(deleted);
+    ended.map_err(|error| error.to_string())
+}

@@ -1,0 +1,50 @@
+//! Topics as they were at one moment. Taking them copies no configuration, so the table's lock is held only briefly.
+
+use std::sync::Arc;
+
+use super::{TopicTable, TopicView};
+use crate::proto::body::{DataVersion, TopicConfigSerializeWrapper};
+
+/// Some or all topics, and the version of their table.
+pub(crate) struct Rows {
+    version: DataVersion,
+    topics: Vec<Arc<TopicView>>,
+}
+
+impl Rows {
+    pub(crate) fn count(&self) -> usize {
+        self.topics.len()
+    }
+
+    pub(crate) fn into_table(self) -> TopicConfigSerializeWrapper {
+        let entries = self.topics.iter().map(|topic| (topic.name().to_string(), topic.config().clone()));
+        TopicConfigSerializeWrapper { data_version: self.version, topic_config_table: entries.collect() }
+    }
+}
+
+impl TopicTable {
+    pub(crate) fn rows(&self) -> Rows {
+        Rows { version: self.version, topics: self.topics.values().cloned().collect() }
+    }
+
+    /// The topics that belong in routes.
+    pub(crate) fn routed_rows(&self) -> Rows {
+        let mut rows = self.rows();
+        rows.topics.retain(|topic| !self.is_doomed(topic.name()));
+        rows
+    }
+
+    /// Those of them that changed after the first `seen` changes, and the names that have left the routes since. `None` if that
+    /// was too many changes ago.
+    pub(crate) fn routed_since(&self, seen: u64) -> Option<(Rows, Vec<String>)> {
+        let mut rows = Rows { version: self.version, topics: Vec::new() };
+        let mut removed = Vec::new();
+        for name in self.changes.since(seen)? {
+            match self.topics.get(name).filter(|_| !self.is_doomed(name)) {
+                Some(topic) => rows.topics.push(Arc::clone(topic)),
+                None => removed.push(name.to_string()),
+            }
+        }
+        Some((rows, removed))
+    }
+}

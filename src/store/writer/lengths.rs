@@ -1,0 +1,66 @@
+//! The [`QueueTable`] of one position of the log, read by another thread while the writer goes on.
+//!
+//! The writer would stand still for a time that grows with the number of queues if it read them itself. Instead it notes a queue's
+//! length before it first adds to it. All other queues still have the length that they had at that position.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crate::store::consume_queue::{ConsumeQueue, QueueExtent};
+use crate::store::queue_table::QueueTable;
+
+pub(super) struct Lengths {
+    /// Without its queues.
+    pub position: QueueTable,
+    /// What the queues were that have grown since, by their serial numbers.
+    before: Mutex<BTreeMap<u32, QueueExtent>>,
+}
+
+impl Lengths {
+    pub(super) fn at(position: QueueTable) -> Arc<Lengths> {
+        Arc::new(Lengths { position, before: Mutex::default() })
+    }
+
+    /// The writer is about to add entries to this queue.
+    pub(super) fn note(&self, queue: &ConsumeQueue) {
+        self.before().entry(queue.serial()).or_insert_with(|| queue.extent());
+    }
+
+    pub(super) fn table(&self, queues: &[Arc<ConsumeQueue>]) -> QueueTable {
+        let extent = |queue: &ConsumeQueue| {
+            // In this order: if the first has a newer entry, the note is there.
+            let now = queue.extent();
+            self.before().get(&queue.serial()).copied().unwrap_or(now)
+        };
+        QueueTable { queues: QueueTable::extents(queues, extent), ..self.position.clone() }
+    }
+
+    fn before(&self) -> MutexGuard<'_, BTreeMap<u32, QueueExtent>> {
+        self.before.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::PhysicalOffset;
+    use crate::store::consume_queue::QueueEntry;
+
+    #[test]
+    fn entries_behind_the_position_do_not_count() {
+        let queues = [0, 1, 2].map(|id| Arc::new(ConsumeQueue::new("T".into(), id, id)));
+        let push = |id: usize, number, at| {
+            queues[id].push([(number, QueueEntry { physical: PhysicalOffset(at), size: 100, tags_code: 0 })])
+        };
+        push(0, 0, 0);
+        push(1, 0, 100);
+        let expected = QueueTable { log_end: 200, ..QueueTable::of(&queues) };
+        let lengths = Lengths::at(QueueTable { log_end: 200, ..QueueTable::default() });
+        for (id, number, at) in [(1, 1, 200), (1, 2, 300), (2, 0, 400)] {
+            lengths.note(&queues[id]);
+            push(id, number, at);
+        }
+        assert_eq!(lengths.table(&queues), expected);
+        assert_eq!(expected.queues.len(), 2);
+    }
+}

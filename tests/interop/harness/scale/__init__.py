@@ -1,0 +1,1 @@
+"""What grows with the number of topics, and of replica groups."""
