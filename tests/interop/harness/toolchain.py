@@ -11,6 +11,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent.parent
 REPOSITORY = HERE.parent.parent
 APACHE_VERSION = "5.3.3"
+KAFKA_VERSION = "4.1.0"
 PYTHON_CLIENT = "rocketmq==0.4.4"  # its wheel carries the C++ client as a shared library
 JAVA_SDK_VERSION = "5.2.0"
 PYTHON_SDK = "rocketmq-python-client==5.1.2"
@@ -29,14 +30,14 @@ def missing(*commands):
     return f"needs {' and '.join(absent)}" if absent else None
 
 
-def java(source: Path, version: str, profile: str = "") -> str:
+def java(source: Path, version: str, profile: str = "", product: str = "rocketmq") -> str:
     """Compiles one Maven project, or one profile of it, for one client version; returns its class path."""
     out = cache() / f"{profile or source.name}-{version}"
 
     def build():
         _run(
             ["mvn", "-q", "-B", "compile", "dependency:build-classpath"]
-            + [f"-Drocketmq.version={version}", f"-Doutput.directory={out}"]
+            + [f"-D{product}.version={version}", f"-Doutput.directory={out}"]
             + ([f"-P{profile}"] if profile else []),
             source,
         )
@@ -47,6 +48,37 @@ def java(source: Path, version: str, profile: str = "") -> str:
 
 def apache():
     return java(HERE / "apache", APACHE_VERSION)
+
+
+def kafka() -> str:
+    return java(HERE / "peers/kafka", KAFKA_VERSION, product="kafka")
+
+
+def redis() -> list[str]:
+    return debian("redis-server", "redis-tools", "libatomic1", "libjemalloc2", "liblzf1")
+
+
+def nats() -> list[str]:
+    return debian("nats-server")
+
+
+def debian(program: str, *dependencies: str) -> list[str]:
+    """The command for a program on PATH, or else for Debian's package of that name, which it unpacks into the cache."""
+    if installed := shutil.which(program):
+        return [installed]
+    if missing("apt-get", "dpkg"):
+        raise RuntimeError(f"{program} is not on PATH")
+    out = cache() / program
+
+    def build() -> None:
+        _run(["apt-get", "download", program, *dependencies], out)
+        for package in out.glob("*.deb"):
+            _run(["dpkg", "-x", package.name, "."], out)
+
+    _once(out, [], build, salt=" ".join(dependencies))
+    libraries = ":".join(map(str, out.glob("usr/lib/*-linux-*")))
+    binary = str(next(out.glob(f"usr/*bin/{program}")))
+    return ["env", f"LD_LIBRARY_PATH={libraries}", binary] if libraries else [binary]
 
 
 def java_sdk():

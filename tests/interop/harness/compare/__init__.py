@@ -1,1 +1,1 @@
-"""What compare.py runs: the loads, and the servers of both makes."""
+"""What compare.py runs: the loads, and the servers of each make."""

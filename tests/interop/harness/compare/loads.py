@@ -8,6 +8,7 @@ import subprocess
 import time
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Any
 
 from .. import remoting
 from ..process import wait_until
@@ -55,12 +56,36 @@ class Turn:
     # Of all servers together, for one message.
     cpu_micros: float
     seconds: float
+    # Only the generator of `peers` gives these two. The share is of one core.
+    p50_micros: float | None = None
+    generator_share: float | None = None
 
 
 def cpu_seconds(pid: int) -> float:
     """Of all threads, also of those that have ended."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+class CpuMeter:
+    """The CPU time of some servers, from now on."""
+
+    def __init__(self, servers: list[int]) -> None:
+        self.servers = servers
+        self.before = sum(map(cpu_seconds, servers))
+
+    def micros_per_message(self, messages: int, turn_seconds: float) -> float:
+        time.sleep(min(PAUSE_SECONDS, turn_seconds))
+        return (sum(map(cpu_seconds, self.servers)) - self.before) * 1e6 / messages
+
+
+def generate(argv: list[str], what: str, env: dict[str, str] | None = None) -> Any:
+    """Runs a load generator, and returns its figures."""
+    done = subprocess.run(argv, check=False, stdin=subprocess.DEVNULL, capture_output=True, env=env)
+    if done.returncode != 0:
+        raise RuntimeError(f"{what} failed: {done.stderr.decode().strip()}")
+    (measured,) = json.loads(done.stdout).values()
+    return measured
 
 
 @dataclass(frozen=True, eq=False)
@@ -81,20 +106,16 @@ class Side:
             load.work, []
         )
         stored = self._delivered() if load is TIMED else 0
-        began, cpu = time.monotonic(), self._cpu_seconds()
+        began, meter = time.monotonic(), CpuMeter(self.servers)
         argv = [str(self.cli.binary), *words, *self.cli.flags]
-        done = subprocess.run(argv, check=False, stdin=subprocess.DEVNULL, capture_output=True, env=self.cli.env)
-        if done.returncode != 0:
-            raise RuntimeError(f"{load.name} failed on {self.name}: {done.stderr.decode().strip()}")
-        (measured,) = json.loads(done.stdout).values()
+        measured = generate(argv, f"{load.name} on {self.name}", self.cli.env)
         messages, span = measured["messages"], measured["seconds"]
         if measured["errors"] or not messages:
             raise RuntimeError(f"{load.name} on {self.name}: {messages} messages, error codes {measured['errors']}")
         if load is TIMED:
             wait_until(lambda: self._delivered() >= stored + messages, DELIVERY_SECONDS, "the timed messages")
             span = max(span, time.monotonic() - began - DELAY_SECONDS)
-        time.sleep(min(PAUSE_SECONDS, seconds))
-        cpu_micros = (self._cpu_seconds() - cpu) * 1e6 / messages
+        cpu_micros = meter.micros_per_message(messages, seconds)
         if load.work == "pop":
             # Up to a thousand messages are under way at its start and end, so only it knows which time to count.
             cpu_micros = measured["serverCpuMicrosPerMessage"]
@@ -103,9 +124,6 @@ class Side:
     def anonymous_megabytes(self) -> float:
         statuses = (Path(f"/proc/{pid}/status").read_text() for pid in self.servers)
         return sum(int(status.partition("RssAnon:")[2].split()[0]) for status in statuses) * 1024 / 1e6
-
-    def _cpu_seconds(self) -> float:
-        return sum(map(cpu_seconds, self.servers))
 
     def _delivered(self) -> int:
         stored: int = remoting.stored(self.master, TIMED.topic, QUEUES)

@@ -79,15 +79,21 @@ def create_topics(cli: Cli) -> None:
     cli.run("group", "create", "metaq_bench_pop")
 
 
+def metaq_broker(ground: Ground, nameserver: str, **settings: str) -> cluster.MetaqBroker:
+    broker = cluster.MetaqBroker(ground.metaq, ground.directory / "metaq", [nameserver], bindAddress="127.0.0.1")
+    broker.settings.update(settings, grpcServerPort=free_port(), **ground.settings)
+    return broker
+
+
 def one_node(ground: Ground, with_proxy: bool = False, **settings: str) -> tuple[Side, Side]:
     """Each broker has a NameServer of its own, which takes no part in the loads."""
     first, second = (cluster.MetaqNameServer(ground.metaq, ground.directory / f"nameserver-{n}") for n in (1, 2))
     for nameserver in (first, second):
         ground.start(nameserver)
-    port, classpath = free_port(), toolchain.apache()
-    metaq = cluster.MetaqBroker(ground.metaq, ground.directory / "metaq", [first.address], bindAddress="127.0.0.1")
-    metaq.settings.update(settings, grpcServerPort=port, **ground.settings)
-    ours = Side("metaq", Cli(ground.metaq, first.address), [ground.start(metaq)], metaq.address, f"127.0.0.1:{port}")
+    classpath = toolchain.apache()
+    metaq = metaq_broker(ground, first.address, **settings)
+    grpc = f"127.0.0.1:{metaq.settings['grpcServerPort']}"
+    ours = Side("metaq", Cli(ground.metaq, first.address), [ground.start(metaq)], metaq.address, grpc)
     apache = cluster.ApacheBroker(classpath, ground.directory / "apache", [second.address], **SEGMENT, **settings)
     theirs = Side("Apache", Cli(ground.metaq, second.address), [ground.start_optimized(apache)], apache.address)
     if with_proxy:

@@ -1,0 +1,88 @@
+"""Warming up, taking turns, and printing figures: what all comparisons share."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import statistics
+import sys
+import time
+from collections.abc import Callable, Iterable, Sequence
+from pathlib import Path
+from typing import Protocol
+
+from .loads import Load, Turn
+
+# The JVMs are warm after a turn of this length in which their compilers used less than this share of one core.
+WARMUP_TURN_SECONDS = 4.0
+COMPILING_SHARE_MAX = 0.1
+FIGURES = {"rate": "messages/s", "p99_micros": "p99, µs", "cpu_micros": "server CPU, µs"}
+
+
+class Contender(Protocol):
+    @property
+    def name(self) -> str: ...
+
+    @property
+    def servers(self) -> list[int]: ...
+
+    def run(self, load: Load, seconds: float) -> Turn: ...
+
+
+def compiler_seconds(side: Contender) -> float:
+    """CPU time that the compiler threads of its JVMs have used."""
+    ticks = 0
+    for thread in (thread for pid in side.servers for thread in Path(f"/proc/{pid}/task").iterdir()):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
+            name, _, fields = (thread / "stat").read_text().rpartition(")")
+            if "CompilerThre" in name:
+                ticks += sum(map(int, fields.split()[11:13]))
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def warm_up_jvms(side: Contender, load: Load, limit: float, before_turn: Callable[[], None] = lambda: None) -> None:
+    """No fixed time will do: the first load takes the compilers over 20 s of CPU, and they share the cores with it."""
+    deadline = time.monotonic() + limit
+    while time.monotonic() < deadline:
+        before_turn()
+        before = compiler_seconds(side)
+        seconds = side.run(load, min(WARMUP_TURN_SECONDS, limit)).seconds
+        if compiler_seconds(side) - before < COMPILING_SHARE_MAX * seconds:
+            return
+    tell(f"warning: the JVMs still compile after {limit:g} s, so `{load.name}` understates {side.name}; raise --warmup")
+
+
+def take_turns(sides: Sequence[Contender], load: Load, rounds: int, seconds: float) -> list[list[Turn]]:
+    """The turns of each side. Each round begins with another side."""
+    turns: list[list[Turn]] = [[] for _ in sides]
+    for count in range(rounds):
+        for step in range(len(sides)):
+            index = (count + step) % len(sides)
+            turns[index].append(sides[index].run(load, seconds))
+    return turns
+
+
+def values(turns: list[list[Turn]], figure: str) -> list[list[float]]:
+    return [[getattr(turn, figure) for turn in own] for own in turns]
+
+
+def number(value: float) -> str:
+    return f"{value:,.0f}" if value >= 99.5 else f"{value:.2g}"
+
+
+def by_rounds(ours: list[float], theirs: list[float]) -> str:
+    """The median of each round's own ratio, which a machine's changing speed affects less."""
+    return number(statistics.median(our / their for our, their in zip(ours, theirs, strict=True)))
+
+
+def print_row(cells: Iterable[str]) -> None:
+    print(f"| {' | '.join(cells)} |", flush=True)
+
+
+def print_head(columns: list[str]) -> None:
+    print_row(columns)
+    print_row("---" for _ in columns)
+
+
+def tell(text: str) -> None:
+    print(text, file=sys.stderr, flush=True)

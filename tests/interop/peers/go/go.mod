@@ -1,0 +1,3 @@
+module metaq/interop/peers
+
+go 1.24

@@ -1,0 +1,95 @@
+// The load generator of `compare.py peers`. One thread drives each server with the same loop, in the server's own
+// wire protocol. Any answer but the expected one ends the program with an error. It runs on Linux only.
+package main
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math/rand"
+	"os"
+)
+
+// A load is what the command line asks for. Its options are named as in `metaq bench`.
+type load struct {
+	address     string
+	topic       string
+	queues      int
+	body        []byte
+	seconds     float64
+	connections int
+	inFlight    int
+	batch       int
+	// Sends end after so many messages. Pulls start over after so many, which have to be stored.
+	messages int
+	pulls    bool
+}
+
+// A session speaks one protocol on one connection. A slot is a number below load.inFlight that names a request until
+// its response has come.
+type session interface {
+	// send adds a request for the queue to the connection's output. It takes load.batch messages, or up to `room` if
+	// the protocol's own client packs messages unasked, and returns their number.
+	send(slot, queue, room int) int
+	// pull adds a request for load.batch messages. The queue is its slot. The offset is 0, or follows the last pull.
+	pull(queue, offset int)
+	// receive reads and checks the whole response to one request, and returns its slot and number of messages.
+	receive() (slot, messages int)
+}
+
+var protocols = map[string]func(*load, *connection) session{
+	"kafka":    openKafka,
+	"nats":     openNats,
+	"redis":    openRedis,
+	"rocketmq": openRocketMQ,
+}
+
+func main() {
+	var l load
+	work := flag.String("work", "", "produce, consume, create (Kafka and NATS) or delete (Kafka)")
+	protocol := flag.String("protocol", "", "kafka, nats, redis or rocketmq")
+	size := flag.Int("size", 1024, "bytes of a body")
+	flag.StringVar(&l.address, "address", "", "the server's IPv4 address and port")
+	flag.StringVar(&l.topic, "topic", "", "the topic")
+	flag.IntVar(&l.queues, "queues", 4, "its queues, partitions or streams")
+	flag.Float64Var(&l.seconds, "seconds", 2, "how long to start requests")
+	flag.IntVar(&l.connections, "connections", 1, "connections")
+	flag.IntVar(&l.inFlight, "in-flight", 1, "sends, batches or pulls in flight on a connection")
+	flag.IntVar(&l.batch, "batch", 1, "messages of a batch or a pull")
+	flag.IntVar(&l.messages, "messages", 0, "the most messages to send, or the backlog to pull")
+	flag.Parse()
+
+	// The same bytes in each run, so that pulls can compare them.
+	l.body = make([]byte, *size)
+	rand.New(rand.NewSource(1)).Read(l.body)
+	l.pulls = *work == "consume"
+
+	open, known := protocols[*protocol]
+	switch {
+	case !known:
+		fail("no such protocol: %q", *protocol)
+	case l.pulls && (l.connections != 1 || l.inFlight != l.queues || l.messages < l.queues*l.batch):
+		fail("pulls need one connection, one pull in flight for each queue, and a backlog")
+	case *work == "produce" || *work == "consume":
+		check(json.NewEncoder(os.Stdout).Encode(map[string]result{*work: measure(&l, open)}))
+	case *work == "create" && *protocol == "kafka":
+		createKafkaTopic(&l)
+	case *work == "create" && *protocol == "nats":
+		createNatsStreams(&l)
+	case *work == "delete" && *protocol == "kafka":
+		deleteKafkaTopic(&l)
+	default:
+		fail("no such work for %s: %q", *protocol, *work)
+	}
+}
+
+func fail(format string, arguments ...any) {
+	fmt.Fprintf(os.Stderr, format+"\n", arguments...)
+	os.Exit(1)
+}
+
+func check(err error) {
+	if err != nil {
+		fail("%v", err)
+	}
+}
