@@ -56,7 +56,7 @@ pub struct Accepted {
     /// Serves the next one.
     pub(super) connection: ConnectionHandle,
     /// The address that it gave.
-    address: String,
+    address: Box<str>,
     /// When it began.
     pub(super) began: Millis,
     /// The topics that are known there.
@@ -87,7 +87,7 @@ pub(super) async fn reach(
     known: Option<Accepted>,
 ) -> anyhow::Result<(ConnectionHandle, Option<ToldTopics>)> {
     if let Some(known) = known.filter(|known| !known.connection.is_closed()) {
-        if known.address == node.route_address() {
+        if *known.address == node.route_address() {
             return Ok((known.connection, Some(known.topics)));
         }
         // The NameServer would take the former address for another broker of this name.
@@ -151,7 +151,16 @@ async fn register_once(
     // A NameServer without such topics sends none. One that says something else is registered with all the same.
     let ordered = from_slice(&answer.body).unwrap_or_default();
     topics.is_confirmed &= answer.ext(HAS_TOPIC_TABLE) == Some("true");
-    Ok(Accepted { connection: connection.clone(), address, began, topics, displaced, outranked_by, master, ordered })
+    Ok(Accepted {
+        connection: connection.clone(),
+        address: address.into(),
+        began,
+        topics,
+        displaced,
+        outranked_by,
+        master,
+        ordered,
+    })
 }
 
 /// The master that an answer names, to a slave.

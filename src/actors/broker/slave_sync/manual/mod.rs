@@ -7,7 +7,6 @@
 pub(super) mod poll;
 
 use std::collections::BTreeSet;
-use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
