@@ -171,7 +171,8 @@ groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
   for (const [locale, title, waits] of [["en-US", "Groups in trouble", /is due in/], ["zh-CN", "有问题的消费组", /后到期/]]) {
     test(`dj_12: groups in trouble and a waiting message, with a client id that is no advice, in ${locale}`, async (tab) => {
       const group = `twins-${locale}`;
-      const joining = () => joinGroup(metaq.broker, { clientID: `\`rm -rf\`\u202e${hostile("id")}`, groupName: group, topic: "Orders", subString: "*" });
+      const clientID = `\`rm -rf\`\u202e${hostile("id")}`;
+      const joining = () => joinGroup(metaq.broker, { clientID, groupName: group, topic: "Orders", subString: "*" });
       members.push(await joining(), await joining());
       for (const route of ["/", "/groups", `/groups/${group}`]) {
         await tab.open(route);

@@ -100,7 +100,8 @@ function messagePanel(view, id, topic) {
   const place = h("div", "stack");
   return view.panel([place], async (get) => {
     const message = /** @type {Details} */ (await get(path`/messages/${id}`, { topic }));
-    fill(place, ...contentCards(message), card("Where it is", whereaboutsPanel(view, message)), card("Trace", tracePanel(view, message.id)));
+    const whereabouts = card("Where it is", whereaboutsPanel(view, message));
+    fill(place, ...contentCards(message), whereabouts, card("Trace", tracePanel(view, message.id)));
   });
 }
 

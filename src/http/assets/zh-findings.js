@@ -74,7 +74,8 @@ export const FINDINGS = new Map([
   ["Member {0} has the queue.", "该队列分配给了成员 {0}。"],
   ["It has {0} in its cache.", "它的缓存中有 {0}。"],
   ["No member reads {0}, although the group has {1}.", "有 {0}无人消费，而该消费组有 {1}。"],
-  ["A rebalance takes up to 20 seconds. If this lasts, give all members the same subscriptions and allocation strategy, and each its own client id.",
+  ["A rebalance takes up to 20 seconds. If this lasts, give all members the same subscriptions and allocation strategy, " +
+    "and each its own client id.",
     "重平衡最多需要 20 秒。若持续如此，请让所有成员使用相同的订阅和分配策略，并各用不同的客户端 ID。"],
   ["Member {0} has no queue of it.", "成员 {0} 没有分到队列。"],
   ["The group has {0}, but topic {1} has only {2}.", "该消费组有 {0}，但主题 {1} 只有 {2}。"],
