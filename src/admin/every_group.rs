@@ -13,7 +13,7 @@ use super::moving::named;
 use super::{note, Cluster, Failure};
 use crate::client::{Error, KnownGroups};
 use crate::proto::body::BrokerData;
-use crate::proto::marks::{Edit, MissedChange, Row};
+use crate::proto::marks::{Edit, MissedChange, Row, MARKS_MAX};
 use crate::proto::remoting::response;
 use crate::proto::roster::Listed;
 
@@ -145,7 +145,7 @@ impl Cluster {
         }
         if missed.edits.iter().any(|(_, edit)| edit.deletes()) {
             // What is deleted at some groups comes back with the others, and cannot be deleted again by its name meanwhile.
-            self.refuse_unmarkable(&known, &missed.lacking)?;
+            self.refuse_unmarkable(&known, &missed)?;
         }
         let mut first_error = None;
         for (broker, master) in reached {
@@ -179,8 +179,13 @@ impl Cluster {
         }
     }
 
-    fn refuse_unmarkable(&self, known: &KnownGroups, lacking: &BTreeSet<String>) -> Result<(), Failure> {
-        let unmarkable = lacking.iter().find(|name| known.roster[*name].managed.is_none() || known.leader().is_none());
+    fn refuse_unmarkable(&self, known: &KnownGroups, missed: &MissedChange) -> Result<(), Failure> {
+        let is_markable = |listed: &Listed| {
+            let added = missed.edits.iter().filter(|(row, _)| !listed.lacks(row)).count();
+            let has_room = added == 0 || listed.marks().len() + added <= MARKS_MAX;
+            listed.managed.is_some() && known.leader().is_some() && has_room
+        };
+        let unmarkable = missed.lacking.iter().find(|name| !is_markable(&known.roster[*name]));
         match unmarkable.filter(|_| !self.accepts_partial()) {
             Some(name) => {
                 Err(self

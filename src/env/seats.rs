@@ -122,7 +122,9 @@ impl Seats {
     /// A seat for a connection that this process opens for `party`, by the rule of [`Seat::claim`].
     pub(crate) fn take(self: &Arc<Self>, party: Party, bounds: SeatBounds) -> Option<Seat> {
         let mut table = self.table();
-        if !table.has_room(bounds) && !table.make_room(bounds, &party, false) {
+        // With its own connections, or it would push those out.
+        let own = table.held.iter().filter(|((_, holder), _)| *holder == party).map(|(_, held)| held.len()).sum();
+        if !table.has_room(bounds) && !table.make_room(bounds, own, false) {
             return None;
         }
         table.last_id += 1;
@@ -153,7 +155,8 @@ impl Seat {
         let mut table = self.seats.table();
         let was_guest = table.guests.contains(&self.id);
         let Some(entry) = table.remove(self.id) else { return false };
-        let is_seated = !was_guest || table.has_room(self.bounds) || table.make_room(self.bounds, &party, has_priority);
+        let own = table.held.get(&(self.bounds.server, party.clone())).map_or(0, BTreeSet::len);
+        let is_seated = !was_guest || table.has_room(self.bounds) || table.make_room(self.bounds, own, has_priority);
         table.insert(self.id, Entry { party, ..entry }, !is_seated);
         is_seated || has_priority
     }
@@ -191,8 +194,8 @@ impl Table {
         self.held.iter().filter(|(key, _)| is_candidate(key)).max_by_key(|(_, held)| held.len())
     }
 
-    fn make_room(&mut self, SeatBounds { server, .. }: SeatBounds, party: &Party, has_priority: bool) -> bool {
-        let own = self.held.get(&(server, party.clone())).map_or(0, BTreeSet::len);
+    /// For a party that holds `own` seats.
+    fn make_room(&mut self, SeatBounds { server, .. }: SeatBounds, own: usize, has_priority: bool) -> bool {
         let largest = self.largest(self.is_full(server).then_some(server));
         let newest = largest.filter(|(_, held)| has_priority || held.len() > own + 1).and_then(|(_, held)| held.last());
         newest.copied().map(|id| self.eject(id)).is_some()
@@ -271,6 +274,11 @@ mod tests {
         assert!(seats.enter([10, 0, 0, 1].into(), bounds).0.claim(user("shop"), false));
         assert!(seats.take(user("shop"), outgoing).is_some());
         assert_eq!(links.each_ref().map(Seat::is_ejected), [false, false, true, true]);
+
+        links[..2].iter().for_each(Seat::leave);
+        let own = [(); 2].map(|()| seats.enter([10, 0, 0, 1].into(), bounds).0);
+        assert!(own.iter().all(|seat| seat.claim(user("shop"), false)));
+        assert!(seats.take(user("shop"), outgoing).is_none(), "it holds all");
     }
 
     #[test]

@@ -59,8 +59,8 @@ pub(super) struct Traits<'a> {
     pub service_address: Option<&'a str>,
     /// The attribute `key.queues` of those topics that have it.
     pub key_queues: Option<&'a BTreeMap<&'a str, &'a str>>,
-    /// The topics that it no longer has.
-    pub removed: &'a [String],
+    /// If it tells only what has changed: the topics that it no longer has.
+    pub removed: Option<&'a [String]>,
 }
 
 /// The master that a slave should follow.
@@ -270,10 +270,11 @@ impl RouteTable {
             self.topics.set_key_queues(topic, name, traits.key_queues.and_then(|lists| lists.get(topic).copied()));
         }
         // A slave's table may lag behind its master's, so what it does not name is not gone.
-        for topic in traits.removed.iter().filter(|_| is_master) {
+        for topic in traits.removed.filter(|_| is_master).unwrap_or_default() {
             self.topics.remove_topic(topic, Some(&BTreeSet::from([&**name])));
         }
-        let complete = is_master && (new.complete || self.settings.delete_topic_with_broker_registration);
+        let counts_as_complete = self.settings.delete_topic_with_broker_registration && traits.removed.is_none();
+        let complete = is_master && (new.complete || counts_as_complete);
         if complete && self.topics.count_of(name) > new.topics.len() {
             let named: BTreeSet<&str> = new.topics.iter().map(|(topic, _)| *topic).collect();
             self.topics.remove_broker_unless(name, |topic| named.contains(topic));
@@ -380,7 +381,7 @@ mod tests {
             filter_servers: &[],
         };
         let connection = ConnectionId(broker_id as u64);
-        let traits = Traits { removed: removed.unwrap_or_default(), ..Traits::default() };
+        let traits = Traits { removed, ..Traits::default() };
         table.register_member(Millis(0), connection, &new, traits, &mut Vec::new()).unwrap();
         table.has_table_of(connection, &new)
     }
@@ -388,6 +389,7 @@ mod tests {
     #[test]
     fn changes_are_enough_until_somebody_else_has_changed_the_routes() {
         let mut table = RouteTable::new(Default::default());
+        table.settings.delete_topic_with_broker_registration = true;
         assert!(!register(&mut table, 0, Some(&[])), "it has never had the table");
         assert!(register(&mut table, 0, None) && register(&mut table, 1, None));
         assert!(register(&mut table, 1, Some(&["U".to_owned()])), "the routes follow the master");

@@ -39,7 +39,8 @@ pub(crate) const GROUP_ID: &str = "groupId";
 /// no route. This NameServer also reads [`REMOVED_TOPICS`].
 pub(crate) const HAS_TOPIC_TABLE: &str = "hasTopicTable";
 
-/// Ext field of REGISTER_BROKER, unknown to RocketMQ: a JSON array of the topics that are gone since the last registration.
+/// Ext field of REGISTER_BROKER, unknown to RocketMQ: the body has only the topics that have changed, and this JSON array
+/// those that are gone.
 pub(crate) const REMOVED_TOPICS: &str = "removedTopics";
 
 impl NameServer {
@@ -89,14 +90,14 @@ impl NameServer {
         let lists = lists.collect();
         let service_address = ext.str(SERVICE_ADDRESS);
         let removed = ext.str(REMOVED_TOPICS).map(|names| serde_json::from_str::<Vec<String>>(&names));
-        let Ok(removed) = removed.unwrap_or(Ok(Vec::new())) else {
+        let Ok(removed) = removed.transpose() else {
             return refused(format!("{REMOVED_TOPICS} must be a JSON array of names"));
         };
         let traits = Traits {
             has_failover,
             service_address: service_address.as_deref(),
             key_queues: Some(&lists),
-            removed: &removed,
+            removed: removed.as_deref(),
         };
         let Registered { master, displaced, outranked_by } =
             match self.routes.register_member(now, connection, &registration, traits, effects) {

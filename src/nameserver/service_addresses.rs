@@ -76,7 +76,7 @@ mod tests {
     use crate::env::{ConnectionId, Millis};
 
     const ELECTED: Traits<'_> =
-        Traits { has_failover: true, service_address: Some("lb"), key_queues: None, removed: &[] };
+        Traits { has_failover: true, service_address: Some("lb"), key_queues: None, removed: None };
     const BY_HAND: Traits<'_> = Traits { has_failover: false, ..ELECTED };
     const UNSET: Traits<'_> = Traits { service_address: None, ..ELECTED };
 

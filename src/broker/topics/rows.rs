@@ -16,6 +16,10 @@ impl Rows {
         self.topics.len()
     }
 
+    pub(crate) fn has(&self, topic: &str) -> bool {
+        self.topics.iter().any(|it| **it.name() == *topic)
+    }
+
     pub(crate) fn into_table(self) -> TopicConfigSerializeWrapper {
         let entries = self.topics.iter().map(|topic| (topic.name().to_string(), topic.config().clone()));
         TopicConfigSerializeWrapper { data_version: self.version, topic_config_table: entries.collect() }

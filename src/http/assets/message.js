@@ -101,7 +101,7 @@ function messagePanel(view, id, topic) {
   return view.panel([place], async (get) => {
     const message = /** @type {Details} */ (await get(path`/messages/${id}`, { topic }));
     const whereabouts = card("Where it is", whereaboutsPanel(view, message));
-    fill(place, ...contentCards(message), whereabouts, card("Trace", tracePanel(view, message.id)));
+    fill(place, whereabouts, ...contentCards(message), card("Trace", tracePanel(view, message.id)));
   });
 }
 

@@ -182,7 +182,9 @@ impl Topics {
         let table = tables.topics();
         let now = ToldTopics { changes: table.changes(), broker_id, permission, shown, is_confirmed: true };
         let told = told.filter(|told| (told.broker_id, told.permission, told.shown) == (broker_id, permission, shown));
-        match told.and_then(|told| Some((table.routed_since(told.changes)?, told.is_confirmed))) {
+        let changed = told.and_then(|told| Some((table.routed_since(told.changes)?, told.is_confirmed)));
+        // A change of the trace topic can take it out of the routes.
+        match changed.filter(|((rows, _), _)| boot.trace_topic || !rows.has(boot.trace_topic_name)) {
             // Other NameServers take a topic out of the routes only for a whole table.
             Some(((rows, removed), is_confirmed)) if is_confirmed || removed.is_empty() => {
                 Topics { rows, removed: Some(removed), told: ToldTopics { is_confirmed, ..now } }
@@ -221,7 +223,6 @@ fn registration(node: &Node, address: &str, Topics { rows, removed, told }: Topi
         .with_body(body);
     let command = match removed {
         None => command.with(COMPLETE_TOPIC_TABLE, "true"),
-        Some(removed) if removed.is_empty() => command,
         Some(removed) => command.with(REMOVED_TOPICS, &serde_json::Value::from(removed).to_string()),
     };
     let command = if node.member().is_some() { command.with(HAS_FAILOVER, "true") } else { command };
