@@ -106,7 +106,8 @@ impl NameServer {
             };
         self.note_name(&asked.broker_name, (!has_failover).then_some(&asked.cluster_name));
         let mut answer = Response::success();
-        if self.routes.has_table_of(connection, &registration) {
+        let is_ours = registration.complete || removed.is_some();
+        if is_ours && self.routes.has_table_of(connection, &registration) {
             answer = answer.with(HAS_TOPIC_TABLE, "true");
         }
         if let Some(Master { address, ha_address }) = master {

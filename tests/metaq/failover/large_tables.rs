@@ -7,9 +7,14 @@ use crate::support::trio::{Trio, NAME};
 fn dj_10_many_rows_are_deleted_with_few_requests_and_stay_deleted() {
     let trio = Trio::start(&[]);
     let folder = tempfile::TempDir::new().unwrap();
-    let rows = |count: usize| Vec::from_iter((0..count).map(|n| format!("{{name: many{n:04}}}"))).join(", ");
+    let rows =
+        |count: usize, more: &str| Vec::from_iter((0..count).map(|n| format!("{{name: many{n:04}{more}}}"))).join(", ");
     let apply = |topics: usize, groups: usize| {
-        let file = put(folder.path(), "c.yaml", format!("topics: [{}]\ngroups: [{}]", rows(topics), rows(groups)));
+        let file = put(
+            folder.path(),
+            "c.yaml",
+            format!("topics: [{}]\ngroups: [{}]", rows(topics, ", queues: 1"), rows(groups, "")),
+        );
         trio.done(&["cluster", "apply", &file, "--prune", "--yes"]);
     };
     let names = |kind: &str| trio.run(&[kind, "list", "--format", &format!("{{{kind}}}")]).out;

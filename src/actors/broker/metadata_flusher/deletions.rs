@@ -15,7 +15,15 @@ pub(super) async fn apply(parts: &FlusherArguments, effects: &[Effect]) -> Resul
             Effect::DropQueues { topic } => queues.push(&**topic),
             Effect::ForgetTopicOffsets { topic } => topics.push(&**topic),
             Effect::ForgetGroupOffsets { group } => drop(groups.insert(&**group)),
-            _ => {}
+            Effect::PersistTopics
+            | Effect::PersistGroups
+            | Effect::PersistOffsets
+            | Effect::PersistLocks
+            | Effect::PersistModes
+            | Effect::Register
+            | Effect::NotifyIdsChanged { .. }
+            | Effect::Close(_)
+            | Effect::Report(_) => {}
         }
     }
     let dropped = if queues.is_empty() { Ok(()) } else { parts.log.drop_queues(&queues).await };
