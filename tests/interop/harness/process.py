@@ -139,16 +139,17 @@ _PORTS = (12000, 32000)
 _port_lock = threading.Lock()
 
 
-def free_port(below=0, above=0):
+def free_port(below: int = 0, above: int = 0, times: int = 1, step: int = 0) -> int:
     """A free port whose neighbours (`below` it and `above` it) are free too.
 
     A broker also listens on the port two below (older clients' "VIP channel")
-    and the one above its own (replication).
+    and the one above its own (replication). Several brokers of one process
+    take such a block `times` times, `step` apart.
     """
     with _port_lock:
         for _ in range(1000):
-            port = random.randrange(*_PORTS)
-            block = range(port - below, port + above + 1)
+            port = random.randrange(_PORTS[0], _PORTS[1] - step * (times - 1))
+            block = [port + n * step + near for n in range(times) for near in range(-below, above + 1)]
             if not _given_ports.intersection(block) and all(_is_free(p) for p in block):
                 _given_ports.update(block)
                 return port

@@ -34,7 +34,7 @@ class Member:
         self.data = directory / name
         self.log = directory / f"{name}.log"
         self.nameserver = f"127.0.0.1:{free_port()}"
-        self.broker = f"127.0.0.1:{free_port(below=2, above=1 + PORTS_BETWEEN_GROUPS * (groups - 1))}"
+        self.broker = f"127.0.0.1:{free_port(below=2, above=1, times=groups, step=PORTS_BETWEEN_GROUPS)}"
         self.grpc = f"127.0.0.1:{free_port()}"
         self.argv: list[str] = []
         self.child: Child | None = None
