@@ -99,3 +99,5 @@ fn named<T>(answers: Vec<(String, Result<T, Error>)>) -> Result<Vec<(String, T)>
 
 /// Requests about single rows that a command has under way at one server.
 pub const REQUESTS_AT_ONCE: usize = 32;
+/// The same for changes at a NameServer, which checks a user's right for 16 at a time and refuses further ones.
+pub const ROUTE_CHANGES_AT_ONCE: usize = 8;

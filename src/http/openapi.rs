@@ -48,10 +48,13 @@ fn describe(operation: &Operation, responses: Value) -> Value {
     let mut parameters: Vec<Value> = subject
         .map(|name| json!({ "name": name, "in": "path", "required": true, "schema": { "type": "string" } }))
         .collect();
-    let is_second = OPERATIONS.iter().find(|first| first.command == operation.command).map(|it| it.method)
-        != Some(operation.method);
+    let suffix = match OPERATIONS.iter().find(|first| first.command == operation.command) {
+        Some(first) if first.method != operation.method => "_change",
+        Some(first) if first.path != operation.path => "_all",
+        _ => "",
+    };
     let mut described = json!({
-        "operationId": operation.command.replace(' ', "_") + if is_second { "_change" } else { "" },
+        "operationId": operation.command.replace(' ', "_") + suffix,
         "summary": operation.summary,
         "description": format!("The same as `metaq {}`.", operation.command),
         "responses": responses,

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use futures::future::try_join_all;
 
 use super::change::Difference;
@@ -111,16 +111,20 @@ async fn add_affected(cluster: &Cluster, master: &Master, row: &mut Difference) 
 pub(super) async fn delete(cluster: &Cluster, masters: &[Master], rows: &[Difference]) -> Result<()> {
     let mut doomed = BTreeMap::<&str, BTreeSet<String>>::new();
     rows.iter().for_each(|row| _ = doomed.entry(row.kind).or_default().insert(row.name.clone()));
-    let mut progress = cluster.progress("deleting", doomed.values().map(|names| names.len() as u64).sum());
+    let total: u64 = doomed.values().map(|names| names.len() as u64).sum();
+    let mut progress = cluster.progress("deleting", total);
     let mut done = 0;
     for (kind, names) in doomed {
         // A replica group that fails meanwhile can catch up on one part.
         for part in Vec::from_iter(names).chunks(MARKS_MAX) {
-            match kind {
-                "topic" => topics::change::delete_everywhere(cluster, part, false).await?,
-                "group" => groups::remove::delete_everywhere(cluster, part, true).await?,
-                _ => delete_users(cluster, masters, part).await?,
-            }
+            let outcome = match kind {
+                "topic" => topics::change::delete_everywhere(cluster, part, false).await,
+                "group" => groups::remove::delete_everywhere(cluster, part, true).await,
+                _ => delete_users(cluster, masters, part).await,
+            };
+            outcome.with_context(|| {
+                format!("{done} of {total} were deleted, and perhaps {} more; repeat the command", part.len())
+            })?;
             done += part.len() as u64;
             progress(done);
         }

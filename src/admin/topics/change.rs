@@ -13,7 +13,7 @@ use super::keys::{at_all_brokers, KeyPlan, OrderedArgs, Wanted};
 use super::order::{configs_at, is_ordered_anywhere};
 use super::shrink::{warn_of_unread_queues, Backlog};
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
-use crate::admin::each_broker::{only_master, REQUESTS_AT_ONCE};
+use crate::admin::each_broker::{only_master, ROUTE_CHANGES_AT_ONCE};
 use crate::admin::failure::{self, Kind};
 use crate::admin::groups::remove::members_of;
 use crate::admin::messages::waiting;
@@ -368,7 +368,7 @@ pub(in crate::admin) async fn delete_everywhere(cluster: &Cluster, topics: &[Str
         async |_: &BrokerData, master: &str| Ok(cluster.admin.delete_topics_on(master, topics).await.map(|()| true)?);
     let edits = topics.iter().map(|topic| (Row::Topic(topic.clone()), Edit::Delete));
     cluster.change_every_group(edits.collect(), delete).await?;
-    for part in topics.chunks(REQUESTS_AT_ONCE) {
+    for part in topics.chunks(ROUTE_CHANGES_AT_ONCE) {
         try_join_all(part.iter().map(|topic| cluster.admin.delete_routes(topic))).await?;
         if !keeps_pins {
             try_join_all(part.iter().map(|topic| cluster.admin.drop_fixed_queues(topic))).await?;

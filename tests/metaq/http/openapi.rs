@@ -30,6 +30,18 @@ impl Description {
 }
 
 #[test]
+fn no_two_operations_share_an_id() {
+    let server = Server::with_http(&[]);
+    let Description(document) = Description::of(&server.http());
+    let operations =
+        document["paths"].as_object().unwrap().values().flat_map(|path| path.as_object().unwrap().values());
+    let mut ids = Vec::from_iter(operations.filter_map(|operation| operation["operationId"].as_str()));
+    ids.sort_unstable();
+    assert!(ids.contains(&"group_explain_all"));
+    assert_eq!(ids.windows(2).find(|pair| pair[0] == pair[1]), None);
+}
+
+#[test]
 fn the_description_has_the_type_of_each_field() {
     let server = Server::with_http(&[]);
     let port = server.http();

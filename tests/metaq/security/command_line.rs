@@ -19,6 +19,22 @@ impl Shell {
 }
 
 #[test]
+fn a_user_prunes_more_topics_than_a_nameserver_checks_at_once() {
+    let data = TempDir::new().unwrap();
+    let shell = Shell(TempDir::new().unwrap());
+    let mut server = Process::spawn(serve::up(data.path(), &["--secure"]));
+    let connect = server.line("connect ");
+    server.line("ready");
+    shell.says(connect.strip_prefix("metaq ").unwrap(), 0, "");
+    for count in [100, 1] {
+        let topics = Vec::from_iter((0..count).map(|n| format!("{{name: many{n}, queues: 1}}"))).join(", ");
+        let file = put(shell.0.path(), "c.yaml", format!("topics: [{topics}]"));
+        shell.says(&format!("cluster apply {file} --prune --yes"), 0, "");
+    }
+    assert_eq!(shell.says("topic list --format {topic}", 0, ""), "many0\n");
+}
+
+#[test]
 fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
     let data = TempDir::new().unwrap();
     let shell = Shell(TempDir::new().unwrap());

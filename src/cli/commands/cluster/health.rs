@@ -21,7 +21,7 @@ pub(super) struct WatchedHealth {
     /// Check every second and print changes
     #[arg(long)]
     watch: bool,
-    /// With `--watch`, exit as soon as the cluster is healthy
+    /// With `--watch`, exit as soon as the cluster is healthy, also with warnings
     #[arg(long, requires = "watch")]
     exit_when_healthy: bool,
     /// With `--watch`, exit after this time

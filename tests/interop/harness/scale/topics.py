@@ -3,7 +3,7 @@
 import json
 import statistics
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -15,6 +15,11 @@ PREFIX = "many_"
 APPLY_SECONDS = 600
 # A table's journal goes into its file within this time of the last change.
 SETTLE_SECONDS = 35
+# A name, its key in a round's report, and how the rounds become one figure.
+LATENCIES: list[tuple[str, str, Callable[[list[float]], float]]] = [
+    ("p99.9", "p999Micros", statistics.median),
+    ("slowest send", "maxMicros", max),
+]
 
 
 def apply(trio: Trio, file: Path, count: int, queues: int) -> str:
@@ -31,7 +36,7 @@ def latencies(few: Trio, many: Trio, rounds: int, seconds: float) -> Iterator[Ro
     options = ["--rate", "1000", "--seconds", str(seconds)]
     with ThreadPoolExecutor() as pool:
         turns = [list(pool.map(lambda trio: produce(trio, TOPIC, *options), (many, few))) for _ in range(rounds)]
-    for name, key, pick in [("p99.9", "p999Micros", statistics.median), ("slowest send", "maxMicros", max)]:
+    for name, key, pick in LATENCIES:
         large, small = (pick([turn[side][key] for turn in turns]) / 1000 for side in (0, 1))
         yield (
             f"a producer's {name}, against that with ten topics",
