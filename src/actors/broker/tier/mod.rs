@@ -141,7 +141,7 @@ impl State {
         let cure =
             "no segment and no object is deleted until a replica has repaired it, or `metaq tier check` has rebuilt it";
         worker.tier.note(Concern::Catalog, flaw.map(|flaw| format!("{flaw}; {cure}")));
-        worker.report(&facts, writes);
+        worker.report(&facts, writes, flaw.is_some() && self.follower.restored().0);
         let tick = TICK_MS.min(node.settings().extra.tiered_backup_interval);
         if worker.is_waiting() || self.follower.is_waiting() {
             tick.min(SHORT_TICK_MS)

@@ -327,8 +327,9 @@ impl Worker {
         (shortenings, notices)
     }
 
-    /// Updates the status. Only a master that `writes` has a backup's age.
-    pub(super) fn report(&mut self, log: &LogFacts, writes: bool) {
+    /// Updates the status. Only a master that `writes` has a backup's age. A restored copy whose catalog is corrupt
+    /// still only reads its bucket.
+    pub(super) fn report(&mut self, log: &LogFacts, writes: bool, is_corrupt_copy: bool) {
         let wall = self.parts.node.wall();
         let tier = &self.parts.log.store.tier;
         let newest = tier.catalog(|catalog| catalog.backups.last().copied()).flatten();
@@ -348,7 +349,7 @@ impl Worker {
         status.default_hours = Some(self.parts.node.settings().extra.tiered_store_file_reserved_time.into());
         status.newest_backup = newest.map(|it| it.time);
         status.backup_age_ms = self.complete_at.map(|at| wall.since(at));
-        status.is_read_only = self.parts.node.settings().extra.tiered_store_read_only;
+        status.is_read_only = is_corrupt_copy || self.parts.node.settings().extra.tiered_store_read_only;
         tier.catalog(|catalog| {
             status.id = Some(format!("{:016x}", catalog.id));
             status.bytes = catalog.bytes;
