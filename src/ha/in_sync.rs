@@ -177,6 +177,11 @@ impl InSyncSet {
         self.group.set.len() >= self.group.min_in_sync || self.canaries.has(Canary::ShrinkBelowMin)
     }
 
+    /// Whether the master's own copy is enough.
+    pub(crate) fn is_alone(&self) -> bool {
+        self.is_large_enough() && self.counted().all(|id| id == self.own)
+    }
+
     /// The least of what the counted slaves have, and of `own`.
     fn least(&self, own: u64, of: impl Fn(&Slave) -> u64) -> u64 {
         let all = self.counted().filter(|id| *id != self.own).map(|id| self.slave(id).map_or(0, &of));

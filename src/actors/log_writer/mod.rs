@@ -322,6 +322,9 @@ impl State {
 
     /// What follows a write: the sync, the index, the next segment.
     fn after_write(&mut self, myself: &ActorRef<LogMessage>) -> Result<(), ActorProcessingErr> {
+        if self.quorum.is_alone() {
+            self.replicated();
+        }
         let must_sync = std::mem::take(&mut self.must_sync);
         let at_once = must_sync && self.env.buggify(BuggifySite::ShortBatch);
         if at_once || self.writer.as_ref().is_some_and(LogWriter::wants_sync) {

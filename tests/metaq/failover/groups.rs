@@ -116,8 +116,10 @@ fn gr_4_gr_8_a_new_group_has_the_users_and_one_that_was_down_catches_up() {
     old.exits("send T stolen --queue broker-b/0", 1, "the secret is wrong");
     assert_eq!(admin.rows("topic list -b broker-b", "{topic}"), "New|T");
     assert_eq!(admin.json("group show g -b broker-b")["retriesMax"], 3);
-    // A master that has just returned may confirm nothing for a moment.
-    admin.until("cluster health", |ran| ran.code == Some(0) && ran.says("healthy") && !ran.says("differ"));
+    // A master that is alone in its set confirms by itself.
+    assert_eq!(admin.done("tail New --from begin --format {body}"), "second\n");
+    let health = admin.exits("cluster health", 0, "healthy");
+    assert!(!health.says("differ"), "{health:?}");
 
     admin.done("user update shop --reset-secret -b broker-a");
     admin.until("cluster health", |ran| ran.says("secrets differ between broker-a and broker-b"));

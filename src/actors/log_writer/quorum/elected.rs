@@ -77,6 +77,11 @@ impl Quorum {
         self.0.elected.get().inspect(|elected| elected.tail_is_void.store(is_void, Ordering::Release));
     }
 
+    /// Whether no slave's ack will come to confirm what is written.
+    pub(crate) fn is_alone(&self) -> bool {
+        self.with_set(|set| set.is_alone()).unwrap_or(false)
+    }
+
     pub(crate) fn parks(&self) -> bool {
         self.0.elected.get().is_none_or(|elected| !elected.tail_is_void.load(Ordering::Acquire))
     }
