@@ -5,7 +5,7 @@
 //! wrong. A controller can say which: it knows its own address in the cluster.
 
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,30 +15,31 @@ use crate::net::{serve_dialed, ConnectionHandle, Service};
 
 const CHECK_EVERY: Duration = Duration::from_secs(2);
 
-/// As [`crate::net::connect`]. `on_misled` is called after the connection was closed because another node has the name.
+/// As [`crate::net::connect`], with the address to which the name has led.
+/// `on_misled` is called after the connection was closed because another node has the name.
 pub(crate) async fn connect<S: Service>(
     env: &Env,
     address: &str,
     service: Arc<S>,
     limit: Duration,
     on_misled: impl FnOnce() + Send + 'static,
-) -> io::Result<ConnectionHandle> {
+) -> io::Result<(ConnectionHandle, SocketAddr)> {
     let stream = env.connect_within(address, limit).await?;
-    let peer = stream.peer_addr()?.ip();
+    let peer = stream.peer_addr()?;
     let connection = serve_dialed(env, stream, address, service);
     if name_and_port(address).is_some() && !env.canary(Canary::MisledBrokerStays) {
         let env = env.clone();
         let address = address.to_owned();
         let connection = connection.clone();
         spawn(async move {
-            if turns_out_misled(&env, &address, peer, &connection).await {
-                tracing::info!(address, was = %peer, "the name leads to another address now; connecting again");
+            if turns_out_misled(&env, &address, peer.ip(), &connection).await {
+                tracing::info!(address, was = %peer.ip(), "the name leads to another address now; connecting again");
                 connection.close();
                 on_misled();
             }
         });
     }
-    Ok(connection)
+    Ok((connection, peer))
 }
 
 /// False once the connection has closed, or its peer has turned out to be the right one.

@@ -4,6 +4,7 @@
 //! INV-CLK-2: a clock that is set forward lets nothing expire for an hour.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -37,6 +38,8 @@ struct State {
 
 #[derive(Clone, Copy)]
 struct Reading {
+    /// Where the controller's name has led.
+    peer: SocketAddr,
     offset: i64,
     /// The machine's clock disagreed with it then.
     differed: bool,
@@ -56,12 +59,13 @@ impl CheckedClock {
         CheckedClock { machine, first_offset, agreed_offset: UNKNOWN.into(), state: Mutex::new(state) }
     }
 
-    /// One of `controllers` has just said that it is `time`. A single one outvotes nobody.
-    pub(crate) fn on_reading(&self, controller: &str, time: Millis, controllers: usize) {
+    /// One of `controllers` has just said that it is `time`. A single one outvotes nobody, also while two names lead to it.
+    pub(crate) fn on_reading(&self, controller: &str, peer: SocketAddr, time: Millis, controllers: usize) {
         let offset = time.0.saturating_sub(self.machine.steady().0);
         let differed = !agree(time.0, self.machine.now().0);
         let mut state = self.state();
-        state.readings.insert(controller.to_owned(), Reading { offset, differed });
+        state.readings.retain(|_, it| it.peer != peer);
+        state.readings.insert(controller.to_owned(), Reading { peer, offset, differed });
         let votes = state.readings.values().filter(|it| agree(it.offset, offset)).count();
         if votes >= 2 && 2 * votes > controllers {
             self.agreed_offset.store(offset, Ordering::Relaxed);
@@ -203,15 +207,21 @@ mod tests {
         (Arc::clone(&machine), CheckedClock::new(machine))
     }
 
+    fn peer(name: &str) -> SocketAddr {
+        ([10, 0, 0, name.as_bytes()[0]], 9876).into()
+    }
+
     #[test]
     fn gr_10_two_controllers_outvote_a_member_from_the_moment_of_its_step() {
         let (machine, clock) = clock();
-        ["a", "b", "c"].iter().for_each(|name| clock.on_reading(name, Millis(0), 3));
+        ["a", "b", "c"].iter().for_each(|name| clock.on_reading(name, peer(name), Millis(0), 3));
         machine.error.store(WEEK, Ordering::Relaxed);
         assert_eq!((clock.now(), clock.skew_ms()), (Millis(0), None));
-        [("a", WEEK), ("b", 0), ("c", 0)].iter().for_each(|(name, time)| clock.on_reading(name, Millis(*time), 3));
+        [("a", WEEK), ("b", 0), ("c", 0)]
+            .iter()
+            .for_each(|(name, time)| clock.on_reading(name, peer(name), Millis(*time), 3));
         assert_eq!((clock.now(), clock.skew_ms(), clock.doubt()), (Millis(0), Some(WEEK), None));
-        clock.on_reading("b", Millis(WEEK), 3);
+        clock.on_reading("b", peer("b"), Millis(WEEK), 3);
         assert_eq!((clock.now(), clock.skew_ms(), clock.expiry_time()), (Millis(WEEK), None, Millis(0)));
     }
 
@@ -219,9 +229,16 @@ mod tests {
     fn a_minority_or_a_single_controller_outvotes_nobody() {
         for (names, controllers) in [(&["a"][..], 1), (&["a", "b"], 4)] {
             let (_, clock) = clock();
-            names.iter().for_each(|name| clock.on_reading(name, Millis(WEEK), controllers));
+            names.iter().for_each(|name| clock.on_reading(name, peer(name), Millis(WEEK), controllers));
             assert_eq!((clock.now(), clock.skew_ms()), (Millis(0), None));
         }
+    }
+
+    #[test]
+    fn a_controller_to_which_two_names_lead_has_one_vote() {
+        let (_, clock) = clock();
+        ["b", "c"].iter().for_each(|name| clock.on_reading(name, peer("c"), Millis(WEEK), 3));
+        assert_eq!((clock.now(), clock.skew_ms()), (Millis(0), None));
     }
 
     #[test]

@@ -81,6 +81,9 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         let old = admin.master();
         kill(&world.name(old), 2_000).apply(&world);
         admin.await_successor(old).await?;
+        // A group is whole without a member that is down, and the next round may call this one.
+        let is_back = || world.is_alive(old).then_some(()).ok_or_else(|| "the killed master is down".to_owned());
+        stage.wait(CALL_LIMIT, UNHARMED, is_back).await?;
         stage.become_whole().await?;
         // The new master shows what is confirmed, and it confirms the old master's records with its first own.
         admin.insist(make_topic("shared")).await?;

@@ -56,11 +56,13 @@ const fn scenario(name: &'static str, story: &'static str, draft: fn(&mut Draft)
 fn common(d: &mut Draft) -> &mut Draft {
     let security = *d.random("security").pick(&[Security::Open, Security::Users]);
     d.lan().usual().in_memory().brokers(2..=2).security(security).own_clients(&[], 120);
+    // While the old broker is down, a send would create a topic at the new one that the command has not copied.
+    d.set("autoCreateTopicEnable", false);
     d.set("transactionTimeOut", 2_000).set("transactionCheckInterval", 10_000).set("transactionCheckMax", 1_000)
 }
 
 /// What outlives the command's process.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Operator {
     kills: u32,
     undoes: bool,
@@ -93,12 +95,13 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         }
         if undo_at.is_some_and(|at| world.now() > at) && !std::mem::replace(&mut operator.lock().unwrap().undoes, true)
         {
+            operator.lock().unwrap().outcome = None;
             app.book().may_overtake = true;
             kill(&world);
         }
         watch(&stage, &app, &mut unseeded_since).await?;
     }
-    let Operator { kills, undoes, outcome } = std::mem::take(&mut *operator.lock().unwrap());
+    let Operator { kills, undoes, outcome } = operator.lock().unwrap().clone();
     outcome
         .unwrap_or(Err(format!("it still runs after {} s", LIMIT.as_secs())))
         .map_err(|error| Violation::new(ENDS, error))?;
@@ -155,6 +158,10 @@ fn launch(stage: &Stage, operator: &Arc<Mutex<Operator>>) {
         let operator = Arc::clone(&operator);
         let connection = connection.clone();
         world.clone().spawn_local(node, move || async move {
+            // A kill can come after the command has ended.
+            if operator.lock().unwrap().outcome.is_some() {
+                return;
+            }
             let random = Arc::new(Mutex::new(world.random(&format!("kills {}", world.incarnation(node)))));
             for _ in 0..5 {
                 let teller = world.clone();

@@ -172,6 +172,9 @@ impl Stage {
             Progress { phase: Phase::Struck, struck_at: world.now(), victims, running, ..Progress::default() };
         if !lasting.is_empty() {
             world.sleep(LOOK_EVERY * 4).await;
+            // A role can have passed to another machine meanwhile.
+            let struck = Vec::from_iter(lasting.iter().filter_map(victim));
+            self.progress().victims.extend(struck);
             lasting.iter().for_each(|fault| fault.apply(world));
             world.sleep(NOTICED).await;
             let probe = SendMessage::new("probes", 0).command(body_of(0, 8));

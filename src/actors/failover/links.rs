@@ -1,5 +1,6 @@
 //! A broker's connections to the controllers: heartbeats to each of them, and requests to the leader.
 
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
@@ -133,10 +134,10 @@ impl Links {
         let mut pause = self.interval;
         while self.heartbeat.borrow().is_some() {
             let trouble = match by_name::connect(&self.env, &link.address, Arc::new(NoRequests), LIMIT, || {}).await {
-                Ok(connection) => {
+                Ok((connection, peer)) => {
                     pause = self.interval;
                     *lock(&link.connection) = Some(connection.clone());
-                    self.beat_over(link, &OwnedConnection(connection)).await
+                    self.beat_over(link, peer, &OwnedConnection(connection)).await
                 }
                 Err(error) => error.to_string(),
             };
@@ -148,7 +149,7 @@ impl Links {
     }
 
     /// Returns why the connection is of no more use.
-    async fn beat_over(self: &Arc<Self>, link: &Link, connection: &ConnectionHandle) -> String {
+    async fn beat_over(self: &Arc<Self>, link: &Link, peer: SocketAddr, connection: &ConnectionHandle) -> String {
         let mut heartbeats = self.heartbeat.subscribe();
         loop {
             let Some(mut heartbeat) = heartbeats.borrow_and_update().clone() else { return "stopped".to_owned() };
@@ -167,7 +168,7 @@ impl Links {
                 self.view.send_modify(|view| view.returns += 1);
             }
             if let Some(time) = answer.time.take() {
-                self.note_time(link, Millis(time), asked_at, &answer.controllers);
+                self.note_time(link, peer, Millis(time), asked_at, &answer.controllers);
             }
             if let Some(group) = answer.group.take() {
                 self.take(group);
@@ -185,10 +186,10 @@ impl Links {
 
     /// A response that has waited for a paused process tells an old time. A controller may have two links, and votes only over
     /// the one with its own address.
-    fn note_time(&self, link: &Link, time: Millis, asked_at: Millis, controllers: &[String]) {
+    fn note_time(&self, link: &Link, peer: SocketAddr, time: Millis, asked_at: Millis, controllers: &[String]) {
         let Some(clock) = &self.env.checked_clock else { return };
         if self.env.clock.steady().since(asked_at) < SKEW_MS_MAX / 2 && controllers.contains(&link.address) {
-            clock.on_reading(&link.address, time, controllers.len());
+            clock.on_reading(&link.address, peer, time, controllers.len());
         }
     }
 

@@ -346,7 +346,13 @@ impl Operator {
         let host = self.hosts.world.ip(*self.random.pick(&self.hosts.nodes)).to_string();
         let is_vacated = self.command("cluster vacate", &host).await.is_ok();
         sometimes!(is_vacated, "a host was vacated");
-        self.insist("cluster vacate", &format!("{host} --undo")).await.map(drop)
+        let undo = format!("{host} --undo");
+        if self.command("cluster vacate", &undo).await.is_err() {
+            // With users, a NameServer takes no order while all replica groups are stopped.
+            self.settle().await?;
+            self.insist("cluster vacate", &undo).await?;
+        }
+        Ok(())
     }
 
     async fn judge_traffic(&self, traffic: &Traffic) -> Verdict {

@@ -98,7 +98,8 @@ pub(super) async fn reach(
     let notices = Arc::new(Notices(on_notice));
     let told = Arc::clone(&notices);
     let on_misled = move || (told.0)(Notice::Misled);
-    Ok((by_name::connect(&node.env, address, notices, CONNECT_LIMIT, on_misled).await?, None))
+    let (connection, _) = by_name::connect(&node.env, address, notices, CONNECT_LIMIT, on_misled).await?;
+    Ok((connection, None))
 }
 
 /// Registers what has changed since what was `told`. With `repairs`, a NameServer that may lack something gets the whole table.

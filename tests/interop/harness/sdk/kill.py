@@ -74,9 +74,12 @@ class Load:
             if not self.scene.agent.basic:
                 expect_equal(bodies(self.pushed.await_told(1)), ["pushed"], "what the push consumer got")
             self.scene.await_settled()
+            expect(self.threads[1].is_alive(), "the receiving thread has failed")
         finally:
             self.stop_sending.set()
             self.stop_receiving.set()
+        # Its last receive may still bring a message that was acknowledged.
+        self.threads[1].join()
         expect_equal(sorted(self.sent - {body for body, _ in self.got}), [], "lost")
         expect_equal(self.repeated, [], "delivered after their acknowledgement")
         copies = self.scene.stored() - len({body for body, _ in self.got})

@@ -20,6 +20,9 @@ use crate::sometimes;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
+/// Clocks that differ by this much agree.
+const CLOCKS_DIFFER_MS: i64 = 30_000;
+
 /// A record's message and log position.
 type Key = (Message, u64);
 
@@ -146,7 +149,10 @@ impl Stage {
     pub(in crate::stage) fn holds(&self, node: NodeId, record: &Record) -> bool {
         let disk = self.world.disk(node);
         let has = if self.plan.is_sync_flush() { record.is_on_device(&disk) } else { record.is_cached(&disk) };
-        has || disk.is_spoiled() || record.has_expired(self.world.env(node).clock.now(), &self.clients.config)
+        // A member whose clock is ahead goes by the controllers' (INV-CLK-1).
+        let now =
+            self.world.env(node).clock.now().min(self.world.env(self.clients.admin).clock.now().plus(CLOCKS_DIFFER_MS));
+        has || disk.is_spoiled() || record.has_expired(now, &self.clients.config)
     }
 
     /// Whether a fault has destroyed data that counts as held.
