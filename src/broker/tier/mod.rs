@@ -7,7 +7,9 @@ mod turns;
 
 use std::ops::Range;
 
-pub(crate) use charter::{Wishes, SHORTENING_DELAY_MS};
+pub(crate) use charter::Wishes;
+#[cfg(feature = "operations")]
+pub(crate) use charter::SHORTENING_DELAY_MS;
 pub(crate) use expiry::{deleted_queues, Expiry, RangeContent};
 pub(crate) use readers::Readers;
 pub(crate) use turns::{pause_ms, Turns, Work};

@@ -51,6 +51,7 @@ pub(crate) async fn on_blocking_thread<T: Send + 'static>(work: impl FnOnce() ->
 }
 
 /// What a program prints, which has to fit a pipe. `command` is split at blanks, and no shell runs it.
+#[cfg(feature = "tokio")]
 pub(crate) async fn output_of(command: String, limit: Duration) -> io::Result<Vec<u8>> {
     const PAUSE: Duration = Duration::from_millis(10);
     let run = move || {
