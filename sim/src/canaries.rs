@@ -364,7 +364,7 @@ pub struct Hunt {
     pub scenario: &'static str,
     /// Whether the right checker reported it.
     pub found: bool,
-    /// How many seeds were run.
+    /// The last seed that was run, plus one.
     pub seeds: u64,
     /// Processor time of all of them, in milliseconds.
     pub cpu_ms: u64,
@@ -372,7 +372,7 @@ pub struct Hunt {
     pub by: String,
 }
 
-/// The last [`table`] of all hunts. One that is out of date only makes hunts longer: `sim canaries > sim/canaries.txt`.
+/// The last [`table`] of all hunts. One that is out of date only makes hunts longer: `sim canaries --quick > sim/canaries.txt`.
 pub const KEPT_TABLE: &str = include_str!("../canaries.txt");
 
 impl Planted {
@@ -384,7 +384,8 @@ impl Planted {
         row.get(2)?.parse::<u64>().ok()?.checked_sub(1)
     }
 
-    /// Runs the seeds below [`SEEDS_MAX`] with the bug on, from `first` round, until one fails. `binary` is the simulator.
+    /// Runs `first` and then the seeds below [`SEEDS_MAX`] with the bug on, until one of its checkers reports it. A bug that has
+    /// needed many seeds gets twice as many. `binary` is the simulator.
     pub fn hunt(&self, binary: &Path, first: u64) -> Hunt {
         let on = BTreeSet::from([self.canary]);
         let mut hunt = Hunt {
@@ -395,9 +396,10 @@ impl Planted {
             cpu_ms: 0,
             by: "nobody".to_owned(),
         };
-        for seed in (0..SEEDS_MAX).map(|tried| (first + tried) % SEEDS_MAX) {
+        let others = (0..SEEDS_MAX.max(2 * first)).filter(|seed| *seed != first);
+        for seed in std::iter::once(first).chain(others) {
             let run = child(binary, self.scenario, seed, &on);
-            hunt.seeds += 1;
+            hunt.seeds = seed + 1;
             hunt.cpu_ms += run.report.cpu_ms;
             let reported = if self.checkers == [REPLAY] {
                 let again = child(binary, self.scenario, seed, &on);
@@ -409,6 +411,8 @@ impl Planted {
             if let Some(by) = reported {
                 hunt.found = self.checkers.contains(&by.as_str());
                 hunt.by = if hunt.found { by } else { run.line };
+            }
+            if hunt.found {
                 break;
             }
         }

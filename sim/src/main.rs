@@ -106,7 +106,7 @@ enum Action {
         /// Only those whose names contain this.
         #[arg(default_value = "")]
         only: String,
-        /// Begin each with the seed that found it last time, by sim/canaries.txt; seeds are counted from there.
+        /// Begin each with the seed that found it last time, by sim/canaries.txt.
         #[arg(long, conflicts_with = "shrink")]
         quick: bool,
         /// Hunts at the same time.
