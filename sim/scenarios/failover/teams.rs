@@ -53,6 +53,7 @@ struct Teams {
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::start(&world, &plan).await?;
+    stage.servers().into_iter().for_each(|node| world.disk(node).make_steady());
     let teams = Teams { admin: Caller::start(&stage).await?, stage: stage.clone() };
     let admin = &teams.admin;
     let workload = stage.begin();

@@ -199,6 +199,13 @@ impl DiskFate {
         }
     }
 
+    /// Whether `other` has the first record of this machine's second segment, so that their logs stay related without the oldest.
+    pub(crate) fn shares_second_segment(world: &World, node: NodeId, other: NodeId) -> bool {
+        let Some(name) = world.disk(node).peek_names(Path::new(LOG)).get(1).cloned() else { return false };
+        let head = |node| world.disk(node).peek_cached(&Path::new(LOG).join(&name), 0, 64);
+        head(node) == head(other)
+    }
+
     /// Takes synced data.
     pub(crate) fn damage(self, world: &World, node: NodeId) {
         let disk = world.disk(node);

@@ -80,7 +80,11 @@ impl Operator for Stage {
         let is_possible = match fate {
             _ if self.plan.failover.is_none() && node == self.present_master(broker) => false,
             DiskFate::FirstRecordRots => self.watch().has_confirmed() && fate.is_repairable(&self.world, node),
-            DiskFate::OldestSegmentLost => fate.is_repairable(&self.world, node),
+            DiskFate::OldestSegmentLost => {
+                let shares =
+                    |other: &NodeId| *other != node && DiskFate::shares_second_segment(&self.world, node, *other);
+                fate.is_repairable(&self.world, node) && self.members[broker].iter().any(shares)
+            }
             _ => true,
         };
         is_possible && *self.watch().damaged.get_or_insert(node) == node
