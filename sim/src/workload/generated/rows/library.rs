@@ -19,6 +19,7 @@ use crate::scenarios::Verdict;
 use crate::world::NodeId;
 
 /// It counts from when the consumer has all queues, and only in a topic that no client has changed since its start.
+/// With a spare broker, the topic must never have refused reads.
 pub(crate) const OWED: &str = "a push consumer gets every message that is sent while it runs";
 
 /// The library gives no attempt up sooner.
@@ -205,7 +206,10 @@ impl Run {
             for (&name, since) in &subscriber.since {
                 let at = |broker| Name { broker, name };
                 let may_change = |broker| model.may_change(&Fact::Queues(at(broker)), subscriber.started, NEVER);
-                if self.brokers().any(may_change) {
+                // `broker replace` copies a topic's permission to the spare broker, which the model does not follow.
+                let may_be_unreadable = self.script.has_spare
+                    && model.writers(&Fact::RefusesReads(at(0))).any(|(_, values)| values.contains(&1));
+                if self.brokers().any(may_change) || may_be_unreadable {
                     continue;
                 }
                 for (number, sent) in model.sent_to(name).filter(|(number, _)| !subscriber.got.contains(number)) {
