@@ -160,6 +160,10 @@ impl QueueReplay {
         self.was = end;
         self.known = true;
         self.skip_below = last.end().0;
+        if self.exit == Exit::Unclean {
+            // The table is of a deleted topic, perhaps, and a killed process has left the new one's entries unsynced.
+            self.bases.iter().for_each(|base| files.note_unknown(&self.queue, *base));
+        }
         Ok(self.skip_below)
     }
 
