@@ -42,18 +42,24 @@ pub(crate) async fn connect<S: Service>(
     Ok((connection, peer))
 }
 
-/// False once the connection has closed, or its peer has turned out to be the right one.
+/// False once the connection has closed.
 async fn turns_out_misled(env: &Env, address: &str, peer: IpAddr, connection: &ConnectionHandle) -> bool {
     let Some((name, _)) = name_and_port(address) else { return false };
     // The wildcard address leads to this machine.
     let is_peer = |ip: &IpAddr| ip.to_canonical() == peer || ip.is_unspecified();
+    let mut has_claimed_name = false;
     loop {
         env.clock.sleep(CHECK_EVERY).await;
         if connection.is_closed() {
             return false;
         }
         if env.resolve(name).await.is_ok_and(|found| !found.iter().any(is_peer)) {
-            return address_in_cluster(&*env.clock, connection).await.as_deref() != Some(address);
+            match address_in_cluster(&*env.clock, connection).await {
+                // It is asked again: an empty controller can join under a stale name, and take its own later.
+                Some(own) if own == address => has_claimed_name = true,
+                None if has_claimed_name => {}
+                _ => return true,
+            }
         }
     }
 }

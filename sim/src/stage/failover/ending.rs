@@ -30,6 +30,8 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// A consumer's pull at a lost master takes 8 s to fail, and a delayed message waits up to 30 s.
 const DELIVERY: Duration = Duration::from_secs(60);
 const READINGS_MAX: u32 = 3;
+/// After so many orders to force an election, a group that still takes no sends is a finding.
+const FORCES_MAX: u32 = 5;
 
 impl Stage {
     /// Waits for the end of the plan's faults and sends, and heals the world. Then all groups must take sends and become whole.
@@ -80,6 +82,7 @@ impl Stage {
         let world = &self.world;
         let name = broker_name(broker);
         let mut producer = Producer::new(world.clone(), self.clients.admin, &self.nameservers(), TOPIC).only_to(&name);
+        let mut forces = 0;
         loop {
             let message = world.next_message();
             let began = world.now();
@@ -87,7 +90,9 @@ impl Stage {
                 return Ok(deadline);
             }
             let group = self.group(broker);
-            if world.now() + RECOVERY > deadline + PATIENCE && group.as_ref().is_some_and(|it| self.needs_force(it)) {
+            let may_force = forces < FORCES_MAX && world.now() + RECOVERY > deadline + PATIENCE;
+            if may_force && group.as_ref().is_some_and(|it| self.needs_force(it)) {
+                forces += 1;
                 sometimes!("an operator forced an election for want of a lost member");
                 self.force_best(broker).await;
                 deadline = world.now() + RECOVERY;
