@@ -75,6 +75,23 @@ fn only_another_master_may_lack_an_unsaved_commit() {
 }
 
 #[test]
+fn a_forgotten_offset_returns_only_after_a_restart_before_the_slaves_have_heard() {
+    let model = &mut Model::default();
+    let fact = Fact::Offset(GROUP, TOPIC.name, 0);
+    set(model, 1, fact.clone(), 7);
+    let forget = done(model, 2);
+    model.write(&forget, fact.clone(), exactly(ABSENT), Hold::Lazy);
+
+    let read = done(model, 3);
+    assert_eq!(rejecter(model.saw(&read, &fact, 7)), Some(FACTS));
+    let after_restart = Call { master: Some(2), ..read };
+    assert_eq!(rejecter(model.saw(&after_restart, &fact, 7)), None);
+    assert_eq!(rejecter(model.saw(&after_restart, &fact, 8)), Some(FACTS));
+    model.calls[forget.id].is_saved = true;
+    assert_eq!(rejecter(model.saw(&after_restart, &fact, 7)), Some(FACTS));
+}
+
+#[test]
 fn a_send_creates_only_a_topic_that_was_deleted() {
     let model = &mut Model::default();
     let fact = Fact::Queues(TOPIC);

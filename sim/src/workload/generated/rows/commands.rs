@@ -124,7 +124,11 @@ pub async fn forget(c: &mut Client) -> Taken {
         .run
         .brokers()
         .flat_map(|broker| (0..QUEUES).map(move |queue| Fact::Offset(Name { broker, ..group }, topic, queue)));
-    let intent = queues.fold(Intent::new().may_fail(true), |intent, offset| intent.sets(offset, ABSENT));
+    // Without failover, a master that restarts takes back what a slave still has.
+    let plan = &c.run.stage.plan;
+    let hold = if plan.failover.is_none() && plan.slaves > 0 { Hold::Lazy } else { Hold::Saved };
+    let intent =
+        queues.fold(Intent::new().may_fail(true), |intent, offset| intent.writes(offset, exactly(ABSENT), hold));
     c.command_with(intent, "group forget", &[group.name, topic]).await.map(drop)
 }
 
