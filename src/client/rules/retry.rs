@@ -6,6 +6,8 @@ use crate::proto::remoting::response;
 
 /// The pause before the same broker is tried again; the n-th takes n of them.
 const PAUSE: Duration = Duration::from_millis(100);
+/// With less time left, a failed send ends. Attempts that do not count would go on halving it.
+const TIME_MIN: Duration = Duration::from_millis(1);
 
 /// What went wrong with an attempt, as far as it matters here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +76,7 @@ impl Attempts {
             Failure::Final => false,
         };
         let time = self.deadline.saturating_sub(now);
-        if !again || self.left == 0 || time.is_zero() {
+        if !again || self.left == 0 || time < TIME_MIN {
             return None;
         }
         Some(if other_brokers && !self.fixed { Duration::ZERO } else { (PAUSE * self.made.max(1)).min(time / 2) })
@@ -108,6 +110,18 @@ mod tests {
         assert_eq!(attempts.failed(Failure::NotStored, 2 * SECOND, false), Some(2 * PAUSE));
         assert_eq!(attempts.failed(Failure::Final, 2 * SECOND, false), None);
         assert_eq!(attempts.failed(Failure::NotStored, 4 * SECOND, false), None, "no time left");
+    }
+
+    #[test]
+    fn attempts_that_do_not_count_end_at_the_deadline() {
+        let mut attempts = Attempts::new(2, SECOND, false);
+        let mut now = Duration::ZERO;
+        let has_ended = (0..100).any(|_| {
+            attempts.begin(now, false);
+            attempts.refund();
+            attempts.failed(Failure::NotStored, now, false).map(|pause| now += pause).is_none()
+        });
+        assert!(has_ended && SECOND - now < TIME_MIN);
     }
 
     #[test]
