@@ -430,6 +430,11 @@ impl Plan {
         self.of_masters().filter(holds_up).map(Fault::lasts).sum()
     }
 
+    /// True if a master's disk misbehaves, so that a change of its tables may stay unsaved.
+    pub(crate) fn has_disk_faults(&self) -> bool {
+        self.of_masters().any(|fault| matches!(fault, Fault::Disk(_)))
+    }
+
     /// True if a master goes by a clock that is set or goes wrong.
     pub fn moves_clocks(&self) -> bool {
         self.of_masters().any(|fault| fault.harm() == Harm::Time && !self.outvotes(fault))

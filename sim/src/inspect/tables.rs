@@ -24,6 +24,14 @@ impl Tables {
         same("the retries of group", &self.groups, &master.groups)?;
         same("the offset in queue", &self.offsets, &master.offsets)
     }
+
+    /// The same, but for further topics and groups. A slave keeps those that its master could not save, and lost in a restart.
+    pub(crate) fn include_those_of(&self, master: &Tables) -> Result<(), String> {
+        let mut shared = self.clone();
+        shared.topics.retain(|name, _| master.topics.contains_key(name));
+        shared.groups.retain(|name, _| master.groups.contains_key(name));
+        shared.are_those_of(master)
+    }
 }
 
 fn same<K, V>(what: &str, copy: &BTreeMap<K, V>, master: &BTreeMap<K, V>) -> Result<(), String>
@@ -45,7 +53,7 @@ mod tests {
     type Change = fn(&mut Tables);
 
     /// A master's tables and a copy of them, each after a change of its own.
-    fn check((at_master, at_slave): &(Change, Change)) -> Result<(), String> {
+    fn changed((at_master, at_slave): &(Change, Change)) -> (Tables, Tables) {
         let mut master = Tables {
             topics: [("a".into(), 4), ("b".into(), 1)].into(),
             groups: [("g".into(), 16)].into(),
@@ -54,7 +62,36 @@ mod tests {
         let mut slave = master.clone();
         at_master(&mut master);
         at_slave(&mut slave);
+        (master, slave)
+    }
+
+    fn check(changes: &(Change, Change)) -> Result<(), String> {
+        let (master, slave) = changed(changes);
         slave.are_those_of(&master)
+    }
+
+    fn check_with_extras(changes: &(Change, Change)) -> Result<(), String> {
+        let (master, slave) = changed(changes);
+        slave.include_those_of(&master)
+    }
+
+    #[test]
+    fn a_slave_with_further_entries_still_has_all_of_its_master() {
+        let nothing: Change = |_| {};
+        let new_topic: Change = |tables| tables.topics.extend([("c".into(), 8)]);
+        let more_queues: Change = |tables| tables.topics.extend([("a".into(), 8)]);
+        let no_group: Change = |tables| tables.groups.clear();
+        let commit: Change = |tables| tables.offsets.extend([(0, 8)]);
+        judges(
+            check_with_extras,
+            &[
+                ((new_topic, nothing), "a topic is missing"),
+                ((more_queues, nothing), "a topic is as it was"),
+                ((nothing, no_group), "a group is missing"),
+                ((commit, nothing), "an offset is behind"),
+            ],
+            &[((nothing, new_topic), "the master has lost a topic"), ((no_group, nothing), "it has lost a group")],
+        );
     }
 
     #[test]

@@ -207,6 +207,11 @@ pub(crate) async fn make_group(cluster: &Cluster) -> Verdict {
 
 /// Waits until every slave's topics, groups and offsets are its master's.
 pub(crate) async fn in_sync(cluster: &Cluster) -> Verdict {
+    tables_become(cluster, Tables::are_those_of).await
+}
+
+/// Waits until `compare` accepts every slave's tables beside its master's.
+pub(crate) async fn tables_become(cluster: &Cluster, compare: fn(&Tables, &Tables) -> Result<(), String>) -> Verdict {
     let world = &cluster.world;
     let deadline = world.now() + COPIED;
     for slave in &cluster.slaves {
@@ -214,7 +219,7 @@ pub(crate) async fn in_sync(cluster: &Cluster) -> Verdict {
             let master = tables(cluster, cluster.brokers[slave.broker]).await;
             let copy = tables(cluster, slave.node).await;
             let both = copy.zip(master).ok_or_else(|| "or its master does not answer".to_owned());
-            let Err(finding) = both.and_then(|(copy, master)| copy.are_those_of(&master)) else { break };
+            let Err(finding) = both.and_then(|(copy, master)| compare(&copy, &master)) else { break };
             if world.now() > deadline {
                 return Err(Violation::new(SAME, format!("{} {finding}", world.name(slave.node))));
             }

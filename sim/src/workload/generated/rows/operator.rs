@@ -20,7 +20,8 @@ use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::{AUDITORS, TOPIC};
 use crate::faults::{stop, DiskFate, End, Fault, OutageFault};
-use crate::kit::replication::slaves::{all_follow, has_been_promoted, in_sync, replication_at};
+use crate::inspect::Tables;
+use crate::kit::replication::slaves::{all_follow, has_been_promoted, replication_at, tables_become};
 use crate::kit::requests::{self, Pull};
 use crate::manual::RECOVERY;
 use crate::plan::broker_name;
@@ -117,7 +118,8 @@ pub async fn promote_by_hand(c: &mut Client) -> Taken {
         let broker = c.topic.broker;
         let old = stage.present_master(broker);
         let copied = c.now().saturating_sub(COPIED);
-        in_sync(&stage.cluster()).await?;
+        let compare = if stage.plan.has_disk_faults() { Tables::include_those_of } else { Tables::are_those_of };
+        tables_become(&stage.cluster(), compare).await?;
         stage.clients.quorum().set_promoting(true);
         if c.dice.chance(500) {
             stop(world, old).await;
