@@ -89,8 +89,15 @@ mod tests {
                 ((more_queues, nothing), "a topic is as it was"),
                 ((nothing, no_group), "a group is missing"),
                 ((commit, nothing), "an offset is behind"),
+                ((nothing, commit), "an offset is ahead"),
             ],
-            &[((nothing, new_topic), "the master has lost a topic"), ((no_group, nothing), "it has lost a group")],
+            &[
+                ((nothing, new_topic), "the master has lost a topic"),
+                ((no_group, nothing), "it has lost a group"),
+                ((no_group, new_topic), "it has lost both"),
+                ((nothing, nothing), "nothing has changed"),
+                ((more_queues, more_queues), "a change is copied"),
+            ],
         );
     }
 
