@@ -6,7 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Draw, Fault, Harm, Kind};
 use crate::marks;
-use crate::world::World;
+use crate::world::{NodeId, World};
+
+const DAY_MS: i64 = 86_400_000;
 
 /// Faults of clocks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,7 +86,7 @@ fn clock_jump(d: &mut Draw<'_>) -> Fault {
 impl ClockFault {
     /// Whether the controllers of a cluster with failover outvote it, so that no promise about time is off.
     pub(crate) fn is_outvoted(&self) -> bool {
-        matches!(self, ClockFault::ClockJump { by_ms, .. } if by_ms.abs() >= 86_400_000)
+        matches!(self, ClockFault::ClockJump { by_ms, .. } if by_ms.abs() >= DAY_MS)
     }
 
     pub(super) fn lasts_us(&self) -> u64 {
@@ -125,6 +127,16 @@ impl ClockFault {
         });
         true
     }
+}
+
+/// Whether a node's clock was a day or more ahead when this life of its process began.
+pub(crate) fn started_days_ahead(world: &World, node: NodeId, incarnation: u64) -> bool {
+    let mut life = 1;
+    let steps_before = world.noted(node, |noted| {
+        life += u64::from(noted.what == "restarted");
+        (life < incarnation && noted.what == "clock shifted").then(|| noted.numbers[0] as i64)
+    });
+    steps_before.iter().sum::<i64>() >= DAY_MS
 }
 
 /// Clocks go at the right pace again. What they are wrong by stays: nothing in the product may count on it.

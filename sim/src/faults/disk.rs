@@ -311,6 +311,20 @@ fn restart(world: &World, node: NodeId) {
     world.boot(node);
 }
 
+/// Restarts each broker whose present process has been told of a failed write-back, perhaps of an earlier one's pages.
+/// Returns whether there was one.
+pub(crate) fn restart_after_failed_write_backs(world: &World) -> bool {
+    let was_told = |node: &NodeId| {
+        let is_relevant = |what: &&str| matches!(*what, "restarted" | "disk sync tells of a failure");
+        let events = world.noted(*node, |noted| Some(noted.what).filter(is_relevant));
+        events.last().is_some_and(|last| *last != "restarted")
+    };
+    let excused = world.nodes_by_name().into_values().filter(|node| world.is_alive(*node) && world.is_excused(*node));
+    let told: Vec<NodeId> = excused.filter(was_told).collect();
+    told.iter().for_each(|node| restart(world, *node));
+    !told.is_empty()
+}
+
 /// Makes every disk a good one. Brokers whose disk still fails are restarted.
 pub(super) fn heal(world: &World) {
     for node in world.nodes_by_name().into_values() {

@@ -30,8 +30,10 @@ use serde::{Deserialize, Serialize};
 
 pub use bucket::BucketFault;
 pub use client::ClientFault;
+pub(crate) use clock::started_days_ahead;
 pub use clock::ClockFault;
 pub use data::DataFault;
+pub(crate) use disk::restart_after_failed_write_backs;
 pub use disk::{Calls, DiskFault, Limit};
 pub use group::{GroupFault, Operator};
 pub use inside::SimFaults;

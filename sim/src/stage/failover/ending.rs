@@ -91,7 +91,9 @@ impl Stage {
             }
             let group = self.group(broker);
             let may_force = forces < FORCES_MAX && world.now() + RECOVERY > deadline + PATIENCE;
-            if may_force && group.as_ref().is_some_and(|it| self.needs_force(it)) {
+            if faults::restart_after_failed_write_backs(world) {
+                deadline = world.now() + RECOVERY;
+            } else if may_force && group.as_ref().is_some_and(|it| self.needs_force(it)) {
                 forces += 1;
                 sometimes!("an operator forced an election for want of a lost member");
                 self.force_best(broker).await;

@@ -5,6 +5,7 @@ mod ending;
 pub(crate) mod machines;
 mod operator;
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -17,6 +18,7 @@ use self::machines::Machines;
 use super::Stage;
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, HA_PORT};
+use crate::faults;
 use crate::plan::{Layout, Plan};
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
@@ -112,6 +114,14 @@ impl Stage {
         self.failover.may_have_lost.load(Ordering::Relaxed)
     }
 
+    /// When a process that had started with its clock days ahead was a master. It goes by that clock until it has heard two
+    /// controllers agree, and hands over then.
+    pub(crate) fn terms_of_wrong_clocks(&self) -> Vec<Range<Duration>> {
+        let terms = self.watch().terms.clone().into_iter();
+        let wrong = terms.filter(|((node, life), _)| faults::started_days_ahead(&self.world, *node, *life));
+        wrong.map(|(_, seen)| seen.start.saturating_sub(LOOK_EVERY)..seen.end + LOOK_EVERY).collect()
+    }
+
     /// What a running member says of itself.
     pub fn status(&self, node: NodeId) -> Option<FailoverStatus> {
         self.broker(node)?.failover_status()
@@ -123,8 +133,13 @@ impl Stage {
     }
 
     /// Waits until every living member is trusted or follows as a learner, and each group's master takes sends.
+    /// Meanwhile an operator restarts members that hear of a failed write-back.
     pub async fn become_whole(&self) -> Verdict {
-        self.wait(WHOLE_WITHIN, LIVELY, || (0..self.members.len()).try_for_each(|broker| self.is_whole(broker))).await
+        let are_whole = || {
+            faults::restart_after_failed_write_backs(&self.world);
+            (0..self.members.len()).try_for_each(|broker| self.is_whole(broker))
+        };
+        self.wait(WHOLE_WITHIN, LIVELY, are_whole).await
     }
 
     pub(crate) fn is_whole(&self, broker: usize) -> Result<(), String> {

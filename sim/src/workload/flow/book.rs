@@ -1,6 +1,7 @@
 //! What a flow's clients did and saw, and the checkers of that.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use crate::checkers::Violation;
@@ -11,6 +12,7 @@ use crate::scenarios::Verdict;
 pub(crate) const STORED: &str = "a topic holds what was sent, committed and not recalled, once";
 /// Exempt: a resized topic, and faults with two groups, where a key moves to the other one.
 pub(crate) const KEYED: &str = "a key keeps its queue and its order";
+/// Exempt: a timed message that waited under a master which had started with its clock days ahead.
 pub(crate) const DELIVERED: &str = "a group gets only what is due and matches";
 /// The lag may be too high until the end.
 pub(crate) const TRUE_LAG: &str = "the lag counts every message that is owed";
@@ -63,6 +65,8 @@ pub(super) struct Book {
     /// The topic and the dead letters, as last read.
     pub stored: BTreeMap<Place, Message>,
     pub dead: BTreeMap<Place, Message>,
+    /// When a master may have taken waiting messages for due.
+    pub wrong_clocks: Vec<Range<Duration>>,
 }
 
 impl Book {
@@ -91,6 +95,10 @@ impl Book {
         self.dead.values().any(|dead| *dead == message)
     }
 
+    fn had_wrong_clock(&self, from: Duration, to: Duration) -> bool {
+        self.wrong_clocks.iter().any(|term| term.start <= to && from <= term.end)
+    }
+
     fn places_of(&self, message: Message) -> Vec<Place> {
         self.stored.iter().filter(|(_, stored)| **stored == message).map(|(place, _)| *place).collect()
     }
@@ -104,7 +112,7 @@ impl Book {
             ([(.., offset)], ..) if life.offset.is_some_and(|told| told != *offset) => {
                 (STORED, format!("lies at offset {offset}, and was acknowledged at another"))
             }
-            (.., Some(at)) if at < life.not_before => {
+            (.., Some(at)) if at < life.not_before && !self.had_wrong_clock(life.sent_at, at) => {
                 (DELIVERED, format!("came at {at:.3?}, before {:.3?}", life.not_before))
             }
             (.., Some(_)) if life.is_filtered_out => (DELIVERED, "came, and does not match".to_owned()),
@@ -193,6 +201,20 @@ mod tests {
         for (index, (change, checker)) in cases.iter().enumerate() {
             assert_eq!(book(*change).judge(true).err().map(|violation| violation.checker), *checker, "case {index}");
         }
+    }
+
+    #[test]
+    fn a_wrong_clock_excuses_only_the_messages_that_waited_under_it() {
+        // Sent at 2 s, delivered at 3 s, due at 9 s.
+        let verdict = |from_ms, to_ms| {
+            let mut early = book(|book| (book.life(1).sent_at, book.life(1).not_before) = (2 * SECOND, 9 * SECOND));
+            early.wrong_clocks.push(Duration::from_millis(from_ms)..Duration::from_millis(to_ms));
+            early.judge(true).err().map(|violation| violation.checker)
+        };
+        assert_eq!(verdict(1_000, 2_500), None);
+        assert_eq!(verdict(2_500, 8_000), None);
+        assert_eq!(verdict(1_000, 1_900), Some(DELIVERED));
+        assert_eq!(verdict(3_100, 8_000), Some(DELIVERED));
     }
 
     #[test]

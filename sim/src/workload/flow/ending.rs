@@ -19,7 +19,7 @@ use crate::plan::Plan;
 use crate::scenarios::Verdict;
 use crate::stage::lasting::Phase;
 use crate::workload::pop::checkers;
-use crate::workload::{Consumes, Via};
+use crate::workload::{Consumes, Sends, Via};
 
 /// The bounds are those of [`crate::manual`].
 pub(crate) const SENDS: &str = "sends go on in the documented time";
@@ -68,9 +68,8 @@ pub(super) async fn judge(app: &App) -> Verdict {
             (DELIVERIES, "the group gets no new message".to_owned())
         } else if after > deliveries_limit + 2 * LEASE {
             read_topic(app).await?;
-            let shared = app.shared();
-            shared.book.judge(false)?;
-            let open = shared.book.unfinished().map_or("no message".to_owned(), |message| message.to_string());
+            judge_book(app, false)?;
+            let open = app.shared().book.unfinished().map_or("no message".to_owned(), |message| message.to_string());
             (FINISHED, format!("the lag is {lag}, and {open} is unfinished"))
         } else {
             continue;
@@ -152,13 +151,20 @@ async fn read(app: &App, topic: &str, queues: u32) -> Result<BTreeMap<Place, Mes
     Ok(found)
 }
 
+fn judge_book(app: &App, keys_stay: bool) -> Verdict {
+    if app.flow.sends == Sends::Timed {
+        app.shared().book.wrong_clocks = app.stage.terms_of_wrong_clocks();
+    }
+    app.shared().book.judge(keys_stay)
+}
+
 fn check(app: &App) -> Verdict {
     let plan = &app.stage.plan;
     let flow = &*app.flow;
-    let shared = &mut *app.shared();
     // A broker that is down leaves the route, and keys move to the other one.
     let keys_stay = !flow.resized && (plan.brokers == 1 || plan.faults.is_empty() && plan.lasting.is_empty());
-    shared.book.judge(keys_stay)?;
+    judge_book(app, keys_stay)?;
+    let shared = &mut *app.shared();
     match flow.consumes {
         Consumes::Orderly => app.stage.world.history().shown_to(one_lock_holder),
         Consumes::Pull => match shared.book.dead.values().find(|dead| !is_hopeless(**dead)) {

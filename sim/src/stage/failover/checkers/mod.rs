@@ -9,6 +9,7 @@ mod rules;
 mod voters;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -85,6 +86,8 @@ pub struct Watch {
     pub voters: Voters,
     pub elections: u64,
     pub last_election: Duration,
+    /// When each life of a machine's process was first and last seen as a master.
+    pub terms: BTreeMap<(NodeId, u64), Range<Duration>>,
     /// The one machine that may lose synced data.
     pub damaged: Option<NodeId>,
     /// The messages that consumers have to get, and those that each group has got.
@@ -267,6 +270,8 @@ impl Stage {
         let Some((epoch, counted)) = &status.counted else { return Ok(()) };
         let name = || self.world.name(node);
         let start = status.standing.start;
+        let (life, now) = ((node, self.world.incarnation(node)), self.world.now());
+        self.watch().terms.entry(life).or_insert(now..now).end = now;
         let known = self.watch().groups[broker].masters.insert(*epoch, (node, start));
         let is_elected = |version: &Arc<Group>| {
             version.epoch == *epoch && version.master_member().is_some_and(|master| master.start == start)
