@@ -82,7 +82,13 @@ class Scene:
         seen: set[str] = set()
 
         def has_all() -> bool:
-            left = json.loads(self.metaq("broker remaining old --json", code=1))
+            try:
+                left = json.loads(self.metaq("broker remaining old --json", code=1))
+            except AssertionError as failure:
+                # For its runtime info, Apache's broker reads its whole timer wheel. On busy cores that takes over 3 s.
+                if "did not respond within" in str(failure):
+                    return False
+                raise
             if unknown := [row for row in left if row["detail"].startswith("unknown")]:
                 raise AssertionError(unknown)
             seen.update(row["kind"] for row in left)
