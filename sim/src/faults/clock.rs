@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Draw, Fault, Harm, Kind};
 use crate::marks;
+use crate::trace::Noted;
 use crate::world::{NodeId, World};
 
 const DAY_MS: i64 = 86_400_000;
@@ -129,14 +130,32 @@ impl ClockFault {
     }
 }
 
-/// Whether a node's clock was a day or more ahead when this life of its process began.
-pub(crate) fn started_days_ahead(world: &World, node: NodeId, incarnation: u64) -> bool {
-    let mut life = 1;
-    let steps_before = world.noted(node, |noted| {
-        life += u64::from(noted.what == "restarted");
-        (life < incarnation && noted.what == "clock shifted").then(|| noted.numbers[0] as i64)
-    });
-    steps_before.iter().sum::<i64>() >= DAY_MS
+/// Whether faults had set a node's clock a day or more ahead when its present process began.
+pub(crate) fn started_days_ahead(world: &World, node: NodeId) -> bool {
+    let (mut ahead_ms, mut at_start_ms) = (0, 0);
+    for event in world.noted(node, ClockEvent::of) {
+        match event {
+            ClockEvent::Step(by_ms) => ahead_ms += by_ms,
+            ClockEvent::Restart => at_start_ms = ahead_ms,
+        }
+    }
+    at_start_ms >= DAY_MS
+}
+
+enum ClockEvent {
+    Step(i64),
+    Restart,
+}
+
+impl ClockEvent {
+    /// A clock that is moved to let time pass is not wrong.
+    fn of(noted: &Noted) -> Option<ClockEvent> {
+        match (noted.what, &*noted.words) {
+            ("clock shifted", "stepped") => Some(ClockEvent::Step(noted.numbers[0] as i64)),
+            ("restarted", _) => Some(ClockEvent::Restart),
+            _ => None,
+        }
+    }
 }
 
 /// Clocks go at the right pace again. What they are wrong by stays: nothing in the product may count on it.
@@ -146,5 +165,33 @@ pub(super) fn heal(world: &World) {
         oscillator.drift(0);
         oscillator.swing(0, Duration::ZERO);
         oscillator.freeze(false);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::simulate;
+
+    #[test]
+    fn only_a_step_before_the_start_makes_a_process_start_days_ahead() {
+        simulate(0, |world| async move {
+            let node = world.add_node("broker-0");
+            let after_a_restart = || {
+                world.kill(node);
+                world.restart(node);
+                started_days_ahead(&world, node)
+            };
+            world.shift_clock(node, 3 * DAY_MS);
+            assert!(!after_a_restart(), "time has passed");
+            world.step_clock(node, DAY_MS - 1);
+            assert!(!after_a_restart(), "less than a day");
+            world.step_clock(node, 1);
+            assert!(!started_days_ahead(&world, node), "the process was running");
+            assert!(after_a_restart());
+            world.step_clock(node, -DAY_MS);
+            assert!(started_days_ahead(&world, node), "the process began before the correction");
+            assert!(!after_a_restart());
+        });
     }
 }

@@ -311,18 +311,19 @@ fn restart(world: &World, node: NodeId) {
     world.boot(node);
 }
 
-/// Restarts each broker whose present process has been told of a failed write-back, perhaps of an earlier one's pages.
-/// Returns whether there was one.
+/// Restarts each broker that [`was_told_of_a_failed_write_back`]. Returns whether there was one.
 pub(crate) fn restart_after_failed_write_backs(world: &World) -> bool {
-    let was_told = |node: &NodeId| {
-        let is_relevant = |what: &&str| matches!(*what, "restarted" | "disk sync tells of a failure");
-        let events = world.noted(*node, |noted| Some(noted.what).filter(is_relevant));
-        events.last().is_some_and(|last| *last != "restarted")
-    };
-    let excused = world.nodes_by_name().into_values().filter(|node| world.is_alive(*node) && world.is_excused(*node));
-    let told: Vec<NodeId> = excused.filter(was_told).collect();
+    let nodes = world.nodes_by_name().into_values();
+    let told: Vec<NodeId> = nodes.filter(|node| was_told_of_a_failed_write_back(world, *node)).collect();
     told.iter().for_each(|node| restart(world, *node));
     !told.is_empty()
+}
+
+/// Whether a fault has failed a write-back, perhaps of an earlier process's pages, and the present process has heard of it.
+fn was_told_of_a_failed_write_back(world: &World, node: NodeId) -> bool {
+    const TOLD: &str = "disk sync tells of a failure";
+    let events = || world.noted(node, |noted| matches!(noted.what, "restarted" | TOLD).then_some(noted.what));
+    world.is_alive(node) && world.is_excused(node) && events().last() == Some(&TOLD)
 }
 
 /// Makes every disk a good one. Brokers whose disk still fails are restarted.
@@ -334,5 +335,30 @@ pub(super) fn heal(world: &World) {
         if world.take_excuse(node) {
             restart(world, node);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::simulate;
+
+    #[test]
+    fn the_operator_restarts_only_a_process_that_heard_of_a_failed_write_back() {
+        simulate(0, |world| async move {
+            let node = world.add_node("broker-0");
+            let tell = || world.note(node, "disk sync tells of a failure", &[1], "");
+            let is_restarted = || was_told_of_a_failed_write_back(&world, node);
+            tell();
+            assert!(!is_restarted(), "no fault excuses it");
+            world.excuse(node);
+            assert!(is_restarted());
+            world.kill(node);
+            assert!(!is_restarted(), "it is dead");
+            world.restart(node);
+            assert!(!is_restarted(), "only the earlier process heard");
+            tell();
+            assert!(is_restarted());
+        });
     }
 }

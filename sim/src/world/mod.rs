@@ -319,7 +319,7 @@ impl World {
 
     /// Sets a node's wall clock, as a wrong time server does. Its processes can tell that no time has passed.
     pub fn step_clock(&self, node: NodeId, millis: i64) {
-        self.note(node, "clock shifted", &[millis as u64], "");
+        self.note(node, "clock shifted", &[millis as u64], "stepped");
         self.oscillator(node).shift(millis);
     }
 

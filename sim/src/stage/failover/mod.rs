@@ -4,8 +4,8 @@ pub(crate) mod checkers;
 mod ending;
 pub(crate) mod machines;
 mod operator;
+mod terms;
 
-use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -112,14 +112,6 @@ impl Stage {
     /// Whether an election was forced, or faults had taken a record from every member of the set.
     pub fn may_have_lost(&self) -> bool {
         self.failover.may_have_lost.load(Ordering::Relaxed)
-    }
-
-    /// When a process that had started with its clock days ahead was a master. It goes by that clock until it has heard two
-    /// controllers agree, and hands over then.
-    pub(crate) fn terms_of_wrong_clocks(&self) -> Vec<Range<Duration>> {
-        let terms = self.watch().terms.clone().into_iter();
-        let wrong = terms.filter(|((node, life), _)| faults::started_days_ahead(&self.world, *node, *life));
-        wrong.map(|(_, seen)| seen.start.saturating_sub(LOOK_EVERY)..seen.end + LOOK_EVERY).collect()
     }
 
     /// What a running member says of itself.

@@ -65,8 +65,8 @@ pub(super) struct Book {
     /// The topic and the dead letters, as last read.
     pub stored: BTreeMap<Place, Message>,
     pub dead: BTreeMap<Place, Message>,
-    /// When a master may have taken waiting messages for due.
-    pub wrong_clocks: Vec<Range<Duration>>,
+    /// At which broker and when a master may have taken waiting messages for due.
+    pub wrong_clocks: Vec<(usize, Range<Duration>)>,
 }
 
 impl Book {
@@ -95,8 +95,8 @@ impl Book {
         self.dead.values().any(|dead| *dead == message)
     }
 
-    fn had_wrong_clock(&self, from: Duration, to: Duration) -> bool {
-        self.wrong_clocks.iter().any(|term| term.start <= to && from <= term.end)
+    fn had_wrong_clock(&self, broker: usize, from: Duration, to: Duration) -> bool {
+        self.wrong_clocks.iter().any(|(wrong, term)| *wrong == broker && term.start <= to && from <= term.end)
     }
 
     fn places_of(&self, message: Message) -> Vec<Place> {
@@ -112,7 +112,9 @@ impl Book {
             ([(.., offset)], ..) if life.offset.is_some_and(|told| told != *offset) => {
                 (STORED, format!("lies at offset {offset}, and was acknowledged at another"))
             }
-            (.., Some(at)) if at < life.not_before && !self.had_wrong_clock(life.sent_at, at) => {
+            ([(broker, ..)], _, Some(at))
+                if at < life.not_before && !self.had_wrong_clock(*broker, life.sent_at, at) =>
+            {
                 (DELIVERED, format!("came at {at:.3?}, before {:.3?}", life.not_before))
             }
             (.., Some(_)) if life.is_filtered_out => (DELIVERED, "came, and does not match".to_owned()),
@@ -205,16 +207,17 @@ mod tests {
 
     #[test]
     fn a_wrong_clock_excuses_only_the_messages_that_waited_under_it() {
-        // Sent at 2 s, delivered at 3 s, due at 9 s.
-        let verdict = |from_ms, to_ms| {
+        // Sent to broker 0 at 2 s, delivered at 3 s, due at 9 s.
+        let verdict = |broker, from_ms, to_ms| {
             let mut early = book(|book| (book.life(1).sent_at, book.life(1).not_before) = (2 * SECOND, 9 * SECOND));
-            early.wrong_clocks.push(Duration::from_millis(from_ms)..Duration::from_millis(to_ms));
+            early.wrong_clocks.push((broker, Duration::from_millis(from_ms)..Duration::from_millis(to_ms)));
             early.judge(true).err().map(|violation| violation.checker)
         };
-        assert_eq!(verdict(1_000, 2_500), None);
-        assert_eq!(verdict(2_500, 8_000), None);
-        assert_eq!(verdict(1_000, 1_900), Some(DELIVERED));
-        assert_eq!(verdict(3_100, 8_000), Some(DELIVERED));
+        assert_eq!(verdict(0, 1_000, 2_500), None);
+        assert_eq!(verdict(0, 2_500, 8_000), None);
+        assert_eq!(verdict(0, 1_000, 1_900), Some(DELIVERED));
+        assert_eq!(verdict(0, 3_100, 8_000), Some(DELIVERED));
+        assert_eq!(verdict(1, 1_000, 8_000), Some(DELIVERED));
     }
 
     #[test]

@@ -153,7 +153,7 @@ async fn read(app: &App, topic: &str, queues: u32) -> Result<BTreeMap<Place, Mes
 
 fn judge_book(app: &App, keys_stay: bool) -> Verdict {
     if app.flow.sends == Sends::Timed {
-        app.shared().book.wrong_clocks = app.stage.terms_of_wrong_clocks();
+        app.shared().book.wrong_clocks = app.stage.watch().terms.of_wrong_clocks();
     }
     app.shared().book.judge(keys_stay)
 }

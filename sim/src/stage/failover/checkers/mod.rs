@@ -9,7 +9,6 @@ mod rules;
 mod voters;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,8 +19,10 @@ use metaq::proto::controller::Group;
 use self::copies::Copies;
 use self::voters::Voters;
 use super::steps;
+use super::terms::Terms;
 use super::LOOK_EVERY;
 use crate::checkers::Violation;
+use crate::faults;
 use crate::history::{Event, Message};
 use crate::scenarios::Verdict;
 use crate::sometimes;
@@ -86,8 +87,7 @@ pub struct Watch {
     pub voters: Voters,
     pub elections: u64,
     pub last_election: Duration,
-    /// When each life of a machine's process was first and last seen as a master.
-    pub terms: BTreeMap<(NodeId, u64), Range<Duration>>,
+    pub terms: Terms,
     /// The one machine that may lose synced data.
     pub damaged: Option<NodeId>,
     /// The messages that consumers have to get, and those that each group has got.
@@ -270,8 +270,7 @@ impl Stage {
         let Some((epoch, counted)) = &status.counted else { return Ok(()) };
         let name = || self.world.name(node);
         let start = status.standing.start;
-        let (life, now) = ((node, self.world.incarnation(node)), self.world.now());
-        self.watch().terms.entry(life).or_insert(now..now).end = now;
+        self.watch().terms.see(broker, *epoch, self.world.now(), || faults::started_days_ahead(&self.world, node));
         let known = self.watch().groups[broker].masters.insert(*epoch, (node, start));
         let is_elected = |version: &Arc<Group>| {
             version.epoch == *epoch && version.master_member().is_some_and(|master| master.start == start)
