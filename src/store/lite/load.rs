@@ -2,15 +2,26 @@
 
 use std::io;
 use std::ops::Range;
+use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 use super::table_file::{self, Part};
-use crate::env::{offload, Canary};
+use crate::env::{offload, Canary, Disk};
 use crate::proto::message::{lite, BodyCrc, RecordView};
 use crate::store::deleted_topics::Ends;
 use crate::store::recovery::Scanner;
 use crate::store::{paths, Store};
+
+/// Removes the saved table for good, so that the next load makes the index from the whole log.
+pub(in crate::store) async fn forget_table(disk: &dyn Disk, root: &Path) -> io::Result<()> {
+    let folder = paths::lite_dir(root);
+    if !disk.exists(&folder) {
+        return Ok(());
+    }
+    table_file::remove(disk, &table_file::path(&folder))?;
+    disk.sync_dir(&folder).await
+}
 
 impl Store {
     /// At the end of recovery.
@@ -35,8 +46,7 @@ impl Store {
         let _files = self.lite.files.lock().await;
         if self.lite.table().sealed_to > end && self.env.disk.exists(&self.lite_folder()) {
             self.lite.table().is_unsaved = false;
-            table_file::remove(&*self.env.disk, &table_file::path(&self.lite_folder()))?;
-            self.env.disk.sync_dir(&self.lite_folder()).await?;
+            forget_table(&*self.env.disk, self.root()).await?;
         }
         Ok(())
     }
@@ -126,8 +136,7 @@ impl Store {
         }
         let is_rebuilt = self.lite.table().next_to_seal(u64::MAX, 0).is_some();
         if is_rebuilt {
-            table_file::remove(disk, &table_file::path(&folder))?;
-            disk.sync_dir(&folder).await?;
+            forget_table(disk, self.root()).await?;
         }
         for entry in disk.read_dir(&folder)? {
             if paths::file_base(&entry.name).is_some_and(|start| !self.lite.table().runs.contains_key(&start)) {

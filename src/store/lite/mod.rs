@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 pub(crate) use ends::Ends;
+pub(super) use load::forget_table;
 pub(crate) use read::{LiteRead, Wanted};
 pub(super) use save::check;
 use table::Table;

@@ -25,7 +25,7 @@ use crate::store::error::{is_out_of_space, OpenError};
 use crate::store::fetched::Fetched;
 use crate::store::handle::{Counters, Store};
 use crate::store::index::IndexService;
-use crate::store::lite::Lite;
+use crate::store::lite::{self, Lite};
 use crate::store::options::StoreOptions;
 use crate::store::paths;
 use crate::store::queue_table::{QueueTable, TABLE_LEN_MAX};
@@ -174,13 +174,15 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
     Ok(Opened { store, writer, dispatcher, report })
 }
 
-/// Without its queue table, a start reads the whole log, and so gives the records of these segments their entries.
+/// Without the tables of its queues and lite topics, a start reads the whole log, and so gives the records of these segments their entries.
 async fn put_back_fetched(env: &Env, options: &StoreOptions) -> Result<(), OpenError> {
     let fetched = Fetched::of(&env.disk, options);
     if !fetched.is_there() {
         return Ok(());
     }
     forget_queue_table(env, &options.root).await?;
+    let forgotten = lite::forget_table(&*env.disk, &options.root).await;
+    forgotten.map_err(OpenError::io("remove the table in", &paths::lite_dir(&options.root)))?;
     let first = segments::survey(&*env.disk, options)?.first().copied().unwrap_or(0);
     fetched.put_before(first).await.map_err(OpenError::io("put fetched segments into", &options.commit_log_dir))
 }
