@@ -429,7 +429,11 @@ impl State {
                 }
                 Err(error) => Err(failed(None, error)),
             };
-            let _ = myself.cast(RegistrarMessage::Registered { index, change, outcome });
+            let connection = outcome.as_ref().map_or_else(Clone::clone, |accepted| Some(accepted.connection.clone()));
+            if myself.cast(RegistrarMessage::Registered { index, change, outcome }).is_err() {
+                // The broker has stopped. While this connection is open, the NameServer would keep it in the routes.
+                connection.inspect(|connection| connection.close());
+            }
         });
     }
 
