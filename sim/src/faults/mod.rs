@@ -45,6 +45,7 @@ pub use points::PointFault;
 pub use process::ProcessFault;
 pub use roster::{Draw, Roster};
 pub(crate) use site::fill;
+pub(crate) use site::has_stale_names;
 pub use site::SiteFault;
 pub use wire::WireFault;
 pub(crate) use wire::{FramesOf, REPEATED};

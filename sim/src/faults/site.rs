@@ -16,6 +16,10 @@ use crate::world::{NodeId, World};
 
 /// So large that the log's own growth changes the disk's use little.
 const FOREIGN_BYTES: u64 = 8 << 20;
+/// A machine whose disk was emptied is back, and its controller has joined, after this long.
+const JOINS_WITHIN: Duration = Duration::from_secs(10);
+/// A server has left the addresses of stale names this long after they are right again.
+const NAMES_SETTLE_WITHIN: Duration = Duration::from_secs(3);
 
 /// Faults of a cluster's surroundings. Each lasts for `for_us`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,6 +73,10 @@ impl SiteFault {
                 world.network().slow_names(Duration::from_micros(*later_us));
                 world.later(lasts, |world| world.network().slow_names(Duration::ZERO));
             }
+            // docs/limits.md: names have to be right when a node joins with an empty folder.
+            SiteFault::StaleNames { .. } if servers().into_iter().any(|node| was_just_emptied(world, node)) => {
+                return false
+            }
             SiteFault::StaleNames { restart, .. } => {
                 // Without machines of their own, NameServers run beside the first broker's members.
                 let hosts = Some(named(world, "ns-")).filter(|own| !own.is_empty());
@@ -106,6 +114,19 @@ impl SiteFault {
     }
 }
 
+fn was_just_emptied(world: &World, node: NodeId) -> bool {
+    let emptied_at = world.noted(node, |noted| (noted.what == "disk replaced").then_some(noted.at));
+    emptied_at.last().is_some_and(|at| world.now() < *at + JOINS_WITHIN)
+}
+
+/// Whether a name leads to the wrong machine, or did so a moment ago.
+pub(crate) fn has_stale_names(world: &World) -> bool {
+    world.nodes_by_name().into_values().any(|node| {
+        let changes = world.noted(node, |noted| (noted.what == "name misleads").then(|| (noted.at, noted.numbers[0])));
+        changes.last().is_some_and(|(at, to)| *to != u64::from(node.0) || world.now() < *at + NAMES_SETTLE_WITHIN)
+    })
+}
+
 fn named(world: &World, prefix: &str) -> Vec<NodeId> {
     world.nodes_by_name().into_iter().filter(|(name, _)| name.starts_with(prefix)).map(|(_, node)| node).collect()
 }
@@ -119,4 +140,26 @@ pub(crate) async fn fill(world: &World, node: NodeId, percent: u64) {
     world.disk(node).set_capacity((space.total - space.available) * 100 / percent.max(1));
     world.note(node, "a foreign file fills the disk", &[percent], "");
     marks::mattered("disk_fills");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::simulate;
+
+    #[test]
+    fn stale_names_and_an_empty_disk_exclude_each_other_only_for_a_while() {
+        simulate(0, |world| async move {
+            let nodes = ["ns-0", "ns-1"].map(|name| world.add_node(name));
+            let stale = SiteFault::StaleNames { restart: false, for_us: 1_000_000 };
+            world.disk(nodes[0]).wipe();
+            assert!(!stale.apply(&world) && !has_stale_names(&world));
+            world.sleep(JOINS_WITHIN).await;
+            assert!(stale.apply(&world) && has_stale_names(&world));
+            world.sleep(NAMES_SETTLE_WITHIN).await;
+            assert!(has_stale_names(&world));
+            world.sleep(Duration::from_secs(2)).await;
+            assert!(!has_stale_names(&world));
+        });
+    }
 }

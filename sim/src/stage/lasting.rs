@@ -166,7 +166,7 @@ impl Stage {
         }
         let victim = |fault: &Fault| role::find(world, &fault.machine()?);
         let victims = lasting.iter().filter_map(victim).collect();
-        let stalled: Vec<NodeId> = lasting.iter().filter(|it| it.kind().name == "stall").filter_map(victim).collect();
+        let mut stalled = Vec::new();
         let running = self.progress().running;
         *self.progress() =
             Progress { phase: Phase::Struck, struck_at: world.now(), victims, running, ..Progress::default() };
@@ -175,6 +175,7 @@ impl Stage {
             // A role can have passed to another machine meanwhile.
             let struck = Vec::from_iter(lasting.iter().filter_map(victim));
             self.progress().victims.extend(struck);
+            stalled.extend(lasting.iter().filter(|it| it.kind().name == "stall").filter_map(victim));
             lasting.iter().for_each(|fault| fault.apply(world));
             world.sleep(NOTICED).await;
             let probe = SendMessage::new("probes", 0).command(body_of(0, 8));

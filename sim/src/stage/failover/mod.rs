@@ -6,6 +6,7 @@ pub(crate) mod machines;
 mod operator;
 mod terms;
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -112,6 +113,14 @@ impl Stage {
     /// Whether an election was forced, or faults had taken a record from every member of the set.
     pub fn may_have_lost(&self) -> bool {
         self.failover.may_have_lost.load(Ordering::Relaxed)
+    }
+
+    /// At which broker and when a master went by a clock that was days ahead. The present one may not have been seen yet.
+    pub(crate) fn wrong_clocks(&self) -> Vec<(usize, Range<Duration>)> {
+        let now = self.world.now();
+        let seen = self.watch().terms.of_wrong_clocks();
+        let is_wrong = |broker: &usize| faults::started_days_ahead(&self.world, self.present_master(*broker));
+        seen.into_iter().chain((0..self.members.len()).filter(is_wrong).map(|broker| (broker, now..now))).collect()
     }
 
     /// What a running member says of itself.

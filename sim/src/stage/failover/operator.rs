@@ -79,6 +79,7 @@ impl Operator for Stage {
         let Some(broker) = self.broker_of(node) else { return false };
         let is_possible = match fate {
             _ if self.plan.failover.is_none() && node == self.present_master(broker) => false,
+            DiskFate::Emptied => !crate::faults::has_stale_names(&self.world),
             DiskFate::FirstRecordRots => self.watch().has_confirmed() && fate.is_repairable(&self.world, node),
             DiskFate::OldestSegmentLost => {
                 let shares =

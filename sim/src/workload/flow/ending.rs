@@ -153,7 +153,7 @@ async fn read(app: &App, topic: &str, queues: u32) -> Result<BTreeMap<Place, Mes
 
 fn judge_book(app: &App, keys_stay: bool) -> Verdict {
     if app.flow.sends == Sends::Timed {
-        app.shared().book.wrong_clocks = app.stage.watch().terms.of_wrong_clocks();
+        app.shared().book.wrong_clocks = app.stage.wrong_clocks();
     }
     app.shared().book.judge(keys_stay)
 }
@@ -178,6 +178,7 @@ fn check(app: &App) -> Verdict {
             let wanted = shared.book.stored.range(here.clone()).filter(|(_, message)| flow.matches(**message));
             seen.stored = wanted.map(|((_, queue, offset), message)| ((*queue, *offset), *message)).collect();
             seen.dead_letters = shared.book.dead.range(here).map(|(_, message)| *message).collect();
+            seen.take_wrong_clocks(broker, app.stage.wrong_clocks());
             checkers::judge(seen)
         }),
     }

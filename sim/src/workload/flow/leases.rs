@@ -135,6 +135,9 @@ impl Leases<'_> {
         let call = self.answered(call, process);
         let mut shared = app.shared();
         let seen = &mut shared.seen[self.broker];
+        if !is_accepted {
+            seen.take_wrong_clocks(self.broker, app.stage.wrong_clocks());
+        }
         let delivery = &seen.deliveries[lease.delivery];
         let is_valid =
             app.flow.consumes.is_pop() && delivery.uses.len() == 1 && app.now() < seen.leased_until(delivery, &call);

@@ -4,6 +4,7 @@
 //! even say whether it counted. So the checkers rely only on what holds for every moment in between.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use crate::history::Message;
@@ -121,9 +122,16 @@ pub(crate) struct Seen {
     /// The first offset of each queue in the end.
     pub expired_below: BTreeMap<u32, u64>,
     pub dead_letters: Vec<Message>,
+    /// When the master had started with its clock days ahead, so that it may have ended any lease.
+    pub wrong_clocks: Vec<Range<Duration>>,
 }
 
 impl Seen {
+    /// Keeps those of the terms of all brokers that are this one's.
+    pub fn take_wrong_clocks(&mut self, broker: usize, terms: Vec<(usize, Range<Duration>)>) {
+        self.wrong_clocks = terms.into_iter().filter(|(of, _)| *of == broker).map(|(_, term)| term).collect();
+    }
+
     /// Whether what `earlier` did was safe, as seen from the broker and the process that `later` reached.
     pub fn binds(&self, earlier: &Call, later: &Call) -> bool {
         match earlier.broker == later.broker {
@@ -150,6 +158,8 @@ impl Seen {
                 Some(_) | None => {}
             }
         }
+        let wrong = self.wrong_clocks.iter().filter(|term| delivery.call.asked <= term.end);
+        let latest = wrong.map(|term| term.start).fold(latest, Duration::min);
         let is_one_clock = delivery.call.broker == observer.broker && !self.terms.has_failover;
         end.min(latest).saturating_sub(if is_one_clock { ROUNDING } else { CLOCKS_DIFFER })
     }

@@ -186,3 +186,18 @@ fn what_a_correct_broker_may_do_is_accepted() {
         assert_eq!(verdict(*tell), None, "story {index}");
     }
 }
+
+#[test]
+fn a_wrong_clock_excuses_only_the_leases_that_ran_under_it() {
+    // Leased from 1 s to 6 s, and delivered again at 4 s.
+    let verdict = |broker, from_ms, to_ms| {
+        let mut story = Story { seen: Seen::default(), broker: OLD, life: 1 };
+        let term = Duration::from_millis(from_ms)..Duration::from_millis(to_ms);
+        story.seen.take_wrong_clocks(0, vec![(broker, term)]);
+        judge(&story.receive(1_000, &[0], 1).again(4_000).seen).err().map(|violation| violation.checker)
+    };
+    assert_eq!(verdict(0, 3_000, 3_500), None);
+    assert_eq!(verdict(0, 100, 900), Some(INVISIBLE));
+    assert_eq!(verdict(0, 4_500, 5_000), Some(INVISIBLE));
+    assert_eq!(verdict(1, 3_000, 3_500), Some(INVISIBLE));
+}
