@@ -206,6 +206,12 @@ impl DiskFate {
         head(node) == head(other)
     }
 
+    /// Whether this machine's log begins later than that of `other`.
+    pub(crate) fn lacks_oldest_segment(world: &World, node: NodeId, other: NodeId) -> bool {
+        let oldest = |node| world.disk(node).peek_names(Path::new(LOG)).into_iter().next();
+        oldest(node) > oldest(other)
+    }
+
     /// Takes synced data.
     pub(crate) fn damage(self, world: &World, node: NodeId) {
         let disk = world.disk(node);

@@ -112,6 +112,13 @@ pub async fn switch_over(c: &mut Client) -> Taken {
 
 /// The master of a SYNC_MASTER's group stops, a slave takes its place, and it comes back as a slave.
 pub async fn promote_by_hand(c: &mut Client) -> Taken {
+    // docs/limits.md: to such a slave, the messages in that segment have expired.
+    let stage = &c.run.stage;
+    let damaged = stage.watch().damaged.filter(|node| stage.members[c.topic.broker].contains(node));
+    let master = stage.present_master(c.topic.broker);
+    if damaged.is_some_and(|slave| DiskFate::lacks_oldest_segment(&stage.world, slave, master)) {
+        return Ok(());
+    }
     disturb(c, async |c| {
         let stage = c.run.stage.clone();
         let world = &stage.world;
