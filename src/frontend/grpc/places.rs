@@ -23,6 +23,7 @@ use crate::proto::body::{
 };
 use crate::proto::grpc::kinds::message_type;
 use crate::proto::grpc::{code, Status};
+use crate::proto::key_queues;
 use crate::proto::remoting::requests::{GetSubscriptionGroupConfig, GetTopicConfig};
 use crate::proto::remoting::{request, Command};
 
@@ -152,6 +153,10 @@ pub(super) async fn route(backend: &Backend, topic: &str) -> Result<Arc<TopicRou
     route.broker_datas.retain(|other| other.broker_name != *name);
     route.queue_datas.push(queues);
     route.broker_datas.push(brokers);
+    if route.order_topic_conf.is_none() && !is_alone {
+        // Without the list, this broker would take the keys of the replica groups that it has not been told of.
+        route.order_topic_conf = view.config().attributes.get(key_queues::ATTRIBUTE).cloned();
+    }
     Ok(Arc::new(route))
 }
 

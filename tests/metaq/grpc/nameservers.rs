@@ -21,14 +21,17 @@ async fn code_of<T: Rpc>(grpc: &Channel, request: &T) -> i32 {
     status_of(grpc, T::METHOD.name(), frame::encode(request)).await.code
 }
 
-#[tokio::test]
-async fn a_broker_serves_its_own_queues_whatever_nameservers_say() {
-    let knows_nothing = |asked: &Command| match asked.code {
+fn knows_nothing(asked: &Command) -> Option<Response> {
+    match asked.code {
         request::GET_ROUTEINFO_BY_TOPIC => {
             Some(Response::error(metaq::proto::remoting::response::TOPIC_NOT_EXIST, "no"))
         }
         _ => Some(Response::success()),
-    };
+    }
+}
+
+#[tokio::test]
+async fn a_broker_serves_its_own_queues_whatever_nameservers_say() {
     let is_silent = |asked: &Command| (asked.code != request::GET_ROUTEINFO_BY_TOPIC).then(Response::success);
     for nameserver in [ScriptedServer::start(knows_nothing).await, ScriptedServer::start(is_silent).await] {
         let (_broker, grpc) = broker_of(&nameserver.address).await;
@@ -37,6 +40,19 @@ async fn a_broker_serves_its_own_queues_whatever_nameservers_say() {
         assert_eq!(bodies(&grpc.receive(&receiving(TOPIC, "broker-a"), LIMIT).await.unwrap().1), ["a"]);
         assert_ne!(code_of(&grpc, &routing("Missing")).await, code::OK);
     }
+}
+
+#[tokio::test]
+async fn a_broker_without_a_route_takes_no_key_of_another_replica_group() {
+    let nameserver = ScriptedServer::start(knows_nothing).await;
+    let (broker, grpc) = broker_of(&nameserver.address).await;
+    broker.client().await.get(create_topic("Fifo", 1, "+message.type=FIFO,+key.queues=broker-a:1;broker-b:1")).await;
+    let mut codes = std::collections::BTreeSet::new();
+    for key in 0..16 {
+        let grouped = message("x", |system| system.message_group = Some(format!("key-{key}")));
+        codes.insert(code_of(&grpc, &sending(to("Fifo", grouped))).await);
+    }
+    assert_eq!(codes, [code::OK, code::HA_NOT_AVAILABLE].into());
 }
 
 #[tokio::test]
