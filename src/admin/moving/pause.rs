@@ -22,7 +22,7 @@ use crate::proto::body::TopicConfig;
 
 const SETTLE: Duration = Duration::from_secs(60);
 /// Steps may fail for so long, which outlasts an election.
-pub(super) const FAILING_LIMIT: Duration = Duration::from_secs(60);
+pub(crate) const FAILING_LIMIT: Duration = Duration::from_secs(60);
 
 /// How far the paused topics are.
 pub(super) enum Progress {

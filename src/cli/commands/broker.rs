@@ -13,9 +13,11 @@ use crate::admin::brokers::orders::{self, GroupArgs, MemberArgs};
 use crate::admin::brokers::promote::{self, PromoteArgs};
 use crate::admin::brokers::retire::{retire, RetireArgs};
 use crate::admin::definition::Secrets;
+use crate::admin::failure::{self, story, Kind};
 use crate::admin::moving::init::{init, InitArgs};
 use crate::admin::moving::remaining::{remaining, rest_after, RemainingArgs};
 use crate::admin::moving::replace::{replace, ReplaceWithFile};
+use crate::admin::moving::FAILING_LIMIT;
 use crate::admin::text::span;
 use crate::admin::{Cluster, Failure};
 use crate::cli::support::command::{Change, Confirm, List};
@@ -116,9 +118,21 @@ async fn await_empty(
 ) -> Result<()> {
     let settle = args.patience.settle;
     let mut told = String::new();
+    // The first round has to succeed, so a wrong name or address is reported at once.
+    let mut gives_up = None;
     loop {
         let began = cluster.env.clock.monotonic();
-        let found = remaining(&cluster, &args).await?;
+        let found = match remaining(&cluster, &args).await {
+            Err(error) if wait && failure::kind(&error) != Kind::Usage && gives_up.is_some_and(|at| began < at) => {
+                let line = format!("warning: {}; trying again", story(&error));
+                if std::mem::replace(&mut told, line) != told {
+                    tell!("{told}");
+                }
+                cluster.env.clock.sleep(Duration::from_secs(1)).await;
+                continue;
+            }
+            outcome => outcome?,
+        };
         let rest = settle.clamp(ROUND_PAUSE / 50, ROUND_PAUSE).max(rest_after(cluster.env.clock.monotonic() - began));
         if found.is_done || !wait && found.left.iter().any(|left| left.blocks) {
             list.print(found.left)?;
@@ -139,5 +153,6 @@ async fn await_empty(
         }
         args.since = found.since.and_then(|since| since.parse().ok());
         cluster.env.clock.sleep(if args.since.is_some() { settle } else { rest }).await;
+        gives_up = Some(cluster.env.clock.monotonic() + FAILING_LIMIT);
     }
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{json, Value};
 
-use crate::support::{eventually_blocking, set_flags, text, Server};
+use crate::support::{eventually_blocking, set_flags, text, Process, Server};
 
 fn with_second(settings: &[&str]) -> (Server, Server) {
     let server = Server::with_http(&[]);
@@ -123,6 +123,18 @@ fn mv_3_remaining_counts_all_that_a_broker_owes() {
     server.until("broker lag broker-a", |ran| {
         ran.says("1 delayed message, until 20") && ran.says("1 timed message, until 20")
     });
+}
+
+#[test]
+fn remaining_waits_on_while_the_broker_restarts() {
+    let (server, second) = with_second(&[]);
+    let mut waiting = Process::spawn(server.command("broker remaining new --wait --settle 0.1"));
+    waiting.line_with("waiting for");
+    second.stop();
+    waiting.line_with("trying again");
+    let _second = server.start_broker("new", &set_flags(&["brokerName=new"]));
+    server.until("broker drain new", |ran| ran.code == Some(0));
+    assert_eq!(waiting.ended().code, Some(0));
 }
 
 #[test]
