@@ -9,7 +9,7 @@ use metaq::proto::remoting::{request, response, Command};
 use super::Stage;
 use crate::checkers::Violation;
 use crate::client::{body_of, Remote};
-use crate::faults::{role, Fault};
+use crate::faults::{role, DiskFate, Fault, GroupFault, OutageFault};
 use crate::kit::requests::SendMessage;
 use crate::manual::RECOVERY;
 use crate::scenarios::Verdict;
@@ -53,6 +53,14 @@ pub(crate) struct Progress {
     victims: Vec<NodeId>,
     /// Workloads that have no verdict yet.
     running: usize,
+}
+
+fn empties_disk(fault: &Fault) -> bool {
+    matches!(
+        fault,
+        Fault::Group(GroupFault::DiskEmptied { .. })
+            | Fault::Outage(OutageFault::Outage { disk: DiskFate::Emptied, .. })
+    )
 }
 
 impl Stage {
@@ -160,7 +168,7 @@ impl Stage {
         let lasting = &self.plan.lasting;
         // A slow fsync would be one more fault.
         self.servers().into_iter().for_each(|node| world.disk(node).make_steady());
-        let is_emptied = self.plan.faults.iter().any(|it| it.fault.kind().name == "disk_emptied");
+        let is_emptied = self.plan.faults.iter().any(|it| empties_disk(&it.fault));
         if is_emptied && !lasting.is_empty() && self.plan.failover.is_some() {
             world.sleep(VOTES_AGAIN).await;
         }
