@@ -29,10 +29,10 @@ use crate::world::{current_machine, NodeId, Options, World};
 /// A run that takes longer in simulated time has failed.
 const TIME_LIMIT: Duration = Duration::from_secs(3_600);
 /// A run that takes more processor time hangs: something goes round without letting time pass. Real time says little on a
-/// machine that is busy, or was stopped for a while.
-const CPU_LIMIT: Duration = Duration::from_secs(60);
+/// machine that is busy, or was stopped for a while. The longest kept plans take over a minute in a debug build at 2 GHz.
+const CPU_LIMIT: Duration = Duration::from_secs(180);
 /// A run that takes longer in real time hangs as well: it waits for something outside of the simulation.
-const REAL_TIME_LIMIT: Duration = Duration::from_secs(240);
+const REAL_TIME_LIMIT: Duration = Duration::from_secs(480);
 /// How often the two are looked at.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Actors nest futures deeply in debug builds.
