@@ -20,10 +20,13 @@ RESULTS = toolchain.HERE / "results-apache.txt"
 # Groups of checks that are no client's driver; all but `cli` need Java.
 GROUPS = ["across", "cli", "mqadmin", "apache-broker", "processes", "migration", "security", "grpc", "pop"]
 GROUPS += ["lite", "examples", "frameworks", "replace", "grpc-faults", "explain", "failover"]
-# These follow the drivers, which end long before the other groups do.
+# These follow the drivers, beside the other groups.
 AFTER_DRIVERS = ["grpc", "pop", "lite", "frameworks"]
-# These measure times, so they come last, when nothing else runs.
-ALONE = ["replace", "grpc-faults", "explain", "failover"]
+# These start many JVMs at once. On two slow cores, the clients of a group beside them would pass their timeouts.
+MANY_JVMS = ["across", "apache-broker", "migration", "security"]
+MEASURE_TIMES = ["replace", "grpc-faults", "explain", "failover"]
+# These come last, one after the other.
+ALONE = MANY_JVMS + MEASURE_TIMES
 
 
 def main():
