@@ -104,6 +104,7 @@ class Target:
         if self.name == "apache":
             for lane in lanes:  # its Java processes would be too many at once
                 lane()
+            self.run_groups([g for g in groups if g in MANY_JVMS])
             return
         threads = [threading.Thread(target=lane) for lane in lanes]
         for thread in threads:
