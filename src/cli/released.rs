@@ -7,10 +7,11 @@ use clap::{Arg, Command, CommandFactory};
 use super::Cli;
 use crate::env::{real, OpenMode};
 
-const RELEASES: [&str; 3] = [
+const RELEASES: [&str; 4] = [
     include_str!("../../tests/released/1/commands.txt"),
     include_str!("../../tests/released/5/commands.txt"),
     include_str!("../../tests/released/6/commands.txt"),
+    include_str!("../../tests/released/7/commands.txt"),
 ];
 /// An argument without a list of values gets each of these that it takes, or only the first if it takes any text.
 const SAMPLES: [&str; 16] = [

@@ -26,3 +26,4 @@ macro_rules! release {
 release!(commit_47131a2, "1/api.rs");
 release!(commit_761a9389, "5/api.rs");
 release!(commit_21962a4a, "6/api.rs");
+release!(commit_17a5a553, "7/api.rs");
