@@ -8,7 +8,7 @@ resources:
 images:
   - name: metaq
     newName: registry.example.com/metaq
-    newTag: 0.4.0
+    newTag: 0.5.0
 
 # A change of the file restarts the pods, one at a time.
 configMapGenerator:

@@ -17,7 +17,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: restore
-          image: registry.example.com/metaq:0.4.0
+          image: registry.example.com/metaq:0.5.0
           args: [store, restore, /var/lib/metaq/node, --take-over]
           envFrom:
             - configMapRef: {name: metaq-restore}

@@ -23,7 +23,7 @@ use crate::scenarios::topics::replace;
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::stage::failover::checkers as failover;
 use crate::sweep::{child, in_parallel, ChildRun};
-use crate::workload::flow::book::STORED;
+use crate::workload::flow::book::{self as flow, STORED};
 use crate::workload::generated as model;
 use crate::workload::pop::checkers as pop;
 use crate::workload::rights::{GRANTED, RIGHTS};
@@ -321,7 +321,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::BucketFailureMovesOffset, "tier", &[tier::STAYS]),
     row(Canary::ObjectsDeletedEarly, "tier", &[tier::COMPLETE]),
     row(Canary::ShortenedAtOnce, "tier", &[tier::KEPT]),
-    row(Canary::OwnClockTrusted, "production", &["timed messages are kept", STORED]),
+    row(Canary::OwnClockTrusted, "production", &["timed messages are kept", STORED, flow::DELIVERED]),
     row(Canary::NoReserve, "teams", &[teams::UNHARMED]),
     row(Canary::LimitsIgnored, "teams", &[teams::WITHIN_LIMITS]),
     row(Canary::ChangeNotRecorded, "teams", &[model::RECORDED]),
@@ -345,6 +345,10 @@ pub const ALL: &[Planted] = &[
     row(Canary::PopPickNotRechecked, "generated", &[model::LEASES]),
     row(Canary::CatalogReleasesEarly, "generated", &[PANIC]),
     row(Canary::MoveOpensAtOnce, "generated", &[model::OWED]),
+    row(Canary::JournalNameNotSynced, "many_topics", &["topics are kept"]),
+    row(Canary::ModesNotCopied, "failover_tables", &[model::FACTS]),
+    row(Canary::TwoLogsSuffice, "failover_all_down", &[failover::ELECTED]),
+    row(Canary::LeaveNotNotified, "member_heartbeats", &["members are notified of each change and of nothing else"]),
 ];
 
 /// Whether an assertion of the product may be what finds a planted bug. The others have to reach their checkers.
@@ -372,7 +376,7 @@ pub struct Hunt {
     pub by: String,
 }
 
-/// The last [`table`] of all hunts. One that is out of date only makes hunts longer: `sim canaries --quick > sim/canaries.txt`.
+/// The last [`table`] of all hunts. One that is out of date only makes hunts longer. `sim select` writes it anew.
 pub const KEPT_TABLE: &str = include_str!("../canaries.txt");
 
 impl Planted {

@@ -23,6 +23,8 @@ pub const HOLD_MS: i64 = 20_000;
 pub const RETRY_MS: u64 = 1_000;
 /// A field in the master's response to the question for changes: it has consume modes, which come with the groups.
 pub(crate) const HAS_MODES: &str = "hasModes";
+/// Another field there: the offsets that were reset or lowered at the master, as JSON. Absent if the slave has heard of all.
+pub(crate) const REWINDS: &str = "rewinds";
 /// Large tables take their time: a slave rests so many times as long as it took to copy what changed.
 const REST_FACTOR: u64 = 10;
 /// The longest of these rests, in ms.

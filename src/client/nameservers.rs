@@ -51,7 +51,7 @@ impl NameServers {
 impl Shared {
     /// Asks one NameServer after the other until one answers with success, the next one already when the last is slow. A
     /// refusal counts only if none does better soon, as one that has just started may not know yet what the others do.
-    /// The same holds for an answer that says it may be stale.
+    /// The same holds for an answer that says it may be stale. Such a route does not count if most NameServers lack its topic.
     pub async fn ask_nameservers(&self, command: Command) -> Result<Command, Error> {
         let NameServers { addresses, current } = &self.nameservers;
         let first = current.load(Ordering::Relaxed);
@@ -62,6 +62,7 @@ impl Shared {
         let mut refused = None;
         let mut failed = None;
         let mut stale = None;
+        let mut lacking = 0;
         for step in 0.. {
             if step < addresses.len() {
                 asked.push(ask((first + step) % addresses.len()));
@@ -74,14 +75,17 @@ impl Shared {
                     current.store(index, Ordering::Relaxed);
                     return Ok(answer);
                 }
-                Some(Some((_, Err(error @ Error::Refused { .. })))) => refused = Some(error),
+                Some(Some((_, Err(error @ Error::Refused { .. })))) => {
+                    lacking += usize::from(error.code() == Some(response::TOPIC_NOT_EXIST));
+                    refused = Some(error);
+                }
                 Some(Some((_, Err(Error::Closed)))) => return Err(Error::Closed),
                 Some(Some((_, Err(error)))) => failed = Some(error),
                 None if !is_last || refused.is_none() && stale.is_none() => {}
                 None | Some(None) => break,
             }
         }
-        stale.ok_or(refused).map_err(|refused| {
+        stale.filter(|_| lacking <= addresses.len() / 2).ok_or(refused).map_err(|refused| {
             refused.unwrap_or_else(|| {
                 let reason = failed.map_or_else(String::new, |error: Error| error.to_string());
                 Error::NoNameServer { reason }
@@ -112,7 +116,7 @@ impl Shared {
     }
 
     /// Asks all NameServers for a route, and takes the one with the newest epochs and then the most masters. A NameServer
-    /// that is cut off together with a deposed master still names that one.
+    /// that is cut off together with a deposed master still names that one, and the topics that were deleted since.
     async fn ask_for_newest(&self, command: Command) -> Result<Command, Error> {
         let clock = &*self.env.clock;
         let NameServers { addresses, current } = &self.nameservers;
@@ -121,6 +125,7 @@ impl Shared {
         };
         let mut asked: FuturesUnordered<_> = (0..addresses.len()).map(ask).collect();
         let mut best = None;
+        let mut lacking = 0;
         let mut until = Deadline::after(clock, ANSWER_LIMIT);
         let mut failure = Error::NoNameServer { reason: format!("no response within {} ms", ANSWER_LIMIT.as_millis()) };
         while let Some(Some((index, answer))) = within(clock, until.left(clock), asked.next()).await {
@@ -135,6 +140,7 @@ impl Shared {
                 }
                 Err(Error::Closed) => return Err(Error::Closed),
                 Err(error @ Error::Refused { .. }) => {
+                    lacking += usize::from(error.code() == Some(response::TOPIC_NOT_EXIST));
                     failure = error;
                     REFUSAL_STANDS_AFTER
                 }
@@ -146,7 +152,8 @@ impl Shared {
             };
             until = Deadline::after(clock, until.left(clock).min(patience));
         }
-        best.map(|(_, answer)| answer).ok_or(failure)
+        let counts = |answer: &Command| answer.ext(MAY_BE_STALE).is_none() || lacking <= addresses.len() / 2;
+        best.map(|(_, answer)| answer).filter(counts).ok_or(failure)
     }
 
     /// As [`Shared::fetch_route`]; for a topic that does not exist, the route it will have once the broker makes it.

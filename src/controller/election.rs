@@ -102,6 +102,7 @@ impl Ballot<'_> {
         let all_sync = set.iter().all(|id| self.group.members.get(id).is_some_and(|member| member.sync_flush));
         match all_sync {
             _ if self.canaries.has(Canary::FirstBackWins) => 1,
+            _ if self.canaries.has(Canary::TwoLogsSuffice) => set.len().min(2),
             true => set.len().min(2),
             false => set.len(),
         }

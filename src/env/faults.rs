@@ -437,6 +437,22 @@ pub enum Canary {
     CatalogReleasesEarly,
     /// A replacement opens the new queues without giving clients the time to learn of them.
     MoveOpensAtOnce,
+    /// A slave holds a copied offset against a later, lower commit, and gives it back to its master.
+    RewindUndone,
+    /// A heartbeat creates its group's retry topic at a slave too.
+    SlaveCreatesRetryTopic,
+    /// The index by key stays as it is when lost segments are put back.
+    FetchedNotIndexed,
+    /// The checkpoint goes on vouching for a tail that the log has lost.
+    CheckpointAheadOfLog,
+    /// The directory entry of a new config journal is not synced.
+    JournalNameNotSynced,
+    /// A member does not copy its master's consume modes.
+    ModesNotCopied,
+    /// Under ASYNC_FLUSH, an election without a trusted member waits for two logs only.
+    TwoLogsSuffice,
+    /// A group's members are not notified when the connection of one of them closes.
+    LeaveNotNotified,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

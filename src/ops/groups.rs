@@ -12,6 +12,7 @@ use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::env::{pause_point, Canary, ConnectionId};
 use crate::proto::body::{ConsumerData, HeartbeatData};
 use crate::proto::filter::SubscriptionData;
+use crate::proto::message::names::retry_topic;
 
 /// `locksMax` counts locks; this bounds what each of them takes, in memory and in its file.
 const LOCK_NAME_BYTES_MAX: usize = 512;
@@ -38,6 +39,11 @@ pub(crate) async fn heartbeat(
         let is_member = |of: &ConsumerData| clients.consumers.client_of(&of.group_name, connection.id).is_some();
         if node.env.canary(Canary::MemberHeartbeatIgnored) && data.consumer_data_set.iter().any(is_member) {
             return Ok(None);
+        }
+        if node.env.canary(Canary::SlaveCreatesRetryTopic) && node.role.is_slave() {
+            for consumer in &data.consumer_data_set {
+                topics.ensure(&retry_topic(&consumer.group_name), 1, false, 0, node.wall(), &mut effects)?;
+            }
         }
         let mut tables = HeartbeatTables {
             topics: &mut topics,
@@ -72,6 +78,9 @@ pub(crate) fn disconnected(node: &Node, tables: &Tables, connection: ConnectionI
     let mut effects = Vec::new();
     if !node.env.canary(Canary::DeadMemberStays) {
         tables.clients().on_connection_closed(connection, &mut effects);
+    }
+    if node.env.canary(Canary::LeaveNotNotified) {
+        effects.retain(|effect| !matches!(effect, Effect::NotifyIdsChanged { .. }));
     }
     tables.locks().on_connection_closed(connection);
     tables.submit(effects);

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::snapshot::{self, Kind};
-use crate::env::{invariant, Disk, File, OpenMode};
+use crate::env::{invariant, Canaries, Canary, Disk, File, OpenMode};
 
 const KIND: Kind = Kind { magic: *b"metaqCHG", version: 1 };
 
@@ -49,6 +49,7 @@ pub struct ConfigJournal {
     file: Option<Arc<dyn File>>,
     end: u64,
     follows: Option<ContentId>,
+    canaries: Canaries,
 }
 
 impl ConfigJournal {
@@ -64,7 +65,8 @@ impl ConfigJournal {
     ) -> io::Result<(ConfigJournal, Vec<Change>)> {
         let mut path = config.as_os_str().to_owned();
         path.push(".changes");
-        let mut journal = ConfigJournal { disk, path: path.into(), file: None, end: 0, follows: None };
+        let mut journal =
+            ConfigJournal { disk, path: path.into(), file: None, end: 0, follows: None, canaries: Canaries::default() };
         let bytes = journal.read(len_max)?;
         let Some(content) = content else { return Ok((journal, Vec::new())) };
         let mut changes = Vec::new();
@@ -76,6 +78,11 @@ impl ConfigJournal {
         }
         journal.follows = (journal.end > 0).then_some(content);
         Ok((journal, changes))
+    }
+
+    /// The same journal with planted bugs.
+    pub(crate) fn with_canaries(self, canaries: Canaries) -> ConfigJournal {
+        ConfigJournal { canaries, ..self }
     }
 
     /// Bytes of the changes that count.
@@ -122,7 +129,9 @@ impl ConfigJournal {
         let file = self.disk.open(&self.path, OpenMode::CreateOrOpen)?;
         // What is left of others would stand behind a shorter block.
         file.set_len(self.end)?;
-        self.disk.sync_dir(self.path.parent().unwrap_or(Path::new(""))).await?;
+        if !self.canaries.has(Canary::JournalNameNotSynced) {
+            self.disk.sync_dir(self.path.parent().unwrap_or(Path::new(""))).await?;
+        }
         self.follows = Some(content);
         self.file = Some(Arc::clone(&file));
         Ok(file)

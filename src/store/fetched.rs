@@ -62,14 +62,18 @@ impl Fetched {
         self.disk.exists(&self.folder())
     }
 
+    /// Whether it has the segment before the one at `first`. An interrupted fetch has not.
+    pub(super) fn leads_up_to(&self, first: u64) -> bool {
+        let base = first.checked_sub(self.segment_size);
+        base.is_some_and(|base| self.disk.exists(&self.folder().join(paths::file_name(base))))
+    }
+
     /// Moves the segments that lead up to the one at `first` into the log, and removes the others. The newest goes first, so
     /// that a crash leaves no gap.
     pub(super) async fn put_before(&self, mut first: u64) -> io::Result<()> {
-        while let Some(base) = first.checked_sub(self.segment_size) {
+        while self.leads_up_to(first) {
+            let base = first - self.segment_size;
             let name = paths::file_name(base);
-            if !self.disk.exists(&self.folder().join(&name)) {
-                break;
-            }
             self.disk.rename(&self.folder().join(&name), &self.log_dir.join(&name))?;
             self.disk.sync_dir(&self.log_dir).await?;
             crate::sometimes!("a lost segment was put back");

@@ -18,4 +18,5 @@ mod scheduling;
 mod scripted;
 mod seeking;
 mod spans;
+mod stale_routes;
 mod transacting;

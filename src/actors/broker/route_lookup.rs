@@ -48,20 +48,25 @@ pub(crate) struct RouteLookup {
 
 impl RouteLookup {
     /// The first route wins: a NameServer that has just started may not know the topic yet. Such a one cannot take
-    /// brokers out of the `last` route either.
+    /// brokers out of the `last` route either. A route that may be stale does not count if most NameServers lack its topic.
     pub(crate) async fn ask_all(&self, node: &Node, topic: &str, last: Option<&TopicRouteData>) -> RouteResponse {
         let remotes = self.remotes(node);
         let mut asked: FuturesUnordered<_> =
             remotes.iter().map(|remote| RouteLookup::ask(remote, topic, last)).collect();
         let mut best = RouteResponse::Nothing;
+        let mut lacking = 0;
         let mut enough = std::future::pending().boxed();
         while let Either::Left((Some(found), _)) = select(asked.next(), &mut enough).await {
+            lacking += usize::from(matches!(found, RouteResponse::NoSuchTopic));
             match (&found, &best) {
                 (RouteResponse::Route(_), _) => return found,
                 (RouteResponse::Nothing, _) | (_, RouteResponse::MayBeStale(_)) => {}
                 (RouteResponse::MayBeStale(_), _) => (best, enough) = (found, node.env.clock.sleep(FRESH_WITHIN)),
                 (RouteResponse::NoSuchTopic, _) => best = found,
             }
+        }
+        if lacking > remotes.len() / 2 {
+            return RouteResponse::NoSuchTopic;
         }
         best
     }

@@ -34,8 +34,8 @@ pub struct HeartbeatReply {
     pub sub_change: bool,
 }
 
-/// Carries out a heartbeat. A consumer group that is unknown and not to be created is left out. Each consumer group has
-/// its retry topic from the first heartbeat on.
+/// Carries out a heartbeat. A consumer group that is unknown and not to be created is left out. A master creates each
+/// consumer group's retry topic at its first heartbeat; a slave only copies it.
 pub fn on_heartbeat(
     tables: &mut HeartbeatTables<'_>,
     connection: Connection,
@@ -53,7 +53,9 @@ pub fn on_heartbeat(
             .subscription_data_set
             .iter()
             .any(|subscription| tables.topics.get(&subscription.topic).is_some_and(|topic| topic.is_order()));
-        ensure_retry_topic(tables.topics, consumer, group.retry_queues(), order, wall, out);
+        if !tables.topics.is_copy() {
+            ensure_retry_topic(tables.topics, consumer, group.retry_queues(), order, wall, out);
+        }
         let registration = Registration {
             connection,
             client: &data.client_id,

@@ -3,19 +3,25 @@
 //! A group comes to the slave while the master is away, and commits here. When the master returns, its own offsets are
 //! older: RocketMQ's slave writes them over its own, and a group that comes again begins too early. Here the higher offset
 //! stays until the master has it too, or for [`KEEP_MS`] after the master came back: then the group has had the time to tell
-//! the master, and a lower offset is one that somebody wants, by a reset say. The same protects against a master that
-//! was restarted and lost its latest offsets in a crash. Never kept is an offset above the end of the slave's own queue.
+//! the master, and a lower offset is one that somebody wants, by a reset say. Never kept is an offset above the end of
+//! the slave's own queue.
+//!
+//! A restarted master may have lost its latest offsets, so the slave keeps its copies of them in the same way. A copy is older
+//! than any commit at the restarted master. So it never goes back to the master, and it yields to a rewind there.
 
 use std::collections::BTreeMap;
 
-use crate::env::{debug_invariant, Millis};
+use crate::env::{debug_invariant, Canary, Millis};
 use crate::proto::body::ConsumerOffsetSerializeWrapper as Wrapper;
 use crate::proto::message::system::TRANS_CONSUMER_GROUP;
 
-use super::{Effect, Lowered, OffsetTable};
+use super::{Effect, Lowered, OffsetTable, Position};
 
 /// How long an offset that is higher than the master's stays at least, in ms.
 pub const KEEP_MS: i64 = 60_000;
+
+/// About how many bytes of rewound offsets a master tells at most.
+const REWINDS_BYTES_MAX: usize = 1 << 20;
 
 /// Who tells a slave its offsets, compared with the last time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,8 +63,9 @@ impl OffsetTable {
                     // The progress of transactions is true of one log only.
                     let keeps = keeps && **group != *TRANS_CONSUMER_GROUP;
                     for position in queues.values_mut() {
-                        let keeps = !position.take_doubt() && keeps;
-                        position.keep(super::Commit::Stored, keeps.then_some(until));
+                        if !position.take_doubt() && keeps {
+                            position.keep_over_restart(now, until);
+                        }
                         position.keep_at_most(until);
                     }
                 }
@@ -67,6 +74,30 @@ impl OffsetTable {
         self.version = master.data_version.unwrap_or(self.version);
         self.follow_some(&master, now, out);
         if teller == Teller::Same && self.forget_missing(&master, now) {
+            self.updated();
+        }
+    }
+
+    /// At a master: the offsets that were reset or lowered since its start, if any was after so many [changes](Self::changes).
+    pub(crate) fn rewinds_after(&self, changes: u64) -> Option<Wrapper> {
+        let is_new = self.last_rewind > changes && !self.canaries.has(Canary::RewindUndone);
+        is_new.then(|| self.collect(self.behind(None), REWINDS_BYTES_MAX, Position::is_rewound).0)
+    }
+
+    /// At a slave: its master's [rewinds](Self::rewinds_after) replace the copies that it keeps.
+    pub(crate) fn follow_rewinds(&mut self, rewinds: &Wrapper, now: Millis) {
+        let mut changed = false;
+        for (key, offsets) in &rewinds.offset_table {
+            let Some((topic, group)) = Wrapper::split_key(key) else { continue };
+            let Some(queues) = self.groups.get_mut(group).and_then(|topics| topics.get_mut(topic)) else { continue };
+            for (queue_id, offset) in offsets {
+                if let Some(position) = queues.get_mut(queue_id).filter(|position| position.is_kept_copy(now)) {
+                    position.keep_nothing();
+                    changed |= position.follow(*offset, now);
+                }
+            }
+        }
+        if changed {
             self.updated();
         }
     }
@@ -185,7 +216,9 @@ impl OffsetTable {
     /// A page of the committed offsets that groups left here while the master was away, and that it does not have: a master
     /// that comes back asks for them before it serves. See [`OffsetTable::page`].
     pub fn kept(&self, after: Option<&str>, bytes: usize, now: Millis) -> (Wrapper, Option<String>) {
-        let (mut page, next) = self.collect(self.behind(after), bytes, |position| position.is_kept(now));
+        let with_copies = self.canaries.has(Canary::RewindUndone);
+        let is_wanted = |position: &Position| position.is_kept(now) && (with_copies || !position.is_kept_copy(now));
+        let (mut page, next) = self.collect(self.behind(after), bytes, is_wanted);
         page.reset_table.clear();
         (page, next)
     }
@@ -356,8 +389,38 @@ mod tests {
         let mut slave = slave(&[("reset", 100), ("lost", 7)]);
         commit(&mut slave, "here", 50, NOW);
         follow(&mut slave, &[("reset", 1), ("here", 40)], Unknown, NOW);
-        assert_eq!(slave.kept(None, 1_000, NOW).0.offset_table, table(&[("here", 50), ("lost", 7)]).offset_table);
-        assert_eq!(at(&slave, "reset"), Some(1));
+        assert_eq!(slave.kept(None, 1_000, NOW).0.offset_table, table(&[("here", 50)]).offset_table);
+        follow(&mut slave, &[("reset", 1), ("here", 40)], Same, NOW);
+        assert_eq!((at(&slave, "reset"), at(&slave, "lost")), (Some(1), Some(7)));
+    }
+
+    #[test]
+    fn sm_8_a_copied_offset_never_goes_back_to_the_master() {
+        let mut slave = slave(&[("lowered", 2), ("forgotten", 5)]);
+        for _ in 0..2 {
+            follow(&mut slave, &[("lowered", 0)], Restarted, NOW);
+            slave.master_is_away(NOW, |_, _| 1_000);
+            assert!(slave.kept(None, 1_000, NOW).0.offset_table.is_empty());
+        }
+        commit(&mut slave, "lowered", 3, NOW);
+        assert_eq!(slave.kept(None, 1_000, NOW).0.offset_table, table(&[("lowered", 3)]).offset_table);
+    }
+
+    #[test]
+    fn sm_8_a_copied_offset_yields_to_a_rewind_at_the_restarted_master() {
+        let groups = ["lowered", "reset", "lost", "here"];
+        let mut master = OffsetTable::load(table(&groups.map(|group| (group, 8))), 500, 1000);
+        let mut slave = slave(&groups.map(|group| (group, 9)));
+        assert_eq!(master.rewinds_after(0), None);
+        commit(&mut master, "lowered", 0, NOW);
+        commit(&mut master, "here", 0, NOW);
+        master.reset("reset", ("t", 0), 1, &mut Vec::new());
+        commit(&mut slave, "here", 10, NOW);
+        // The group has taken its reset up before the slave hears of it.
+        follow(&mut slave, &[("lowered", 0), ("reset", 1), ("lost", 8), ("here", 0)], Restarted, NOW);
+        slave.follow_rewinds(&master.rewinds_after(0).unwrap(), NOW);
+        assert_eq!(groups.map(|group| at(&slave, group)), [0, 1, 9, 10].map(Some));
+        assert_eq!(master.rewinds_after(master.changes()), None);
     }
 
     #[test]

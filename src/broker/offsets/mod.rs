@@ -12,6 +12,7 @@ mod snapshot;
 #[cfg(test)]
 mod tests;
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
@@ -44,6 +45,8 @@ pub struct OffsetTable {
     version_step: u64,
     version: DataVersion,
     changes: u64,
+    /// The value of `changes` after the last reset, or the last commit that lowered an offset.
+    last_rewind: u64,
     role: Role,
     following: Following,
 }
@@ -96,6 +99,7 @@ impl OffsetTable {
             version_step: version_step.max(1),
             version: DataVersion::default(),
             changes: 0,
+            last_rewind: 0,
             role: Role::master(),
             following: Following::default(),
         }
@@ -139,7 +143,7 @@ impl OffsetTable {
         let before = position.saved();
         let commit = position.commit(offset, by, holder, now);
         position.keep(commit, keep);
-        let moved = position.saved() != before;
+        let moved = position.saved().cmp(&before);
         self.committed(commit, moved, out, || late(group, queue, by, offset));
         commit
     }
@@ -165,7 +169,7 @@ impl OffsetTable {
         let before = position.saved();
         let commit = position.commit(offset, step.by, holder, now);
         position.keep(commit, keep);
-        let moved = position.saved() != before;
+        let moved = position.saved().cmp(&before);
         self.committed(commit, moved, out, || late(group, (topic, queue_id), step.by, offset));
         None
     }
@@ -197,7 +201,7 @@ impl OffsetTable {
     pub fn reset(&mut self, group: &str, queue: (&str, i32), target: i64, out: &mut Vec<Effect>) {
         if let Some(position) = self.position(group, queue, out) {
             position.reset(target);
-            self.updated();
+            self.rewound();
         }
     }
 
@@ -294,7 +298,7 @@ impl OffsetTable {
                 position.reset(*offset);
             }
         }
-        self.updated();
+        self.rewound();
         copied.len()
     }
 
@@ -385,12 +389,13 @@ impl OffsetTable {
     fn committed(
         &mut self,
         commit: Commit,
-        moved: bool,
+        moved: Ordering,
         out: &mut Vec<Effect>,
         report: impl FnOnce() -> Option<LateCommit>,
     ) {
         match commit {
-            Commit::Stored if moved => self.updated(),
+            Commit::Stored if moved.is_lt() => self.rewound(),
+            Commit::Stored if moved.is_gt() => self.updated(),
             Commit::Stored | Commit::Resetting | Commit::Locked | Commit::NoRoom => {}
             Commit::Late { kept } => {
                 crate::sometimes!("a late commit was left out");
@@ -406,6 +411,11 @@ impl OffsetTable {
         self.dirty = true;
         self.changes += 1;
         self.updates += 1;
+    }
+
+    fn rewound(&mut self) {
+        self.updated();
+        self.last_rewind = self.changes;
     }
 
     fn recount(&mut self) {

@@ -71,6 +71,10 @@ pub(super) struct Position {
     reset: Option<Box<Reset>>,
     /// On a slave: until then a lower offset of the master's does not count.
     kept_until: Option<Millis>,
+    /// On a slave: the kept offset was copied from an earlier process of the master, not committed here.
+    is_copy: bool,
+    /// Since this process began, a commit has lowered it or a reset has set it.
+    is_rewound: bool,
     /// On a slave: it stood above the end of the queue while the master was away.
     beyond_log: bool,
     /// Since a member has pulled or committed.
@@ -141,6 +145,7 @@ impl Position {
             }
         }
         self.check_commit(offset, by, holder);
+        self.is_rewound |= self.committed > Some(offset);
         self.committed = Some(offset);
         if let Who::Member(member) = by {
             self.active(member, now).on_commit(member, offset, now);
@@ -184,7 +189,12 @@ impl Position {
         let owner = self.last_puller.take().filter(|_| self.committed < Some(target));
         let overtaken = owner.or_else(|| self.reset.take()?.overtaken);
         let reset = Some(Box::new(Reset { target, phase: Phase::Waiting, overtaken }));
-        *self = Position { committed: Some(target), pulled: Some(target), reset, ..Position::default() };
+        *self =
+            Position { committed: Some(target), pulled: Some(target), reset, is_rewound: true, ..Position::default() };
+    }
+
+    pub(super) fn is_rewound(&self) -> bool {
+        self.is_rewound
     }
 
     pub(super) fn is_resetting(&self) -> bool {
@@ -235,7 +245,19 @@ impl Position {
     pub(super) fn keep(&mut self, commit: Commit, until: Option<Millis>) {
         if commit == Commit::Stored && until.is_some() {
             self.kept_until = until;
+            self.is_copy = false;
         }
+    }
+
+    /// Keeps the offset against a master that may have lost it in a restart.
+    pub(super) fn keep_over_restart(&mut self, now: Millis, until: Millis) {
+        self.is_copy |= !self.is_kept(now);
+        self.kept_until = Some(until);
+    }
+
+    /// Whether it is kept although no group has committed it here.
+    pub(super) fn is_kept_copy(&self, now: Millis) -> bool {
+        self.is_copy && self.is_kept(now)
     }
 
     /// Whatever the master says counts from now on.

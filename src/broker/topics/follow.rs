@@ -9,6 +9,11 @@ use crate::proto::body::{TopicConfig, TopicConfigSerializeWrapper};
 use super::{warn_of_unserved, TopicTable, TopicView, STORED_NAME_MAX};
 
 impl TopicTable {
+    /// Whether this is a slave's table.
+    pub(crate) fn is_copy(&self) -> bool {
+        self.role.is_slave()
+    }
+
     /// Takes over the topics of a slave's master; `anew` if another process tells than the last time, see
     /// [`metadata_sync`](crate::broker::metadata_sync). A topic that is gone goes with its queues. One with an illegal
     /// name is left out and keeps none of the others away (REP-6).

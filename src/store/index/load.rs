@@ -37,6 +37,17 @@ impl IndexService {
         Ok((service, report))
     }
 
+    /// Removes the index files in `directory` durably, so that the whole log is indexed again.
+    pub(in crate::store) async fn remove_files(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
+        if !disk.exists(directory) {
+            return Ok(());
+        }
+        for entry in disk.read_dir(directory)?.iter().filter(|entry| !entry.is_dir && is_index_name(&entry.name)) {
+            disk.remove_file(&directory.join(&entry.name))?;
+        }
+        disk.sync_dir(directory).await
+    }
+
     fn load_files(&self, synced_until: Option<Millis>, report: &mut IndexLoadReport) -> io::Result<State> {
         let directory = &self.options.directory;
         let (mut good, unusable) = self.read_headers(report)?;

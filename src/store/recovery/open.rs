@@ -11,7 +11,7 @@ use super::locks::Locks;
 use super::plan::Exit;
 use super::report::RecoveryReport;
 use super::{segments, Recovered, Recovery};
-use crate::env::{BuggifySite, Canary, Env, OpenMode};
+use crate::env::{BuggifySite, Canary, Env, Millis, OpenMode};
 use crate::proto::message::record::BLANK_SIZE;
 use crate::proto::PhysicalOffset;
 use crate::store::checkpoint::CheckpointFile;
@@ -126,6 +126,17 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
     }
     let in_table = recovered.table.as_ref().map(|table| (table.last_record, table.last_store_time));
     let last_record = recovered.end.last.or(in_table).unwrap_or_default();
+    // A slave copies a lost tail again with its old store times, and the checkpoint must not vouch for that before it is
+    // synced. The time stays above 0, which says that the store has had a log.
+    let synced_until = last_record.1.max(Millis(1));
+    if checkpoint.physic_msg_timestamp > synced_until && !env.canary(Canary::CheckpointAheadOfLog) {
+        checkpoint.physic_msg_timestamp = synced_until;
+        match checkpoint_file.save(&checkpoint).await {
+            // It is saved again once the disk has room for a record.
+            Err(error) if is_out_of_space(&error) => {}
+            saved => saved.map_err(OpenError::io("write", &path))?,
+        }
+    }
     let report = RecoveryReport {
         exit,
         read_from: PhysicalOffset(recovered.plan.read_from),
@@ -174,7 +185,8 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
     Ok(Opened { store, writer, dispatcher, report })
 }
 
-/// Without the tables of its queues and lite topics, a start reads the whole log, and so gives the records of these segments their entries.
+/// Without its index and the tables of its queues and lite topics, a start reads the whole log, and so gives
+/// the records of these segments their entries.
 async fn put_back_fetched(env: &Env, options: &StoreOptions) -> Result<(), OpenError> {
     let fetched = Fetched::of(&env.disk, options);
     if !fetched.is_there() {
@@ -184,6 +196,11 @@ async fn put_back_fetched(env: &Env, options: &StoreOptions) -> Result<(), OpenE
     let forgotten = lite::forget_table(&*env.disk, &options.root).await;
     forgotten.map_err(OpenError::io("remove the table in", &paths::lite_dir(&options.root)))?;
     let first = segments::survey(&*env.disk, options)?.first().copied().unwrap_or(0);
+    if fetched.leads_up_to(first) && !env.canary(Canary::FetchedNotIndexed) {
+        let directory = paths::index_dir(&options.root);
+        let removed = IndexService::remove_files(&*env.disk, &directory).await;
+        removed.map_err(OpenError::io("remove the files in", &directory))?;
+    }
     fetched.put_before(first).await.map_err(OpenError::io("put fetched segments into", &options.commit_log_dir))
 }
 

@@ -86,6 +86,7 @@ impl Saved {
                 change => T::replay(&mut content, change).with_context(unreadable)?,
             }
         }
+        let file = file.with_canaries(env.canaries());
         saved.journal = Some(Journal { file, saved: 0, ticks: 0, entries_min: T::JOURNAL_FROM });
         Ok((saved, content))
     }

@@ -10,7 +10,7 @@ use super::{Call, Refused};
 use crate::actors::broker::role::promotion::KNOWN_STATE_VERSION;
 use crate::actors::broker::slave_sync::{header, marks};
 use crate::actors::ha::FollowState;
-use crate::broker::metadata_sync::{tells_now, HAS_MODES, HOLD_MS, PROGRESS_EVERY_MS};
+use crate::broker::metadata_sync::{tells_now, HAS_MODES, HOLD_MS, PROGRESS_EVERY_MS, REWINDS};
 use crate::broker::BrokerError;
 use crate::frontend::Backend;
 use crate::ha::group::ReplicaGroup;
@@ -51,7 +51,12 @@ pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
         if regrouped || tells_now(now.since(Some(&seen)), waited_ms) || call.connection.is_closed() {
             let min_phy_offset = backend.log.store.min().0 as i64;
             let marks = MetadataMarks { min_phy_offset, ..header(Some(now)) };
-            let response = Response::success().with_ext(&marks).with_body(to_vec(&group));
+            let mut response = Response::success().with_ext(&marks).with_body(to_vec(&group));
+            let seen_offsets = if seen.incarnation == now.incarnation { seen.offsets } else { 0 };
+            let rewinds = backend.tables.offsets().rewinds_after(seen_offsets);
+            if let Some(rewinds) = rewinds {
+                response = response.with(REWINDS, String::from_utf8_lossy(&to_vec(&rewinds)));
+            }
             return Ok(if backend.tables.modes().is_empty() { response } else { response.with(HAS_MODES, "true") });
         }
         let look_again = PROGRESS_EVERY_MS.min(HOLD_MS - waited_ms).max(1);

@@ -25,7 +25,7 @@ use crate::broker::log_progress::{HeldProgress, LogProgress};
 use crate::broker::metadata_sync::{rest_ms, PROGRESS_EVERY_MS};
 use crate::broker::table_copy::Question;
 use crate::broker::Effect;
-use crate::env::{pause_point, spawn, Millis};
+use crate::env::{pause_point, spawn, Canary, Millis};
 use crate::net::watched::Changes;
 use crate::proto::body::DeletedTopics;
 use crate::proto::PhysicalOffset;
@@ -251,7 +251,7 @@ impl Mirror {
         topics.into_iter().for_each(|delta| tables.topics().mirror(delta, &mut effects));
         let groups = groups.map(|whole| tables.groups().delta_to(whole)).or(news.groups);
         groups.into_iter().for_each(|delta| tables.groups().mirror(delta, &mut effects));
-        if let Some(modes) = modes {
+        if let Some(modes) = modes.filter(|_| !node.env.canary(Canary::ModesNotCopied)) {
             tables.modes().follow(modes, |_| false, &mut effects);
         }
         if let Some(locks) = locks {

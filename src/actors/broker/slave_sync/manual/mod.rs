@@ -202,6 +202,7 @@ impl Poller {
             groups,
             modes,
             offsets,
+            rewinds,
             progress,
             timed,
         } = copied;
@@ -256,6 +257,9 @@ impl Poller {
         if let Some(offsets) = offsets {
             tables.offsets().follow(offsets, teller, node.now(), &mut effects);
             self.has_heard = true;
+        }
+        if let Some(rewinds) = rewinds {
+            tables.offsets().follow_rewinds(&rewinds, node.now());
         }
         if let Some(progress) = progress {
             self.held.hold(progress);

@@ -6,7 +6,7 @@ use crate::actors::broker::slave_sync::history::MasterConnection;
 use crate::actors::broker::timed::ApacheProgress;
 use crate::actors::state::{Log, Node, Replication};
 use crate::broker::log_progress::{take_transactions, LogProgress};
-use crate::broker::metadata_sync::{Marks, Tables, HAS_MODES, HOLD_MS};
+use crate::broker::metadata_sync::{Marks, Tables, HAS_MODES, HOLD_MS, REWINDS};
 use crate::ha::group::ReplicaGroup;
 use crate::net::ConnectionHandle;
 use crate::proto::body::modes::RequestModes;
@@ -41,6 +41,7 @@ pub struct Copied {
     pub(super) groups: Option<SubscriptionGroupWrapper>,
     pub(super) modes: Option<RequestModes>,
     pub(super) offsets: Option<ConsumerOffsetSerializeWrapper>,
+    pub(super) rewinds: Option<ConsumerOffsetSerializeWrapper>,
     pub(super) progress: Option<LogProgress>,
     pub(super) timed: Option<ApacheProgress>,
 }
@@ -75,6 +76,7 @@ pub(super) async fn poll(
     let groups = pages(node, &connection, wanted.groups, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?;
     let mut offsets =
         pages(node, &connection, wanted.offsets || wanted.groups, request::GET_ALL_CONSUMER_OFFSET).await?;
+    let rewinds = answer.ext(REWINDS).and_then(|text| from_slice(text.as_bytes()).ok());
     let modes = match marks.is_none() || answer.ext(HAS_MODES).is_some() {
         true => table(node, &connection, wanted.groups, request::GET_ALL_MESSAGE_REQUEST_MODE).await?,
         false => Some(RequestModes::default()),
@@ -110,6 +112,7 @@ pub(super) async fn poll(
         groups,
         modes,
         offsets,
+        rewinds,
         progress,
         timed,
     })
