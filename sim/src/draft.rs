@@ -161,6 +161,15 @@ impl Draft {
         self.plan.failover.get_or_insert_default()
     }
 
+    /// In some plans with failover, a master may be alone in its in-sync set.
+    pub(crate) fn sometimes_one_copy(&mut self) -> &mut Draft {
+        let is_drawn = self.random("one copy").chance(200);
+        if let Some(layout) = self.plan.failover.as_mut().filter(|_| is_drawn) {
+            layout.members.insert(crate::plan::MIN_IN_SYNC.to_owned(), "1".to_owned());
+        }
+        self
+    }
+
     /// Keeps only the faults that `keep` accepts.
     pub(crate) fn retain_faults(&mut self, keep: impl Fn(&Fault) -> bool) -> &mut Draft {
         self.plan.faults.retain(|timed| keep(&timed.fault));

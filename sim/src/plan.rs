@@ -27,6 +27,8 @@ use crate::workload::Work;
 
 /// The one key of [`Plan::settings`] that [`BrokerConfig`] lacks.
 pub(crate) const RECORD_HOURS: &str = "changesReservedTime";
+/// A key of [`Layout::members`].
+pub(crate) const MIN_IN_SYNC: &str = "minInSyncReplicas";
 
 /// A run as data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,6 +108,13 @@ pub struct Layout {
     /// Settings of all controllers.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub controllers: BTreeMap<String, String>,
+}
+
+impl Layout {
+    /// The least size of an in-sync set.
+    pub(crate) fn min_in_sync(&self) -> usize {
+        self.members.get(MIN_IN_SYNC).and_then(|value| value.parse().ok()).unwrap_or(2)
+    }
 }
 
 /// How links are.

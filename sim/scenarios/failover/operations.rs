@@ -61,7 +61,7 @@ pub const SWARM: Scenario = Scenario::new("failover_swarm", "all kinds of faults
     .reaches("the in-sync set shrank");
 
 fn swarm(draft: &mut Draft) {
-    let mut random = cluster(draft).brokers(1..=2).random("story");
+    let mut random = cluster(draft).sometimes_one_copy().brokers(1..=2).random("story");
     draft.failover().learner = random.chance(400);
     load(draft, 5).swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess, Harm::Time]);
     draft.faults(1..=3, &["kill", "power_cut", "pause", "isolate", "restart", "promote", "disk_emptied"]);

@@ -7,7 +7,7 @@ use super::steps;
 use crate::draft::Draft;
 use crate::faults::role::{FOLLOWER, LAST_SLAVE, LEADER, MASTER, SLAVE};
 use crate::faults::{DiskFault, Fault, WireFault};
-use crate::plan::Expect;
+use crate::plan::{Expect, MIN_IN_SYNC};
 use crate::scenarios::Scenario;
 use crate::triggers::Moment;
 
@@ -84,6 +84,28 @@ fn last(draft: &mut Draft) {
         at(draft, when - random.between(100, 900), kill(SLAVE, random.between(10, 2_000)));
     }
     at(draft, when, power_cut(MASTER, random.between(10, 1_000)));
+}
+
+pub const ALONE: Scenario = Scenario::new(
+    "failover_alone",
+    "with minInSyncReplicas=1, a master goes on without its slaves, and may die too",
+    alone,
+)
+.reaches("a master confirmed a record alone");
+
+fn alone(draft: &mut Draft) {
+    let mut random = load(cluster(draft), 5).random("story");
+    draft.failover().apart = true;
+    draft.failover().members.insert(MIN_IN_SYNC.to_owned(), "1".to_owned());
+    at(draft, random.between(100, 500), kill(LAST_SLAVE, random.between(2_000, 5_000)));
+    at(draft, random.between(700, 1_000), kill(SLAVE, random.between(2_000, 5_000)));
+    let when = random.between(2_000, 4_000);
+    let down = random.between(10, 3_000);
+    match random.below(3) {
+        0 => at(draft, when, kill(MASTER, down)),
+        1 => at(draft, when, power_cut(MASTER, down)),
+        _ => _ = draft.expect(Expect::NoElection).expect(Expect::AcknowledgedPerMille(800)),
+    }
 }
 
 pub const HEADLESS: Scenario =

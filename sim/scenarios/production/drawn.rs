@@ -138,6 +138,7 @@ fn layout(d: &mut Draft, random: &mut Stream) {
         1 => _ = d.slaves(1..=2).draw("brokerRole", &["ASYNC_MASTER", "SYNC_MASTER"]),
         _ => d.failover().apart = random.chance(200),
     }
+    d.sometimes_one_copy();
 }
 
 /// Half of these have no controllers, which take most of a run's time.
@@ -151,6 +152,7 @@ fn layout_for(d: &mut Draft, setting: Setting, random: &mut Stream) {
         (_, 4..) => _ = d.slaves(1..=2).draw("brokerRole", &["ASYNC_MASTER", "SYNC_MASTER"]),
         _ => {}
     }
+    d.sometimes_one_copy();
     let security = *random.pick(&[Security::Open, Security::Open, Security::Users, Security::Tls]);
     d.security(if setting == Setting::Users && security == Security::Open { Security::Users } else { security });
 }

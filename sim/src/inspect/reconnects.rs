@@ -7,12 +7,15 @@ use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
 
-const WINDOW: Duration = Duration::from_secs(10);
-/// To one port within the window. The most eager, a master that looks for its group, asks twice a second, and up to three
-/// machines listen at a port.
-const ATTEMPTS_MAX: usize = 60;
+/// The least mean pause between attempts at one port. Up to three machines listen at a port, and a master tries each one that is
+/// down five times in 2 s: to register, to send heartbeats and to look up routes.
+const PAUSE_MIN: Duration = Duration::from_millis(125);
+/// Attempts that may come ahead of their pauses, as at a start or an election.
+const BURST_MAX: u32 = 60;
+/// With many clients, a whole burst may come again after this time.
+const BURST_EVERY: Duration = Duration::from_secs(10);
 /// For each client whose requests a member passes on. It has a connection of its own, and its pauses double from 20 ms.
-const ATTEMPTS_PER_CLIENT: usize = 10;
+const BURST_PER_CLIENT: u32 = 10;
 
 /// Judges each life of a server's process by itself: a start may ask around at once.
 pub(super) fn have_pauses(world: &World, server: NodeId, clients: usize) -> Verdict {
@@ -28,15 +31,16 @@ pub(super) fn have_pauses(world: &World, server: NodeId, clients: usize) -> Verd
 
 /// `attempts` are a process's tries to connect, in their order: when, and to which port.
 fn are_bounded(machine: &str, attempts: &[(Duration, u64)], clients: usize) -> Verdict {
-    let most = ATTEMPTS_MAX + clients * ATTEMPTS_PER_CLIENT;
-    let mut by_port: BTreeMap<u64, Vec<Duration>> = BTreeMap::new();
-    attempts.iter().for_each(|(at, port)| by_port.entry(*port).or_default().push(*at));
-    for (port, times) in by_port {
-        if let Some(burst) = times.windows(most + 1).find(|burst| burst[most] - burst[0] < WINDOW) {
-            let from = burst[0].as_secs_f64();
-            let to = burst[most].as_secs_f64();
+    let burst = BURST_MAX + clients as u32 * BURST_PER_CLIENT;
+    let pause = PAUSE_MIN.min(BURST_EVERY / burst);
+    // For each port, when the next attempt would be due if all had kept the pause.
+    let mut due_by_port: BTreeMap<u64, Duration> = BTreeMap::new();
+    for &(at, port) in attempts {
+        let due = due_by_port.entry(port).or_default();
+        *due = at.max(*due) + pause;
+        if *due > at + pause * burst {
             let finding =
-                format!("{machine} connects to port {port} {} times from {from:.3} to {to:.3} s", burst.len());
+                format!("at {at:.3?}, {machine} is {burst} attempts at port {port} ahead of a pause of {pause:.0?}");
             return Err(Violation::new("nobody connects without a pause", finding));
         }
     }
@@ -65,13 +69,15 @@ mod tests {
                 (&[(1, 0, 1_000, 0)], "no time passes"),
                 (&[(1, 0, 1_000, 100)], "the pause is too short"),
                 (&[(1, 0, 100, 1_000), (1, 200_000, 61, 1)], "it begins late in a calm run"),
-                (&[(1, 0, 40, 200), (1, 50, 40, 200)], "two tasks do it together"),
+                (&[(1, 0, 200, 200), (1, 50, 200, 200)], "two tasks do it together"),
+                (&[(1, 0, 50, 1), (1, 1_000, 50, 1)], "the rest between two bursts is too short"),
                 (&[(1, 0, 100, 1_000), (2, 0, 100, 10)], "it is only one of two ports"),
             ],
             &[
                 (&[], "it never connects"),
                 (&[(1, 0, 3_000, 1_000)], "a slave tries once a second for an hour"),
                 (&[(1, 0, 100, 500), (1, 1, 100, 500), (1, 2, 100, 500)], "three peers are asked twice a second"),
+                (&[(1, 0, 20, 100), (1, 2_000, 1_000, 200)], "two NameServers die just after its start"),
                 (&[(1, 0, 50, 1), (2, 0, 50, 1)], "the ports differ"),
                 (&[(1, 0, 60, 1), (1, 20_000, 60, 1)], "there is a rest between two bursts"),
             ],

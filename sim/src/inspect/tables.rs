@@ -32,6 +32,13 @@ impl Tables {
         shared.groups.retain(|name, _| master.groups.contains_key(name));
         shared.are_those_of(master)
     }
+
+    /// These tables without those `automatic` groups that the master lacks. A slave creates a consumer's group by itself.
+    pub(crate) fn without_own_groups(&self, master: &Tables, automatic: &[String]) -> Tables {
+        let mut copied = self.clone();
+        copied.groups.retain(|name, _| master.groups.contains_key(name) || !automatic.contains(name));
+        copied
+    }
 }
 
 fn same<K, V>(what: &str, copy: &BTreeMap<K, V>, master: &BTreeMap<K, V>) -> Result<(), String>
@@ -99,6 +106,19 @@ mod tests {
                 ((more_queues, more_queues), "a change is copied"),
             ],
         );
+    }
+
+    #[test]
+    fn only_a_group_that_its_consumer_creates_may_be_at_a_slave_alone() {
+        let is_accepted = |changes: (Change, Change), automatic: &str| {
+            let (master, slave) = changed(&changes);
+            slave.without_own_groups(&master, &[automatic.to_owned()]).are_those_of(&master).is_ok()
+        };
+        let no_group: Change = |tables| tables.groups.clear();
+        assert!(is_accepted((no_group, |_| {}), "g"));
+        assert!(!is_accepted((no_group, |_| {}), "another"), "a deleted group is still there");
+        assert!(!is_accepted((|_| {}, no_group), "g"), "the slave lacks it");
+        assert!(!is_accepted((|_| {}, |tables| tables.groups.extend([("g".into(), 3)])), "g"), "it differs");
     }
 
     #[test]

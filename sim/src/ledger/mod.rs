@@ -159,6 +159,12 @@ impl Ledger {
         self.unsynced().any(|record| record.position < position && !record.is_on_device(drive))
     }
 
+    /// True if the next recovery drops the record at `position`. The ledger forgets such records when a process starts, which
+    /// may die before its recovery has dropped them.
+    pub fn is_behind_hole(&self, position: u64, drive: &Drive) -> bool {
+        !self.present.contains_key(&position) || self.has_hole_before(position, drive)
+    }
+
     /// A fault has removed this file.
     pub fn on_file_lost(&mut self, path: &Path) {
         for record in &mut self.records {

@@ -11,7 +11,8 @@ use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
 /// INV-RET-2. A delayed or timed message, a retry and a half message each need a later record that moves, delivers or ends
-/// them. Exempt: slaves, a process whose disk has refused a write, and a broker that has deleted a topic.
+/// them. Exempt: slaves, a process whose disk has refused a write or has no room for a segment, and a broker that
+/// has deleted a topic.
 pub(crate) const OWED: &str = "nothing that is owed is deleted";
 
 impl Ledger {

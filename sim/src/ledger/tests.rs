@@ -30,7 +30,18 @@ fn sim_5_only_records_behind_a_hole_may_miss_the_quarantine() {
     simulate(0, |world| async move {
         for (content, excused) in [("abc", [false; 3]), ("ab-", [false; 3]), ("a-c", [false, false, true])] {
             let drive = world.disk(machine(&world, content, content.as_bytes()).await);
-            assert_eq!([0, 1, 2].map(|at| drive.ledger().has_hole_before(at, &drive)), excused, "{content}");
+            assert_eq!([0, 1, 2].map(|at| drive.ledger().is_behind_hole(at, &drive)), excused, "{content}");
+        }
+    });
+}
+
+#[test]
+fn sm_9_a_start_that_dies_before_its_recovery_leaves_the_hole() {
+    simulate(0, |world| async move {
+        for (content, excused) in [("abc", [false, false]), ("a-c", [false, true])] {
+            let drive = world.disk(machine(&world, content, content.as_bytes()).await);
+            drive.ledger().forget_lost(&drive);
+            assert_eq!([0, 2].map(|at| drive.ledger().is_behind_hole(at, &drive)), excused, "{content}");
         }
     });
 }

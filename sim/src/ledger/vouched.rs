@@ -47,6 +47,8 @@ pub(super) struct Claims {
     /// The bytes that forced cleaning may still delete, and the clock, as of the broker's last look at its disk.
     excess: u64,
     looked_at: Millis,
+    /// At that look, the disk had no room for another segment. The broker then does not try to allocate one.
+    lacks_room: bool,
     /// The process that last wrote to the log, and the last segment that retention deleted, with its process.
     writer: Option<usize>,
     deleted: Option<(usize, PathBuf)>,
@@ -213,9 +215,10 @@ impl Ledger {
         sometimes!(space.total - space.available > limit, "a broker found its disk above the limit for writes");
         let claims = &mut self.claims;
         if !self.processes[tap.process].activity.is_busy() {
-            (claims.excess, claims.looked_at) = Default::default();
+            (claims.excess, claims.looked_at, claims.lacks_room) = Default::default();
         }
         claims.excess = claims.excess.max(excess);
+        claims.lacks_room |= space.available < config.mapped_file_size_commit_log;
         claims.looked_at = claims.looked_at.max(tap.clock.now());
     }
 
@@ -246,7 +249,8 @@ impl Ledger {
         for record in self.present.range(positions.clone()).map(|(_, index)| &self.records[*index]) {
             entry_is_durable(tap, record, false, &claim)?;
         }
-        if !self.claims.has_removed_queues && !process.was_hindered(&tap.world, tap.node, now..=now) {
+        let is_refused = self.claims.lacks_room || process.was_hindered(&tap.world, tap.node, now..=now);
+        if !self.claims.has_removed_queues && !is_refused {
             self.owes_nothing_in(positions.clone())?;
         }
         if excess == 0 {

@@ -20,8 +20,8 @@ impl Stage {
         if self.watch().last_election >= asked {
             return;
         }
-        let needed = match self.plan.failover {
-            Some(_) => 2,
+        let needed = match &self.plan.failover {
+            Some(layout) => layout.min_in_sync(),
             // POP consumers go on while a SYNC_MASTER lacks slaves.
             None if topic == Some(POP_JOURNAL) => 1,
             None => self.clients.config.replicas_needed(),

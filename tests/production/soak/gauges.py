@@ -1,6 +1,7 @@
 """Scrapes the nodes, and watches what they hold of their hosts."""
 
 import contextlib
+import math
 import os
 import shutil
 import threading
@@ -18,6 +19,9 @@ PARTS = 4
 # A gauge has levelled off if its floor and its peak in the last part are within this factor, plus its slack, of those
 # in the second.
 GROWTH_MAX = 1.1
+# The share of a part's highest samples that its peak leaves out: 45 s in a soak of an hour. A node that rebuilds its
+# queues holds more files and memory for a moment, while a leak stays.
+SPIKES = 0.05
 
 
 @dataclass(frozen=True)
@@ -64,6 +68,11 @@ GAUGES = [
 SERIES = Gauge("metric series", 50, lambda _: 0)
 
 
+def peak(values: list[float]) -> float:
+    spikes = min(math.ceil(len(values) * SPIKES), len(values) - 1)
+    return sorted(values, reverse=True)[spikes]
+
+
 class Gauges:
     def __init__(self, deployment: Deployment) -> None:
         self.deployment = deployment
@@ -98,7 +107,7 @@ class Gauges:
             values = [[row[at] for row in of_node if row[at]] for of_node in zip(*samples, strict=True)]
             if not values or not all(values):
                 raise AssertionError(f"a node has no value of {[*GAUGES, SERIES][at].name} in quarter {part + 1}")
-            ranges.append((max(map(min, values)), max(map(max, values))))
+            ranges.append((max(map(min, values)), max(map(peak, values))))
         return ranges
 
     def check_growth(self) -> None:

@@ -211,7 +211,10 @@ pub(crate) async fn in_sync(cluster: &Cluster) -> Verdict {
 }
 
 /// Waits until `compare` accepts every slave's tables beside its master's.
-pub(crate) async fn tables_become(cluster: &Cluster, compare: fn(&Tables, &Tables) -> Result<(), String>) -> Verdict {
+pub(crate) async fn tables_become(
+    cluster: &Cluster,
+    compare: impl Fn(&Tables, &Tables) -> Result<(), String>,
+) -> Verdict {
     let world = &cluster.world;
     let deadline = world.now() + COPIED;
     for slave in &cluster.slaves {

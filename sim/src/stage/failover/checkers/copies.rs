@@ -90,6 +90,7 @@ impl Stage {
         }
         if let Some(group) = self.group(broker).filter(|group| !group.manual) {
             let is_old = by.is_some_and(|epoch| epoch < group.epoch);
+            sometimes!(group.set.len() == 1, "a master confirmed a record alone");
             for id in group.trusted() {
                 let checker = if is_old && id == group.elected { FENCED } else { TRUSTED };
                 self.must_hold(broker, &group, id, [&record], checker)?;
@@ -187,7 +188,7 @@ impl Stage {
             // After a power cut, the next start drops what lies behind a hole in the log.
             let may_drop = |node: NodeId| {
                 let disk = self.world.disk(node);
-                let is_behind_hole = disk.ledger().has_hole_before(record.position, &disk);
+                let is_behind_hole = disk.ledger().is_behind_hole(record.position, &disk);
                 is_behind_hole && !self.world.is_alive(node) && self.has_lost_data(node, record.written_at)
             };
             let holders = self.members[broker].iter();

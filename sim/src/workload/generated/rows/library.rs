@@ -32,7 +32,7 @@ const DELIVERY: Duration = Duration::from_secs(120);
 
 /// A push consumer of all topics, alone in its group.
 pub(in super::super) struct Subscriber {
-    group: String,
+    pub group: String,
     /// Its machine, and the life of its process.
     process: (NodeId, u64),
     started: Duration,

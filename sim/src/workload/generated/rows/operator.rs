@@ -126,7 +126,11 @@ pub async fn promote_by_hand(c: &mut Client) -> Taken {
         let old = stage.present_master(broker);
         let copied = c.now().saturating_sub(COPIED);
         let compare = if stage.plan.has_disk_faults() { Tables::include_those_of } else { Tables::are_those_of };
-        tables_become(&stage.cluster(), compare).await?;
+        let are_copied = |copy: &Tables, master: &Tables| {
+            let automatic = Vec::from_iter(c.run.shared().subscribers.iter().map(|it| it.group.clone()));
+            compare(&copy.without_own_groups(master, &automatic), master)
+        };
+        tables_become(&stage.cluster(), are_copied).await?;
         stage.clients.quorum().set_promoting(true);
         if c.dice.chance(500) {
             stop(world, old).await;
