@@ -23,6 +23,8 @@ mod config_files;
 mod disk_space;
 #[cfg(feature = "tokio")]
 mod failover;
+#[path = "../forms.rs"]
+mod forms;
 #[cfg(feature = "tokio")]
 mod grpc;
 mod ha_frames;
