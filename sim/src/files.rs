@@ -14,6 +14,26 @@ pub fn plans() -> PathBuf {
     sources().join("plans")
 }
 
+/// The name of a kept plan, which is also that of its test.
+pub fn plan_name(path: &Path) -> String {
+    path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// The list of the runs that the tests make.
+pub fn selected_runs() -> PathBuf {
+    sources().join("runs.txt")
+}
+
+/// The measurements behind that list.
+pub fn measured_runs() -> PathBuf {
+    pages().join("measured.json")
+}
+
+/// The table of the seeds that find the planted bugs.
+pub fn hunts() -> PathBuf {
+    sources().join("canaries.txt")
+}
+
 /// Where pages of runs are written.
 pub fn pages() -> PathBuf {
     sources().with_file_name("target").join("sim")

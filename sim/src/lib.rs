@@ -4,7 +4,7 @@
 //! it: a [`cluster`] and a [`workload`] in a [`world`] of [`agenda`] (time), [`net`], [`disk`] and [`clock`], with
 //! [`faults`] at their times or [`triggers`]. [`history`] records what clients did and saw, [`checkers`] judge it, [`inspect`] looks at
 //! the machines. [`runner`] runs one plan, [`sweep`] many, each in a process of its own, [`audit`] each one twice;
-//! [`shrink`], [`why`] and [`show`] explain a failure.
+//! [`shrink`], [`why`] and [`show`] explain a failure. [`selection`] picks the runs that the tests make.
 
 pub mod agenda;
 pub mod audit;
@@ -38,6 +38,7 @@ pub mod routes;
 pub mod runner;
 pub mod scenarios;
 pub mod security;
+pub mod selection;
 mod settings;
 pub mod show;
 pub mod shrink;

@@ -7,6 +7,8 @@ mod console;
 mod auditing;
 #[path = "cli/explain.rs"]
 mod explain;
+#[path = "cli/select.rs"]
+mod selecting;
 #[path = "cli/sweep.rs"]
 mod sweeping;
 
@@ -21,6 +23,7 @@ use anyhow::{bail, Context};
 use auditing::Audit;
 use clap::{Parser, Subcommand};
 use metaq::env::Canary;
+use selecting::Select;
 use sim::canaries;
 use sim::plan::Plan;
 use sim::report::{failure, Report};
@@ -121,6 +124,8 @@ enum Action {
     },
     /// Runs a scenario, or all, with many seeds: for some minutes with seeds of the present commit, or a range of seeds.
     Sweep(Sweep),
+    /// Measures what runs cost, reach and find, and writes the list of those that the tests make: sim/runs.txt.
+    Select(Select),
     /// Makes runs twice, each in a process of its own, perhaps by another build, and compares all that they did.
     Audit(Audit),
     /// Names the kinds of faults and what each may cost.
@@ -209,6 +214,7 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Action::Show { which, out, compare } => explain::show(&which.plan()?, &which.words(), out, compare),
         Action::Why { which, jobs, branches } => explain::why(&which.plan()?, jobs, branches),
         Action::Sweep(sweep) => sweep.run(),
+        Action::Select(select) => select.run(),
         Action::Audit(audit) => audit.run(),
         Action::Rows => {
             for (name, needs) in sim::workload::generated::rows() {

@@ -30,10 +30,14 @@ impl Pairs {
 
     /// For each feature and each kind of fault, the features that it never met. Empty without any run with workloads.
     pub(crate) fn never_met(&self) -> BTreeMap<String, Vec<String>> {
+        self.never_met_among(SAMPLES)
+    }
+
+    fn never_met_among(&self, samples: u64) -> BTreeMap<String, Vec<String>> {
         let Some(production) = scenarios::find("production").filter(|_| !self.0.is_empty()) else {
             return BTreeMap::new();
         };
-        let all: BTreeSet<String> = (0..SAMPLES).flat_map(|seed| features(&production.plan(seed))).collect();
+        let all: BTreeSet<String> = (0..samples).flat_map(|seed| features(&production.plan(seed))).collect();
         let faults = faults::kinds().map(|kind| format!("fault {}", kind.name));
         let row = |one: String| {
             let Some(met) = self.0.get(&one) else { return (one, vec![ANYTHING.to_owned()]) };
@@ -89,7 +93,7 @@ mod tests {
         let mut pairs = Pairs::default();
         assert!(pairs.never_met().is_empty());
         pairs.add(&scenarios::find("fifo_cut_off").expect("a scenario").plan(0), ["kill".to_owned()].iter());
-        let never = pairs.never_met();
+        let never = pairs.never_met_among(30);
         let is_listed = |one: &str, other: &str| never[one].iter().any(|it| it == other);
         assert!(is_listed("fault kill", "security Users") && !is_listed("fault kill", "security Tls"));
         assert!(is_listed("layout failover", "work Rules") && !is_listed("layout failover", "layout single"));

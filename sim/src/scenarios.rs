@@ -94,7 +94,7 @@ pub struct Subject {
     pub name: &'static str,
     /// Its heading in `sim list`.
     pub about: &'static str,
-    /// Each scenario with the number of seeds that `.ci/full` runs; `cargo test -p sim` runs fewer. A sweep shares its runs out likewise.
+    /// Each scenario with the number of seeds that `.ci/full` runs; `runs.txt` has those of the tests. A sweep shares its runs out likewise.
     pub scenarios: &'static [(Scenario, u64)],
 }
 

@@ -1,7 +1,13 @@
 //! Each scenario, and each plan that is kept in `plans/`, as a test of its own name.
 //!
+//! `runs.txt` lists the seeds and plans. `METAQ_TEST_LONG=1` adds its long tier, and so does a filter that is a test's whole
+//! name, if the quick tier lacks that test.
+//!
 //! `METAQ_SIM_SEED=7` or `METAQ_SIM_SEED=0..500` chooses the seeds. `METAQ_SIM_CANARY=NoDirectorySync` switches a
 //! planted bug on, to see what a failure looks like. With `METAQ_SIM_FULL=1`, each scenario runs all seeds that its subject lists.
+
+#[path = "../../tests/forms.rs"]
+mod forms;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -14,13 +20,11 @@ use metaq::env::Canary;
 use sim::files;
 use sim::report::failure;
 use sim::scenarios::{self, Scenario, SUBJECTS};
+use sim::selection::{List, Tier};
 use sim::sweep::{child, child_of_plan};
 
 /// While fewer than half of a scenario's runs have reached its mark, it gets more seeds, up to this many.
-const SEEDS_FOR_THE_MARK: u64 = 40;
-
-/// Without `METAQ_SIM_FULL`, a scenario begins with one in so many of its listed seeds, and one at least.
-const QUICK_SHARE: u64 = 16;
+const SEEDS_FOR_THE_MARK: usize = 40;
 
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();
@@ -28,7 +32,7 @@ fn main() -> ExitCode {
     if let Some(scenario) = arguments.filter.as_deref().and_then(scenarios::find) {
         arguments.filter = Some(scenario.name.to_owned());
     }
-    match trials() {
+    match trials(arguments.filter.as_deref()) {
         Ok(trials) => libtest_mimic::run(&arguments, trials).exit_code(),
         Err(error) => {
             eprintln!("error: {error:#}");
@@ -37,51 +41,71 @@ fn main() -> ExitCode {
     }
 }
 
-fn trials() -> anyhow::Result<Vec<Trial>> {
+fn trials(filter: Option<&str>) -> anyhow::Result<Vec<Trial>> {
     let chosen = variable("METAQ_SIM_SEED", seeds)?;
     let canary = variable("METAQ_SIM_CANARY", |name| {
         serde_json::from_value::<Canary>(name.into()).ok().context("no planted bug has this name; see sim/canaries.txt")
     })?;
-    let share = variable("METAQ_SIM_FULL", |_| Ok(1))?.unwrap_or(QUICK_SHARE);
-    let trial = |(scenario, count): &'static (Scenario, u64)| {
-        let seeds = chosen.clone().unwrap_or(0..(count / share).max(1));
-        let is_chosen = chosen.is_some();
-        let label = match seeds.end - seeds.start {
-            1 => format!("seed {}", seeds.start),
-            _ => format!("seeds {seeds:?}"),
+    let is_full = variable("METAQ_SIM_FULL", |_| Ok(()))?.is_some();
+    let tier = if is_full { Tier::Long } else { forms::short_or_long(Tier::Quick, Tier::Long) };
+    let list = List::read()?;
+
+    let mut trials = Vec::new();
+    for (scenario, count) in SUBJECTS.iter().flat_map(|subject| subject.scenarios) {
+        let listed = list.seeds(scenario.name, tier);
+        let seeds = match chosen.clone() {
+            Some(chosen) => chosen.collect(),
+            None if is_full => (0..*count).collect(),
+            None if listed.is_empty() && filter == Some(scenario.name) => list.seeds(scenario.name, Tier::Long),
+            None if listed.is_empty() => continue,
+            None => listed,
         };
-        let canaries = BTreeSet::from_iter(canary);
-        let test = move || {
-            let reached = run(scenario, seeds.clone(), &canaries)?;
-            // Seeds that somebody chose say nothing about the scenario's aim.
-            if is_chosen {
-                return Ok(());
-            }
-            reach_the_mark(scenario, reached, seeds.end, &canaries)
-        };
-        Trial::test(scenario.name, test).with_kind(label)
-    };
-    let mut trials: Vec<Trial> = SUBJECTS.iter().flat_map(|subject| subject.scenarios).map(trial).collect();
+        trials.push(scenario_trial(scenario, seeds, chosen.is_some(), BTreeSet::from_iter(canary)));
+    }
     // A plan has its own seed and planted bugs.
     if chosen.is_none() && canary.is_none() {
         let plans = files::kept_plans()?;
         ensure!(!plans.is_empty(), "there are no plans in {}", files::plans().display());
-        trials.extend(plans.into_iter().map(kept_plan));
+        let is_run = |name: &str| list.has_plan(name, tier) || filter == Some(name);
+        trials.extend(plans.into_iter().filter(|path| is_run(&files::plan_name(path))).map(kept_plan));
     }
     Ok(trials)
 }
 
-/// A plan that once failed. With a planted bug it must go on failing by the checker that it names; otherwise it must pass.
+fn scenario_trial(scenario: &'static Scenario, seeds: Vec<u64>, is_chosen: bool, canaries: BTreeSet<Canary>) -> Trial {
+    let label = match seeds[..] {
+        [seed] => format!("seed {seed}"),
+        _ => format!("{} seeds", seeds.len()),
+    };
+    let test = move || {
+        let reached = run(scenario, &seeds, &canaries)?;
+        // Seeds that somebody chose say nothing about the scenario's aim.
+        if is_chosen {
+            return Ok(());
+        }
+        reach_the_mark(scenario, reached, seeds, &canaries)
+    };
+    Trial::test(scenario.name, test).with_kind(label)
+}
+
+/// A plan that once failed must pass. If it names a planted bug, it must also go on failing with that bug, by its checker.
 fn kept_plan(path: PathBuf) -> Trial {
-    let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    let name = files::plan_name(&path);
     let which = format!("sim/plans/{name}.json");
     let test = move || {
-        let plan = files::read_plan(&path).map_err(|error| format!("{error:#}"))?;
+        let mut plan = files::read_plan(&path).map_err(|error| format!("{error:#}"))?;
+        if let Some(expected) = plan.violates.take() {
+            let run = child_of_plan(binary(), &plan, None);
+            match run.checker() {
+                Some(found) if found == expected => plan.canaries.clear(),
+                Some(_) => return Err(failure(&plan, &run.report, &which).into()),
+                None => return Err(format!("{which} passes, but must fail by \"{expected}\"").into()),
+            }
+        }
         let run = child_of_plan(binary(), &plan, None);
-        match (run.checker(), plan.violates.as_deref()) {
-            (found, expected) if found == expected => Ok(()),
-            (None, Some(expected)) => Err(format!("{which} passes, but must fail by \"{expected}\"").into()),
-            _ => Err(failure(&plan, &run.report, &which).into()),
+        match run.passed {
+            true => Ok(()),
+            false => Err(failure(&plan, &run.report, &which).into()),
         }
     };
     Trial::test(name, test).with_kind("kept plan")
@@ -107,35 +131,37 @@ fn seeds(text: &str) -> anyhow::Result<Range<u64>> {
 }
 
 /// Runs the seeds until one fails, and counts those that reach the scenario's mark.
-fn run(scenario: &Scenario, seeds: Range<u64>, canaries: &BTreeSet<Canary>) -> Result<u64, Failed> {
+fn run(scenario: &Scenario, seeds: &[u64], canaries: &BTreeSet<Canary>) -> Result<usize, Failed> {
     let mut reached = 0;
-    for seed in seeds {
+    for &seed in seeds {
         let run = child(binary(), scenario.name, seed, canaries);
         if !run.passed {
             let mut plan = scenario.plan(seed);
             plan.canaries.clone_from(canaries);
             return Err(failure(&plan, &run.report, &format!("{} {seed}", scenario.name)).into());
         }
-        reached += u64::from(run.report.marks.contains_key(scenario.mark));
+        reached += usize::from(run.report.marks.contains_key(scenario.mark));
     }
     Ok(reached)
 }
 
 fn reach_the_mark(
     scenario: &Scenario,
-    mut reached: u64,
-    mut runs: u64,
+    mut reached: usize,
+    mut seeds: Vec<u64>,
     canaries: &BTreeSet<Canary>,
 ) -> Result<(), Failed> {
-    while reached * 2 < runs {
+    while reached * 2 < seeds.len() {
+        let runs = seeds.len();
         if runs >= SEEDS_FOR_THE_MARK {
             let name = scenario.name;
             let mark = scenario.mark;
             let finding = format!("only {reached} of {runs} runs reached the mark \"{mark}\"");
             return Err(format!("{finding}\n  cargo run -p sim -- sweep {name} --seeds 0..{runs}").into());
         }
-        reached += run(scenario, runs..runs + 1, canaries)?;
-        runs += 1;
+        let next = (0..u64::MAX).find(|seed| !seeds.contains(seed)).expect("a seed is left");
+        reached += run(scenario, &[next], canaries)?;
+        seeds.push(next);
     }
     Ok(())
 }

@@ -9,6 +9,7 @@ use metaq::store::check::{check_store, CheckOptions, CheckReport, Severity};
 use metaq::store::index::IndexGeometry;
 use proptest::prelude::*;
 
+use crate::forms::short_or_long;
 use crate::mem_disk::{read_real, vectors, MemDisk};
 
 const SEGMENT: u64 = 4096;
@@ -131,7 +132,7 @@ fn records() -> Vec<(u64, Vec<u8>)> {
 #[test]
 fn every_damaged_byte_of_a_protected_field_is_found() {
     let disk = mini_store();
-    for (base, bytes) in records() {
+    for (base, bytes) in records().into_iter().step_by(short_or_long(7, 1)) {
         let Ok(Parsed::Record(view)) = message::parse(&bytes, BodyCrc::Verify) else { panic!() };
         if matches!(view.sys_flag() & 0xC, 0x4 | 0xC) {
             continue; // in no queue
@@ -171,7 +172,7 @@ fn every_damaged_byte_of_a_queue_entry_is_found() {
 fn every_damaged_byte_of_the_index_is_found() {
     let disk = mini_store();
     let path = root().join("index/20231114221320000");
-    let used = 40 + 16 * 4 + 20..40 + 16 * 4 + 49 * 20;
+    let used = 40 + 16 * 4 + 20..40 + 16 * 4 + short_or_long(6, 49) * 20;
     for at in (0..40 + 16 * 4).chain(used).filter(|at| !(40 + 64 + 20 + 12..40 + 64 + 20 + 16).contains(at)) {
         let report = check_damaged(&disk, &path, at, 0x02);
         assert!(!report.is_sound(), "byte {at} was not noticed");

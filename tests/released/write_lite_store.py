@@ -62,7 +62,9 @@ def main(metaq: str, out: str) -> None:
                     subprocess.run([metaq, *step.split(), "-n", NAMESERVER], check=True, stdout=subprocess.DEVNULL)
                 consume("room-0", 0, 20)
                 consume("room-0", 20, 20)
-                consume("room-1", 0, 10)
+                # A receive ends with its run of the index, and a run ends within these ten.
+                for offset in range(10):
+                    consume("room-1", offset, 1)
                 time.sleep(SETTLE_SECONDS)
             finally:
                 server.kill()

@@ -135,7 +135,7 @@ fn chosen(names: &str) -> anyhow::Result<Vec<&'static str>> {
     Ok(chosen)
 }
 
-/// One round of a sweep: each scenario has as many turns as it has seeds in the tests, spread evenly over the round.
+/// One round of a sweep: each scenario has as many turns as its subject lists seeds, spread evenly over the round.
 fn turns(chosen: &[&str]) -> Vec<&'static str> {
     let all = SUBJECTS.iter().flat_map(|subject| subject.scenarios);
     let mut turns = Vec::new();

@@ -1,5 +1,8 @@
 //! The timer with a commit log of a few records: every interleaving of up to eight events.
 
+#[path = "../../../tests/forms.rs"]
+mod forms;
+
 use std::collections::{BTreeSet, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
@@ -345,13 +348,15 @@ impl World {
     }
 }
 
-/// All interleavings of up to eight events: sends, far sends that roll, recalls, rounds with and without failures,
+/// All interleavings of up to seven events, or eight in the long form:
+/// sends, far sends that roll, recalls, rounds with and without failures,
 /// flushes, trims, crashes, and power cuts that leave any part of the timer log. Nothing is early, twice or missing.
 #[test]
-fn every_interleaving_of_eight_events_is_legal() {
+fn every_interleaving_of_events_is_legal() {
     let mut layer = vec![World::new()];
     let mut seen = HashSet::new();
-    for _ in 0..8 {
+    let (depth, states_min) = forms::short_or_long((7, 5_000), (8, 20_000));
+    for _ in 0..depth {
         let mut next = Vec::new();
         for world in &layer {
             for event in EVENTS {
@@ -365,7 +370,7 @@ fn every_interleaving_of_eight_events_is_legal() {
         }
         layer = next;
     }
-    assert!(seen.len() > 20_000, "only {} states", seen.len());
+    assert!(seen.len() > states_min, "only {} states", seen.len());
 }
 
 /// The oldest of very many go first, and memory holds a part of them at a time.

@@ -3,6 +3,7 @@
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::forms::short_or_long;
 use crate::support::{run, set_flags, text, Ended, SMALL_FILES};
 
 /// Runs a benchmark of one round in a folder below `parent`, which it has to leave empty.
@@ -47,7 +48,8 @@ fn produce_fails_if_every_send_is_refused() {
 #[test]
 fn each_neighbour_does_its_work() {
     // The backlog ends long before the time does.
-    let ended = bench(ON_DISK, "neighbour --messages 4000 --size 8192 --seconds 20 --json");
+    let messages = short_or_long(2_000, 4_000);
+    let ended = bench(ON_DISK, &format!("neighbour --messages {messages} --size 8192 --seconds 20 --json"));
     assert_eq!(ended.code, Some(0), "{ended:?}");
     let result: Value = serde_json::from_str(ended.lines_with("\"rows\"").next().unwrap()).unwrap();
     let rows = result["rows"].as_array().unwrap();

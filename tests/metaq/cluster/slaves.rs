@@ -15,6 +15,7 @@ use metaq::proto::remoting::requests::{PromoteBroker, PullResponse, RegisterBrok
 use metaq::proto::remoting::{own_request, request, response, Command, Language, Response};
 
 use super::transactions::{end, send_half, COMMIT, ROLLBACK};
+use crate::forms::short_or_long;
 use crate::support::{
     bodies, commit_offset, create_group, delete_topic, eventually, messages, query_offset, send_command,
     update_settings, Broker, Client, ClientService, Cluster,
@@ -271,15 +272,16 @@ async fn a_slave_of_an_apache_master_copies_its_tables() {
 /// Frames end at 16 MiB, and RocketMQ hands the table over in one.
 #[tokio::test]
 async fn a_table_of_offsets_larger_than_a_frame_is_copied() {
-    const GROUPS: usize = 24_000;
+    // Fewer rows with longer names are as large.
+    let (groups, name_len) = short_or_long((2_100, 4_000), (24_000, 240));
     let cluster = Cluster::without_brokers().await;
     let master = cluster.start_broker("").await;
     cluster.wait_members(&[0]).await;
     let topic = "t".repeat(100);
-    let long = "g".repeat(240);
+    let long = "g".repeat(name_len);
     {
         let mut offsets = master.handle().shared().offsets();
-        for number in 0..GROUPS {
+        for number in 0..groups {
             let group = format!("{long}{number}");
             offsets.reset(&group, (&topic, 0), number as i64, &mut Vec::new());
             offsets.commit(&group, (&topic, 1), 7, (Who::Other, None), Millis(0), &mut Vec::new());
@@ -288,7 +290,7 @@ async fn a_table_of_offsets_larger_than_a_frame_is_copied() {
         assert!(whole.len() > MAX_FRAME_LEN, "{} bytes", whole.len());
     }
     let slave = cluster.start_broker(SLAVE).await;
-    let copied = async || slave.handle().shared().offsets().len() >= 2 * GROUPS;
+    let copied = async || slave.handle().shared().offsets().len() >= 2 * groups;
     eventually(copied).await;
     // The last page may still be on its way into the table.
     let of = |broker: &Broker| broker.handle().shared().offsets().snapshot(Millis(0));

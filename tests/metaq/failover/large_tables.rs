@@ -1,5 +1,6 @@
 //! Thousands of rows come and go on three nodes. `tests/interop/scale_figures.py` measures 99,000.
 
+use crate::forms::short_or_long;
 use crate::support::put;
 use crate::support::trio::{Trio, NAME};
 
@@ -18,16 +19,19 @@ fn dj_10_many_rows_are_deleted_with_few_requests_and_stay_deleted() {
         trio.done(&["cluster", "apply", &file, "--prune", "--yes"]);
     };
     let names = |kind: &str| trio.run(&[kind, "list", "--format", &format!("{{{kind}}}")]).out;
-    apply(2_100, 300);
-    assert_eq!(names("topic").lines().count(), 2_100);
-    trio.done(&["send", "many2000", "gone"]);
+    // More than one request takes, and enough for the journals of both tables.
+    let topics = short_or_long(1_050, 2_100);
+    let late = format!("many{}", topics - 40);
+    apply(topics, 300);
+    assert_eq!(names("topic").lines().count(), topics);
+    trio.done(&["send", &late, "gone"]);
     trio.done(&["send", "many0000", "kept"]);
     apply(1, 1);
-    assert!(trio.run(&["cluster", "changes", "many2000", "--json"]).out.contains("DELETE_TOPIC_IN_BROKER_LIST"));
+    assert!(trio.run(&["cluster", "changes", &late, "--json"]).out.contains("DELETE_TOPIC_IN_BROKER_LIST"));
 
     trio.done(&["broker", "promote", NAME, "--yes"]);
     trio.until(&["send", "many0000", "later"], |ran| ran.code == Some(0));
     assert_eq!([names("topic"), names("group")], ["many0000\n"; 2]);
-    trio.done(&["topic", "create", "many2000"]);
-    assert_eq!(trio.run(&["tail", "many2000", "--from", "begin", "--format", "{body}"]).out, "");
+    trio.done(&["topic", "create", &late]);
+    assert_eq!(trio.run(&["tail", &late, "--from", "begin", "--format", "{body}"]).out, "");
 }

@@ -5,6 +5,7 @@ use metaq::env::real;
 use serde_json::{json, Value};
 use tempfile::TempDir;
 
+use crate::forms::short_or_long;
 use crate::support::{eventually_blocking, put, Process, Server};
 
 const LETTERS: &str = "%DLQ%g";
@@ -95,8 +96,8 @@ fn og_1_the_start_of_a_text_is_a_text() {
 }
 
 #[tokio::test]
-async fn og_5_commands_read_100_000_messages_in_order() {
-    const COUNT: usize = 100_000;
+async fn og_5_commands_read_many_messages_in_order() {
+    let count: usize = short_or_long(20_000, 100_000);
     let up = capped(512, 8);
     let producer = Client::new(&real::env(), up.nameserver()).unwrap().producer("p").start().unwrap();
     // Filters and large messages end pulls early or late, which must not lose or repeat what was pulled ahead.
@@ -108,18 +109,18 @@ async fn og_5_commands_read_100_000_messages_in_order() {
             "most"
         })
     };
-    for first in (0..COUNT).step_by(500) {
+    for first in (0..count).step_by(500) {
         producer.send_batch((first..first + 500).map(message).collect()).await.unwrap();
     }
-    wait_for_letters(&up, COUNT);
+    wait_for_letters(&up, count);
     let tail = |tag| -> Vec<usize> {
         let lines = up.done(&["tail", LETTERS, "--from", "begin", "--tag", tag, "--format", "{flag}"]);
         lines.lines().map(|line| line.parse().unwrap()).collect()
     };
-    assert!(tail("*").into_iter().eq(0..COUNT));
-    assert!(tail("some").into_iter().eq((0..COUNT).filter(|number| (100..200).contains(&(number % 1000)))));
-    let found = up.json(&["dlq", "show", "g", "--contains", "99999"]);
-    assert_eq!(column(&found, "flag"), [99_999]);
+    assert!(tail("*").into_iter().eq(0..count));
+    assert!(tail("some").into_iter().eq((0..count).filter(|number| (100..200).contains(&(number % 1000)))));
+    let found = up.json(&["dlq", "show", "g", "--contains", &(count - 1).to_string()]);
+    assert_eq!(column(&found, "flag"), [count - 1]);
 
     let pulls = || {
         let metrics = up.http().get("/metrics").body;
@@ -136,7 +137,7 @@ async fn og_5_commands_read_100_000_messages_in_order() {
     // A redrive saves its position while it runs.
     let _redrive = Process::start(&["dlq", "redrive", "g", "--max", "20000", "--yes", "-n", up.nameserver()]);
     let open = || up.http().data("GET", "/dead-letters", "")[0]["new"].as_u64().unwrap() as usize;
-    eventually_blocking(|| (COUNT - 19_999..COUNT).contains(&open()));
+    eventually_blocking(|| (count - 19_999..count - 1).contains(&open()));
 }
 
 #[tokio::test]

@@ -7,6 +7,7 @@ use metaq::proto::PhysicalOffset;
 use metaq::store::{FlushMode, StoreError};
 
 use super::support::{message, Running, World, START};
+use crate::forms::short_or_long;
 use crate::mem_disk::MemDisk;
 
 /// Lives of one store, each ended by a power cut.
@@ -139,7 +140,7 @@ async fn run(seed: u64) {
 
 #[tokio::test]
 async fn nothing_flushed_is_ever_lost() {
-    for seed in 0..SEEDS {
+    for seed in 0..short_or_long(SEEDS / 4, SEEDS) {
         run(seed).await;
     }
 }

@@ -6,6 +6,8 @@ use std::process::{Command, Stdio};
 
 use super::{session_threads, Ended, ANY_DISK_SPACE_VARIABLE};
 
+const STOP_SIGNALS: [i32; 3] = [libc::SIGHUP, libc::SIGINT, libc::SIGTERM];
+
 /// A command line: a string, which is split at blanks, or a list if an argument contains one.
 pub trait Args<'a>: Copy {
     fn words(self) -> Vec<&'a str>;
@@ -64,8 +66,12 @@ pub fn metaq<'a>(args: impl Args<'a>) -> Command {
 
 /// Has the command start with exactly these stop signals ignored, however the tests were started.
 pub fn ignoring(ignored: &'static [i32], mut command: Command) -> Command {
+    // With `pre_exec`, each start forks this large process, which costs more than most commands.
+    if ignored.is_empty() && !STOP_SIGNALS.into_iter().any(is_ignored) {
+        return command;
+    }
     let set = move || {
-        for signal in [libc::SIGHUP, libc::SIGINT, libc::SIGTERM] {
+        for signal in STOP_SIGNALS {
             // SAFETY: a call without pointers.
             unsafe { libc::signal(signal, if ignored.contains(&signal) { libc::SIG_IGN } else { libc::SIG_DFL }) };
         }
@@ -74,6 +80,15 @@ pub fn ignoring(ignored: &'static [i32], mut command: Command) -> Command {
     // SAFETY: between fork and exec only `signal` is called, which is async-signal-safe.
     unsafe { command.pre_exec(set) };
     command
+}
+
+fn is_ignored(signal: i32) -> bool {
+    // SAFETY: zeros are a valid `sigaction`, and without a new action the call only fills it in.
+    unsafe {
+        let mut action: libc::sigaction = std::mem::zeroed();
+        libc::sigaction(signal, std::ptr::null(), &mut action);
+        action.sa_sigaction == libc::SIG_IGN
+    }
 }
 
 /// The command as a shell starts it after `ulimit` with these arguments.

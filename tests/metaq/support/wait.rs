@@ -54,7 +54,7 @@ pub fn eventually<A: Attempt>(mut attempt: impl AsyncFnMut() -> A) -> impl Futur
                 Ok(value) => return value,
                 Err(last) => assert!(started.elapsed() < HANG_LIMIT, "waited in vain at {caller} {last}"),
             }
-            tokio::time::sleep(Duration::from_millis(2)).await;
+            tokio::time::sleep(backoff(started).max(Duration::from_millis(2))).await;
         }
     }
 }
@@ -70,6 +70,12 @@ pub fn eventually_blocking<A: Attempt>(mut attempt: impl FnMut() -> A) -> A::Val
             Err(last) => assert!(started.elapsed() < PROCESS_LIMIT, "waited in vain {last}"),
         }
         // An attempt that starts a process is repeated less often than one that reads a file.
-        std::thread::sleep((attempted.elapsed() * 20).clamp(Duration::from_millis(5), Duration::from_millis(50)));
+        let pause = (attempted.elapsed() * 20).clamp(Duration::from_millis(5), Duration::from_millis(50));
+        std::thread::sleep(pause + backoff(started));
     }
+}
+
+/// Grows with the wait, so that a wait for a timer does not take the cores from other tests.
+fn backoff(started: Instant) -> Duration {
+    (started.elapsed() / 8).min(Duration::from_millis(250))
 }

@@ -9,6 +9,8 @@ use sim::plan::{Client, Plan};
 use sim::scenarios;
 use sim::triggers::{Moment, Trigger};
 
+use crate::forms::short_or_long;
+
 /// One message, then a power cut, with a planted bug that skips the fsync of the commit log's directory.
 const LOST: &str = "plans/broker_power_cut-2.json";
 
@@ -131,7 +133,7 @@ fn why_and_shrink_handle_a_fault_with_a_trigger() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let path = written(&plan, directory.path());
 
-    let answer = sim(&["why", &path, "--branches", "2"]);
+    let answer = sim(&["why", &path, "--branches", short_or_long("1", "2")]);
     assert_in_order(&answer, &["it could not:", "broker-0 loses power", "LOST file commitlog/000…0 #40048"]);
     assert!(!answer.contains("the scenario's code"), "{answer}");
 

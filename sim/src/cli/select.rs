@@ -1,0 +1,49 @@
+//! `sim select`
+
+use std::process::ExitCode;
+
+use sim::selection::{measure, select, summary, Measured, Tier};
+use sim::{canaries, files};
+
+/// The command's arguments.
+#[derive(clap::Args)]
+pub struct Select {
+    /// Runs at the same time.
+    #[arg(long, default_value_t = 2)]
+    jobs: usize,
+    /// Selects among the runs that were measured last, after a change of the budgets.
+    #[arg(long)]
+    reuse: bool,
+}
+
+impl Select {
+    /// Measures, selects, and writes the list. Fails if a planted bug is not found, but writes the list all the same.
+    pub fn run(self) -> anyhow::Result<ExitCode> {
+        let all_found = self.reuse || self.hunt_and_measure()?;
+        let measured: Vec<Measured> = serde_json::from_str(&files::read(&files::measured_runs())?)?;
+        let list = select(&measured);
+        let [quick, long] = [Tier::Quick, Tier::Long].map(|tier| summary(&list, &measured, tier));
+        let path = files::selected_runs();
+        let head =
+            "The runs of the tests. `cargo sim select` writes this file; the times are those of its optimized build.";
+        files::write(&path, &format!("# {head}\n# {quick}\n# {long}\n\n{list}"))?;
+        println!("{quick}\n{long}\nwritten to {}", path.display());
+        Ok(if all_found { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    }
+
+    /// Returns whether every planted bug was found.
+    fn hunt_and_measure(&self) -> anyhow::Result<bool> {
+        let binary = std::env::current_exe()?;
+        eprintln!("hunting the planted bugs");
+        let hunts = canaries::hunt_all(&binary, "", &files::read(&files::hunts())?, self.jobs, &|hunt| {
+            if !hunt.found {
+                eprintln!("NOT FOUND {} in {} after {} seeds", hunt.canary, hunt.scenario, hunt.seeds);
+            }
+        });
+        files::write(&files::hunts(), &canaries::table(&hunts))?;
+        eprintln!("measuring the scenarios and kept plans");
+        let measured = measure(&binary, &hunts, self.jobs)?;
+        files::write(&files::measured_runs(), &serde_json::to_string(&measured)?)?;
+        Ok(hunts.iter().all(|hunt| hunt.found))
+    }
+}

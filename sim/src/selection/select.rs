@@ -1,0 +1,256 @@
+//! Picks each tier's runs among the measured ones.
+//!
+//! Limits of CPU time are multiples of a *unit*, the cost of the median scenario's first run. So they hold on any machine.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::list::Entry;
+use super::{List, Measured, Run, Tier};
+use crate::scenarios::{self, SUBJECTS};
+
+/// The quick tier takes runs for marks, and then further seeds, up to so many units in all.
+const QUICK_BUDGET: u64 = 620;
+/// A run of more units is quick only if it is one of [`SEVERAL`].
+const QUICK_RUN_MAX: u64 = 14;
+/// The long tier takes further seeds up to so many units, the quick runs included.
+const LONG_BUDGET: u64 = 1_500;
+/// Quick runs of each scenario that README names.
+const SEVERAL: usize = 3;
+
+/// The quick runs that a scenario gets whatever they cost.
+pub(super) fn seeds_min(scenario: &str) -> usize {
+    let is_first = SUBJECTS[0].scenarios.iter().any(|(first, _)| first.name == scenario);
+    match is_first || ["generated", "production"].contains(&scenario) {
+        true => SEVERAL,
+        false => 0,
+    }
+}
+
+/// Selects a run for each planted bug, each scenario and each mark, and then further seeds of cheap scenarios. The quick tier
+/// has those that fit its limits. The long tier has the rest, and every kept plan.
+pub fn select(measured: &[Measured]) -> List {
+    let unit_ms = unit_ms(measured);
+    let all = Vec::from_iter(measured);
+    let cheap = Vec::from_iter(measured.iter().filter(|it| it.cpu_ms <= QUICK_RUN_MAX * unit_ms));
+
+    let mut selection = Selection::new();
+    selection.cover_planted_bugs(&cheap);
+    selection.add_readme_scenarios(&all);
+    selection.cover_scenarios(&cheap);
+    selection.cover_marks(&cheap, QUICK_BUDGET * unit_ms);
+    selection.add_further_seeds(&cheap, QUICK_BUDGET * unit_ms);
+
+    selection.tier = Tier::Long;
+    selection.cover_planted_bugs(&all);
+    selection.add_kept_plans(&all);
+    selection.cover_scenarios(&all);
+    selection.cover_marks(&all, u64::MAX);
+    selection.add_further_seeds(&all, LONG_BUDGET * unit_ms);
+    List(selection.entries.into_values().collect())
+}
+
+fn unit_ms(measured: &[Measured]) -> u64 {
+    let first_runs = measured.iter().filter(|it| matches!(it.run, Run::Seed(_, 0)));
+    let mut costs = Vec::from_iter(first_runs.map(|it| it.cpu_ms));
+    costs.sort_unstable();
+    costs.get(costs.len() / 2).copied().unwrap_or(0)
+}
+
+impl Measured {
+    /// Its scenario, if it is a seed that reaches that scenario's mark.
+    fn on_target(&self) -> Option<&str> {
+        let Run::Seed(name, _) = &self.run else { return None };
+        self.marks.contains(scenarios::find(name)?.mark).then_some(name)
+    }
+}
+
+/// The runs so far, and what they cover.
+struct Selection<'a> {
+    /// The tier of the next runs.
+    tier: Tier,
+    entries: BTreeMap<&'a Run, Entry>,
+    cpu_ms: u64,
+    found: BTreeSet<&'a String>,
+    reached: BTreeSet<&'a String>,
+    /// For each scenario, the costs of its runs that reach its mark.
+    costs: BTreeMap<&'a str, Vec<u64>>,
+}
+
+impl<'a> Selection<'a> {
+    fn new() -> Selection<'a> {
+        Selection {
+            tier: Tier::Quick,
+            entries: BTreeMap::new(),
+            cpu_ms: 0,
+            found: BTreeSet::new(),
+            reached: BTreeSet::new(),
+            costs: BTreeMap::new(),
+        }
+    }
+
+    fn cover_planted_bugs(&mut self, candidates: &[&'a Measured]) {
+        while let Some(best) = self.best(candidates, u64::MAX, |it| missing(&it.finds, &self.found).count()) {
+            let names = Vec::from_iter(best.finds.iter().map(String::as_str));
+            self.add(best, &format!("finds {}", names.join(", ")));
+        }
+    }
+
+    fn add_readme_scenarios(&mut self, candidates: &[&'a Measured]) {
+        let mut candidates = candidates.to_vec();
+        candidates.sort_by_key(|it| it.cpu_ms);
+        for candidate in candidates {
+            if candidate.on_target().is_some_and(|name| self.costs_of(name).len() < seeds_min(name)) {
+                self.add(candidate, "its scenario");
+            }
+        }
+    }
+
+    /// Takes the lowest seed and not the cheapest, in which the least happens.
+    fn cover_scenarios(&mut self, candidates: &[&'a Measured]) {
+        for candidate in candidates {
+            if candidate.on_target().is_some_and(|name| self.costs_of(name).is_empty()) {
+                self.add(candidate, "its scenario");
+            }
+        }
+    }
+
+    fn cover_marks(&mut self, candidates: &[&'a Measured], budget_ms: u64) {
+        while let Some(best) = self.best(candidates, budget_ms, |it| missing(&it.marks, &self.reached).count()) {
+            let marks = Vec::from_iter(missing(&best.marks, &self.reached));
+            let reason = match marks.len() - 1 {
+                0 => format!("reaches \"{}\"", marks[0]),
+                more => format!("reaches \"{}\" and {more} more", marks[0]),
+            };
+            self.add(best, &reason);
+        }
+    }
+
+    fn add_kept_plans(&mut self, candidates: &[&'a Measured]) {
+        for plan in candidates.iter().filter(|it| matches!(it.run, Run::Plan(_))) {
+            self.add(plan, "a kept plan");
+        }
+    }
+
+    /// Evens out the scenarios' CPU times, so cheap ones get the most seeds.
+    fn add_further_seeds(&mut self, candidates: &[&'a Measured], budget_ms: u64) {
+        loop {
+            let with_total =
+                |it: &'a Measured| Some((self.costs_of(it.on_target()?).iter().sum::<u64>() + it.cpu_ms, it));
+            let open = candidates.iter().copied().filter(|it| self.fits(it, budget_ms));
+            let Some((_, next)) = open.filter_map(with_total).min_by_key(|(total, _)| *total) else { return };
+            self.add(next, "a further seed");
+        }
+    }
+
+    /// The candidate with the greatest gain for its cost, if any that fits has a gain.
+    fn best(
+        &self,
+        candidates: &[&'a Measured],
+        budget_ms: u64,
+        gain: impl Fn(&Measured) -> usize,
+    ) -> Option<&'a Measured> {
+        let gains = candidates.iter().filter(|it| self.fits(it, budget_ms)).map(|it| (gain(it) as u64, *it));
+        let best = gains.filter(|(gain, _)| *gain > 0).min_by_key(|(gain, it)| (it.cpu_ms / gain, Reverse(*gain)));
+        best.map(|(_, candidate)| candidate)
+    }
+
+    fn fits(&self, candidate: &Measured, budget_ms: u64) -> bool {
+        !self.entries.contains_key(&candidate.run) && self.cpu_ms + candidate.cpu_ms <= budget_ms
+    }
+
+    fn costs_of(&self, scenario: &str) -> &[u64] {
+        self.costs.get(scenario).map_or(&[], Vec::as_slice)
+    }
+
+    /// A run keeps its first tier and reason.
+    fn add(&mut self, measured: &'a Measured, reason: &str) {
+        let Measured { run, cpu_ms, marks, finds } = measured;
+        if self.entries.contains_key(run) {
+            return;
+        }
+        self.entries
+            .insert(run, Entry { run: run.clone(), tier: self.tier, cpu_ms: *cpu_ms, reason: reason.to_owned() });
+        self.cpu_ms += cpu_ms;
+        self.found.extend(finds);
+        self.reached.extend(marks);
+        if let Some(scenario) = measured.on_target() {
+            self.costs.entry(scenario).or_default().push(*cpu_ms);
+        }
+    }
+}
+
+fn missing<'a>(names: &'a BTreeSet<String>, covered: &'a BTreeSet<&String>) -> impl Iterator<Item = &'a String> {
+    names.iter().filter(|name| !covered.contains(name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const UNIT: u64 = 100;
+    const DEAR: u64 = UNIT * LONG_BUDGET;
+
+    fn seed(scenario: &str, seed: u64, cpu_ms: u64) -> Measured {
+        let marks = [scenarios::find(scenario).unwrap().mark.to_owned()].into();
+        Measured { run: Run::Seed(scenario.to_owned(), seed), cpu_ms, marks, finds: [].into() }
+    }
+
+    fn plan(name: &str) -> Measured {
+        Measured { run: Run::Plan(name.to_owned()), ..seed("ping", 0, UNIT) }
+    }
+
+    fn finding(run: Measured) -> Measured {
+        Measured { finds: ["Bug".to_owned()].into(), ..run }
+    }
+
+    fn reaching(mark: &str, mut run: Measured) -> Measured {
+        run.marks.insert(mark.to_owned());
+        run
+    }
+
+    #[test]
+    fn dear_runs_are_long_and_nothing_is_left_uncovered() {
+        let list = select(&[
+            seed("ping", 0, UNIT),
+            reaching("rare", seed("ping", 1, DEAR)),
+            seed("ping", 2, DEAR),
+            finding(seed("ping", 3, DEAR)),
+            seed("calm", 1, DEAR),
+        ]);
+        assert_eq!(list.seeds("ping", Tier::Quick), [0]);
+        assert_eq!(list.seeds("ping", Tier::Long), [0, 1, 3]);
+        assert_eq!([Tier::Quick, Tier::Long].map(|tier| list.seeds("calm", tier)), [vec![], vec![1]]);
+    }
+
+    #[test]
+    fn sm_10_a_late_seed_that_finds_a_bug_goes_before_further_seeds() {
+        let mut measured = vec![seed("ping", 0, UNIT), finding(seed("ping", 999, UNIT * QUICK_RUN_MAX))];
+        measured.extend((1..QUICK_BUDGET / 4).map(|number| seed("ping", number, UNIT * 5)));
+        let list = select(&measured);
+        assert!(list.seeds("ping", Tier::Quick).contains(&999));
+        let quick_ms: u64 = list.0.iter().filter(|entry| entry.tier == Tier::Quick).map(|entry| entry.cpu_ms).sum();
+        assert!((QUICK_BUDGET - 5..=QUICK_BUDGET).contains(&(quick_ms / UNIT)), "{quick_ms}");
+    }
+
+    #[test]
+    fn a_kept_plan_is_quick_only_for_a_reason() {
+        let list = select(&[seed("ping", 0, UNIT), finding(plan("a")), reaching("rare", plan("b")), plan("c")]);
+        assert_eq!(["a", "b", "c"].map(|name| list.has_plan(name, Tier::Quick)), [true, true, false]);
+        assert!(list.has_plan("c", Tier::Long));
+    }
+
+    #[test]
+    fn the_kept_list_runs_every_subject_and_several_seeds_of_readmes_scenarios() {
+        let list = List::read().unwrap();
+        for subject in SUBJECTS {
+            let mut runs = 0;
+            for (scenario, _) in subject.scenarios {
+                let seeds = list.seeds(scenario.name, Tier::Quick);
+                assert!(seeds.len() >= seeds_min(scenario.name), "{}: {seeds:?}", scenario.name);
+                runs += seeds.len();
+            }
+            assert!(runs > 0, "{}", subject.name);
+        }
+    }
+}
