@@ -1,6 +1,6 @@
 //! What the exemptions of the checkers cover, and what they do not.
 
-use metaq::env::OpenMode;
+use metaq::env::{Metadata, OpenMode, Space};
 
 use super::*;
 use crate::testing::simulate;
@@ -55,6 +55,34 @@ fn sim_5_a_corrupt_record_needs_its_queue_entry_and_one_of_a_lost_segment_does_n
         assert_eq!(excused(), [false; 3]);
         drive.lose_file(Path::new(SEGMENT)).unwrap();
         assert_eq!(excused(), [true; 3]);
+    });
+}
+
+#[test]
+fn a_delayed_message_may_be_deleted_only_if_the_disk_has_no_room_for_a_segment() {
+    simulate(0, |world| async move {
+        let node = machine(&world, "broker", b"abc").await;
+        let config = Arc::new(BrokerConfig::default());
+        let size = config.mapped_file_size_commit_log;
+        let tap = tap::Tap {
+            drive: world.disk(node),
+            clock: world.oscillator(node),
+            disk: world.env(node).disk,
+            root: "/".into(),
+            process: 0,
+            world,
+            node,
+            config,
+        };
+        let mut ledger = tap.drive.ledger();
+        ledger.processes.push(Process::default());
+        ledger.records[0].topic = SCHEDULE_TOPIC.into();
+        let violations = [size, size - 1, size].map(|available| {
+            ledger.on_space(&tap, Space { total: size * 100, available });
+            let segment = Metadata { len: 1, modified: Millis(0), is_dir: false };
+            ledger.on_segment_removed(&tap, Path::new("/removed"), 0, segment).err().map(|it| it.checker)
+        });
+        assert_eq!(violations, [Some(OWED), None, Some(OWED)]);
     });
 }
 

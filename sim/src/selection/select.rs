@@ -10,9 +10,9 @@ use super::{List, Measured, Run, Tier};
 use crate::scenarios::{self, SUBJECTS};
 
 /// The quick tier takes runs for marks, and then further seeds, up to so many units in all.
-const QUICK_BUDGET: u64 = 620;
+const QUICK_BUDGET: u64 = 400;
 /// A run of more units is quick only if it is one of [`SEVERAL`].
-const QUICK_RUN_MAX: u64 = 14;
+const QUICK_RUN_MAX: u64 = 8;
 /// The long tier takes further seeds up to so many units, the quick runs included.
 const LONG_BUDGET: u64 = 1_500;
 /// Quick runs of each scenario that README names.
