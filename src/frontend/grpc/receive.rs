@@ -244,6 +244,10 @@ pub(super) async fn deliver(
         let mut message = outbound::message(wanted.topic, record, body_bytes_max, call.client.language);
         if let Some(system) = &mut message.system_properties {
             system.receipt_handle = Some(handle.text());
+            if handle.receipt.lite_topic.is_some() {
+                // Consumers resume by this offset, and an offset option counts within the name.
+                system.queue_offset = Some(handle.receipt.offset as i64);
+            }
             system.invisible_duration = Some(Time::of_ms(hidden_ms as i64));
         }
         frame::append(

@@ -1,5 +1,5 @@
 //! The Telemetry commands of a lite consumer. Programs build [`Subscription`](super::Subscription) by its fields, so it cannot get the two that
-//! lite topics add. Protobuf merges the values of a message field that stands twice, so they are sent in a second one.
+//! lite topics add. They are appended to its bytes. No field may stand twice: Node's decoder keeps only the last value.
 
 use prost::Message;
 
@@ -16,8 +16,8 @@ struct Reply {
 
 #[derive(Message)]
 struct MoreSettings {
-    #[prost(message, optional, tag = 6)]
-    subscription: Option<MoreSubscription>,
+    #[prost(bytes = "vec", tag = 6)]
+    subscription: Vec<u8>,
 }
 
 #[derive(Message)]
@@ -47,11 +47,31 @@ pub(crate) fn unsubscribe_command(name: &str) -> Vec<u8> {
 
 /// The framed Telemetry command with the settings of a client that may subscribe to `quota` names.
 pub(crate) fn settings_reply(settings: &Settings, quota: usize) -> Vec<u8> {
-    let subscription = MoreSubscription {
+    let more = MoreSubscription {
         lite_subscription_quota: Some(i32::try_from(quota).unwrap_or(i32::MAX)),
         max_lite_topic_size: Some(NAME_BYTES_MAX as i32),
     };
-    let more = MoreSettings { subscription: Some(subscription) };
-    let merged = [settings.encode_to_vec(), more.encode_to_vec()].concat();
+    let mut settings = settings.clone();
+    let subscription =
+        [settings.subscription.take().unwrap_or_default().encode_to_vec(), more.encode_to_vec()].concat();
+    let merged = [settings.encode_to_vec(), MoreSettings { subscription }.encode_to_vec()].concat();
     frame::encode(&Reply { status: Some(Status::ok()), settings: merged })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::Subscription;
+    use super::*;
+
+    /// A field of bytes is read as Node reads a message field: the last value counts.
+    #[test]
+    fn lt_2_one_subscription_has_all_settings_of_a_lite_consumer() {
+        const FRAME_HEADER_BYTES: usize = 5;
+        let sent = Subscription { fifo: Some(true), receive_batch_size: Some(32), ..Subscription::default() };
+        let framed = settings_reply(&Settings { subscription: Some(sent.clone()), ..Settings::default() }, 7);
+        let reply = Reply::decode(&framed[FRAME_HEADER_BYTES..]).unwrap();
+        let last = MoreSettings::decode(&reply.settings[..]).unwrap().subscription;
+        assert_eq!(Subscription::decode(&last[..]).unwrap(), sent);
+        assert_eq!(MoreSubscription::decode(&last[..]).unwrap().lite_subscription_quota, Some(7));
+    }
 }

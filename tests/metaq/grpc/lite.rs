@@ -285,3 +285,26 @@ async fn a_push_consumer_that_repeats_its_attempt_id_gets_the_names_of_that_batc
         }
     }
 }
+
+#[tokio::test]
+async fn lt_1_a_consumer_resumes_behind_the_offset_of_its_last_message() {
+    let offsets = |messages: &[Message]| Vec::from_iter(messages.iter().map(|it| system(it).queue_offset()));
+    for topics in BOTH_WAYS {
+        let scene = start(topics, "", None).await;
+        let remoting = scene.remoting().await;
+        for body in ["0", "1", "2", "3"] {
+            remoting.get(crate::support::lite::send("other", "x")).await;
+            remoting.get(crate::support::lite::send("a", body)).await;
+        }
+        assert_eq!(scene.code(&syncing(PARTIAL_ADD, &["a"])).await, code::OK);
+        let seen = offsets(&receive(&scene).await);
+        assert_eq!(seen, [0, 1, 2, 3]);
+        assert_eq!(scene.code(&starting(|it| it.offset = Some(seen[1] + 1))).await, code::OK);
+        assert_eq!(bodies(&receive(&scene).await), ["2", "3"]);
+
+        let ordinary = ReceiveMessageRequest { group: Resource::named("plain"), ..receiving(PARENT, scene.holder()) };
+        scene.receive(&ordinary).await;
+        remoting.get(crate::support::lite::send("a", "4")).await;
+        assert_eq!(offsets(&scene.receive(&ordinary).await), [8]);
+    }
+}

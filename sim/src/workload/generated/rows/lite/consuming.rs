@@ -133,6 +133,10 @@ pub async fn consume_grpc(c: &mut Client) -> Taken {
         let handle = calls::handle_of(message);
         let (broker, offset) =
             origin(c, handle).ok_or_else(|| Violation::new(SHOWN, format!("{handle:?} is no handle")))?;
+        if system.queue_offset() != offset as i64 {
+            let finding = format!("offset {offset} of a name is delivered as {}", system.queue_offset());
+            return Err(Violation::new(SHOWN, finding).into());
+        }
         batch.push(Delivery {
             // The call knows only the master of the step's broker.
             call: Call { master: call.master.filter(|_| broker == group.broker), ..call },
