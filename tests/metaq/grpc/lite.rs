@@ -308,3 +308,22 @@ async fn lt_1_a_consumer_resumes_behind_the_offset_of_its_last_message() {
         assert_eq!(offsets(&scene.receive(&ordinary).await), [8]);
     }
 }
+
+#[tokio::test]
+async fn lt_5_a_name_displaces_when_it_is_new_in_a_whole_set_and_not_when_it_is_repeated() {
+    for topics in BOTH_WAYS {
+        let scene = start(topics, "", Some(("+lite.sub.model", "Exclusive"))).await;
+        let other = Channel::connect(&scene.cluster.env, &scene.address, "c2").await.unwrap();
+        let members = [&scene.grpc, &other];
+        let request = receiving(PARENT, scene.holder());
+        for (sender, name, owner) in [(0, "a", 0), (1, "a", 1), (0, "a", 1), (0, "a", 1), (0, "b", 1), (0, "a", 0)] {
+            let synced = members[sender].call(&syncing(COMPLETE_ADD, &[name]), LIMIT).await.unwrap();
+            assert_eq!(synced.status, Some(Status::ok()));
+            scene.send(lite("a", "x")).await;
+            assert_eq!(members[1 - owner].receive(&request, LIMIT).await.unwrap().1, []);
+            let (_, out) = members[owner].receive(&request, LIMIT).await.unwrap();
+            assert_eq!(bodies(&out), ["x"]);
+            ack(&scene, &out).await;
+        }
+    }
+}

@@ -23,7 +23,7 @@ use crate::proto::grpc::lite::unsubscribe_command;
 use crate::proto::grpc::{code, inbound, OffsetOption, Status, StatusResponse, SyncLiteSubscriptionRequest};
 use crate::proto::key_queues;
 use crate::proto::remoting::requests::NEW_SET;
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{request, Command, Language};
 
 /// What a name takes in a set, about.
 const NAME_BYTES: usize = 128;
@@ -38,6 +38,8 @@ pub(in super::super) struct LiteSet {
     names: Names,
     /// Those whose addition a master has missed. It gets them as an addition, which alone displaces another member.
     added: Names,
+    /// Those that another member has taken since the client's last whole set. They are not new in its next one.
+    lost: Names,
     /// The client has sent its whole set here. Before that, other names may have come through another broker.
     is_complete: bool,
     _charge: Option<Charge>,
@@ -78,12 +80,23 @@ pub(in super::super) async fn sync(
     let is_whole = matches!(action, LiteAction::CompleteAdd | LiteAction::CompleteRemove);
     let mut set = call.client.lite_set.lock().await;
     set.update(&call.client, of);
-    let charge = call.backend().grpc.keep((set.names.len() + names.len()) * NAME_BYTES)?;
+    let charge = call.backend().grpc.keep((set.names.len() + set.lost.len() + names.len()) * NAME_BYTES)?;
+    let (new, names): (Names, Names) = match action {
+        LiteAction::CompleteAdd if !announces_additions(call.client.language) => {
+            names.into_iter().partition(|name| !set.names.contains(name) && !set.lost.contains(name))
+        }
+        _ => (Names::new(), names),
+    };
     let were_behind = lock(behind).clone();
     // Until it is known that they have it: the call can be cancelled.
     mark_all();
     let told = join_all(masters.iter().map(async |(name, place)| {
-        let had_set = tell(call, of, place.as_ref().ok_or_else(|| no_master(name))?, (action, start), &names).await?;
+        let place = place.as_ref().ok_or_else(|| no_master(name))?;
+        let had_set = tell(call, of, place, (action, start), &names).await?;
+        // Only an addition displaces. It comes second, when the names that have gone no longer count against the quota.
+        if !new.is_empty() {
+            tell(call, of, place, (LiteAction::PartialAdd, None), &new).await?;
+        }
         // At once, so that receives there do not wait for a slower master.
         if is_whole || had_set && !were_behind.contains(*name) {
             lock(behind).remove(*name);
@@ -102,7 +115,9 @@ pub(in super::super) async fn sync(
     if !is_taken {
         return Err(Status::refusal(code::FORBIDDEN, format!("topic `{}` has no readable queue", of.topic)));
     }
-    set.apply(action, names, charge);
+    set.apply(action, names);
+    set.add(new);
+    set.keep(charge);
     for ((name, place), told) in masters.iter().zip(told) {
         let (Some(place), Ok(())) = (place, told) else { continue };
         let lacks_earlier = lock(behind).contains(*name);
@@ -114,6 +129,12 @@ pub(in super::super) async fn sync(
         set.added.clear();
     }
     Ok(StatusResponse { status: Some(Status::ok()) })
+}
+
+/// Whether an SDK sends each new name as PARTIAL_ADD. Then its whole set only repeats old names, also to a broker that has not
+/// seen them. Python's SDK adds names by its whole set.
+fn announces_additions(language: Language) -> bool {
+    matches!(language, Language::Java | Language::Go | Language::NodeJs)
 }
 
 /// Fails unless every master responds, so that an offset option does not take effect at some only. A replica group that is down
@@ -187,7 +208,7 @@ impl LiteSet {
     /// To be called before each use. A name that was taken must not go to a new master, where the client could be the first.
     fn update(&mut self, client: &Client, Consuming { group, topic }: Consuming<'_>) {
         for name in std::mem::take(&mut *lock(&client.lite_behind.displaced)) {
-            self.names.remove(&name);
+            self.lost.extend(self.names.take(&name));
             self.added.remove(&name);
         }
         if (&*self.of.0, &*self.of.1) != (group, topic) {
@@ -195,19 +216,29 @@ impl LiteSet {
         }
     }
 
-    fn apply(&mut self, action: LiteAction, names: Names, mut charge: Charge) {
+    fn apply(&mut self, action: LiteAction, names: Names) {
+        self.lost.retain(|name| !names.contains(name));
         match action {
-            LiteAction::PartialAdd => {
-                self.added.extend(names.iter().cloned());
-                self.names.extend(names);
-            }
+            LiteAction::PartialAdd => self.add(names),
             LiteAction::PartialRemove => names.iter().for_each(|name| _ = self.names.remove(name)),
             LiteAction::CompleteAdd => self.names = names,
             LiteAction::CompleteRemove => self.names.clear(),
         }
         self.added.retain(|name| self.names.contains(name));
-        self.is_complete |= matches!(action, LiteAction::CompleteAdd | LiteAction::CompleteRemove);
-        charge.set(self.names.len() * NAME_BYTES);
+        if matches!(action, LiteAction::CompleteAdd | LiteAction::CompleteRemove) {
+            self.is_complete = true;
+            self.lost.clear();
+        }
+    }
+
+    fn add(&mut self, names: Names) {
+        self.added.extend(names.iter().cloned());
+        self.names.extend(names);
+    }
+
+    /// Holds as much of `charge` as the set takes.
+    fn keep(&mut self, mut charge: Charge) {
+        charge.set((self.names.len() + self.lost.len()) * NAME_BYTES);
         self._charge = Some(charge);
     }
 
