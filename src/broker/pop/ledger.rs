@@ -321,9 +321,16 @@ impl Ledger {
             return Offer { exhausted: vec![oldest], ..Offer::default() };
         }
         let again = self.open.range(..oldest.saturating_add(SPAN_MAX)).take(BATCH_MAX);
-        let again = again.take_while(|(_, open)| open.stand != Stand::Dying && open.attempts < attempts_max);
+        let again = again.take_while(|(_, open)| open.stand != Stand::Dying);
         let mut due = again.map(|(offset, _)| *offset).collect();
         Offer { is_alone: self.isolate_suspect(&mut due), due, ..Offer::default() }
+    }
+
+    /// The due messages behind `offset` that have a delivery counted, with their tokens.
+    pub(super) fn counted_behind(&self, offset: u64, now: Millis) -> Vec<(Token, u64)> {
+        let behind = self.open.range(offset.saturating_add(1)..);
+        let counted = behind.filter(|(_, open)| open.is_due(now) && open.attempts > 0);
+        counted.map(|(offset, open)| (open.token, *offset)).collect()
     }
 
     /// Ends `due` before its first suspect, or behind it if it comes first. `true` in the second case.

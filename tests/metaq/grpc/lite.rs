@@ -327,3 +327,44 @@ async fn lt_5_a_name_displaces_when_it_is_new_in_a_whole_set_and_not_when_it_is_
         }
     }
 }
+
+#[tokio::test]
+async fn lt_6_messages_behind_a_failing_one_get_their_own_attempts_in_lite_and_fifo_groups() {
+    for is_lite in [true, false] {
+        // The size of each receive, and the body and attempt of each message that it gets.
+        for (retries, batches) in [
+            (0, &[(32, "a1 b1 c1"), (32, "b1 c1"), (32, "c1")][..]),
+            (1, &[(32, "a1 b1 c1"), (32, "a2 b1 c1"), (32, "b1 c1"), (1, "b2"), (32, "c1"), (32, "c2")]),
+        ] {
+            let (scene, topic) = match is_lite {
+                true => (start(Topics::Local, "", Some(("+lite.sub.wildcard", "true"))).await, PARENT),
+                false => (Scene::start(Topics::Local, "").await, TOPIC),
+            };
+            let in_order = |group: &mut SubscriptionGroupConfig| {
+                group.consume_message_orderly = true;
+                group.retry_max_times = retries;
+            };
+            scene.group(in_order).await;
+            assert_eq!(scene.receive(&receiving(topic, scene.holder())).await, []);
+            for body in ["a", "b", "c"] {
+                scene.send(if is_lite { lite("room", body) } else { plain(body) }).await;
+            }
+            for &(batch_size, expected) in batches {
+                let waiting = ReceiveMessageRequest {
+                    batch_size,
+                    long_polling_timeout: None,
+                    ..receiving(topic, scene.holder())
+                };
+                let out = scene.receive(&waiting).await;
+                let mut got = Vec::new();
+                for (message, body) in out.iter().zip(bodies(&out)) {
+                    got.push(format!("{body}{}", system(message).delivery_attempt()));
+                    let change =
+                        ChangeInvisibleDurationRequest { topic: Resource::named(topic), ..changing(message, 20) };
+                    assert_eq!(scene.code(&change).await, code::OK);
+                }
+                assert_eq!(got.join(" "), expected, "in {topic} with {retries} retries");
+            }
+        }
+    }
+}

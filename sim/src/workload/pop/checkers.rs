@@ -1,6 +1,6 @@
 //! INV-POP-1 to 6, 8 and 9, judged by what clients saw.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::seen::{Call, Delivery, Seen};
@@ -17,6 +17,7 @@ pub(crate) const INVISIBLE: &str = "a leased message is invisible";
 /// INV-POP-4.
 pub(crate) const HANDLE: &str = "a handle acts only on its own delivery";
 /// INV-POP-5. A receive without a response may use up one attempt. So may one that its forwarding broker gave up.
+/// In a FIFO batch, all messages but the first have attempt 1.
 pub(crate) const ATTEMPTS: &str = "attempts are counted, and end in one dead letter";
 /// INV-POP-6.
 pub(crate) const FIFO: &str = "a FIFO queue has one batch out, from its oldest open message";
@@ -138,6 +139,9 @@ fn handles_are_their_own(seen: &Seen) -> Verdict {
 
 fn attempts_are_counted(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
     let most = seen.terms.attempts_max;
+    let followers = seen.batches().filter(|_| seen.terms.is_ordered).flat_map(|batch| &batch[1..]);
+    let followers = BTreeSet::from_iter(followers.map(|it| (it.receive, it.message)));
+    let follows = |it: &Delivery| followers.contains(&(it.receive, it.message));
     for all in messages.values() {
         for (index, delivery) in all.iter().enumerate() {
             let before = match index.checked_sub(1).map(|index| all[index]) {
@@ -145,7 +149,11 @@ fn attempts_are_counted(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
                 Some(before) => seen.binds(&before.call, &delivery.call).then_some(before.attempts),
             };
             let unclear = seen.unclear_receives(delivery.call.end());
-            let is_next = before.is_none_or(|before| (before + 1..=before + 1 + unclear).contains(&delivery.attempts));
+            let is_next = match delivery.attempts {
+                attempts if follows(delivery) => attempts == 1,
+                1 if all[..index].last().is_some_and(|before| follows(before)) => true,
+                attempts => before.is_none_or(|before| (before + 1..=before + 1 + unclear).contains(&attempts)),
+            };
             if !is_next || delivery.attempts > most {
                 let finding =
                     format!("{delivery} follows attempt {before:?}; {most} are allowed, {unclear} may be unseen");

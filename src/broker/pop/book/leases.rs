@@ -67,6 +67,16 @@ pub(crate) struct Burial {
 }
 
 impl Terms {
+    /// How many messages at the start of a batch keep their earlier deliveries. A FIFO consumer stops at a message that fails,
+    /// so those behind it have had no attempt yet (INV-POP-5).
+    fn counted_max(&self) -> usize {
+        if self.is_ordered {
+            1
+        } else {
+            usize::MAX
+        }
+    }
+
     /// How often a batch is given again to its attempt id. A FIFO queue has nothing else to give meanwhile.
     pub(crate) fn repeats_max(&self) -> u32 {
         if self.is_ordered {
@@ -99,7 +109,7 @@ impl Pick {
 
     /// It is about to be leased under `token`.
     fn check(&self, ledger: &Ledger, terms: &Terms, token: Token, now: Millis) {
-        let mut earlier = self.due.iter().filter_map(|offset| ledger.get(*offset));
+        let earlier = self.due.iter().filter_map(|offset| ledger.get(*offset));
         debug_invariant!(
             earlier.clone().count() == self.due.len(),
             "INV-POP-2: a message that is done is delivered again"
@@ -114,7 +124,7 @@ impl Pick {
             "INV-POP-4: the handle of an earlier delivery may fit this one"
         );
         debug_invariant!(
-            earlier.all(|open| open.attempts < terms.attempts_max),
+            earlier.take(terms.counted_max()).all(|open| open.attempts < terms.attempts_max),
             "INV-POP-5: a message is delivered after its last attempt"
         );
         if terms.is_ordered && (self.from < self.to || !self.due.is_empty()) {
@@ -153,8 +163,10 @@ impl Book {
         let ledger = self.numbered(number).filter(|ledger| is_unchecked || pick.holds(ledger, terms, now))?;
         pick.check(ledger, terms, token, now);
         let offsets: Vec<u64> = pick.due.iter().chain(&pick.new).copied().collect();
-        let attempts: Vec<u32> =
-            offsets.iter().map(|offset| ledger.get(*offset).map_or(1, |open| open.attempts + 1)).collect();
+        let counted = pick.due.iter().take(terms.counted_max());
+        let mut attempts =
+            Vec::from_iter(counted.map(|offset| ledger.get(*offset).map_or(1, |open| open.attempts + 1)));
+        attempts.resize(offsets.len(), 1);
         let from = ledger.next();
         let runs = Run::of(offsets.iter().copied().zip(attempts.iter().copied()));
         let (hidden, moment) = terms.hide.hidden(now);
@@ -163,6 +175,9 @@ impl Book {
             pick.new.iter().filter(|offset| (from..pick.to).contains(*offset)).all(|it| self.is_leased(number, *it)),
             "INV-POP-1: a message is given out and not open"
         );
+        if let Some(last) = pick.due.last().filter(|_| is_ordered) {
+            self.clear_attempts_behind(number, *last, now);
+        }
         if !offsets.is_empty() {
             self.note_holder(number, terms.hide, now);
             if let Some(attempt) = terms.attempt {
@@ -170,6 +185,14 @@ impl Book {
             }
         }
         Some(attempts)
+    }
+
+    /// For the FIFO messages that have waited behind a failed one, and are not delivered again with it.
+    fn clear_attempts_behind(&mut self, number: Number, offset: u64, now: Millis) {
+        let ledger = self.numbered(number).filter(|ledger| ledger.is_ordered());
+        for (token, offset) in ledger.map(|ledger| ledger.counted_behind(offset, now)).unwrap_or_default() {
+            self.lease_again(number, (token, &[offset]), u32::MAX, Hide::For(0), now);
+        }
     }
 
     fn is_leased(&self, number: Number, offset: u64) -> bool {
@@ -328,6 +351,7 @@ impl Book {
     /// Sets a message aside if it is due and has had its last delivery.
     pub(crate) fn exhaust(&mut self, number: Number, offset: u64, attempts_max: u32, now: Millis) -> Option<Burial> {
         self.numbered(number)?.get(offset).filter(|open| open.is_due(now) && open.attempts >= attempts_max)?;
+        self.clear_attempts_behind(number, offset, now);
         self.begin_burial(number, offset)
     }
 
