@@ -1,16 +1,17 @@
 //! Making and changing groups.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use clap::{ArgAction, Args};
 
+use super::options::{attribute_change, retry_policy, AttributeChange};
 use crate::admin::each_broker::only_master;
 use crate::admin::text::{count, words};
 use crate::admin::topics::lite::is_parent;
 use crate::admin::{note, Cluster, Failure};
-use crate::broker::lite;
-use crate::proto::body::{BrokerData, SubscriptionGroupConfig};
+use crate::broker::{attributes, lite};
+use crate::proto::body::{BrokerData, GroupRetryPolicy, SubscriptionGroupConfig};
 use crate::proto::marks::{Edit, Row};
 use crate::proto::message::system::is_system_group;
 
@@ -34,6 +35,9 @@ pub struct CreateGroup {
     /// Overwrite the settings if the group already exists
     #[arg(long)]
     pub replace: bool,
+    /// With `--replace`, keep the parent, wildcard and model of a lite group. Other attributes always stay
+    #[arg(long, requires = "replace")]
+    pub keep_lite: bool,
 }
 
 #[derive(Debug, Args)]
@@ -74,6 +78,13 @@ pub struct GroupSettings {
     /// Id of the broker to pull from while the group lags far behind (whichBrokerWhenConsumeSlowly)
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i64).range(0..))]
     pub read_slowly_from: Option<i64>,
+    /// Waits of gRPC push consumers between retries, in ms (groupRetryPolicy), such as
+    /// `{"type":"CUSTOMIZED","customizedRetryPolicy":{"next":[1000,5000]}}`
+    #[arg(long, value_name = "JSON", value_parser = retry_policy)]
+    pub retry_policy: Option<GroupRetryPolicy>,
+    /// Set a group attribute, such as `lite.sub.client.quota=5000`; repeatable. `--attribute=-KEY` removes one
+    #[arg(long = "attribute", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = attribute_change)]
+    pub attributes: Vec<AttributeChange>,
 }
 
 impl GroupSettings {
@@ -91,6 +102,36 @@ impl GroupSettings {
         set(&mut config.notify_consumer_ids_changed_enable, self.notify);
         set(&mut config.broker_id, self.read_from);
         set(&mut config.which_broker_when_consume_slowly, self.read_slowly_from);
+        if let Some(policy) = &self.retry_policy {
+            config.group_retry_policy = policy.clone();
+        }
+        for AttributeChange { key, value } in &self.attributes {
+            match value {
+                Some(value) => config.attributes.insert(key.clone(), value.clone()),
+                None => config.attributes.remove(key),
+            };
+        }
+    }
+}
+
+impl CreateGroup {
+    /// The request for a broker at which the group has the attributes `old`.
+    fn request(&self, old: &BTreeMap<String, String>) -> SubscriptionGroupConfig {
+        let mut config =
+            SubscriptionGroupConfig { attributes: old.clone(), ..SubscriptionGroupConfig::new(&self.group) };
+        if !self.keep_lite {
+            config.attributes.retain(|key, _| ![lite::BIND_TOPIC, lite::WILDCARD, lite::MODEL].contains(&key.as_str()));
+        }
+        if let Some(parent) = &self.lite {
+            config.consume_message_orderly = true;
+            config.attributes.insert(lite::BIND_TOPIC.to_owned(), parent.clone());
+            config.attributes.extend(self.wildcard.then(|| (lite::WILDCARD.to_owned(), "true".to_owned())));
+            config.attributes.extend(self.exclusive.then(|| (lite::MODEL.to_owned(), lite::EXCLUSIVE.to_owned())));
+        }
+        self.settings.apply(&mut config);
+        // A request's attributes are changes.
+        config.attributes = attributes::changes(Some(old), &config.attributes);
+        config
     }
 }
 
@@ -108,25 +149,12 @@ pub async fn create(cluster: Cluster, args: CreateGroup) -> Result<()> {
             return Err(cluster.exists_already("group", &args.group, &holders).await.into());
         }
     }
-    let mut config = SubscriptionGroupConfig::new(&args.group);
-    if let Some(parent) = &args.lite {
-        config.consume_message_orderly = true;
-        config.attributes.insert(format!("+{}", lite::BIND_TOPIC), parent.clone());
-        config.attributes.extend(args.wildcard.then(|| (format!("+{}", lite::WILDCARD), "true".to_owned())));
-        config.attributes.extend(args.exclusive.then(|| (format!("+{}", lite::MODEL), lite::EXCLUSIVE.to_owned())));
-    }
-    args.settings.apply(&mut config);
     let put = async |broker: &BrokerData, master: &str| {
-        let mut config = config.clone();
-        if args.replace {
-            // A request's attributes are changes.
-            let old = cluster.admin.group_settings(&only_master(broker), &args.group).await?.config.unwrap_or_default();
-            for key in [lite::BIND_TOPIC, lite::WILDCARD, lite::MODEL] {
-                if old.attributes.contains_key(key) && !config.attributes.contains_key(&format!("+{key}")) {
-                    config.attributes.insert(format!("-{key}"), String::new());
-                }
-            }
-        }
+        let old = match args.replace {
+            true => cluster.admin.group_settings(&only_master(broker), &args.group).await?.config,
+            false => None,
+        };
+        let config = args.request(&old.unwrap_or_default().attributes);
         Ok(cluster.admin.put_group_on(master, &config).await.map(|()| true)?)
     };
     cluster.change_every_group(vec![(Row::Group(args.group.clone()), Edit::Replace)], put).await?;
@@ -157,9 +185,10 @@ pub async fn update(cluster: Cluster, args: UpdateGroup) -> Result<()> {
     let change = async |broker: &BrokerData, master: &str| {
         let report = cluster.admin.group_settings(&only_master(broker), &args.group).await?;
         let Some(mut config) = report.config else { return Ok(false) };
+        let old = config.attributes.clone();
         args.settings.apply(&mut config);
         // A request's attributes are changes.
-        config.attributes.clear();
+        config.attributes = attributes::changes(Some(&old), &config.attributes);
         cluster.admin.put_group_on(master, &config).await?;
         Ok(true)
     };

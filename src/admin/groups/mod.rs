@@ -4,6 +4,7 @@ pub mod change;
 pub mod explain;
 pub mod lag;
 pub mod mode;
+mod options;
 pub mod remove;
 pub mod reset;
 mod undo;

@@ -73,7 +73,7 @@ enum Mqadmin {
     BrokerStatus(Listed),
     /// Runs `group lag`, without -g `group list`
     ConsumerProgress(ConsumerProgress),
-    /// Runs `group create --replace`
+    /// Runs `group create --replace --keep-lite`
     UpdateSubGroup(UpdateSubGroup),
     /// Runs `group mode`
     SetConsumeMode(SetConsumeMode),
@@ -259,8 +259,10 @@ fn words(command: Mqadmin) -> Result<Words> {
             Words::new("group show").name(args.group).option("--broker", args.broker)
         }
         Mqadmin::UpdateSubGroup(args) => {
-            // What is not named there is false, not what it was.
-            let words = Words::new("group create --replace").name(args.group).brokers(args.brokers);
+            // A setting that is not named there gets its default, but an attribute stays.
+            let words = Words::new("group create --replace --keep-lite").name(args.group).brokers(args.brokers);
+            let words = words.option("--attribute", args.attributes.filter(|list| !list.trim().is_empty()));
+            let words = words.option("--retry-policy", args.retry_policy);
             let words = words.option("--consume", args.consume).option("--from-min", Some(args.from_min == Some(true)));
             let words = words.option("--broadcast", Some(args.broadcast == Some(true)));
             let words = words.option("--orderly", args.orderly).option("--notify", args.notify);

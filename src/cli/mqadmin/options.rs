@@ -134,6 +134,10 @@ pub struct UpdateSubGroup {
     pub read_slowly_from: Option<i64>,
     #[arg(short = 'a', long = "notifyConsumerIdsChanged")]
     pub notify: Option<bool>,
+    #[arg(short = 'p', long = "groupRetryPolicy")]
+    pub retry_policy: Option<String>,
+    #[arg(long = "attributes", allow_hyphen_values = true)]
+    pub attributes: Option<String>,
 }
 
 #[derive(Debug, Args)]

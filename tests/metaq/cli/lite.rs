@@ -127,3 +127,24 @@ async fn a_lite_group_has_the_rate_of_its_acks() {
     client.get(lite::ack("web", "a", 1, &received)).await;
     assert!(server.json("group show web")["consumedPerSecond"].as_f64().unwrap() > 0.0);
 }
+
+#[test]
+fn os_1_lo_8_update_sub_group_keeps_the_attributes_that_it_does_not_name_and_sets_a_retry_policy() {
+    let server = Server::start();
+    let update = |options: &str| format!("mqadmin updateSubGroup -c DefaultCluster -g web {options}");
+    let attributes = || server.done("cluster export").split_once("attributes:\n").map(|(_, it)| it.replace(' ', ""));
+    server.done(&update("--attributes +lite.bind.topic=Chat,+lite.sub.model=Exclusive"));
+    server.done(&update("-o true -r 5"));
+    assert_eq!(attributes().unwrap(), "lite.bind.topic:Chat\nlite.sub.model:Exclusive\n");
+    server.done("group update web --attribute lite.sub.client.quota=9");
+    server.done(&update("--attributes -lite.sub.model"));
+    assert_eq!(attributes().unwrap(), "lite.bind.topic:Chat\nlite.sub.client.quota:\"9\"\n");
+    server.fails("group update web --attribute lite.sub.client.quota=0", 2, &["a whole number from 1"]);
+    server.done("group create web --replace --attribute=-lite.sub.client.quota");
+    assert_eq!(attributes(), None);
+
+    server.done(&update(r#"-p {"type":"EXPONENTIAL","exponentialRetryPolicy":{"initial":700}}"#));
+    assert!(server.done("cluster export").contains("initialMs: 700"));
+    server.fails(&update(r#"-p {"type":"LINEAR"}"#), 2, &["EXPONENTIAL"]);
+    server.fails(&update(r#"-p {"customizedRetryPolicy":{"next":[-1]}}"#), 2, &["negative"]);
+}
