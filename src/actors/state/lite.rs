@@ -37,7 +37,14 @@ pub(crate) fn listen(log: &Log, tables: &Arc<Tables>) {
                 // Pulls of one name wait in a line of that name.
                 tables.ledgers.lines.wake(name);
             }
-            Change::Ended { lives } if tables.is_master() => drop(tables.ledgers.change(|book| book.end_lives(lives))),
+            Change::Ended { lives, master } if tables.is_master() => {
+                // A promotion has dropped the groups' offsets in the lives that the old master ended.
+                if *master == tables.node.advertised {
+                    tables.note_ended_lives(lives);
+                }
+                let ids = Vec::from_iter(lives.iter().map(|life| life.id));
+                drop(tables.ledgers.change(|book| book.end_lives(&ids)));
+            }
             Change::Ended { .. } => {}
         }
     });

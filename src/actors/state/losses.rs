@@ -3,18 +3,20 @@
 use std::sync::{Arc, MutexGuard};
 
 use super::{lock, Tables};
-use crate::broker::offsets::losses::Losses;
+use crate::broker::offsets::losses::{Losses, Sequence};
 use crate::proto::message::system::is_internal_topic;
 use crate::store::Store;
 
 /// Groups that one deletion logs.
-const LOGGED_MAX: usize = 20;
+pub(super) const LOGGED_MAX: usize = 20;
 
 impl Tables {
-    /// Without the groups that no longer have offsets in their topic.
+    /// Without the groups that no longer have offsets in their topic, nor are bound to it.
     pub(crate) fn losses(&self) -> MutexGuard<'_, Losses> {
         let mut losses = lock(&self.losses);
-        losses.retain(|group, topic| self.offsets().offsets(group, topic).next().is_some());
+        losses.retain(|group, topic| {
+            self.offsets().offsets(group, topic).next().is_some() || self.is_bound(group, topic)
+        });
         losses
     }
 
@@ -29,25 +31,26 @@ impl Tables {
             for topic in topics.iter().filter(is_applications) {
                 let messages = self.note_loss(store, &group, topic);
                 if messages > 0 && logged.next().is_some() {
-                    tracing::warn!(
-                        messages,
-                        topic = &**topic,
-                        group = &*group,
-                        "retention has deleted unread messages"
-                    );
+                    log_loss(&group, topic, messages);
                 }
             }
         }
+        self.note_cut_lives(store);
     }
 
     fn note_loss(&self, store: &Store, group: &Arc<str>, topic: &Arc<str>) -> i64 {
         let committed = Vec::from_iter(self.offsets().offsets(group, topic));
         let unread = committed.into_iter().filter_map(|(id, offset)| {
             let queue = store.queue(topic, u32::try_from(id).ok()?)?;
-            Some((id, offset..store.oldest(&queue).0 as i64)).filter(|(_, unread)| offset >= 0 && !unread.is_empty())
+            Some((Sequence::Queue(id), offset..store.oldest(&queue).0 as i64))
+                .filter(|(_, unread)| offset >= 0 && !unread.is_empty())
         });
         let add =
             |(id, unread)| lock(&self.losses).add((Arc::clone(group), Arc::clone(topic)), id, unread, self.node.now());
         unread.map(add).sum()
     }
+}
+
+pub(super) fn log_loss(group: &str, topic: &str, messages: i64) {
+    tracing::warn!(messages, topic, group, "retention has deleted unread messages");
 }

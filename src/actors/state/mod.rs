@@ -15,6 +15,7 @@ mod cold_reads;
 mod flusher;
 mod ledgers;
 pub(crate) mod lite;
+mod lite_losses;
 mod log;
 mod losses;
 mod long_polls;

@@ -11,7 +11,7 @@ const KEPT_MS: u64 = 86_400_000;
 /// Groups that a warning names.
 const NAMED_MAX: usize = 3;
 
-/// It has no more entries than the table of offsets. Times are monotonic.
+/// It has no more entries than the table of offsets, and one for each lite group and life. Times are monotonic.
 #[derive(Debug, Default)]
 pub(crate) struct Losses {
     /// By group and topic.
@@ -22,27 +22,51 @@ pub(crate) struct Losses {
 struct Loss {
     messages: i64,
     last: Millis,
-    /// By queue id.
-    counted_to: BTreeMap<i32, i64>,
+    counted_to: BTreeMap<Sequence, i64>,
+}
+
+/// What offsets count in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Sequence {
+    Queue(i32),
+    /// One life of a lite topic.
+    Life(u64),
 }
 
 impl Losses {
-    /// A queue begins at `unread.end`, and the group is at `unread.start`. Returns how many of these were not counted yet.
+    /// A sequence begins at `unread.end`, and the group is at `unread.start`. Returns how many of these were not counted yet.
     pub(crate) fn add(
         &mut self,
         of: (Arc<str>, Arc<str>),
-        queue_id: i32,
+        sequence: Sequence,
         unread: std::ops::Range<i64>,
         now: Millis,
     ) -> i64 {
         let loss = self.all.entry(of).or_default();
-        let counted_to = loss.counted_to.insert(queue_id, unread.end).unwrap_or(0);
-        let new = (unread.end - unread.start.max(counted_to)).max(0);
+        let counted_to = loss.counted_to.entry(sequence).or_default();
+        let new = (unread.end - unread.start.max(*counted_to)).max(0);
+        *counted_to = match sequence {
+            Sequence::Queue(_) => unread.end,
+            // A receive may come upon a part of what has been counted.
+            Sequence::Life(_) => unread.end.max(*counted_to),
+        };
         if new > 0 {
             loss.messages = new + if loss.is_recent(now) { loss.messages } else { 0 };
             loss.last = now;
         }
         new
+    }
+
+    /// The offset behind the last message that a group is known to have lost in a life.
+    pub(crate) fn lost_below(&self, of: &(Arc<str>, Arc<str>), life: u64) -> u64 {
+        self.all.get(of).and_then(|loss| loss.counted_to.get(&Sequence::Life(life))).map_or(0, |end| *end as u64)
+    }
+
+    /// Forgets lives that have ended. Their messages stay in the count.
+    pub(crate) fn end_lives(&mut self, of: &(Arc<str>, Arc<str>), lives: impl Iterator<Item = u64>) {
+        if let Some(loss) = self.all.get_mut(of) {
+            lives.for_each(|life| _ = loss.counted_to.remove(&Sequence::Life(life)));
+        }
     }
 
     /// Forgets the groups and topics that are gone.
@@ -81,12 +105,12 @@ mod tests {
     #[test]
     fn each_message_counts_once_and_for_a_day() {
         let mut losses = Losses::default();
-        let mut add = |unread| losses.add(("g".into(), "T".into()), 0, unread, Millis(0));
+        let mut add = |unread| losses.add(("g".into(), "T".into()), Sequence::Queue(0), unread, Millis(0));
         assert_eq!([add(2..10), add(2..10), add(2..15), add(20..21)], [8, 0, 5, 1]);
         assert_eq!([KEPT_MS - 1, KEPT_MS].map(|now| losses.of("g", "T", Millis(now as i64))), [14, 0]);
         let later = Millis(2 * KEPT_MS as i64);
         losses.retain(|_, _| true);
-        assert_eq!(losses.add(("g".into(), "T".into()), 0, 20..23, later), 2);
+        assert_eq!(losses.add(("g".into(), "T".into()), Sequence::Queue(0), 20..23, later), 2);
         assert_eq!(losses.of("g", "T", later), 2);
     }
 }

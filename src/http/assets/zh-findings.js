@@ -138,4 +138,6 @@ export const FINDINGS = new Map([
     "若消费者已在运行，请用 {0} 核对其主题：订阅的主题都不存在时，客户端找不到 Broker。"],
   ["It has {0}. They are no lag yet: the first read chooses where the group begins.",
     "该主题有 {0}。它们暂不计入堆积：消费起点由首次读取决定。"],
+  ["A lite group also loses the messages of names that expire, and does not read the bucket.",
+    "轻量主题过期时，消费组也会失去其中的消息；轻量消费组不会从存储桶读取。"],
 ]);

@@ -63,15 +63,18 @@ fn backlogs(tables: &Tables, lives: &[&LifeView], group: &str, lite: LiteGroup<'
     let subscribed =
         Vec::from_iter(lives.iter().map(|life| subscriptions.is_subscribed(lite.parent, group, &life.name)));
     drop(subscriptions);
+    let lost_below = tables.lost_below(group, lite.parent, lives);
     let backlogs = tables.ledgers.read(|book| {
-        let backlog = |(life, is_subscribed): (&LifeView, Option<bool>)| {
+        let backlog = |((life, is_subscribed), lost_below): ((&LifeView, Option<bool>), u64)| {
             let next = book.next_in(group, life.id);
-            let unread = life.next.saturating_sub(next.unwrap_or(0)) as i64;
-            let open = book.of_life(group, life.id).map_or(0, |ledger| ledger.open()) as i64;
+            let unread_from = next.unwrap_or(0).max(lost_below);
+            let unread = life.next.saturating_sub(unread_from) as i64;
+            let open = book.of_life(group, life.id).map_or(0, |ledger| ledger.open() as u64);
+            let open = open.min(unread_from - lost_below) as i64;
             let backlog = Backlog { unread, open, stored_by: (unread + open > 0).then_some(life.last.stored) };
             (lite.is_wildcard || is_subscribed.unwrap_or(next.is_some())).then_some(backlog)
         };
-        lives.iter().copied().zip(subscribed).map(backlog).collect()
+        lives.iter().copied().zip(subscribed).zip(lost_below).map(backlog).collect()
     });
     backlogs.unwrap_or_default()
 }

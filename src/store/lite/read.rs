@@ -63,6 +63,19 @@ impl Store {
         Ok(read)
     }
 
+    /// The first offset of a life from `from` on that retention has not deleted. It may read runs.
+    pub(crate) fn first_lite_offset(&self, life: u64, mut from: u64) -> io::Result<u64> {
+        loop {
+            let wanted = Wanted { life, from, to: u64::MAX, messages_max: 1, bytes_max: 0 };
+            let (entries, end) = self.lite_entries(Wait::ForDevice, wanted)?;
+            match entries.first() {
+                Some(entry) if entry.position < self.log.min() => from = entry.offset + 1,
+                Some(entry) => return Ok(entry.offset),
+                None => return Ok(end.max(from)),
+            }
+        }
+    }
+
     /// The offset behind a life's last confirmed message.
     pub(crate) fn confirmed_lite_end(&self, life: &super::LifeView) -> u64 {
         let confirmed = self.log.confirmed();

@@ -1,6 +1,7 @@
 //! The lives of all names, the newest entries, and the list of runs. It does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::SocketAddr;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -18,8 +19,15 @@ const CLOSED_MAX: usize = 2;
 /// What a record has done to the table.
 #[derive(Debug)]
 pub(crate) enum Change {
-    Message { parent: Arc<str>, name: Arc<str> },
-    Ended { lives: Vec<u64> },
+    Message {
+        parent: Arc<str>,
+        name: Arc<str>,
+    },
+    /// `master` is the broker that wrote the record.
+    Ended {
+        lives: Vec<LifeView>,
+        master: SocketAddr,
+    },
 }
 
 /// A life at one moment. Unconfirmed messages count.
@@ -203,7 +211,7 @@ impl Table {
                 continue;
             };
             life.ended_at = Some(record.physical_offset().0);
-            lives.push(id);
+            lives.push(life.view(id));
             let Some(names) = self.names.get_mut(&life.parent).filter(|names| names.get(&life.name) == Some(&id))
             else {
                 continue;
@@ -215,7 +223,7 @@ impl Table {
             }
         }
         self.tail.changes += lives.len();
-        Change::Ended { lives }
+        Change::Ended { lives, master: record.store_host() }
     }
 
     /// Takes out the names of a topic whose lives began below `position`.

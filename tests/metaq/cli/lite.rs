@@ -1,8 +1,9 @@
 //! What the command line knows of lite topics.
 
+use metaq::proto::remoting::{request, Command};
 use serde_json::{json, Value};
 
-use crate::support::{lite, Server};
+use crate::support::{bodies, eventually, lite, messages, set_flags, Server};
 
 const FILE: &str = "\
 topics:
@@ -147,4 +148,36 @@ fn os_1_lo_8_update_sub_group_keeps_the_attributes_that_it_does_not_name_and_set
     assert!(server.done("cluster export").contains("initialMs: 700"));
     server.fails(&update(r#"-p {"type":"LINEAR"}"#), 2, &["EXPONENTIAL"]);
     server.fails(&update(r#"-p {"customizedRetryPolicy":{"next":[-1]}}"#), 2, &["negative"]);
+}
+
+#[tokio::test]
+async fn lt_4_unread_messages_of_names_that_end_or_are_cut_are_reported() {
+    let server = Server::with(&set_flags(&["mappedFileSizeCommitLog=65536", "fileReservedTime=0"]));
+    server.done("topic create Chat -q 1 --type lite");
+    for group in ["web", "idle", "all --wildcard"] {
+        server.done(&format!("group create {group} --lite Chat"));
+    }
+    let client = server.client().await;
+    client.get(lite::subscribe("web", "PARTIAL_ADD", &["ends", "cut"])).await;
+    for name in [["ends"; 6], ["cut"; 6], ["unwanted"; 6]].concat() {
+        client.get(lite::send(name, "old")).await;
+    }
+    let received = client.get(lite::receive("web", 1)).await;
+    client.get(lite::ack("web", "cut", 0, &received)).await;
+    for _ in 0..2 {
+        client.send("Filler", &"x".repeat(40_000), &[]).await;
+    }
+    client.get(lite::send("cut", "kept")).await;
+    let has_deleted = async || {
+        client.get(Command::request(request::DELETE_EXPIRED_COMMITLOG)).await;
+        server.process.log().contains("deleted segments")
+    };
+    eventually(has_deleted).await;
+
+    server.until("cluster health", |ran| ran.says("messages: 18 of Chat for group all, 11 of Chat for group web;"));
+    server.process.wait_for("retention has deleted unread messages messages=5");
+    assert_eq!(server.json("topic lite Chat --group web")["groups"][0]["lag"], 1);
+    assert_eq!(bodies(&messages(&client.get(lite::receive("web", 32)).await.body)), ["kept"]);
+    let explained = server.run("group explain web");
+    assert!(explained.says("already deleted 11 messages unread"), "{explained:?}");
 }

@@ -6,7 +6,6 @@ use super::case::{expiry, lag_of, queues_in, waiting_in, Case, Queue, NAMED_MAX,
 use super::Finding;
 use crate::admin::text::Value::{Command, Messages, Millis};
 use crate::admin::text::{sentence, with_flags, words};
-use crate::broker::lite::LiteGroup;
 use crate::proto::body::reports::{Barrier, GroupReport, QueueProgress, TopicProgress, Unmatched};
 
 /// A filter that may only be selective is reported once it has left out so many messages.
@@ -140,8 +139,7 @@ impl Case<'_> {
     }
 
     pub(super) fn no_topics(&self) -> Vec<Finding> {
-        let mut configs = self.reports.iter().filter_map(|(_, report)| report.config.as_ref());
-        let kind = if configs.any(|config| LiteGroup::of(config).is_some()) { " --type lite" } else { "" };
+        let kind = if self.is_lite() { " --type lite" } else { "" };
         let finding = |topic: &&str| {
             let what = sentence!("The members subscribe to topic {0}, which does not exist.", *topic);
             let next = sentence!(

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Explanation, Finding};
 use crate::admin::text::Value::{Messages, Millis};
 use crate::admin::text::{sentence, Sentence, Value};
+use crate::broker::lite::LiteGroup;
 use crate::client::RunningInfo;
 use crate::proto::body::reports::{GroupReport, QueueProgress, TopicProgress};
 use crate::proto::body::{ConsumerConnection, MessageModel};
@@ -145,6 +146,10 @@ impl<'a> Case<'a> {
 
     pub(super) fn connections(&self) -> impl Iterator<Item = &'a ConsumerConnection> {
         self.reports.iter().filter_map(|(_, report)| report.members.as_ref())
+    }
+
+    pub(super) fn is_lite(&self) -> bool {
+        self.reports.iter().filter_map(|(_, report)| report.config.as_ref()).any(|it| LiteGroup::of(it).is_some())
     }
 
     pub(super) fn members(&self) -> BTreeSet<&'a str> {

@@ -23,7 +23,10 @@ impl Case<'_> {
             "Consume sooner, or keep messages longer. A full disk deletes early: see {0}.",
             self.command("cluster stats")
         );
-        Some(Finding::new("deletedUnread", what, evidence, next).in_topic(topic))
+        let of_lite = self.is_lite().then(|| {
+            sentence!("A lite group also loses the messages of names that expire, and does not read the bucket.")
+        });
+        Some(Finding::new("deletedUnread", what, evidence.chain(of_lite), next).in_topic(topic))
     }
 
     pub(super) fn dead_letters(&self) -> Option<Finding> {

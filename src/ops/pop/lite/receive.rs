@@ -326,7 +326,7 @@ impl Look<'_> {
 
     /// Gives each pick its ledger, and takes note of messages that the group will never get.
     fn open_ledgers(&mut self, book: &mut Book, effects: &mut Vec<Effect>) -> Result<(), BrokerError> {
-        let PopContext { node, log, .. } = self.pop_context;
+        let PopContext { node, log, tables, .. } = self.pop_context;
         let group = self.group.name();
         let limit = node.settings().config.offsets_max;
         // INV-LITE-4: a life that has ended meanwhile gets no ledger.
@@ -335,10 +335,16 @@ impl Look<'_> {
             if book.len() >= limit && book.of_life(group, life.id).is_none() {
                 return Err(BrokerError::TableFull { what: "queues of POP consumers", setting: "offsetsMax", limit });
             }
+            let had_offset = book.next_in(group, life.id).is_some();
             pick.number = book.open_life(group, &life.parent, Life { id: life.id, name: Arc::clone(&life.name) });
             lost.iter().for_each(|offset| book.finish(pick.number, *offset, node.now()));
             let queue = || QueueKey::new(format!("{}/{}", life.parent, life.name), 0);
             let first = *pick.new.first().unwrap_or(&pick.to);
+            // This may come before retention has counted them, or at a master that has not.
+            let skipped = lost.first().zip(lost.last()).map_or(pick.from..first, |(first, last)| *first..last + 1);
+            if had_offset && !skipped.is_empty() && life.id < log.store.min().0 {
+                tables.add_lite_loss(group, life, skipped);
+            }
             if !lost.is_empty() {
                 let report = Report::OpenMessagesLost { group: Arc::clone(group), queue: queue(), count: lost.len() };
                 effects.push(Effect::Report(report));
