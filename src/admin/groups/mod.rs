@@ -188,6 +188,10 @@ record! {
     read_slowly_from: Option<i64>, "broker id when lagging";
     retries_max: Option<i32>, "max retries";
     retry_queues: Option<i32>, "retry queues";
+    /// The parent topic, if it is a lite group.
+    lite_parent: Option<String>, "lite group of";
+    /// Each as `KEY=VALUE`.
+    attributes: Vec<String>, "attributes";
     members: Vec<GroupMember>, "members";
     subscriptions: Vec<Subscription>, "subscriptions";
     /// All members, if their subscriptions differ; otherwise none.
@@ -249,6 +253,8 @@ pub async fn show(cluster: Cluster, args: ShowGroup) -> Result<GroupDetails> {
         read_slowly_from: set.map(|set| set.which_broker_when_consume_slowly),
         retries_max: set.map(|set| set.retry_max_times),
         retry_queues: set.map(|set| set.retry_queue_nums),
+        lite_parent: set.and_then(LiteGroup::of).map(|lite| lite.parent.to_owned()),
+        attributes: set.iter().flat_map(|set| &set.attributes).map(|(key, value)| format!("{key}={value}")).collect(),
         members: members_of(members.into_values()),
         subscriptions: subscriptions.collect(),
         differing,

@@ -10,6 +10,7 @@ use crate::admin::each_broker::{of_broker, only_master};
 use crate::admin::moving::rules::named;
 use crate::admin::text::{count, words};
 use crate::admin::{note, topics, Cluster, Failure, Plan};
+use crate::broker::lite::LiteGroup;
 use crate::client::Error;
 use crate::proto::body::reports::TopicProgress;
 use crate::proto::body::BrokerData;
@@ -121,13 +122,18 @@ pub async fn forget(cluster: Cluster, ForgetTopic { group, topic }: ForgetTopic)
     });
     let changes = Vec::from_iter(parts);
     let unread = count(changes.iter().map(|queue| queue.lag).sum(), "unread message");
-    let what = format!("drop the offsets of group {group} in topic {topic}{}, with {unread}", cluster.place());
+    // The record of changes has only offsets in queues, and a lite group cannot be reset.
+    let is_lite = reports.iter().filter_map(|(_, report)| report.config.as_ref()).any(|it| LiteGroup::of(it).is_some());
+    let warning = if is_lite { "; for a lite group that cannot be undone" } else { "" };
+    let what = format!("drop the offsets of group {group} in topic {topic}{}, with {unread}{warning}", cluster.place());
     Ok(Plan::new(what, changes, async move {
         for (broker, master) in &masters {
             of_broker(&broker.broker_name, cluster.admin.forget_offsets_on(master, &group, &topic).await)?;
         }
         note!(cluster, "dropped the offsets of group {group} in topic {topic}");
-        cluster.hint("put them back with", &words!("group reset {} {} --undo", group, topic));
+        if !is_lite {
+            cluster.hint("put them back with", &words!("group reset {} {} --undo", group, topic));
+        }
         Ok(())
     }))
 }

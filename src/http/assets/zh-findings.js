@@ -140,4 +140,8 @@ export const FINDINGS = new Map([
     "该主题有 {0}。它们暂不计入堆积：消费起点由首次读取决定。"],
   ["A lite group also loses the messages of names that expire, and does not read the bucket.",
     "轻量主题过期时，消费组也会失去其中的消息；轻量消费组不会从存储桶读取。"],
+  ["Cannot tell whether this is intended: lite topics of {0} have {1} and no subscriber.",
+    "无法判断是否有意如此：{0} 下无人订阅的轻量主题中有 {1}。"],
+  ["They are delivered when a member subscribes to their names. See a name with {0}.",
+    "成员订阅这些轻量主题后即会投递。可用 {0} 查看某个轻量主题。"],
 ]);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::clients::consumer_connections;
+use super::lite::without_subscriber;
 use super::progress::{progress_of, stored_at, Progress, Wanted};
 use super::retries::RetryCounter;
 use super::unreadable;
@@ -231,6 +232,7 @@ impl GroupReporter<'_> {
             barrier: self.barrier(tables.group_directory.get(group).as_deref(), topic),
             bucket_failure: log.tier.get().filter(|_| needs_bucket).and_then(|tier| tier.read_failure()),
             deleted_unread: lost,
+            without_subscriber: without_subscriber(tables, &log.store, group, topic.name()),
             queues,
         })
     }

@@ -24,6 +24,15 @@ pub(super) struct Backlog {
     pub stored_by: Option<Millis>,
 }
 
+/// A group in one life.
+#[derive(Clone, Copy)]
+struct Standing {
+    backlog: Backlog,
+    has_offset: bool,
+    /// A member has subscribed to the name or, while there are no members, the group has an offset.
+    consumes: bool,
+}
+
 /// What a report is about.
 pub(crate) struct Question {
     pub parent: String,
@@ -41,8 +50,8 @@ pub(super) fn backlog_by_queue(
     let mut sums = BTreeMap::<i32, Backlog>::new();
     store.lite.each_piece(|lives| {
         let lives = of_parent(lives, lite.parent);
-        for (life, backlog) in lives.iter().zip(backlogs(tables, &lives, group, lite)) {
-            let Some(backlog) = backlog else { continue };
+        for (life, standing) in lives.iter().zip(standings(tables, &lives, group, lite)) {
+            let Standing { backlog, consumes: true, .. } = standing else { continue };
             let sum = sums.entry(life.last.queue_id).or_default();
             sum.unread += backlog.unread;
             sum.open += backlog.open;
@@ -52,31 +61,58 @@ pub(super) fn backlog_by_queue(
     sums
 }
 
+/// A lite group's unfinished messages in the names that it does not consume now. A name that only other groups have read or
+/// subscribed to is theirs.
+pub(super) fn without_subscriber(tables: &Tables, store: &Store, group: &str, parent: &str) -> i64 {
+    let views = groups_of(tables, parent);
+    let groups = Vec::from_iter(views.iter().filter_map(|view| Some((&**view.name(), LiteGroup::of(view.config())?))));
+    let Some((_, lite)) = groups.iter().find(|(name, lite)| *name == group && !lite.is_wildcard) else { return 0 };
+    let mut messages = 0;
+    store.lite.each_piece(|lives| {
+        let lives = of_parent(lives, parent);
+        let mut unclaimed = Vec::new();
+        for (life, standing) in lives.iter().zip(standings(tables, &lives, group, *lite)) {
+            match standing {
+                Standing { consumes: true, .. } => {}
+                Standing { has_offset: true, backlog, .. } => messages += backlog.unread + backlog.open,
+                Standing { backlog, .. } => unclaimed.push((*life, backlog.unread)),
+            }
+        }
+        for (other, lite) in groups.iter().filter(|(name, lite)| *name != group && !lite.is_wildcard) {
+            let lives = Vec::from_iter(unclaimed.iter().map(|(life, _)| *life));
+            let mut theirs = standings(tables, &lives, other, *lite).into_iter();
+            unclaimed.retain(|_| theirs.next().is_some_and(|it| !it.consumes && !it.has_offset));
+        }
+        messages += unclaimed.iter().map(|(_, unread)| unread).sum::<i64>();
+    });
+    messages
+}
+
 fn of_parent<'a>(lives: &'a [LifeView], parent: &str) -> Vec<&'a LifeView> {
     lives.iter().filter(|life| *life.parent == *parent).collect()
 }
 
-/// One for each life; `None` if the group does not consume it. It does if a member has subscribed to the name. Without members,
-/// it does if it has received from it.
-fn backlogs(tables: &Tables, lives: &[&LifeView], group: &str, lite: LiteGroup<'_>) -> Vec<Option<Backlog>> {
+/// One for each life.
+fn standings(tables: &Tables, lives: &[&LifeView], group: &str, lite: LiteGroup<'_>) -> Vec<Standing> {
     let subscriptions = tables.ledgers.subscriptions();
     let subscribed =
         Vec::from_iter(lives.iter().map(|life| subscriptions.is_subscribed(lite.parent, group, &life.name)));
     drop(subscriptions);
     let lost_below = tables.lost_below(group, lite.parent, lives);
-    let backlogs = tables.ledgers.read(|book| {
-        let backlog = |((life, is_subscribed), lost_below): ((&LifeView, Option<bool>), u64)| {
+    let standings = tables.ledgers.read(|book| {
+        let standing = |((life, is_subscribed), lost_below): ((&LifeView, Option<bool>), u64)| {
             let next = book.next_in(group, life.id);
             let unread_from = next.unwrap_or(0).max(lost_below);
             let unread = life.next.saturating_sub(unread_from) as i64;
             let open = book.of_life(group, life.id).map_or(0, |ledger| ledger.open() as u64);
             let open = open.min(unread_from - lost_below) as i64;
             let backlog = Backlog { unread, open, stored_by: (unread + open > 0).then_some(life.last.stored) };
-            (lite.is_wildcard || is_subscribed.unwrap_or(next.is_some())).then_some(backlog)
+            let has_offset = next.is_some();
+            Standing { backlog, has_offset, consumes: lite.is_wildcard || is_subscribed.unwrap_or(has_offset) }
         };
-        lives.iter().copied().zip(subscribed).zip(lost_below).map(backlog).collect()
+        lives.iter().copied().zip(subscribed).zip(lost_below).map(standing).collect()
     });
-    backlogs.unwrap_or_default()
+    standings.unwrap_or_default()
 }
 
 /// It leaves out the groups that the caller may not see.
@@ -103,7 +139,7 @@ pub(crate) fn lite_report(
 
     let sums = groups.iter().map(|(group, _)| LiteGroupReport { group: (*group).to_owned(), ..Default::default() });
     let mut report = LiteReport { groups: sums.collect(), ..LiteReport::default() };
-    let mut add = |lives: &[LifeView]| add_lives(&mut report, tables, &of_parent(lives, parent), &groups);
+    let mut add = |lives: &[LifeView]| add_lives(&mut report, tables, &of_parent(lives, parent), &groups, question);
     match &question.name {
         Some(name) => add(store.lite.life(parent, name).as_slice()),
         None => store.lite.each_piece(add),
@@ -117,7 +153,14 @@ pub(crate) fn lite_report(
     Ok(report)
 }
 
-fn add_lives(report: &mut LiteReport, tables: &Tables, lives: &[&LifeView], groups: &[(&str, LiteGroup<'_>)]) {
+fn add_lives(
+    report: &mut LiteReport,
+    tables: &Tables,
+    lives: &[&LifeView],
+    groups: &[(&str, LiteGroup<'_>)],
+    question: &Question,
+) {
+    let lists_all_groups = question.name.is_some() && !groups.is_empty();
     let row = |life: &LifeView| LiteRow {
         name: life.name.to_string(),
         end: life.next,
@@ -126,14 +169,18 @@ fn add_lives(report: &mut LiteReport, tables: &Tables, lives: &[&LifeView], grou
     };
     let mut is_consumed = vec![false; lives.len()];
     for ((group, lite), sum) in groups.iter().zip(&mut report.groups) {
-        for (at, backlog) in backlogs(tables, lives, group, *lite).into_iter().enumerate() {
-            let Some(Backlog { unread, open, .. }) = backlog else { continue };
-            let lag = (unread + open) as u64;
-            is_consumed[at] = true;
-            sum.names += 1;
-            sum.lag += lag;
-            sum.open += open as u64;
-            report.rows.push(LiteRow { group: Some((*group).to_owned()), lag, open: open as u64, ..row(lives[at]) });
+        for (at, Standing { backlog, consumes, .. }) in standings(tables, lives, group, *lite).into_iter().enumerate() {
+            let open = backlog.open as u64;
+            let lag = backlog.unread as u64 + open;
+            if consumes {
+                is_consumed[at] = true;
+                sum.names += 1;
+                sum.lag += lag;
+                sum.open += open;
+            }
+            if consumes || lists_all_groups {
+                report.rows.push(LiteRow { group: Some((*group).to_owned()), lag, open, ..row(lives[at]) });
+            }
         }
         keep_first(&mut report.rows);
     }
@@ -143,7 +190,7 @@ fn add_lives(report: &mut LiteReport, tables: &Tables, lives: &[&LifeView], grou
             let furthest =
                 tables.ledgers.read(|book| groups.iter().filter_map(|(group, _)| book.oldest_in(group, life.id)).max());
             report.unsubscribed += life.next.saturating_sub(furthest.flatten().unwrap_or(0));
-            report.rows.push(row(life));
+            report.rows.extend((!lists_all_groups).then(|| row(life)));
         }
     }
     keep_first(&mut report.rows);

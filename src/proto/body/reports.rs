@@ -127,6 +127,8 @@ pub(crate) struct TopicProgress {
     pub bucket_failure: Option<String>,
     /// Messages that retention has deleted unread, as far as this master has seen lately.
     pub deleted_unread: i64,
+    /// Of a lite group: unfinished messages that are no lag, because no member has subscribed to their names.
+    pub without_subscriber: i64,
     pub queues: Vec<QueueProgress>,
 }
 

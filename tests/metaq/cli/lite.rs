@@ -181,3 +181,28 @@ async fn lt_4_unread_messages_of_names_that_end_or_are_cut_are_reported() {
     let explained = server.run("group explain web");
     assert!(explained.says("already deleted 11 messages unread"), "{explained:?}");
 }
+
+#[tokio::test]
+async fn lt_7_reports_show_names_without_a_subscriber() {
+    let server = Server::start();
+    server.done("topic create Chat -q 1 --type lite");
+    server.done("group create web --lite Chat");
+    server.done("group create app --lite Chat");
+    let client = server.client().await;
+    client.get(lite::subscribe("web", "COMPLETE_ADD", &["left"])).await;
+    client.get(lite::subscribe("app", "COMPLETE_ADD", &["of-app"])).await;
+    for name in ["left", "left", "left", "new", "of-app"] {
+        client.get(lite::send(name, "x")).await;
+    }
+    let received = client.get(lite::receive("web", 1)).await;
+    client.get(lite::ack("web", "left", 0, &received)).await;
+    client.get(lite::subscribe("web", "COMPLETE_ADD", &["stays"])).await;
+
+    let explained = server.done("group explain web --check");
+    assert!(explained.contains("of Chat have 3 messages and no subscriber"), "{explained}");
+    let rows = columns(&server.json("topic lite Chat left")["lags"], &["group", "offset", "lag"]);
+    assert_eq!(rows, json!([["app", 0, 3], ["web", 1, 2]]));
+    assert_eq!(server.json("group show web")["liteParent"], "Chat");
+    assert!(server.run("group forget web Chat --dry-run").says("cannot be undone"));
+    assert!(!server.exits("group forget web Chat --yes", 0, "dropped").says("--undo"));
+}

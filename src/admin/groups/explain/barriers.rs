@@ -247,6 +247,22 @@ impl Case<'_> {
         Some(Finding::new("neverRead", what, evidence, next).in_topic(&topic.topic))
     }
 
+    /// In a chat service some user is always offline, so this is no trouble.
+    pub(super) fn names_without_subscriber(&self) -> Option<Finding> {
+        let (_, TopicProgress { topic, .. }) = self.topics().find(|(_, it)| it.without_subscriber > 0)?;
+        let messages = Messages(self.topics().map(|(_, it)| it.without_subscriber).sum());
+        let what = sentence!(
+            "Cannot tell whether this is intended: lite topics of {0} have {1} and no subscriber.",
+            topic,
+            messages
+        );
+        let next = sentence!(
+            "They are delivered when a member subscribes to their names. See a name with {0}.",
+            self.command(&words!("topic lite {} NAME", topic))
+        );
+        Some(Finding::new(UNKNOWN, what, [], next).in_topic(topic))
+    }
+
     /// Topics with unread messages that no member subscribes to or reads.
     pub(super) fn left_topics(&self) -> Vec<Finding> {
         let left =

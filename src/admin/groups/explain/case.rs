@@ -220,6 +220,7 @@ impl<'a> Case<'a> {
         found.extend(self.deleted_unread());
         found.extend(self.dead_letters());
         found.extend(self.retries());
+        found.extend(self.names_without_subscriber());
         found.extend(self.silent.iter().take(NAMED_MAX).map(|broker| {
             let what = sentence!("Cannot tell what waits at {0}: its master does not respond.", broker);
             Finding::new(UNKNOWN, what, [], sentence!("See what is wrong with {0}.", self.command("cluster health")))

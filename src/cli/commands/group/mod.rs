@@ -132,8 +132,13 @@ async fn show(cluster: Cluster, args: ShowGroup, json: JsonArg) -> Result<()> {
     if !json.json && group.lag > 0 {
         cluster.closing_hint("see the lag of each queue with", &words!("group lag {}", group.group));
     }
-    let hidden: &[&str] = if group.differing.is_empty() { &["differing"] } else { &[] };
-    json.print(group, hidden);
+    let rare = [
+        ("differing", group.differing.is_empty()),
+        ("liteParent", group.lite_parent.is_none()),
+        ("attributes", group.attributes.is_empty()),
+    ];
+    let hidden = Vec::from_iter(rare.into_iter().filter_map(|(key, is_empty)| is_empty.then_some(key)));
+    json.print(group, &hidden);
     Ok(())
 }
 
