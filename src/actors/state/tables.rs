@@ -125,6 +125,11 @@ impl Tables {
         lock(&self.clients)
     }
 
+    /// The monotonic time by which the tables' entries age.
+    pub(crate) fn now(&self) -> Millis {
+        self.node.now()
+    }
+
     /// Queue locks of orderly consumers.
     #[cfg_attr(feature = "sim", track_caller)]
     pub(crate) fn locks(&self) -> MutexGuard<'_, QueueLocks> {

@@ -9,6 +9,7 @@ use crate::admin::text::span;
 use crate::admin::{record, Cluster};
 use crate::env::Millis;
 use crate::proto::body::reports::TopicProgress;
+use crate::proto::body::MessageModel;
 
 #[derive(Debug, Args)]
 pub struct LagArgs {
@@ -76,6 +77,8 @@ pub struct Lag {
     /// Messages that the group finishes in a second.
     pub per_second: f64,
     pub retries_waiting: i64,
+    /// Its members keep their own offsets, so it has no queues here.
+    pub is_broadcasting: bool,
 }
 
 pub async fn lag(cluster: Cluster, args: LagArgs) -> Result<Lag> {
@@ -88,14 +91,17 @@ pub async fn lag_of(cluster: &Cluster, group: &str, topic: Option<&str>) -> Resu
     if let Some(topic) = topic {
         cluster.route(topic).await?;
     }
+    let is_broadcasting =
+        reports.iter().flat_map(|(_, report)| &report.members).any(|it| it.message_model == MessageModel::Broadcasting);
     let mut queues = Vec::new();
     let mut per_second = 0.0;
     for (broker, report) in &reports {
-        for topic in report.topics.iter().filter(|topic| !topic.is_new) {
+        for topic in report.topics.iter().filter(|topic| !topic.is_new && !is_broadcasting) {
             per_second += topic.consumed_per_second();
             queues.extend(QueueLag::all_of(broker, topic));
         }
     }
     queues.sort_by(|one, other| (&one.topic, &one.broker, one.queue).cmp(&(&other.topic, &other.broker, other.queue)));
-    Ok(Lag { queues, per_second, retries_waiting: total(&reports, |report| report.retries_waiting).unwrap_or(0) })
+    let retries_waiting = total(&reports, |report| report.retries_waiting).unwrap_or(0);
+    Ok(Lag { queues, per_second, retries_waiting, is_broadcasting })
 }

@@ -144,4 +144,10 @@ export const FINDINGS = new Map([
     "无法判断是否有意如此：{0} 下无人订阅的轻量主题中有 {1}。"],
   ["They are delivered when a member subscribes to their names. See a name with {0}.",
     "成员订阅这些轻量主题后即会投递。可用 {0} 查看某个轻量主题。"],
+  ["The members broadcast, and the group's settings at {0} do not allow that.",
+    "成员使用广播消费，但该消费组在 {0} 上被设为禁止广播。"],
+  ["Topic {0} is a FIFO topic, but the group is not ordered, so messages can overtake each other.",
+    "主题 {0} 是顺序主题，但该消费组未设为顺序消费，消息可能乱序。"],
+  ["If their order matters, use {0} and restart the consumers.",
+    "如果需要保证顺序，请执行 {0} 并重启消费者。"],
 ]);

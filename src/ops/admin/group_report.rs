@@ -226,6 +226,7 @@ impl GroupReporter<'_> {
             per_second: node.statistics.get_rate(topic.name(), group),
             finished_per_second: Some(self.finished_per_second(group, progress)),
             delivered: node.statistics.delivered(topic.name(), group) as i64,
+            is_fifo: topic.message_type() == "FIFO",
             is_asked_for,
             unmatched: progress.selection().and_then(|it| it.unmatched(&log.store, &log.store.queues_of(topic.name()))),
             retention_ms: Some(usual_ms.max(topic.reserve_ms().unwrap_or(in_bucket_ms))),

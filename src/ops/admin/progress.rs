@@ -14,7 +14,7 @@ use crate::broker::{BrokerError, QueueKey};
 use crate::env::Millis;
 use crate::proto::body::reports::QueueProgress;
 use crate::proto::body::stats::{ConsumeStatsList, OffsetWrapper, QueryConsumeTimeSpanBody, QueueTimeSpan};
-use crate::proto::body::{ConsumeStats, MessageQueue};
+use crate::proto::body::{ConsumeStats, MessageModel, MessageQueue};
 use crate::proto::QueueOffset;
 use crate::store::{Boundary, ConsumeQueue, Store};
 
@@ -199,7 +199,19 @@ pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: W
         has_ledgers.then(|| tables.ledgers.read(|book| book.topics_of(group).cloned().collect())).flatten();
     let clients = tables.clients();
     let offsets = tables.offsets();
+    // Broadcasting members keep their own offsets, and never move those that a reset has left here.
+    let broadcasts = clients.consumers.info(group).is_some_and(|it| it.message_model == MessageModel::Broadcasting);
+    if broadcasts && wanted == Wanted::All {
+        return Vec::new();
+    }
     let mut all = progress(group, wanted, &tables.topic_directory, &clients, &offsets);
+    for topic in wanted.topics(group, &offsets).iter().filter(|topic| !clients.consumers.is_subscribed(group, topic)) {
+        if is_pulled_by_member(group, topic, &clients, &offsets, tables.now())
+            && all.iter().all(|it| it.topic() != topic)
+        {
+            all.extend(tables.topic_directory.get(topic).map(|topic| Progress::of(topic, group, &offsets)));
+        }
+    }
     let subscriptions = Vec::from_iter(all.iter().map(|one| subscription_of(&clients, group, one.topic())));
     drop(clients);
     if wanted == Wanted::All {
@@ -228,6 +240,12 @@ pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: W
         follow_lite_group(tables, store, &view, wanted, &mut all);
     }
     all
+}
+
+/// A member that assigns queues to itself has no subscription in its heartbeat.
+fn is_pulled_by_member(group: &str, topic: &str, clients: &Clients, offsets: &OffsetTable, now: Millis) -> bool {
+    let mut owners = offsets.offsets(group, topic).filter_map(|(id, _)| offsets.activity(group, topic, id)?.owner(now));
+    owners.any(|owner| clients.consumers.connection_of(group, owner).is_some())
 }
 
 /// A lite group has no offsets in its parent's queues. It is shown as far behind each queue's end as it has messages to finish

@@ -118,6 +118,8 @@ pub(crate) struct TopicProgress {
     pub finished_per_second: Option<f64>,
     /// Messages delivered since the broker's start.
     pub delivered: i64,
+    /// The topic has the type FIFO.
+    pub is_fifo: bool,
     /// A member has pulled or received.
     pub is_asked_for: bool,
     pub unmatched: Option<Unmatched>,

@@ -9,9 +9,11 @@ use metaq::client::{
     PushConsumerBuilder,
 };
 use metaq::env::real;
+use metaq::proto::body::{to_vec, ConsumerData, HeartbeatData, MessageModel};
+use metaq::proto::remoting::{request, Command};
 use serde_json::Value;
 
-use crate::support::{heartbeat, put, set_flags, Server, LIMIT};
+use crate::support::{commit_offset, heartbeat, pull_command, put, set_flags, Server, LIMIT};
 
 /// Each group has its name's topic.
 fn prepare(server: &Server, group: &str, queues: u32) {
@@ -355,4 +357,64 @@ async fn ev_7_16_a_redrive_reaches_its_group_or_is_refused() {
     let _pulling =
         builder.concurrently(move |_| ready(got.send(()).map_or(Action::Retry, |()| Action::Done))).await.unwrap();
     tokio::time::timeout(Duration::from_secs(60), delivered.recv()).await.unwrap();
+}
+
+fn heartbeat_without_topics(client: &str, group: &str, message_model: MessageModel) -> Command {
+    let consumer_data_set = vec![ConsumerData { group_name: group.into(), message_model, ..ConsumerData::default() }];
+    let data = HeartbeatData { client_id: client.into(), consumer_data_set, ..HeartbeatData::default() };
+    Command::request(request::HEART_BEAT).with_body(to_vec(&data))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lo_4_a_group_that_receives_a_fifo_topic_without_order_is_named() {
+    let server = Server::start();
+    server.done("topic create Steps -q 1 --type fifo");
+    fill(&server, "Steps", 2);
+    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let builder = |group: &str| client.simple_consumer(group).subscribe("Steps", "*").consume_from(ConsumeFrom::First);
+    let consumers = [builder("loose").start().await.unwrap(), builder("strict").fifo().start().await.unwrap()];
+    for consumer in &consumers {
+        assert_eq!(consumer.receive(LIMIT).await.unwrap().len(), 2);
+    }
+    assert_eq!(finding(&server, "loose", "30s", "unorderedFifo")["topic"], "Steps");
+    assert_eq!(server.json("group explain strict")["state"], "ok");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lo_5_6_a_broadcasting_group_has_no_lag_and_its_refusal_is_named() {
+    let server = Server::with_http(&[]);
+    prepare(&server, "g", 1);
+    fill(&server, "g", 7);
+    let has_lag = || {
+        let metrics = server.http().get("/metrics").body;
+        metrics.lines().any(|line| line.starts_with("rocketmq_consumer_lag_messages") && line.contains("\"g\""))
+    };
+    assert!(has_lag());
+    let member = server.client().await;
+    member.get(heartbeat_without_topics("a", "g", MessageModel::Broadcasting)).await;
+    assert!(!has_lag());
+    assert_eq!(server.rows("group list", "{group} {lag}"), "g 0");
+    assert!(server.run("group lag g --topic g").says("the group broadcasts"));
+    server.done("group explain --check");
+
+    server.done("group update g --broadcast false");
+    assert!(finding(&server, "g", "30s", "switchedOff")["next"].as_str().unwrap().contains("--broadcast true"));
+    assert!(server.exits("group explain --check", 1, "").says("The members broadcast"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn mo_4_a_topic_that_a_member_pulls_without_a_subscription_is_the_groups() {
+    let server = Server::start();
+    server.done("topic create Orders -q 1");
+    server.done("topic create Other -q 1");
+    fill(&server, "Orders", 5);
+    let subscribing = server.client().await;
+    subscribing.get(heartbeat("a", "g", "Other", ("*", 1))).await;
+    let assigning = server.client().await;
+    assigning.get(heartbeat_without_topics("b", "g", MessageModel::Clustering)).await;
+    assigning.get(pull_command("g", "Orders", 0, Duration::ZERO)).await;
+    assigning.get(commit_offset("g", 2)).await;
+    assert!(server.rows("group lag g", "{topic} {lag} {client}").contains("Orders 3 b"));
+    assert_eq!(finding(&server, "g", "1s", "stuckMember")["client"], "b");
+    assert!(!server.run("group explain g --patience 1s").says("group forget"));
 }

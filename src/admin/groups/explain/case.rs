@@ -186,9 +186,7 @@ impl<'a> Case<'a> {
 
     fn findings(&self) -> Vec<Finding> {
         if self.connections().any(|members| members.message_model == MessageModel::Broadcasting) {
-            let what = sentence!("Cannot tell: the members of a broadcasting group keep their offsets themselves.");
-            let cannot_tell = Finding::new(UNKNOWN, what, [], sentence!("Look at each member's own log and metrics."));
-            return self.no_topics().into_iter().chain([cannot_tell]).collect();
+            return self.of_broadcasting();
         }
         let queues = self.queues();
         let mut found = Vec::new();
@@ -212,6 +210,7 @@ impl<'a> Case<'a> {
             found.extend(self.unreached_brokers(&unreached));
             found.extend(self.of_members(&open, behind));
             found.extend(self.left_topics());
+            found.extend(self.unordered_fifo());
         } else if is_open && lag_of(&queues) > 0 {
             found.push(self.no_member(&queues));
         } else if found.is_empty() && queues.is_empty() && self.silent.is_empty() {

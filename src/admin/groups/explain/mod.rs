@@ -5,6 +5,7 @@
 mod barriers;
 mod case;
 mod members;
+mod modes;
 mod outcomes;
 mod pace;
 #[cfg(test)]
@@ -71,7 +72,7 @@ record! {
     Finding, "none";
     /// `missingRight`, `loginRefused`, `switchedOff`, `bucketFails`, `noMember`, `noTopic`, `subscriptions`, `sameClientId`,
     /// `filterMatchesNothing`, `neverRead`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`, `idleMembers`,
-    /// `slowConsumers`, `leftTopic`, `deletedUnread`, `deadLetters`, `retries` or `unknown`.
+    /// `slowConsumers`, `leftTopic`, `unorderedFifo`, `deletedUnread`, `deadLetters`, `retries` or `unknown`.
     cause: &'static str, "CAUSE";
     what: String, "WHAT";
     evidence: Vec<String>, "EVIDENCE";
@@ -177,8 +178,8 @@ pub async fn explain_all(cluster: &Cluster, patience: Patience) -> Result<(Vec<E
     let summaries = masters.ask(async |broker| cluster.admin.group_summaries(broker).await).await?;
     cluster.hint_if_partial(summaries.iter().any(|(_, answer)| answer.is_partial), "groups");
     let all = || summaries.iter().flat_map(|(_, answer)| &answer.rows).filter(|it| !is_system_group(&it.group));
-    let mut groups = BTreeSet::from_iter(all().filter(|it| it.lag > 0 || !it.members.is_empty()).map(|it| &it.group));
-    all().filter(|it| it.is_broadcasting).for_each(|it| _ = groups.remove(&it.group));
+    let groups = BTreeSet::from_iter(all().filter(|it| it.lag > 0 || !it.members.is_empty()).map(|it| &it.group));
+    let broadcasting = BTreeSet::from_iter(all().filter(|it| it.is_broadcasting).map(|it| &it.group));
     let examined = groups.iter().map(|group| {
         examine(
             cluster,
@@ -189,6 +190,7 @@ pub async fn explain_all(cluster: &Cluster, patience: Patience) -> Result<(Vec<E
     });
     let examined: Vec<_> = stream::iter(Vec::from_iter(examined)).buffered(IN_FLIGHT).try_collect().await?;
     let mut found = Vec::from_iter(examined.into_iter().flatten().filter(|it| !it.findings.is_empty()));
+    found.retain(|it| it.state == case::TROUBLE || !broadcasting.contains(&it.group));
     found.sort_by_key(|it| (it.state != case::TROUBLE, -it.lag));
     for broker in &masters.missing {
         cluster.closing_note(format!("warning: the data of {broker} is missing: it is down"));

@@ -143,8 +143,12 @@ async fn show(cluster: Cluster, args: ShowGroup, json: JsonArg) -> Result<()> {
 }
 
 async fn show_lag(cluster: Cluster, args: WatchedLag, list: ListArgs) -> Result<()> {
-    let Lag { queues, per_second, retries_waiting } =
+    let Lag { queues, per_second, retries_waiting, is_broadcasting } =
         lag::lag_of(&cluster, &args.of.group, args.of.topic.as_deref()).await?;
+    if is_broadcasting && list.is_table() {
+        tell!("the group broadcasts: its members keep their offsets themselves, so brokers know no lag");
+        return Ok(());
+    }
     let sum = |of: fn(&QueueLag) -> i64| queues.iter().map(of).sum::<i64>();
     let total = sum(|it| it.lag);
     let in_flight = sum(|it| it.in_flight);

@@ -1,0 +1,56 @@
+//! Members that consume in a way that does not fit their group, their topic or each other.
+
+use super::case::{Case, UNKNOWN};
+use super::Finding;
+use crate::admin::text::{sentence, words};
+use crate::proto::body::reports::TopicProgress;
+
+impl Case<'_> {
+    /// Brokers know only what they refuse to such a group.
+    pub(super) fn of_broadcasting(&self) -> Vec<Finding> {
+        let refusals = [self.missing_right(&[]), self.login_refused(&[]), self.broadcast_refused()];
+        let mut found = Vec::from_iter(refusals.into_iter().flatten());
+        let is_refused = !found.is_empty();
+        found.extend(self.no_topics());
+        if !is_refused {
+            let what = sentence!("Cannot tell: the members of a broadcasting group keep their offsets themselves.");
+            found.push(Finding::new(UNKNOWN, what, [], sentence!("Look at each member's own log and metrics.")));
+        }
+        found
+    }
+
+    fn broadcast_refused(&self) -> Option<Finding> {
+        let mut configs = self.reports.iter().filter_map(|(broker, report)| Some((broker, report.config.as_ref()?)));
+        let (broker, config) = configs.find(|(_, it)| !it.consume_enable || !it.consume_broadcast_enable)?;
+        let (what, command) = match config.consume_enable {
+            true => (
+                sentence!("The members broadcast, and the group's settings at {0} do not allow that.", broker),
+                words!("group update {} --broadcast true", self.group),
+            ),
+            false => (
+                sentence!("The group's settings at {0} do not allow it to consume.", broker),
+                words!("group update {} --consume true", self.group),
+            ),
+        };
+        let next = sentence!("If that is not intended, change it with {0}.", self.command(&command));
+        Some(Finding::new("switchedOff", what, [], next))
+    }
+
+    /// A remoting POP consumer asks for order itself, so the group's setting alone does not tell.
+    pub(super) fn unordered_fifo(&self) -> Option<Finding> {
+        let is_unordered = |topic: &&TopicProgress| {
+            let has_received = topic.delivered > 0 && topic.queues.iter().any(|queue| queue.is_shared);
+            topic.is_fifo && has_received && topic.queues.iter().all(|queue| !queue.is_ordered)
+        };
+        let reports = self.reports.iter().map(|(_, report)| report);
+        let reports = reports.filter(|report| report.config.as_ref().is_some_and(|it| !it.consume_message_orderly));
+        let topic = &reports.flat_map(|report| &report.topics).find(is_unordered)?.topic;
+        let what = sentence!(
+            "Topic {0} is a FIFO topic, but the group is not ordered, so messages can overtake each other.",
+            topic
+        );
+        let command = self.command(&words!("group update {} --orderly true", self.group));
+        let next = sentence!("If their order matters, use {0} and restart the consumers.", command);
+        Some(Finding::new("unorderedFifo", what, [], next).in_topic(topic))
+    }
+}
