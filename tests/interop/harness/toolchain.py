@@ -18,6 +18,8 @@ PYTHON_CLIENT = "rocketmq==0.4.4"  # its wheel carries the C++ client as a share
 JAVA_SDK_VERSION = "5.2.2"
 PYTHON_SDK = "rocketmq-python-client==5.1.2"
 NODE_SDK = "rocketmq-client-nodejs@1.0.8"
+# The folder `golang` of a checkout of apache/rocketmq-clients.
+GO_CHECKOUT = os.environ.get("METAQ_GO_CHECKOUT", "")
 
 
 def cache():
@@ -102,16 +104,36 @@ def rust():
     return Path(next(it["executable"] for it in built if it.get("executable") and it["target"]["name"] == "interop"))
 
 
-def go(name="go", source=HERE / "go"):
-    """Compiles one Go module; returns the binary."""
+def go(name="go", source=HERE / "go", package="."):
+    """Compiles one program of a Go module; returns the binary."""
     out = cache() / name
     binary = out / "driver"
-    _once(out, [source], lambda: _run(["go", "build", "-o", str(binary), "."], source))
+    _once(out, [source], lambda: _run(["go", "build", "-o", str(binary), package], source))
     return binary
 
 
 def go_sdk() -> Path:
     return go("go-sdk", HERE / "sdk/go")
+
+
+def go_remoting_agent() -> Path:
+    return go("go-remoting", package="./agent")
+
+
+def go_sdk_checkout() -> Path:
+    """The agent of `go_sdk`, built with the SDK in GO_CHECKOUT."""
+    source, checkout = HERE / "sdk/go", Path(GO_CHECKOUT).resolve()
+    out = cache() / "go-checkout"
+    binary = out / "driver"
+
+    def build() -> None:
+        shutil.copytree(source, out, dirs_exist_ok=True)
+        shutil.copy(checkout / "go.sum", out)
+        _run(["go", "mod", "edit", f"-replace=github.com/apache/rocketmq-clients/golang/v5={checkout}"], out)
+        _run(["go", "build", "-mod=mod", "-tags=checkout", "-o", str(binary), "."], out)
+
+    _once(out, [source, checkout], build)
+    return binary
 
 
 def python(name="python", package=PYTHON_CLIENT):

@@ -1,8 +1,10 @@
-// The gRPC SDK for Node, in its default of plain text.
+// The gRPC SDK for Node, in its default of plain text unless a request has `tls`.
 // Makes the calls that the harness asks for; harness/sdk/agent.py describes the protocol.
 const { randomUUID } = require("node:crypto");
 const { createInterface } = require("node:readline");
-const { ConsumeResult, FilterExpression, Producer, PushConsumer, SimpleConsumer } = require("rocketmq-client-nodejs");
+const {
+  ConsumeResult, FilterExpression, LitePushConsumerBuilder, Producer, PushConsumer, SimpleConsumer,
+} = require("rocketmq-client-nodejs");
 
 // The package exports neither enum.
 const FilterType = { TAG: 1, SQL: 2 };
@@ -44,22 +46,21 @@ function refuses(client, view) {
   return message.body.startsWith("refuse") || (message.body.startsWith("once") && message.attempt === 1);
 }
 
-/**
- * @param {typeof Producer | typeof SimpleConsumer | typeof PushConsumer} Kind
- * @param {Record<string, any>} request
- */
-async function start(Kind, { client, endpoint, user, secret, seconds, topic, group, filter = "*", sql, held }) {
+/** @param {Record<string, any>} request */
+function options(request) {
+  const { client, endpoint, user, secret, topic, group, filter = "*", sql, held, defaults } = request;
   const released = held && new Promise((resolve) => releases.set(client, resolve));
-  const started = new Kind({
+  return {
     endpoints: endpoint,
     namespace: "",
     sessionCredentials: user && { accessKey: user, accessSecret: secret },
-    requestTimeout: seconds * 1000,
+    sslEnabled: request.tls,
+    requestTimeout: defaults ? undefined : request.seconds * 1000,
     topics: [topic],
     checker: { check: async (view) => (refuses(client, view) ? Resolution.ROLLBACK : Resolution.COMMIT) },
     consumerGroup: group,
     subscriptions: new Map([[topic, new FilterExpression(filter, sql ? FilterType.SQL : FilterType.TAG)]]),
-    awaitDuration: 5000,
+    awaitDuration: defaults ? undefined : request.pollSeconds * 1000,
     messageListener: {
       async consume(view) {
         const refused = refuses(client, view);
@@ -67,9 +68,23 @@ async function start(Kind, { client, endpoint, user, secret, seconds, topic, gro
         return refused ? ConsumeResult.FAILURE : ConsumeResult.SUCCESS;
       },
     },
-  });
+  };
+}
+
+/**
+ * @param {typeof Producer | typeof SimpleConsumer | typeof PushConsumer} Kind
+ * @param {Record<string, any>} request
+ */
+async function start(Kind, request) {
+  const started = new Kind(options(request));
   await started.startup();
-  clients.set(client, started);
+  clients.set(request.client, started);
+}
+
+/** @param {Record<string, any>} request */
+async function startLitePush(request) {
+  const builder = new LitePushConsumerBuilder().setClientConfiguration(options(request)).bindTopic(request.topic);
+  clients.set(request.client, await builder.build());
 }
 
 /**
@@ -103,6 +118,10 @@ const OPERATIONS = {
   producer: (_, request) => start(Producer, request),
   simple: (_, request) => start(SimpleConsumer, request),
   push: (_, request) => start(PushConsumer, request),
+  litePush: (_, request) => startLitePush(request),
+  async subscribe(client, { names }) {
+    for (const name of names) await client.subscribeLite(name);
+  },
   send,
   recall: async (client, { topic, handle }) => (await client.recallMessage(topic, handle)).messageId,
   receive: async (client, { count, seconds }) => (await client.receive(count, seconds * 1000)).map(keep),

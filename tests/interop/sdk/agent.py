@@ -83,10 +83,10 @@ def start(request: Json) -> None:
     threads = {} if defaults else {"consumption_thread_count": 4}
     if "threads" in request:
         threads = {"consumption_thread_count": request["threads"]}
+    polling = {} if defaults else {"await_duration": request["pollSeconds"]}
     if request["op"] == "producer":
         client = rocketmq.Producer(config, [request["topic"]], callbacks, tls_enable=tls)
     elif request["op"] == "liteSimple":
-        polling = {} if defaults else {"await_duration": 5}
         client = rocketmq.LiteSimpleConsumer(request["topic"], config, request["group"], tls_enable=tls, **polling)
     elif request["op"] == "litePush":
         group, topic = request["group"], request["topic"]
@@ -95,7 +95,7 @@ def start(request: Json) -> None:
         kind = FilterType.SQL if request.get("sql") else FilterType.TAG
         subscription = {request["topic"]: rocketmq.FilterExpression(request["filter"], kind)}
         if request["op"] == "simple":
-            client = rocketmq.SimpleConsumer(config, request["group"], subscription, await_duration=5, tls_enable=tls)
+            client = rocketmq.SimpleConsumer(config, request["group"], subscription, tls_enable=tls, **polling)
         else:
             client = rocketmq.PushConsumer(config, request["group"], callbacks, subscription, tls_enable=tls, **threads)
     client.startup()

@@ -2,8 +2,9 @@
 
 Both ways a line is a JSON object. A request has `id`, `op`, the `client`'s name and the arguments; its answer has the
 same `id`, and `result` or `error`. Requests run side by side. `producer`, `simple` and `push` start a client, with
-`seconds` as its request timeout; the other operations are `Client`'s methods. With `defaults`, a producer or push
-consumer of Java or Python keeps its library's timeouts and threads.
+`seconds` as its request timeout; the other operations are `Client`'s methods. With `defaults`, a client keeps its
+library's timeouts and threads. A simple consumer's long poll lasts `pollSeconds`, unless it keeps a default: only the
+SDKs for Python and Node have one.
 
 A listener or transaction checker reports each message as {`client`, `message`}. It refuses a body that begins with
 "refuse", and on the first attempt one that begins with "once". The listener of a gRPC consumer that was started
@@ -20,10 +21,12 @@ These arguments make a push consumer that is in trouble:
 | `queues` | remoting | It takes only so many of its queues. |
 | `unreachable` | remoting, with `user` | No request to this address leaves the client. |
 
-The remoting agent also starts a `lite` pull consumer, and sends a message with a delay `level`.
+The remoting agent also starts a `lite` pull consumer, and sends a message with a delay `level`. The agent
+`go-remoting`, in go/agent, starts only `push` (also `orderly` or `broadcast`) and `lite`, always with defaults.
 
 For lite topics, Java and Python also start a `litePush` or `liteSimple` consumer. Java's tell their `names`. The agent
-`lite-remoting` is the remoting agent with a newer client, whose producers also `pull` one lite topic.
+`lite-remoting` is the remoting agent with a newer client, whose producers also `pull` one lite topic. Node starts
+`litePush`. The agent `go-checkout` is `go` with a newer SDK, and adds `push`, `litePush` and `liteSimple`.
 """
 
 from __future__ import annotations
@@ -45,6 +48,7 @@ from ..process import wait_until
 
 SOURCES = toolchain.HERE / "sdk"
 REQUEST_SECONDS = 10
+POLL_SECONDS = 5
 DEADLINE_SECONDS = 60
 # The least that a receive may ask for.
 INVISIBLE_SECONDS = 10
@@ -68,6 +72,10 @@ def command(name: str, home: Path, defaults: bool = False) -> tuple[list[str], d
         return ["node", str(SOURCES / "agent.cjs")], {"NODE_PATH": str(toolchain.node_sdk())}
     if name == "go":
         return [str(toolchain.go_sdk())], {GO_LOGS: str(home)}
+    if name == "go-checkout":
+        return [str(toolchain.go_sdk_checkout())], {GO_LOGS: str(home)}
+    if name == "go-remoting":
+        return [str(toolchain.go_remoting_agent())], {}
     if name == "lite-remoting":
         return java_argv(toolchain.java_lite_remoting(), home, "interop.LiteRemotingAgent"), {}
     main = {"java": "interop.GrpcAgent", "remoting": "interop.RemotingAgent"}[name]
@@ -118,7 +126,8 @@ class Agent:
     def start(self, kind: str, **arguments: object) -> Client:
         name = f"client-{next(self._numbers)}"
         client = Client(self, name, self._told.setdefault(name, []))
-        client.call(kind, **{"seconds": REQUEST_SECONDS, "defaults": self.defaults, **arguments})
+        usual = {"seconds": REQUEST_SECONDS, "pollSeconds": POLL_SECONDS, "defaults": self.defaults}
+        client.call(kind, **{**usual, **arguments})
         return client
 
     def ask(self, **request: object) -> Future:

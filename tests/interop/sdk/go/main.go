@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -24,10 +23,12 @@ type request struct {
 	Op, Client             string
 	Endpoint, User, Secret string
 	Topic, Group, Filter   string
-	SQL                    bool
+	SQL, Defaults          bool
+	Names                  []string
 	Message                letter
 	Transaction, Handle    string
 	Count, Seconds         int32
+	PollSeconds            int32
 }
 
 type object = map[string]any
@@ -94,11 +95,15 @@ func (r request) perform() (any, error) {
 	case "close":
 		return nil, named.(client).GracefulStop()
 	}
-	return nil, errors.New("no such operation: " + r.Op)
+	return nil, r.performNewer(named)
 }
 
 func (r request) duration() time.Duration {
 	return time.Duration(r.Seconds) * time.Second
+}
+
+func (r request) poll() time.Duration {
+	return time.Duration(r.PollSeconds) * time.Second
 }
 
 func (r request) config() *rmq.Config {
@@ -108,7 +113,10 @@ func (r request) config() *rmq.Config {
 
 // Despite its name, the option sets the timeout of every request.
 func (r request) withTimeout(config *rmq.Config, options ...rmq.ClientOption) (rmq.Client, error) {
-	return rmq.NewClient(config, append(options, rmq.WithQueryRouteTimeout(r.duration()))...)
+	if !r.Defaults {
+		options = append(options, rmq.WithQueryRouteTimeout(r.duration()))
+	}
+	return rmq.NewClient(config, options...)
 }
 
 func (r request) producer() (client, error) {
@@ -124,14 +132,17 @@ func (r request) producer() (client, error) {
 		rmq.WithTransactionChecker(&rmq.TransactionChecker{Check: check}))
 }
 
-func (r request) simple() (client, error) {
+func (r request) subscription() map[string]*rmq.FilterExpression {
 	filter := rmq.NewFilterExpression(r.Filter)
 	if r.SQL {
 		filter = rmq.NewFilterExpressionWithType(r.Filter, rmq.SQL92)
 	}
+	return map[string]*rmq.FilterExpression{r.Topic: filter}
+}
+
+func (r request) simple() (client, error) {
 	return rmq.NewSimpleConsumer(r.config(), rmq.WithClientFuncForSimpleConsumer(r.withTimeout),
-		rmq.WithAwaitDuration(5*time.Second),
-		rmq.WithSubscriptionExpressions(map[string]*rmq.FilterExpression{r.Topic: filter}))
+		withAwaitDuration(r.poll()), withSubscription(r.subscription()))
 }
 
 func (r request) start(made client, err error) error {

@@ -53,6 +53,7 @@ abstract class Agent {
         int queue;
         int count;
         int seconds;
+        int pollSeconds;
     }
 
     /** A message, sent or received. */

@@ -39,7 +39,6 @@ import org.apache.rocketmq.client.java.impl.producer.SendReceiptImpl;
 public final class GrpcAgent extends Agent {
     /** So many of the newest messages can be acknowledged. All of a soak would not fit into the heap. */
     private static final int RECEIVED_MAX = 10_000;
-    private static final Duration AWAIT = Duration.ofSeconds(5);
     private static final int LISTENER_THREADS = 4;
 
     private final ClientServiceProvider provider = ClientServiceProvider.loadService();
@@ -124,7 +123,7 @@ public final class GrpcAgent extends Agent {
             .setClientConfiguration(configuration(request))
             .setConsumerGroup(request.group)
             .setSubscriptionExpressions(subscription(request))
-            .setAwaitDuration(AWAIT)
+            .setAwaitDuration(Duration.ofSeconds(request.pollSeconds))
             .build();
     }
 
@@ -146,7 +145,7 @@ public final class GrpcAgent extends Agent {
             .setClientConfiguration(configuration(request))
             .setConsumerGroup(request.group)
             .bindTopic(request.topic)
-            .setAwaitDuration(AWAIT)
+            .setAwaitDuration(Duration.ofSeconds(request.pollSeconds))
             .build();
     }
 
