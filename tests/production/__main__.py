@@ -13,17 +13,19 @@ from pathlib import Path
 from harness import process, toolchain
 from harness.report import Report
 
-from . import bucket, figures, growth, keep, lite, procedures, soak, teams, trial
+from . import bucket, figures, growth, keep, lite, matrix, procedures, soak, teams, trial
 from .bucket import servers
 from .cases import CASES, MANUAL, SHORT
 from .deployment import Plan, hosts_for
 from .load import Shape
+from .matrix import cells
 
 # The Debian package of each program.
 FOR_HOSTS = {"ip": "iproute2", "nft": "nftables", "haproxy": "haproxy", "nsenter": "util-linux"}
 FOR_CLIENTS = {"java": "default-jdk-headless", "mvn": "maven"}
 FOR_SOAK = FOR_HOSTS | FOR_CLIENTS | {"curl": "curl"}
 FOR_BUCKET = FOR_SOAK | {"openssl": "openssl"}
+FOR_MATRIX = FOR_HOSTS | FOR_CLIENTS | {"go": "golang-go", "node": "nodejs", "npm": "npm"}
 ROUTE_POLL_SECONDS = 30
 
 
@@ -44,6 +46,8 @@ def main() -> int:
         case ["lite", *words]:
             parser = common_parser("tests/production/run lite", "Lite topics at two replica groups, with elections.")
             options, action, programs = parser.parse_args(words), play_lite, FOR_HOSTS | FOR_CLIENTS
+        case ["matrix", *words]:
+            options, action, programs = parse_for_matrix(words), play_matrix, FOR_MATRIX
         case ["procedures", *words]:
             options, action, programs = parse_for_procedures(words), play_procedures, FOR_HOSTS
         case ["teams", *words]:
@@ -124,6 +128,14 @@ def play_lite(options: argparse.Namespace, folder: Path) -> int:
     toolchain.python_sdk()
     report = Report()
     lite.play(plan(options, service_address=True, old=None), report, folder)
+    code: int = report.close()
+    return code
+
+
+def play_matrix(options: argparse.Namespace, folder: Path) -> int:
+    extent = matrix.Extent(cells.matching(options.cells or ["*"]), options.seconds, options.rate)
+    report = Report()
+    matrix.play(plan(options, service_address=True, old=None), extent, report, folder)
     code: int = report.close()
     return code
 
@@ -213,6 +225,18 @@ def bucket_parser() -> argparse.ArgumentParser:
 
 def growth_parser() -> argparse.ArgumentParser:
     return common_parser("tests/production/run growth", "Upgrade, grow and shrink a cluster under ordered traffic.")
+
+
+def parse_for_matrix(words: list[str]) -> argparse.Namespace:
+    parser = common_parser("tests/production/run matrix", "Every client's kinds of consumers, at three replica groups.")
+    add = parser.add_argument
+    add("cells", nargs="*", metavar="CELL", help="such as node-push, or a pattern such as '*-simple' (default: all)")
+    add("--seconds", type=rate, default=30, metavar="S", help="how long each phase sends (default: 30)")
+    add("--rate", type=rate, default=2, metavar="N", help="steady sends a second to each topic, at most (default: 2)")
+    options = parser.parse_intermixed_args(words)
+    if unknown := [pattern for pattern in options.cells if not cells.matching([pattern])]:
+        parser.error(f"no such cell: {', '.join(unknown)}; there are {', '.join(cell.name for cell in cells.ALL)}")
+    return options
 
 
 def parse_for_procedures(words: list[str]) -> argparse.Namespace:

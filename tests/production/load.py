@@ -11,7 +11,7 @@ import secrets
 import threading
 import time
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
@@ -25,6 +25,7 @@ AGENTS = {JAVA_REMOTING: "remoting", JAVA_GRPC: "java", PYTHON_GRPC: "python"}
 # A client works if it has made progress for so long, with no longer gap than the second figure and a producer's rest.
 STEADY_SECONDS, GAP_SECONDS = 5, 2
 START_ATTEMPTS = 3
+CALL_ERRORS = (Failed, OSError, RuntimeError)
 
 
 @dataclass(frozen=True)
@@ -74,17 +75,19 @@ def label(its_body: str) -> str:
 def start_agents(
     stack: contextlib.ExitStack, deployment: Deployment, libraries: Iterable[str] = AGENTS
 ) -> dict[str, Agent]:
-    """One for each library, on the client host."""
+    """One for each library."""
+    return {library: stack.enter_context(start_agent(deployment, AGENTS[library])) for library in libraries}
+
+
+def start_agent(deployment: Deployment, name: str) -> Agent:
+    """On the client host, with default settings and the cluster's CA."""
     verifying = f"-Dtls.test.mode.enable=false -Dtls.client.authServer=true -Dtls.client.trustCertPath={deployment.ca}"
     tls = {
         "JAVA_TOOL_OPTIONS": f"-Dtls.enable=true {verifying}",
         "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH": str(deployment.ca),
     }
     host = deployment.client
-    return {
-        library: stack.enter_context(Agent(AGENTS[library], host.home, True, host.prefix, tls))
-        for library in libraries
-    }
+    return Agent(name, host.home, True, host.prefix, tls)
 
 
 def start_client(deployment: Deployment, agent: Agent, kind: str, **arguments: object) -> Client:
@@ -96,6 +99,12 @@ def start_client(deployment: Deployment, agent: Agent, kind: str, **arguments: o
         except Failed as problem:
             print(f"note: a {agent.name} client starts again after {str(problem)[:200]}")
     return agent.start(kind, **arguments)
+
+
+def in_background(action: Callable[..., None], *arguments: object) -> threading.Thread:
+    thread = threading.Thread(target=action, args=arguments, daemon=True)
+    thread.start()
+    return thread
 
 
 class Load(contextlib.ExitStack):
@@ -156,7 +165,7 @@ class Load(contextlib.ExitStack):
                 pair.producer.send(pair.topic, body(its_label, self.shape.body_bytes))
                 pair.acknowledged[its_label] = time.time()
                 pair.latencies.append((began, time.time() - began))
-            except (Failed, OSError, RuntimeError) as problem:
+            except CALL_ERRORS as problem:
                 pair.failures.append((time.time(), str(problem)))
 
     def send_backlog(self, count: int, size: int) -> None:

@@ -29,6 +29,17 @@ class ReplicaGroups:
 
         self._await(are_spread, "each master to have a host of its own")
 
+    def kill_master(self, broker: str) -> None:
+        """Returns once another node is the master."""
+        old = self._groups()[broker]["master"]
+        self.deployment.nodes[old].kill()
+        self._await(lambda: self._groups()[broker]["master"] not in (old, None), f"a new master of {broker}")
+
+    def check_all_have_messages(self, topic: str) -> None:
+        queues = json.loads(self.metaq("topic", "show", topic, "--json"))["queues"]
+        if (used := {queue["broker"] for queue in queues if queue["end"]}) != set(self._groups()):
+            raise AssertionError(f"only {sorted(used)} have messages of {topic}")
+
     def _groups(self) -> dict[str, Any]:
         return {group["broker"]: group for group in json.loads(self.metaq("cluster", "groups", "--json"))}
 

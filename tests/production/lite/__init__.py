@@ -1,6 +1,5 @@
 """Lite topics at two replica groups behind the service address, whose masters are killed in turn."""
 
-import json
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -39,7 +38,7 @@ def play(plan: Plan, report: Report, directory: Path) -> None:
             report.run(
                 TARGET, CASE, "sets-follow-the-master", partial(traffic.check_prompt, cluster.elected[BROKERS[0]])
             )
-            report.run(TARGET, CASE, "both-groups-have-names", cluster.check_both_have_messages)
+            report.run(TARGET, CASE, "both-groups-have-names", partial(cluster.check_all_have_messages, PARENT))
             report.run(TARGET, CASE, "ends-clean", cluster.await_healthy)
             print(f"\n{pauses.table(traffic, cluster.events, end)}\n")
             print(f"acknowledged: {sum(len(sender.acknowledged) for sender in traffic.senders):,}")
@@ -55,19 +54,11 @@ class Elections(ReplicaGroups):
         self.elected: dict[str, float] = {}
 
     def kill_master(self, broker: str) -> None:
-        """Returns once another node is the master."""
-        old = self._groups()[broker]["master"]
         self.events[f"{broker}: master killed"] = time.time()
-        self.deployment.nodes[old].kill()
-        self._await(lambda: self._groups()[broker]["master"] not in (old, None), f"a new master of {broker}")
+        super().kill_master(broker)
         self.elected[broker] = time.time()
 
     def restart(self, broker: str) -> None:
         self.events[f"{broker}: it returns"] = time.time()
         self.deployment.heal()
         self.deployment.await_whole()
-
-    def check_both_have_messages(self) -> None:
-        queues = json.loads(self.metaq("topic", "show", PARENT, "--json"))["queues"]
-        if (used := {queue["broker"] for queue in queues if queue["end"]}) != set(BROKERS):
-            raise AssertionError(f"only {sorted(used)} have messages")

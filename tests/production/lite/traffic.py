@@ -6,16 +6,15 @@ import math
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from harness.process import wait_until
-from harness.sdk.agent import Agent, Client, Failed, Message
+from harness.sdk.agent import Agent, Client, Message
 
 from ..deployment import LIMIT_SECONDS, Deployment
 from ..figures import clock
-from ..load import JAVA_GRPC, PYTHON_GRPC, start_agents, start_client
+from ..load import CALL_ERRORS, JAVA_GRPC, PYTHON_GRPC, in_background, start_agents, start_client
 
 PARENT = "Chat"
 NAMES = [f"room-{number}" for number in range(100)]
@@ -26,7 +25,6 @@ INVISIBLE_SECONDS = 30
 # Far less than the 30 s after which an SDK sends its set of names again.
 PROMPT_SECONDS = 5
 PROMPT_SHARE_MIN = 0.75
-CALL_ERRORS = (Failed, OSError, RuntimeError)
 
 
 @dataclass
@@ -186,9 +184,3 @@ class Traffic(contextlib.ExitStack):
 def stream_of(body: str) -> str:
     """The SDK and the name."""
     return body.rpartition(" ")[0]
-
-
-def in_background(action: Callable[..., None], *arguments: object) -> threading.Thread:
-    thread = threading.Thread(target=action, args=arguments, daemon=True)
-    thread.start()
-    return thread

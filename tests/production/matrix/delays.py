@@ -1,0 +1,25 @@
+"""How late each cell got its messages, as a table."""
+
+import statistics
+
+from .. import figures
+from .clients import Clients
+from .ledger import TARGET_SECONDS, WITHOUT_FAULT, Phase
+
+PHASES = [phase for phase in Phase if phase is not Phase.OLD]
+
+
+def table(clients: Clients) -> str:
+    lines = []
+    for cell in clients.consumers:
+        ledger = clients.ledger(cell)
+        failed = sum(who == cell.name for _, who, _ in clients.failures)
+        counts = [len(ledger.owed), len(ledger.missing(*Phase)), ledger.repeated, failed]
+        longest = [f"{max(delays):.2f}" if (delays := ledger.delays(phase)) else "-" for phase in PHASES]
+
+        without_fault = ledger.delays(*WITHOUT_FAULT)
+        median = f"{statistics.median(without_fault):.3f}" if without_fault else "-"
+        over_target = sum(delay > TARGET_SECONDS for delay in without_fault)
+        lines.append([cell.name, *map(str, counts), *longest, median, f"{over_target} of {len(without_fault)}"])
+    titles = ["cell", "owed", "missing", "repeated", "failed calls", *(f"{phase.value} (s)" for phase in PHASES)]
+    return figures.table([*titles, "median (s)", f"over {TARGET_SECONDS} s"], lines)
