@@ -126,7 +126,7 @@ enum Command {
     Console(console::ConsoleArgs),
     Send(send::SendArgs),
     Tail(tail::TailArgs),
-    /// Topics: list, show, create, update, delete, order, stats, brokers
+    /// Topics: list, show, create, update, delete, order, stats, brokers, lite
     Topic(topic::TopicArgs),
     /// Consumer groups: list, show, lag, explain, create, update, mode, producers, reset, clone, forget, delete
     Group(group::GroupArgs),
@@ -138,7 +138,7 @@ enum Command {
     Txn(txn::TxnArgs),
     /// Offsets: search, entries
     Offset(offset::OffsetArgs),
-    /// Brokers and NameServers: list, groups, health, vacate, controllers, config, stats, forget, export, apply, import, kv
+    /// Brokers and NameServers: list, groups, health, vacate, controllers, config, stats, changes, forget, export, apply, import, kv
     Cluster(cluster::ClusterCommands),
     User(user::UserArgs),
     Acl(acl::AclArgs),
@@ -146,7 +146,7 @@ enum Command {
     Context(context::ContextArgs),
     Audit(audit::AuditArgs),
     Bench(bench::BenchArgs),
-    /// Tiered storage in a bucket: status, flush, check
+    /// Tiered storage in a bucket: status, flush, check, shorten, take-over
     Tier(tier::TierArgs),
     /// A stopped broker's files: check, parked, restore
     Store(store::StoreArgs),
@@ -216,6 +216,8 @@ mod released;
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     /// Clap wraps a paragraph that is one line. Lines that were broken before it breaks once more, wherever the terminal ends.
@@ -228,5 +230,20 @@ mod tests {
             lines.chain(command.get_subcommands().flat_map(too_long)).collect()
         }
         assert_eq!(too_long(&Cli::command()), [""; 0]);
+    }
+
+    /// DOC-37: `metaq --help` left out four subcommands.
+    #[test]
+    fn doc_37_the_help_lists_the_subcommands_of_each_noun() {
+        let cli = Cli::command();
+        let has_no_list = ["audit", "bench", "mqadmin"];
+        for noun in cli.get_subcommands().filter(|it| it.has_subcommands() && !has_no_list.contains(&it.get_name())) {
+            let about = noun.get_about().unwrap().to_string();
+            let (_, list) = about.split_once(": ").unwrap_or_else(|| panic!("`{about}` lists no subcommands"));
+            let listed: BTreeSet<_> = list.split(", ").collect();
+            let visible = noun.get_subcommands().filter(|it| !it.is_hide_set());
+            let actual: BTreeSet<_> = visible.map(clap::Command::get_name).collect();
+            assert_eq!(listed, actual, "the help of `metaq {}`", noun.get_name());
+        }
     }
 }
