@@ -1,8 +1,9 @@
 //! Plays plans of the simulator with real processes, for as long as is wanted:
 //!
 //! ```text
-//! cargo build --workspace && cargo run --example soak -- --minutes 30
-//! cargo run --example soak -- plan.json …
+//! cargo test --workspace --no-run
+//! target/debug/examples/soak --minutes 30
+//! target/debug/examples/soak plan.json …
 //! ```
 //! Plans are those of the simulator's scenario `processes`, seed after seed; it prints a line for each. What a failed one
 //! left (logs, stores, histories) stays, and the exit code is 1.

@@ -119,7 +119,7 @@ impl Row {
         );
     }
 
-    /// For docs/performance.md.
+    /// For docs/internals/benchmarks.md.
     pub(crate) fn to_table_row(&self) -> TableRow {
         let ratio = self.ratio[0];
         let (target, is_missed) = match self.metric.name() {

@@ -1,4 +1,4 @@
-//! Results as rows of a table in docs/performance.md.
+//! Results as rows of a table in docs/performance.md or docs/internals/benchmarks.md.
 
 use crate::cli::support::output::say;
 

@@ -102,19 +102,19 @@ def java_blocks(page: str) -> list[str]:
 
 def ordering(example: Example) -> None:
     (lines,) = java_blocks("ordering.md")
-    example.start(lines, "Orders", queues=4)
+    example.start(lines, "Steps", queues=4)
     printed = example.await_lines(6)
     for order in ("order-1", "order-2"):
         steps = [line for line in printed if line.startswith(order)]
         expect_equal([f"{order} placed", f"{order} paid", f"{order} shipped"], steps)
 
-    places = {(message["key"], message["queue"]) for message in example.stored("Orders")}
+    places = {(message["key"], message["queue"]) for message in example.stored("Steps")}
     expect_equal(["order-1", "order-2"], sorted(key for key, _ in places))
     expect_equal(2, len({queue for _, queue in places}))
 
     # A listener that is not orderly can get three messages right by chance, but not these.
     bodies = [str(number) for number in range(500)]
-    example.cli.run("send", "Orders", "--key", "order-3", "--ordered", *bodies)
+    example.cli.run("send", "Steps", "--key", "order-3", "--ordered", *bodies)
     expect_equal([f"order-3 {body}" for body in bodies], example.await_lines(6 + len(bodies))[6:])
 
 
