@@ -1,8 +1,9 @@
-"""The group `examples`: the Java lines of the feature pages, in the program that docs/clients.md has for them."""
+"""The group `examples`: the tutorial, and the commands and Java lines of the feature pages, as a reader runs them."""
 
 from __future__ import annotations
 
 import re
+import shutil
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
@@ -15,6 +16,7 @@ from .cli import Cli, expect_equal
 from .cluster import MetaqUp, java_argv
 from .process import Child, free_port, wait_until
 from .report import Report
+from .terminal import OMITTED, Step, Terminal, steps_of
 
 NAME = "examples"
 CLIENT_VERSION = "5.3.2"
@@ -28,6 +30,8 @@ SETTINGS = {
     "transactionCheckInterval": 1000,
     "mappedFileSizeCommitLog": 16 << 20,
 }
+# The pages whose commands a reader tries on the broker of README's first five minutes.
+PAGES = ["concepts", "clients", "ordering", "lite", "delayed-messages", "deduplication", "filtering", "cli", "messages"]
 
 
 def run(report: Report, binary: Path, directory: Path) -> None:
@@ -38,6 +42,7 @@ def run(report: Report, binary: Path, directory: Path) -> None:
             check(Example(binary, classpath, directory / name, stack))
 
     checks = {"delays": delays, "ordering": ordering, "transactions": transactions, "sql": by_sql, "tags": by_tag}
+    checks |= {"tutorial": doc_33_tutorial, "in-order": doc_37_commands_work_in_order}
     with ThreadPoolExecutor(len(checks)) as pool:
         for name, check in checks.items():
             pool.submit(report.run, "metaq", NAME, name, partial(play, name, check))
@@ -47,6 +52,7 @@ class Example:
     """One program. It has its own server, because the examples share their names of topics and groups."""
 
     def __init__(self, binary: Path, classpath: str, directory: Path, stack: ExitStack) -> None:
+        self.binary = binary
         self.classpath = classpath
         self.directory = directory
         self.stack = stack
@@ -68,6 +74,15 @@ class Example:
         log = str(self.directory / "output.log")
         self.program = Child(file.name, argv, log, env={"NAMESRV_ADDR": self.nameserver})
         self.stack.callback(self.program.kill)
+
+    def open_terminal(self) -> Terminal:
+        """Its folder stands for the clone, and has the binary where Cargo puts it."""
+        built = self.directory / "target/debug/metaq"
+        built.parent.mkdir(parents=True)
+        built.symlink_to(self.binary)
+        terminal = Terminal(self.directory, {"NAMESRV_ADDR": self.nameserver, "TMPDIR": str(self.directory)})
+        self.stack.callback(terminal.close)
+        return terminal
 
     def wait(self, condition: Callable[[], object], what: str) -> None:
         def holds() -> object:
@@ -98,6 +113,40 @@ class RemotingUp(MetaqUp):
 
 def java_blocks(page: str) -> list[str]:
     return re.findall(r"```java\n(.*?)```", (toolchain.REPOSITORY / "docs" / page).read_text(), re.DOTALL)
+
+
+def page_steps(path: str) -> list[Step]:
+    return steps_of((toolchain.REPOSITORY / path).read_text())
+
+
+def doc_33_tutorial(example: Example) -> None:
+    """Every command of docs/tutorial.md, as it stands there but for the NameServer's port."""
+    shop = example.directory / "examples/shop"
+    shutil.copytree(toolchain.REPOSITORY / "examples/shop", shop, ignore=shutil.ignore_patterns("target"))
+    source = " ".join(word for file in shop.rglob("*.java") for word in file.read_text().split())
+    expect_equal([], [block for block in java_blocks("tutorial.md") if " ".join(block.split()) not in source])
+
+    terminal = example.open_terminal()
+    # Short-lived JVMs take less CPU time with these flags. The clients' logs go to the home folder.
+    flags = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1"
+    terminal.play(Step(f'export MAVEN_OPTS="$MAVEN_OPTS {flags}"'))
+    terminal.play(Step(f"shopt -s expand_aliases; alias java='java {flags} -Duser.home={example.directory}'"))
+    for step in page_steps("docs/tutorial.md"):
+        # A consumer prints its failure before it tells the broker, and no reader types that fast.
+        if step.command.startswith("metaq dlq show"):
+            terminal.play(Step(f"until {step.command} | grep -q .; do sleep 0.2; done", [OMITTED]))
+        terminal.play(Step(step.command.replace("127.0.0.1:9876", example.nameserver), step.shown))
+
+
+def doc_37_commands_work_in_order(example: Example) -> None:
+    """No page's commands fail on the topics and messages that earlier pages have left."""
+    terminal = example.open_terminal()
+    for path in ["README.md", *(f"docs/{page}.md" for page in PAGES)]:
+        for step in page_steps(path):
+            is_local = "--context" not in step.command
+            if is_local and re.match(r"export PATH|sleep|metaq (send|tail|topic|group) ", step.command):
+                # Without a format, the output has ids and times.
+                terminal.play(step if "--format" in step.command else Step(step.command, [OMITTED]))
 
 
 def ordering(example: Example) -> None:
