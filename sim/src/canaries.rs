@@ -15,7 +15,7 @@ use crate::kit::promises::{RENEWED, UNTOUCHED};
 use crate::ledger::{NEEDLESS, OWED, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
-use crate::scenarios::failover::{lite, owed, teams};
+use crate::scenarios::failover::{consumers, lite, owed, teams};
 use crate::scenarios::pop::inside;
 use crate::scenarios::production::replica_groups;
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
@@ -301,6 +301,12 @@ pub const ALL: &[Planted] = &[
     row(Canary::PopRepeatsForEver, "failover_owed", &[owed::ARRIVES]),
     row(Canary::PopRemovedQueuesForgotten, "failover_owed", &[owed::ARRIVES]),
     row(Canary::RetriesStayBehind, "failover_owed", &[owed::ARRIVES]),
+    row(Canary::GroupBeginsAtFirstRead, "model", &[model::BEGUN]),
+    row(Canary::GroupBeginsAtFirstRead, "failover_new_group", &[model::BEGUN]),
+    row(Canary::ReceiveWaitsAtOneMaster, "failover_new_group", &[consumers::AT_ONCE]),
+    row(Canary::PopAttemptsNotReplayed, "failover_resumed", &[consumers::AT_ONCE]),
+    row(Canary::SubscriptionsNotCopied, "failover_resumed", &[consumers::AT_ONCE]),
+    row(Canary::ReceiversIgnorePullers, "failover_resumed", &[consumers::ONE_WAY]),
     row(Canary::SendsKeepSilentMaster, "failover_silent_group", &[owed::AVOIDED]),
     row(Canary::PopFifoNotBlocked, "pop_crashes", &[pop::FIFO]),
     row(Canary::OldTopicsOffsetsKept, "pop_reset", &[pop::DOCUMENTED]),

@@ -126,6 +126,9 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             let acks = from_slice::<BatchAckBody>(body)?.acks.into_iter();
             acks.flat_map(|ack| [Need::topic(ack.topic, subscribe), Need::group(ack.group, subscribe)]).collect()
         }
+        QUERY_CONSUMER_OFFSET if ext.str(header::SUBSCRIBED_AT).is_some() => {
+            named!(QueryConsumerOffset: topic(topic, subscribe), group(consumer_group, subscribe))
+        }
         QUERY_CONSUMER_OFFSET => match header::QueryConsumerOffset::decode(ext)? {
             // Up to 0.2.0, this offset said which dead letters were redriven.
             query if query.consumer_group == system::TOOLS_GROUP && names::is_dlq_topic(&query.topic) => {

@@ -180,6 +180,22 @@ pub enum Report {
         /// That message's offset.
         offset: u64,
     },
+    /// Some members of a group pull a topic, and others receive it by POP.
+    MixedMembers {
+        /// The group.
+        group: Arc<str>,
+        /// The topic.
+        topic: Arc<str>,
+        /// The client id of a member that pulls.
+        puller: Arc<str>,
+    },
+    /// A group that is not ordered begins to receive a FIFO topic.
+    FifoTopicUnordered {
+        /// The group.
+        group: Arc<str>,
+        /// The topic.
+        topic: Arc<str>,
+    },
     /// A table is full, something was refused.
     TableFull {
         /// The setting that limits it.
@@ -208,6 +224,8 @@ impl Report {
             Report::OpenMessagesLost { group, .. } => ("open messages lost", Arc::clone(group)),
             Report::NoDeadLetter { group, .. } => ("no dead letter", Arc::clone(group)),
             Report::ResponseUnread { group, .. } => ("response unread", Arc::clone(group)),
+            Report::MixedMembers { group, .. } => ("mixed members", Arc::clone(group)),
+            Report::FifoTopicUnordered { group, .. } => ("FIFO topic unordered", Arc::clone(group)),
             Report::TableFull { setting, .. } => ("table full", (*setting).into()),
         }
     }
@@ -278,6 +296,16 @@ impl fmt::Display for Report {
                 "a consumer of group {group} cannot read the response with offset {offset} of {} queue {}: a message may \
                  be too large for its SDK, and then becomes a dead letter after its retries",
                 queue.topic, queue.queue_id
+            ),
+            Report::MixedMembers { group, topic, puller } => write!(
+                out,
+                "members of group {group} consume {topic} in different ways: {puller} pulls over remoting, so the gRPC and POP \
+                 members stand by until the last pulling member has left"
+            ),
+            Report::FifoTopicUnordered { group, topic } => write!(
+                out,
+                "group {group} is not ordered, so messages of the FIFO topic {topic} can overtake each other; run `metaq group \
+                 update {group} --orderly true`, and restart its consumers"
             ),
             Report::TableFull { setting, limit } => write!(out, "request refused: limit reached, {setting} is {limit}"),
         }

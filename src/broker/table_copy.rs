@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::clients::CopiedSubscription;
 use crate::proto::body::{DataVersion, SubscriptionGroupConfig, TopicConfig};
 
 /// How long a master holds a question, in ms.
@@ -42,6 +43,8 @@ pub(crate) struct Question {
     pub seen: Option<TableMarks>,
     /// Changes without a stamp are not told before this time has passed.
     pub rest_ms: u64,
+    /// The digest of the clients' subscriptions that the slave has. Older releases copy none.
+    pub subscriptions: Option<u32>,
 }
 
 impl Question {
@@ -80,6 +83,8 @@ pub(crate) struct News {
     pub groups: Option<Delta<GroupEntry>>,
     /// Whether the master's `brokerPermission` allows writes. Older releases do not say.
     pub writable: Option<bool>,
+    /// The clients' subscriptions, if the slave has others.
+    pub subscriptions: Option<Vec<CopiedSubscription>>,
 }
 
 /// The response to CHECK_MASTER, which closes a fetch of whole tables.

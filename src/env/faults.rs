@@ -453,6 +453,16 @@ pub enum Canary {
     TwoLogsSuffice,
     /// A group's members are not notified when the connection of one of them closes.
     LeaveNotNotified,
+    /// A new group begins in each queue only when a member first reads it.
+    GroupBeginsAtFirstRead,
+    /// A simple consumer waits only at the master that its receive names.
+    ReceiveWaitsAtOneMaster,
+    /// The POP journal does not keep attempt ids.
+    PopAttemptsNotReplayed,
+    /// A member does not copy the subscriptions of its master's clients.
+    SubscriptionsNotCopied,
+    /// Receives take messages from a queue that a member of their group pulls.
+    ReceiversIgnorePullers,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

@@ -66,7 +66,10 @@ pub(crate) async fn assign(
     let share = match broadcasts || !extra.server_load_balancer_enable {
         true => Some(queues.into_iter().collect()),
         false => {
-            let members = tables.clients().consumers.client_ids(group);
+            let members = match mode.request {
+                MessageRequestMode::Pull => tables.clients().consumers.sharers(group),
+                MessageRequestMode::Pop => tables.clients().consumers.client_ids(group),
+            };
             assignment::share(&queues, (client_id, &members), strategy_name, mode)?
         }
     };

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::found_room;
 use crate::actors::broker::role::lease::is_still_master;
 use crate::actors::state::{Node, Peers, Replication, Tables};
+use crate::broker::admin::statistics::Protocol;
 use crate::broker::clients::{on_heartbeat, Connection, HeartbeatReply, HeartbeatTables};
 use crate::broker::pull::check_expression;
 use crate::broker::{BrokerError, Effect, QueueKey};
@@ -23,7 +24,7 @@ pub(crate) async fn heartbeat(
     node: &Node,
     tables: &Tables,
     peers: &Peers,
-    connection: Connection,
+    (connection, protocol): (Connection, Protocol),
     data: &HeartbeatData,
 ) -> Result<Option<HeartbeatReply>, BrokerError> {
     let mut effects = Vec::new();
@@ -51,7 +52,15 @@ pub(crate) async fn heartbeat(
             clients: &mut clients,
             reject_pull_consumers: settings.config.reject_pull_consumer_enable,
         };
-        on_heartbeat(&mut tables, connection, data, (node.now(), node.wall()), &mut effects)
+        let reply = on_heartbeat(&mut tables, connection, data, (node.now(), node.wall()), &mut effects);
+        for ConsumerData { group_name, .. } in &data.consumer_data_set {
+            if matches!(protocol, Protocol::Grpc) {
+                clients.consumers.note_grpc(group_name, connection.id);
+            } else if node.member().is_some() && node.role.takes_writes() {
+                clients.consumers.keep_subscriptions(group_name, connection.id, node.now());
+            }
+        }
+        reply
     };
     let room = found_room(&effects);
     tables.apply(effects).await?;
@@ -88,7 +97,7 @@ pub(crate) fn disconnected(node: &Node, tables: &Tables, connection: ConnectionI
 
 /// The client ids of a consumer group, from which each member computes the same assignment.
 pub(crate) fn members(tables: &Tables, group: &str) -> Result<BTreeSet<Arc<str>>, BrokerError> {
-    let members = tables.clients().consumers.client_ids(group);
+    let members = tables.clients().consumers.sharers(group);
     match members.is_empty() {
         true => Err(BrokerError::NoConsumer { group: group.to_owned() }),
         false => Ok(members),

@@ -6,8 +6,10 @@
 pub(crate) mod access;
 pub(crate) mod admin;
 pub(crate) mod assignment;
+pub(crate) mod group_start;
 pub(crate) mod groups;
 pub(crate) mod messages;
+mod mixed_members;
 pub(crate) mod offsets;
 pub(crate) mod pop;
 pub(crate) mod pull;

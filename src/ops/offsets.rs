@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::found_room;
+use super::mixed_members::hand_over_to_puller;
 use crate::actors::state::{store_failure, Lane, Log, Node, Tables};
 use crate::broker::offsets::{check_commit, Commit, OffsetTable, QueueFacts, Who};
 use crate::broker::topics::TopicView;
@@ -62,6 +63,15 @@ pub(crate) async fn query(
     offsets.query(group, (topic, queue_id), zero_if_none, facts).ok_or(missing)
 }
 
+/// Whether the group's members look for their first offset by a time. They do that only if they are told of no offset.
+pub(crate) fn is_searched_by_time(
+    log: &Log,
+    tables: &Tables,
+    GroupQueue { group, topic, queue_id }: GroupQueue<'_>,
+) -> bool {
+    !is_retry_topic(topic) && max(log, topic, queue_id).0 > 0 && tables.clients().consumers.begins_by_time(group)
+}
+
 fn is_unseeded(tables: &Tables, topic: &str) -> bool {
     let is_noted = tables.offsets().committed_offset(UNSEEDED_GROUP, topic, 0).is_some();
     is_noted || tables.neighbours.exist() && tables.topics().unseeded().contains(topic)
@@ -84,7 +94,10 @@ pub(crate) fn commit(
     check(tables, group, topic, (queue_id, max), offset)?;
     let queue = QueueKey::new(topic, queue_id);
     let (client, holder) = tables.committer(group, &queue, connection);
-    tables.end_ledger(group, &queue);
+    match &client {
+        Some(member) => hand_over_to_puller(node, tables, group, &queue, member),
+        None => tables.end_ledger(group, &queue),
+    }
     let is_tools_beginning = client.is_none() && holder.is_some() && offset == min(log, topic, queue_id).0 as i64;
     let mut effects = Vec::new();
     let commit = {

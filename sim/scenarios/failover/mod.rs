@@ -10,6 +10,7 @@ mod proxied;
 mod sticky;
 
 pub(crate) mod full_disks;
+pub(crate) mod consumers;
 pub(crate) mod cut_off;
 pub(crate) mod growing;
 mod administered;
@@ -61,6 +62,8 @@ pub const SUBJECT: Subject = Subject {
         (owed::LEASES, 4),
         (owed::OWED, 3),
         (owed::SILENT_GROUP, 2),
+        (consumers::NEW_GROUP, 4),
+        (consumers::RESUMED, 4),
         (order::ORDER, 2),
         (presets::TABLES, 160),
         (administered::ADMINISTERED, 2),
@@ -115,6 +118,8 @@ pub const MARKS: &[&str] = &[
     "forwarded calls ended at an election",
     "a lease outlived a member and many connections",
     "a group got all that it was owed across an election",
+    "a new group began at two masters across an election",
+    "consumers went on at once after an election",
     "sends returned to a group that had been silent",
     "a cluster formed with slow names",
     "a cluster formed after stale names",

@@ -69,12 +69,12 @@ pub const SILENT_GROUP: Scenario = Scenario {
 }
 .reaches("sends returned to a group that had been silent");
 
-fn ensure(holds: bool, checker: &'static str, otherwise: impl Into<String>) -> Verdict {
+pub(super) fn ensure(holds: bool, checker: &'static str, otherwise: impl Into<String>) -> Verdict {
     holds.then_some(()).ok_or_else(|| Violation::new(checker, otherwise.into()))
 }
 
 /// Kills a member, and starts it again once the group has a master.
-async fn replace(caller: &Caller, member: NodeId) -> Verdict {
+pub(super) async fn replace(caller: &Caller, member: NodeId) -> Verdict {
     let was_master = caller.master() == member;
     caller.stage.world.kill(member);
     if was_master {

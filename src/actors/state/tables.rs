@@ -171,14 +171,13 @@ impl Tables {
         self.ledgers.read(|book| book.consumes(group, topic, queues)) == Some(true)
     }
 
-    /// Whether a group has received from this queue by POP, and has finished all that it got.
+    /// Whether a group consumes this queue by POP.
     #[inline]
-    pub(crate) fn has_idle_ledger(&self, group: &str, queue: &QueueKey) -> bool {
-        self.ledgers.has_any()
-            && self.ledgers.read(|book| book.get(group, queue).is_some_and(|it| it.open() == 0)) == Some(true)
+    pub(crate) fn has_ledger(&self, group: &str, queue: &QueueKey) -> bool {
+        self.ledgers.has_any() && self.ledgers.read(|book| book.get(group, queue).is_some()) == Some(true)
     }
 
-    /// A group pulls this queue, or a tool has set its offset: its POP ledger, if it has one, ends.
+    /// A tool or the broker sets the group's offset in this queue: its POP ledger, if it has one, ends.
     #[inline]
     pub(crate) fn end_ledger(&self, group: &str, queue: &QueueKey) {
         if self.ledgers.has_any() && self.is_master() {

@@ -4,6 +4,9 @@
 //! subscriptions make it flap, with a rebalance each time. Here each member keeps its own, and its pulls are filtered by
 //! it. The group's table is their union, of one topic the newest version: with equal members it is the same.
 
+mod kept;
+mod mixed;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -13,6 +16,9 @@ use crate::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageMod
 use crate::proto::filter::{ExpressionType, Filter, FilterError, SubscriptionData};
 use crate::proto::message::names;
 
+pub(crate) use self::kept::CopiedSubscription;
+use self::kept::KeptSubscriptions;
+use self::mixed::Way;
 use super::conflict::{self, Conflict};
 use super::{Connection, Expired, EXPIRY_MS};
 
@@ -65,6 +71,11 @@ pub struct Member {
     pub last_seen: Millis,
     /// Its first one.
     pub(crate) joined: Millis,
+    /// It is a gRPC client, here or at the broker that forwards its calls.
+    pub(crate) is_grpc: bool,
+    consume_type: ConsumeType,
+    /// How it was last seen to read each of its topics.
+    ways: BTreeMap<String, Way>,
     subscriptions: BTreeMap<String, Arc<Subscribed>>,
     fingerprint: i32,
     /// What it subscribes to, as text, the same for the same subscriptions.
@@ -131,6 +142,7 @@ pub struct ConsumerGroups {
     connections: BTreeMap<ConnectionId, BTreeSet<Arc<str>>>,
     count: usize,
     limit: usize,
+    pub(crate) kept: KeptSubscriptions,
 }
 
 #[derive(Debug)]
@@ -142,11 +154,19 @@ struct Group {
     notify: bool,
     union: BTreeMap<String, Arc<Subscribed>>,
     conflicts: Vec<Conflict>,
+    /// The log has said that its members consume in different ways.
+    is_mix_reported: bool,
 }
 
 impl ConsumerGroups {
     pub(super) fn new(limit: usize) -> ConsumerGroups {
-        ConsumerGroups { groups: BTreeMap::new(), connections: BTreeMap::new(), count: 0, limit }
+        ConsumerGroups {
+            groups: BTreeMap::new(),
+            connections: BTreeMap::new(),
+            count: 0,
+            limit,
+            kept: KeptSubscriptions::default(),
+        }
     }
 
     /// A member's heartbeat. Members are told if one came or the set of topics changed. True: a heartbeat v2 has to
@@ -173,6 +193,7 @@ impl ConsumerGroups {
             notify,
             union: BTreeMap::new(),
             conflicts: Vec::new(),
+            is_mix_reported: false,
         });
         group.consume_type = data.consume_type;
         group.message_model = data.message_model;
@@ -183,12 +204,16 @@ impl ConsumerGroups {
             connection,
             last_seen: now,
             joined: now,
+            is_grpc: false,
+            consume_type: data.consume_type,
+            ways: BTreeMap::new(),
             subscriptions: BTreeMap::new(),
             fingerprint: 0,
             signature: "".into(),
         });
         member.last_seen = now;
         member.connection = connection;
+        member.consume_type = data.consume_type;
         let resubscribed = !registration.without_subscriptions && member.subscribe(data);
         if !registration.without_subscriptions {
             member.fingerprint = fingerprint;
@@ -222,6 +247,7 @@ impl ConsumerGroups {
     }
 
     pub(super) fn expire(&mut self, now: Millis, out: &mut Vec<Effect>) -> Vec<Expired> {
+        self.kept.expire(now);
         let expired = |member: &Member| now.since(member.last_seen) > EXPIRY_MS;
         let silent = |group: &Group| -> Vec<ConnectionId> {
             group.members.iter().filter(|(_, member)| expired(member)).map(|(id, _)| *id).collect()
@@ -331,6 +357,11 @@ impl ConsumerGroups {
         self.groups.get(group).is_some_and(|group| group.union.contains_key(topic))
     }
 
+    /// Whether the group's last heartbeat had CONSUME_FROM_TIMESTAMP.
+    pub(crate) fn begins_by_time(&self, group: &str) -> bool {
+        self.groups.get(group).is_some_and(|group| group.consume_from_where == ConsumeFromWhere::ConsumeFromTimestamp)
+    }
+
     /// The groups with members, by name.
     pub fn names(&self) -> impl Iterator<Item = &Arc<str>> {
         self.groups.keys()
@@ -382,6 +413,7 @@ impl Member {
         }
         let before = self.subscriptions.len();
         self.subscriptions.retain(|topic, _| wanted.contains_key(topic.as_str()));
+        self.ways.retain(|topic, _| wanted.contains_key(topic.as_str()));
         let mut changed = self.subscriptions.len() != before;
         for (topic, subscription) in wanted {
             if self.subscriptions.get(topic).is_none_or(|known| !known.is_same_as(subscription)) {

@@ -4,11 +4,13 @@
 //! Written to `consumerOffset.json` every few seconds when dirty; what a crash loses of it is consumed again.
 
 mod follow;
+mod hand_over;
 pub(crate) mod losses;
 mod pace;
 mod position;
 mod reset;
 mod snapshot;
+pub(crate) mod start;
 #[cfg(test)]
 mod tests;
 
@@ -26,6 +28,7 @@ use super::{BrokerError, Effect, QueueKey, Report};
 
 use follow::Following;
 pub use follow::Teller;
+pub(crate) use hand_over::HandOver;
 pub(crate) use pace::{Activity, Pace, PACE_WINDOW_MS};
 use position::Position;
 pub use position::{Commit, Who, RESET_GUARD_MS};
@@ -47,6 +50,8 @@ pub struct OffsetTable {
     changes: u64,
     /// The value of `changes` after the last reset, or the last commit that lowered an offset.
     last_rewind: u64,
+    /// A queue has gone from POP to pulling. Until then, pulls do not look for a [`HandOver`].
+    has_handed_over: bool,
     role: Role,
     following: Following,
 }
@@ -100,6 +105,7 @@ impl OffsetTable {
             version: DataVersion::default(),
             changes: 0,
             last_rewind: 0,
+            has_handed_over: false,
             role: Role::master(),
             following: Following::default(),
         }
@@ -236,10 +242,45 @@ impl OffsetTable {
 
     /// The group begins at the start of this queue, unless it has an offset there.
     pub(crate) fn seed(&mut self, group: &str, queue: &QueueKey, out: &mut Vec<Effect>) {
-        // Half of the table is left for the offsets that clients commit.
-        if self.count < self.limit / 2 && self.committed_offset(group, &queue.topic, queue.queue_id).is_none() {
-            self.follow_ledger(group, queue, 0, out);
+        self.begin_at(group, queue, 0, out);
+    }
+
+    /// The group begins at `offset`, unless it has an offset in this queue.
+    pub(crate) fn begin_at(&mut self, group: &str, queue: &QueueKey, offset: i64, out: &mut Vec<Effect>) {
+        if !self.may_begin(group, queue) {
+            return;
         }
+        if let Some(position) = self.position(group, (&queue.topic, queue.queue_id), out) {
+            position.begin_at(offset);
+            self.updated();
+        }
+    }
+
+    /// Whether [`OffsetTable::begin_at`] would have an effect. Half of the table is left for the offsets that clients commit.
+    pub(crate) fn may_begin(&self, group: &str, queue: &QueueKey) -> bool {
+        self.count < self.limit / 2 && self.committed_offset(group, &queue.topic, queue.queue_id).is_none()
+    }
+
+    /// The group has consumed this queue by POP, and `member` pulls it from now on.
+    pub(crate) fn hand_over(
+        &mut self,
+        (group, member): (&str, &Arc<str>),
+        queue: &QueueKey,
+        hand_over: HandOver,
+        now: Millis,
+        out: &mut Vec<Effect>,
+    ) {
+        if let Some(position) = self.position(group, (&queue.topic, queue.queue_id), out) {
+            position.hand_over(member, hand_over, now);
+            self.has_handed_over = true;
+            self.updated();
+        }
+    }
+
+    /// The offsets that a member's pull at `from` may read, if receivers of its group have acknowledged some.
+    #[inline]
+    pub(crate) fn owed_from(&self, group: &str, queue: &QueueKey, from: i64) -> Option<Range<i64>> {
+        self.has_handed_over.then(|| self.get(group, (&queue.topic, queue.queue_id))?.owed_from(from))?
     }
 
     /// Whether a reset of this queue still defends itself.

@@ -1,4 +1,4 @@
-//! How fast a group gets through a queue, and who works on it. Only reports use it.
+//! How fast a group gets through a queue, and who works on it.
 
 use std::sync::Arc;
 

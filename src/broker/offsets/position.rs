@@ -10,9 +10,10 @@
 //! RocketMQ forgets a reset as soon as one pull was answered with it. A client that had not heard the answer yet, or
 //! crashed on it, then brought the old offset back with its next commit (OFF-3, OFF-7).
 
+use std::ops::Range;
 use std::sync::Arc;
 
-use super::Activity;
+use super::{Activity, HandOver};
 use crate::env::{debug_invariant, Millis};
 
 /// How long after its first answer a reset defends itself, and as long again after the group took it up. Old Java
@@ -79,6 +80,8 @@ pub(super) struct Position {
     beyond_log: bool,
     /// Since a member has pulled or committed.
     activity: Option<Box<Activity>>,
+    /// Until a commit has passed it, or a member seeks to an earlier offset.
+    hand_over: Option<Box<HandOver>>,
 }
 
 #[derive(Debug)]
@@ -106,6 +109,24 @@ enum Phase {
 impl Position {
     pub(super) fn at(committed: i64) -> Position {
         Position { committed: Some(committed), ..Position::default() }
+    }
+
+    /// A member that has pulled without a commit may have chosen an earlier offset.
+    pub(super) fn begin_at(&mut self, offset: i64) {
+        self.committed = Some(self.pulled.map_or(offset, |pulled| pulled.min(offset).max(0)));
+    }
+
+    /// A reset counts for more than earlier acks.
+    pub(super) fn hand_over(&mut self, member: &Arc<str>, hand_over: HandOver, now: Millis) {
+        if self.reset.is_none() {
+            self.committed = Some(hand_over.owed_from(hand_over.received.start).start);
+            self.hand_over = Some(Box::new(hand_over));
+        }
+        self.active(member, now).on_pull(member, now);
+    }
+
+    pub(super) fn owed_from(&self, from: i64) -> Option<Range<i64>> {
+        Some(self.hand_over.as_ref()?.owed_from(from))
     }
 
     /// The committed offset. A negative one counts as none.
@@ -144,6 +165,8 @@ impl Position {
                 return Commit::Late { kept: self.committed().unwrap_or(0) };
             }
         }
+        self.hand_over.take_if(|it| by == Who::Other || !it.received.contains(&offset));
+        let offset = self.owed_from(offset).map_or(offset, |owed| owed.start);
         self.check_commit(offset, by, holder);
         self.is_rewound |= self.committed > Some(offset);
         self.committed = Some(offset);
@@ -165,6 +188,7 @@ impl Position {
         }
         self.pulled = Some(from);
         if let Who::Member(member) = by {
+            self.hand_over.take_if(|it| from < it.received.start);
             self.active(member, now).on_pull(member, now);
         }
         // Who has not said who it is may be a former owner on a new connection.

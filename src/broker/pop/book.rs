@@ -14,6 +14,7 @@ pub(crate) use leases::{Burial, Handle, Pick, Terms, Validity};
 use lives::WokenLife;
 pub use snapshot::PopSnapshot;
 
+use super::attempts::Attempt;
 use super::checkpoints::{state_bytes, Checkpoints};
 use super::ledger::{Moment, Open, Scope, Stand};
 use super::{Ledger, Number, Op, Place, Token, Turn};
@@ -51,6 +52,8 @@ pub(crate) struct Book {
     earliest_pop_time: i64,
     holders: BTreeMap<Holder, Holdings>,
     pending: Vec<Op>,
+    /// The attempt ids of the leases since the last turn.
+    attempts: Vec<Attempt>,
     pub(super) checkpoints: Checkpoints,
     /// Ledgers whose oldest open offset may have moved.
     moved: BTreeSet<Number>,
@@ -293,7 +296,8 @@ impl Book {
         let mut ops = std::mem::take(&mut self.pending);
         states.iter().filter_map(|number| self.numbered(*number)).for_each(|ledger| ledger.state(now, &mut ops));
         let after = self.checkpoints.oldest_but(&states).map_or(end, |place| place.offset);
-        Turn { ops, replay_from: (self.checkpoints.replay_from.unwrap_or(end), after), states }
+        let attempts = std::mem::take(&mut self.attempts);
+        Turn { ops, attempts, replay_from: (self.checkpoints.replay_from.unwrap_or(end), after), states }
     }
 
     /// The turn's records are in the log: the first at this offset and position, and `bytes` in all.

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::attempts::Attempt;
 use super::{Number, Op};
 use crate::proto::PhysicalOffset;
 
@@ -27,6 +28,7 @@ pub(crate) struct Place {
 #[derive(Debug, Default)]
 pub(crate) struct Turn {
     pub ops: Vec<Op>,
+    pub attempts: Vec<Attempt>,
     /// Where a replay starts without these operations, and with them.
     pub replay_from: (u64, u64),
     /// The ledgers whose States are among them.

@@ -197,7 +197,7 @@ fn body(version: u8, replay_from: u64, ops: &[u8]) -> Vec<u8> {
     body
 }
 
-fn put(out: &mut Vec<u8>, value: &impl Serialize) {
+pub(super) fn put(out: &mut Vec<u8>, value: &impl Serialize) {
     bincode::serde::encode_into_std_write(value, out, bincode::config::standard()).expect("a Vec takes all bytes");
 }
 
@@ -216,7 +216,7 @@ pub(crate) fn decode(body: &[u8]) -> Result<(u64, Vec<Op>), JournalError> {
     Ok((replay_from, ops))
 }
 
-fn take<T: serde::de::DeserializeOwned>(bytes: &mut &[u8]) -> Result<T, JournalError> {
+pub(super) fn take<T: serde::de::DeserializeOwned>(bytes: &mut &[u8]) -> Result<T, JournalError> {
     let config = bincode::config::standard().with_limit::<DECODED_BYTES_MAX>();
     let (value, read) = bincode::serde::decode_from_slice(bytes, config).map_err(|_| JournalError::Malformed)?;
     *bytes = &bytes[read..];

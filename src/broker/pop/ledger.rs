@@ -241,6 +241,11 @@ impl Ledger {
         self.open.len()
     }
 
+    /// Their offsets, in ascending order.
+    pub(crate) fn open_offsets(&self) -> impl Iterator<Item = u64> + '_ {
+        self.open.keys().copied()
+    }
+
     /// Everything below this is done.
     pub(crate) fn oldest(&self) -> u64 {
         self.open.first_key_value().map_or(self.next, |(offset, _)| *offset)

@@ -4,6 +4,7 @@
 //! operations. [`Replay`] makes a book from the journal. docs/internals/pop.md explains the design.
 
 pub(crate) mod apache;
+pub(crate) mod attempts;
 mod book;
 mod checkpoints;
 mod journal;

@@ -1,8 +1,10 @@
 //! Makes a [`Book`] from the journal. Whatever is missing from the journal can repeat a message, but never skips one
 //! (INV-POP-7).
 
+use super::attempts::Attempt;
+use super::journal::Run;
 use super::ledger::{Moment, Open, Scope, Stand};
-use super::{Book, Ledger, Number, Op, Place, Token};
+use super::{Book, Ledger, Number, Op, Place, Token, BATCH_MAX};
 use crate::broker::QueueKey;
 use crate::env::{Canaries, Canary, Millis};
 use crate::proto::PhysicalOffset;
@@ -77,6 +79,17 @@ impl Replay {
         }
         self.book.checkpoints.bytes += record.bytes;
         self.book.checkpoints.replay_from = Some(record.replay_from);
+    }
+
+    /// Takes the attempt ids of the record that [`Replay::on_record`] has just taken.
+    pub(crate) fn on_attempts(&mut self, attempts: Vec<Attempt>) {
+        if self.canaries.has(Canary::PopAttemptsNotReplayed) {
+            return;
+        }
+        for Attempt { number, id, token, runs } in attempts {
+            let offsets = runs.iter().flat_map(Run::offsets).take(BATCH_MAX).collect();
+            self.book.with(number, |ledger| ledger.remember(id, token, offsets));
+        }
     }
 
     /// A Lease that begins above `next` follows a lost one, whose messages become open. `false` if they are too many.

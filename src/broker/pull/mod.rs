@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use crate::proto::filter::{ExpressionType, Filter, FilterError};
 
-use super::clients::{ConsumerGroups, Subscription};
+use super::clients::{ConsumerGroups, CopiedSubscription, Subscription};
 use super::groups::GroupView;
 use super::role::Role;
 use super::topics::TopicView;
@@ -143,19 +143,24 @@ pub fn check(
     registered_filter(rules, (group, request.connection), (request.topic, request.sub_version), registered)
 }
 
-/// The filter of a pull whose group has sent no heartbeat to this member yet, if its client compares tags itself.
+/// The filter of a pull whose group has sent no heartbeat over its new connections yet. Clients send one every 30 s, and would
+/// stand still until then after an election.
 ///
-/// Java's client sends one over a new connection only if the route has an IP address. With a host name, it would stand still
-/// for up to 30 s after an election.
+/// A client that compares tags itself gets all messages. For others, the subscription that was `kept` counts.
 pub(crate) fn filter_before_heartbeat(
-    request: &PullRequest<'_>,
+    rules: &PullRules,
+    (request, compares_tags): (&PullRequest<'_>, bool),
     group: &GroupView,
+    kept: Option<&CopiedSubscription>,
+    expressions: &mut Expressions,
 ) -> Result<Arc<Filter>, BrokerError> {
-    if ExpressionType::of_name(request.expression_type) != ExpressionType::Tag {
-        return Err(BrokerError::GroupNotRegistered);
-    }
     check_topic_allowed(group, request.topic)?;
-    Ok(Arc::new(Filter::ALL))
+    if compares_tags && ExpressionType::of_name(request.expression_type) == ExpressionType::Tag {
+        return Ok(Arc::new(Filter::ALL));
+    }
+    let kept = kept.filter(|kept| request.sub_version <= kept.version).ok_or(BrokerError::GroupNotRegistered)?;
+    check_language(rules, &kept.kind)?;
+    expressions.filter(kept.kind.clone(), &kept.expression)
 }
 
 /// A pull that has waited reads only if its group still may.

@@ -12,12 +12,15 @@ use bytes::Bytes;
 use futures::future::{join5, select};
 use tokio::sync::{mpsc, Notify};
 
+use super::all_masters::Sources;
 use super::avoided::Avoided;
 use super::connection::{Connection, REQUEST_BYTES_MAX};
 use super::exchange::Responses;
+use super::group_start::Starts;
 use super::links::Links;
 use super::listener::LOG_EVERY;
-use super::lite::{self, Behind, LiteSet, Sources};
+use super::lite::{self, Behind, LiteSet};
+use super::lost_attempts::LostAttempts;
 use super::places::Facts;
 use super::relays::{self, Questions};
 use super::renewal::Renewals;
@@ -168,7 +171,9 @@ pub(super) struct Client {
     /// Locked while masters are told, so that they hear of its changes in order.
     pub lite_set: tokio::sync::Mutex<LiteSet>,
     pub lite_behind: Behind,
-    pub lite_sources: Sources,
+    pub sources: Sources,
+    pub starts: Starts,
+    pub lost_attempts: LostAttempts,
     pub questions: Questions,
     _charge: Charge,
 }
@@ -256,7 +261,9 @@ impl Visit {
             renewals: Renewals::default(),
             lite_set: Default::default(),
             lite_behind: Behind::default(),
-            lite_sources: Sources::default(),
+            sources: Sources::default(),
+            starts: Starts::default(),
+            lost_attempts: LostAttempts::default(),
             questions: Questions::default(),
         });
         all.by_id.insert(client.id, Arc::downgrade(&client));

@@ -3,6 +3,7 @@
 //! Its poll cannot be cancelled there. So a task of its own waits for it, and hands back what the call does not deliver.
 
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 
 use futures::future::{join_all, select, Either};
@@ -42,15 +43,23 @@ pub(super) async fn receive(
     let responses = &call.connection.responses;
     let (answer, answered) = oneshot::channel();
     let (delivered, is_delivered) = oneshot::channel();
+    let is_sent = AtomicBool::new(false);
     let polled = async {
         let link = responses.with_room(true, client.link(master)).await?;
         spawn(Poll::new(call, wanted, manner, master)?.run(link, answer, is_delivered));
+        is_sent.store(true, Ordering::Relaxed);
         answered.await.map_err(|_| nothing())?
     };
-    // After "no new message" the consumer asks again at once, and that receive goes to the next master.
     let polled = pin!(polled);
     let replaced = pin!(places::replaced(call.backend(), master));
-    let response = match while_wanted(call, responder, select(polled, replaced)).await? {
+    let outcome = while_wanted(call, responder, select(polled, replaced)).await?;
+    let is_clear = matches!(&outcome, Either::Left((Ok(answer), _)) if answer.code != response::SYSTEM_ERROR);
+    let may_have_leased = is_sent.load(Ordering::Relaxed) && !is_clear && manner != Manner::Lite;
+    if let Some(attempt_id) = wanted.attempt_id.filter(|id| may_have_leased && !id.is_empty()) {
+        client.lost_attempts.note(of, &master.name, attempt_id, call.node().now());
+    }
+    // After "no new message" the consumer asks again at once, and that receive goes to the next master.
+    let response = match outcome {
         Either::Left((Err(status), _)) if status.code == code::HA_NOT_AVAILABLE => return Err(nothing()),
         Either::Left((response, _)) => response?,
         Either::Right(_) => return Err(nothing()),

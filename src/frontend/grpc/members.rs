@@ -5,13 +5,15 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 
+use super::acks::Consuming;
 use super::calls::Call;
 use super::client::Client;
 use super::links::SHORT_LIMIT_MS;
 use super::places::{self, Master, Place};
-use super::renewal;
+use super::{group_start, renewal};
 use crate::access::{Actions, Denied, Need};
 use crate::actors::state::lock;
+use crate::broker::admin::statistics::Protocol;
 use crate::broker::clients::Connection;
 use crate::frontend::Backend;
 use crate::ops::{groups, pop};
@@ -22,7 +24,7 @@ use crate::proto::grpc::{
     code, inbound, HeartbeatRequest, NotifyClientTerminationRequest, Resource, Status, StatusResponse,
 };
 use crate::proto::message::names;
-use crate::proto::remoting::requests::{UnregisterClient, LEASE_HOLDER};
+use crate::proto::remoting::requests::{UnregisterClient, IS_GRPC, LEASE_HOLDER};
 use crate::proto::remoting::{request, version, Command};
 
 /// Topics in one client's settings, of its half messages, and of its renewed leases.
@@ -115,7 +117,7 @@ async fn register(client: &Client) -> Result<(), Status> {
     let connection =
         Connection { id: client.id, peer: client.peer, language: client.language, version: version::CURRENT };
     client.beat.notify_one();
-    groups::heartbeat(node, tables, peers, connection, &heartbeat_of(client)).await?;
+    groups::heartbeat(node, tables, peers, (connection, Protocol::Grpc), &heartbeat_of(client)).await?;
     Ok(())
 }
 
@@ -138,7 +140,12 @@ pub(super) async fn heartbeat(mut call: Call, request: HeartbeatRequest) -> Resu
         ) => (Arc::new(consumer(&call, request.client_type, inbound::group(&request.group)?, Vec::new())), Some(0)),
         (None, _) => return Err(unrecognized()),
     };
-    join(&mut call, data, bytes).await?;
+    join(&mut call, Arc::clone(&data), bytes).await?;
+    for ConsumerData { group_name: group, subscription_data_set, .. } in &data.consumer_data_set {
+        for SubscriptionData { topic, .. } in subscription_data_set {
+            drop(group_start::announce(call.forwarder(), Consuming { group, topic }));
+        }
+    }
     Ok(StatusResponse { status: Some(Status::ok()) })
 }
 
@@ -150,6 +157,7 @@ pub(super) async fn terminate(call: Call, request: NotifyClientTerminationReques
     }
     end_leases(&call.client, group).await;
     leave(&call.client).await;
+    call.client.starts.clear();
     *call.client.lite_set.lock().await = Default::default();
     let mut state = lock(&call.client.state);
     (state.membership, state.half_topics, state.held_topics) = Default::default();
@@ -198,7 +206,7 @@ async fn other_masters(client: &Client, data: &HeartbeatData, group: &str) -> Ve
         Some(it) if !it.subscription_data_set.is_empty() => {
             topics.extend(it.subscription_data_set.iter().map(|it| it.topic.clone()))
         }
-        Some(it) => drop(topics.insert(names::retry_topic(&it.group_name))),
+        Some(it) => topics.extend(client.starts.topics().into_iter().chain([names::retry_topic(&it.group_name)])),
         None => topics.extend(names::validate_group(group).is_ok().then(|| names::retry_topic(group))),
     }
     let mut masters = BTreeMap::new();
@@ -220,10 +228,13 @@ pub(super) async fn pass_heartbeats_on(client: &Arc<Client>) {
         let mut data = heartbeat_of(client);
         let masters = other_masters(client, &data, "").await;
         let by = client.forwarder();
-        // Apache's broker would take that for the end of the group's subscriptions.
-        data.consumer_data_set.retain(|it| !it.subscription_data_set.is_empty());
+        // Its settings went to another broker. Apache's would take a full heartbeat for the end of the group's subscriptions.
+        if data.consumer_data_set.iter().any(|it| it.subscription_data_set.is_empty()) {
+            data.without_sub = true;
+            data.heartbeat_fingerprint = 1;
+        }
         if !masters.is_empty() {
-            let command = Command::request(request::HEART_BEAT).with_body(to_vec(&data));
+            let command = Command::request(request::HEART_BEAT).with(IS_GRPC, "true").with_body(to_vec(&data));
             // The next heartbeat tries again.
             join_all(masters.iter().map(|master| by.ask(master, command.clone(), SHORT_LIMIT_MS))).await;
         }

@@ -5,6 +5,7 @@
 //! caller's own credentials.
 
 mod acks;
+mod all_masters;
 mod arrival;
 mod avoided;
 mod calls;
@@ -12,10 +13,12 @@ mod client;
 mod connection;
 mod exchange;
 mod forwarded_receive;
+mod group_start;
 mod keys;
 mod links;
 mod listener;
 mod lite;
+mod lost_attempts;
 mod members;
 mod places;
 mod receive;

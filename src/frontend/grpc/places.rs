@@ -37,13 +37,13 @@ const LOOK_EVERY: Duration = Duration::from_millis(20);
 const ROUTES_EVERY: Duration = Duration::from_secs(1);
 
 /// The master of another broker name, or of this one's if this is a slave.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Master {
     pub name: String,
     pub address: String,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Place {
     Here,
     There(Master),
@@ -212,6 +212,11 @@ pub(super) fn holders(route: &TopicRouteData) -> Vec<Holder<'_>> {
     let mut holders: Vec<_> = all.collect();
     holders.sort_by_key(|holder| &holder.queues.broker_name);
     holders
+}
+
+/// The broker names and places of those that have a master.
+pub(super) fn masters(holders: &[Holder<'_>], node: &Node) -> Vec<(String, Place)> {
+    holders.iter().filter_map(|it| Some((it.queues.broker_name.clone(), it.place(node)?))).collect()
 }
 
 /// Where the queues are that `broker_name` has of `topic`. Only brokers of the topic's route are ever connected to.

@@ -1,4 +1,4 @@
-//! ReceiveMessage: POP on all queues of one broker. The response is a status, the messages, and a timestamp.
+//! ReceiveMessage: POP on all queues of one broker at a time. The response is a status, the messages, and a timestamp.
 
 use std::future::{pending, poll_fn, Future};
 use std::pin::pin;
@@ -12,7 +12,7 @@ use super::calls::{self, Call};
 use super::exchange::{Cancelled, Responder};
 use super::places::{self, Manner, Place};
 use super::status::invisible_ms;
-use super::{arrival, forwarded_receive, lite, members};
+use super::{all_masters, arrival, forwarded_receive, group_start, lite, members};
 use crate::broker::pop::{Hide, BATCH_MAX, HELD_AFTER_LOSS_MS};
 use crate::broker::BrokerError;
 use crate::ops::pop::{self, handle_of, ReceiveRequest};
@@ -83,18 +83,21 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
     let settings = call.node().settings();
     let broker_name = queue.broker.as_ref().map(|broker| &broker.name).filter(|name| !name.is_empty());
     let broker_name = broker_name.unwrap_or(&settings.config.broker_name);
-    let sources = &call.client.lite_sources;
+    let sources = &call.client.sources;
     let (place, manner) = if !request.auto_renew && sources.is_lite_group(of.group) {
         (None, Manner::Lite)
     } else {
+        group_start::on_subscription(call, of).await;
         let place = places::place(call.backend(), of.topic, broker_name).await?;
         let manner = places::manner(call, &place, of.group).await?;
-        // A lite push consumer has an assignment for each broker, and a simple one names only the first.
-        (Some(place).filter(|_| request.auto_renew || manner != Manner::Lite), manner)
+        (Some(place), manner)
     };
+    let asked_ms = request.long_polling_timeout.as_ref().map_or(POLL_MS_MAX, Time::ms).clamp(0, POLL_MS_MAX) as u64;
+    // A push consumer has a receive for each broker.
+    let covers_all = !request.auto_renew
+        && (manner == Manner::Lite || asked_ms > 0 && all_masters::are_several(call, of.topic).await);
 
     let left_ms = call.deadline.map_or(u64::MAX, |deadline| deadline.since(call.node().now()));
-    let asked_ms = request.long_polling_timeout.as_ref().map_or(POLL_MS_MAX, Time::ms).clamp(0, POLL_MS_MAX) as u64;
     let wanted = ReceiveRequest {
         group: of.group,
         topic: of.topic,
@@ -110,17 +113,44 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
     if let Some(attempt_id) = wanted.attempt_id {
         call.client.renewals.end_attempt(of, broker_name, attempt_id);
     }
-    match place {
+    if manner == Manner::Lite && covers_all {
+        sources.note_lite_group(of.group);
+    }
+    match place.filter(|_| !covers_all) {
         Some(place) => from_one(call, of, (&wanted, manner), (broker_name, &place), responder).await,
-        None => {
-            sources.note_lite_group(of.group);
-            Box::pin(lite::receive_from_all(call, of, &wanted, responder)).await
-        }
+        None => Box::pin(all_masters::receive(call, of, (&wanted, manner), broker_name, responder)).await,
     }
 }
 
 /// The receive at one broker name's master.
 pub(super) async fn from_one(
+    call: &Call,
+    of: Consuming<'_>,
+    (wanted, manner): (&ReceiveRequest<'_>, Manner),
+    (broker_name, place): (&str, &Place),
+    responder: &mut Responder,
+) -> Result<(), Status> {
+    while_wanted(call, responder, group_start::tell(&call.forwarder(), of, broker_name, place)).await??;
+    let lost = &call.client.lost_attempts;
+    for attempt_id in lost.at(of, broker_name, call.node().now()) {
+        // Another receive of this client may have taken it meanwhile.
+        if !lost.take(broker_name, &attempt_id) {
+            continue;
+        }
+        let again = ReceiveRequest { wait_ms: 0, attempt_id: Some(&attempt_id), ..wanted.clone() };
+        match Box::pin(attempt(call, of, (&again, manner), (broker_name, place), responder)).await {
+            Ok(()) => return Ok(()),
+            Err(status) if status.code == code::MESSAGE_NOT_FOUND => {}
+            Err(status) => {
+                lost.note(of, broker_name, &attempt_id, call.node().now());
+                return Err(status);
+            }
+        }
+    }
+    attempt(call, of, (wanted, manner), (broker_name, place), responder).await
+}
+
+async fn attempt(
     call: &Call,
     of: Consuming<'_>,
     (wanted, manner): (&ReceiveRequest<'_>, Manner),

@@ -98,7 +98,7 @@ impl Renewals {
         }
     }
 
-    /// A client that repeats an attempt id lacks what it got for that id. A new master does not know the id, so those
+    /// A client that repeats an attempt id lacks what it got for that id. A new master may not know the id, so those
     /// leases have to run out. If the master does repeat them, their renewal begins anew.
     pub(super) fn end_attempt(&self, of: Consuming<'_>, broker_name: &str, attempt_id: &str) {
         let is_source =

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use futures::future::join_all;
 
 use super::calls::Call;
+use super::group_start;
 use super::places::{self, Manner};
 use crate::access::{Actions, Need};
 use crate::proto::grpc::kinds::{address_scheme, message_type, permission};
@@ -82,6 +83,7 @@ pub(super) async fn query_route(mut call: Call, request: QueryRouteRequest) -> R
     call.require([Need::topic(topic, Actions::PUB | Actions::SUB | Actions::GET)])?;
     let endpoints = Some(endpoints(&call, request.endpoints)?);
     let route = places::route(call.backend(), topic).await?;
+    group_start::on_route(&call, topic).await;
     let holders = places::holders(&route);
     // Without a master that tells, no send succeeds either.
     let accepted =

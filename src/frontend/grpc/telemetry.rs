@@ -14,7 +14,7 @@ use super::client::Client;
 use super::exchange::{Reader, Responder, Unread};
 use super::members::{self, TOPICS_MAX};
 use super::receive::POLL_MS_MAX;
-use super::{places, send};
+use super::{group_start, places, send};
 use crate::access::{shown, SMALL_BODY_BYTES};
 use crate::actors::state::lock;
 use crate::broker::lite::{refuse_lite_group, LiteGroup, NEEDS_LITE_CONSUMER};
@@ -205,8 +205,10 @@ async fn consumer(
         _ => refuse_lite_group(&config, NEEDS_LITE_CONSUMER).map(|()| None)?,
     };
     if lite_quota.is_some() {
-        call.client.lite_sources.note_lite_group(group);
+        call.client.sources.note_lite_group(group);
     }
+    let topics = data.consumer_data_set[0].subscription_data_set.iter().map(|it| it.topic.clone()).collect();
+    Box::pin(group_start::on_settings(call, group, topics)).await;
     subscription.fifo = Some(config.consume_message_orderly || lite_quota.is_some());
     subscription.receive_batch_size = Some(BATCH_MAX as i32);
     subscription.long_polling_timeout = Some(Time::of_ms(POLL_MS_MAX));

@@ -89,7 +89,7 @@ impl<'a> Receive<'a> {
             let _ = moved.await;
             sources = Sources::of(self.pop_context, self.wanted)?;
         }
-        sources.start(self.pop_context, self.lane, self.wanted.from_first).await?;
+        sources.start(self.pop_context, self.lane, self.wanted).await?;
         let attempt = attempt_of(self.wanted.attempt_id);
         let env = &self.pop_context.node.env;
         let attempts_max =

@@ -16,6 +16,7 @@ use crate::broker::send_back::fitted;
 use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::env::{pause_point, spawn, Canary, Point};
 use crate::ops::offsets::owed;
+use crate::proto::body::MessageRequestMode;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{encode_record, names, parse, record, BodyCrc, NewRecord, Parsed, RecordView};
@@ -66,7 +67,14 @@ fn is_stranded(log: &Log, tables: &Tables, group: &str, queue: &ConsumeQueue) ->
     }
     let pulled = names::retry_topic(group);
     let is_pulled = tables.clients().consumers.is_subscribed(group, &pulled);
-    !tables.receives(group, Origin::consumed(group, queue.topic())) && is_pulled != (**queue.topic() == *pulled)
+    !stays_with_receivers(tables, group, Origin::consumed(group, queue.topic()))
+        && is_pulled != (**queue.topic() == *pulled)
+}
+
+/// Ledgers alone do not tell: they end only as members pull each queue, which is after their first heartbeat.
+fn stays_with_receivers(tables: &Tables, group: &str, topic: &str) -> bool {
+    let is_told_to_pop = tables.modes().get(topic, group).is_some_and(|mode| mode.request == MessageRequestMode::Pop);
+    tables.receives(group, topic) && (is_told_to_pop || !tables.clients().consumers.has_puller(group, topic))
 }
 
 /// A task of its own, so that a cancelled request leaves no copy without its commit.

@@ -7,8 +7,9 @@ use crate::actors::state::{store_failure, Lane, Node, Tables};
 use crate::broker::groups::GroupView;
 use crate::broker::lite::{refuse_lite_group, NEEDS_LITE_CONSUMER};
 use crate::broker::topics::TopicView;
-use crate::broker::{BrokerError, QueueKey};
+use crate::broker::{BrokerError, Effect, QueueKey, Report};
 use crate::env::Canary;
+use crate::ops::mixed_members::is_pulled;
 use crate::ops::offsets::{self, GroupQueue};
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{names, system};
@@ -106,27 +107,33 @@ impl Sources {
         Ok(Sources { group, topic, queues, pulled_retries, wakes })
     }
 
-    /// Gives the group a ledger in each queue. That is stored when this returns, so that nothing sent later is skipped.
+    /// Gives the group a ledger in each queue that no member pulls. That is stored when this returns, so that nothing sent later
+    /// is skipped.
     pub(super) async fn start(
         &self,
         pop_context: PopContext<'_>,
         lane: &Lane,
-        from_first: bool,
+        wanted: &ReceiveRequest<'_>,
     ) -> Result<(), BrokerError> {
         let PopContext { node, tables, .. } = pop_context;
         let group = self.group.name();
         let missing = tables
             .ledgers
             .read(|book| self.queues.iter().filter(|source| book.get(group, &source.key).is_none()).collect());
-        let missing: Vec<&Source> = missing.ok_or(BrokerError::PopOnSlave)?;
+        let mut missing: Vec<&Source> = missing.ok_or(BrokerError::PopOnSlave)?;
+        missing.retain(|source| !is_pulled(node, tables, group, &source.key));
         if missing.is_empty() {
             return Ok(());
         }
         let mut starts = Vec::new();
         for source in missing {
-            starts.push((source, self.first_offset(pop_context, lane, source, from_first).await?));
+            starts.push((source, self.first_offset(pop_context, lane, source, wanted.from_first).await?));
         }
         let mut effects = Vec::new();
+        if !wanted.is_ordered && self.topic.message_type() == "FIFO" {
+            let topic = Arc::clone(self.topic.name());
+            effects.push(Effect::Report(Report::FifoTopicUnordered { group: Arc::clone(group), topic }));
+        }
         let limit = node.settings().config.offsets_max;
         let started = tables.ledgers.change(|book| {
             // A deletion or a reset may have come meanwhile.

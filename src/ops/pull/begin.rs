@@ -13,6 +13,7 @@ use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::config::broker::BrokerConfig;
 use crate::env::BuggifySite;
+use crate::ops::mixed_members::hand_over_to_puller;
 use crate::store::{ConsumeQueue, Portion, ReadLimits};
 
 /// The longest a pull is held, whatever it asks for, in ms.
@@ -64,8 +65,15 @@ impl Pull {
         let members = &clients.consumers;
         let checked = pull::check(&settings.pull, request, known_group, known_topic, members, lookups.expressions);
         let filter = match (checked, known_group) {
-            (Err(BrokerError::GroupNotRegistered), Some(group)) if wanted.compares_tags && node.member().is_some() => {
-                pull::filter_before_heartbeat(request, group)?
+            (Err(BrokerError::GroupNotRegistered), Some(group)) if node.member().is_some() => {
+                let kept = members.kept.get(request.group, request.topic);
+                pull::filter_before_heartbeat(
+                    &settings.pull,
+                    (request, wanted.compares_tags),
+                    group,
+                    kept,
+                    lookups.expressions,
+                )?
             }
             (checked, _) => checked?,
         };
@@ -83,12 +91,12 @@ impl Pull {
         let key = QueueKey::new(Arc::clone(topic.name()), request.queue_id);
         let (client, holder) = tables.committer(request.group, &key, request.connection);
         let commit = wanted.commit(queue.as_deref(), node.role.is_slave());
-        // Some clients commit only once they have got a message, and until the ledger ends, the group's retries wait for receives.
-        if client.is_some() && (commit.is_some() || tables.has_idle_ledger(request.group, &key)) {
-            tables.end_ledger(request.group, &key);
+        if let Some(member) = &client {
+            hand_over_to_puller(node, tables, request.group, &key, member);
         }
         let mut effects = Vec::new();
-        let reset = tables.offsets().pull(
+        let mut offsets = tables.offsets();
+        let reset = offsets.pull(
             PullStep {
                 group: request.group,
                 topic: topic.name(),
@@ -101,6 +109,8 @@ impl Pull {
             node.now(),
             &mut effects,
         );
+        let owed = offsets.owed_from(request.group, &key, wanted.from).filter(|_| client.is_some());
+        drop(offsets);
         tables.submit(effects);
 
         let config = &settings.config;
@@ -113,10 +123,13 @@ impl Pull {
         if node.env.buggify(BuggifySite::ShortPull) {
             limits.records = limits.records.min(1);
         }
+        if let Some(owed) = &owed {
+            limits.records = owed.end.saturating_sub(owed.start).min(limits.records.into()) as u32;
+        }
         Ok(Pull {
             queue,
             queue_id: request.queue_id,
-            from: wanted.from,
+            from: owed.map_or(wanted.from, |owed| owed.start),
             limits,
             filter,
             sub_version: request.own_expression().is_none().then_some(request.sub_version),

@@ -19,7 +19,7 @@ use self::client::Client;
 pub(crate) use self::client::IN_TIME;
 pub(crate) use self::draw::{focus_of, Choice};
 use self::model::{Model, Name};
-pub(crate) use self::model::{CHOSEN, FACTS, IN_TURN, KEPT, LEASES, LOCKS, RECORDED, SHOWN, TOLD, VALID};
+pub(crate) use self::model::{BEGUN, CHOSEN, FACTS, IN_TURN, KEPT, LEASES, LOCKS, RECORDED, SHOWN, TOLD, VALID};
 use self::rows::library::Subscriber;
 pub(crate) use self::rows::library::OWED;
 pub(crate) use self::table::Setting;

@@ -7,7 +7,7 @@ use crate::actors::broker::restore::{self, Unmoved};
 use crate::actors::broker::timed::Apache;
 use crate::actors::state::Log;
 use crate::broker::pop::apache::{InFlight, REVIVE_GROUP};
-use crate::broker::pop::{decode, Book, JournalError, Ledger, Op, Replay, Stored, INVISIBLE_MS_MAX};
+use crate::broker::pop::{attempts, decode, Book, JournalError, Ledger, Op, Replay, Stored, INVISIBLE_MS_MAX};
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::env::{Canary, Millis};
 use crate::proto::message::{names, properties, system, RecordView};
@@ -57,6 +57,7 @@ pub(super) async fn book(parts: &JournalArguments, is_promoted: bool) -> Result<
         let bytes = u64::from(view.total_size());
         let age_ms = wall.since(view.store_timestamp());
         replay.on_record(&Stored { offset, position, bytes, age_ms, replay_from }, ops);
+        replay.on_attempts(attempts::decode(&view.properties()));
         Ok(())
     })?;
     let deletions = log.store.deletions().await;

@@ -13,7 +13,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use super::flushed_progress::FlushedProgress;
 use crate::actors::log_writer::{Appended, Durability};
 use crate::actors::state::{store_failure, DeadLetter, Gathered, JournalMessage, Log, Node, Replication, Tables};
-use crate::broker::pop::{bury_record, records, Ledger, Life, Number, Op, Turn};
+use crate::broker::pop::{attempts, bury_record, records, Ledger, Life, Number, Op, Turn};
 use crate::broker::{BrokerError, Effect, Report};
 use crate::env::{offload, pause_point, Canary, Point};
 use crate::proto::message::{encode_record, system, NewRecord};
@@ -248,14 +248,16 @@ impl State {
         let queue = store.queue_or_create(system::POP_JOURNAL_TOPIC, 0).map_err(|error| store_failure(&error))?;
         // Consumers have to go on when the disk is too full for sends.
         let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };
-        let bodies =
-            records(&turn.ops, turn.replay_from, BODY_BYTES_MAX.min(store.options().segment_size / 4) as usize);
-        for body in &bodies {
-            self.push(&mut batch, &queue, body)?;
+        let bytes_max = BODY_BYTES_MAX.min(store.options().segment_size / 4) as usize;
+        let bodies = records(&turn.ops, turn.replay_from, bytes_max);
+        let attempts = attempts::encode(&turn.attempts, bytes_max / 4);
+        for (index, body) in bodies.iter().enumerate() {
+            let properties = if index + 1 == bodies.len() { &attempts } else { "" };
+            self.push(&mut batch, &queue, body, properties)?;
         }
         for DeadLetter { burial, record, queue: dead_queue, tags_code, .. } in letters {
             let op = Op::Bury { number: burial.number, offset: burial.offset, bytes: record.len() as u32 };
-            let unit = self.push(&mut batch, &queue, &bury_record(&op, turn.replay_from.0))?;
+            let unit = self.push(&mut batch, &queue, &bury_record(&op, turn.replay_from.0), "")?;
             let start = batch.bytes.len();
             batch.bytes.extend_from_slice(record);
             batch.push_to_group(start, Arc::clone(dead_queue), *tags_code, unit);
@@ -263,7 +265,13 @@ impl State {
         Ok((batch, bodies.len()))
     }
 
-    fn push(&self, batch: &mut AppendBatch, queue: &Arc<ConsumeQueue>, body: &[u8]) -> Result<GroupId, BrokerError> {
+    fn push(
+        &self,
+        batch: &mut AppendBatch,
+        queue: &Arc<ConsumeQueue>,
+        body: &[u8],
+        properties: &str,
+    ) -> Result<GroupId, BrokerError> {
         let node = &self.parts.node;
         let start = batch.bytes.len();
         let record = NewRecord {
@@ -277,7 +285,7 @@ impl State {
             reconsume_times: 0,
             prepared_transaction_offset: 0,
             body,
-            properties: "",
+            properties,
             edits: &[],
         };
         encode_record(&mut batch.bytes, &record).map_err(|error| failed(&error.to_string()))?;

@@ -1,6 +1,7 @@
 //! What consumers do to a [`Book`]: receive, acknowledge, change an invisible time, give up.
 
 use super::Book;
+use crate::broker::pop::attempts::Attempt;
 use crate::broker::pop::journal::{Hidden, Run};
 use crate::broker::pop::ledger::{Moment, Open, Stand};
 use crate::broker::pop::{Batch, Hide, Ledger, Number, Op, Token};
@@ -181,6 +182,10 @@ impl Book {
         if !offsets.is_empty() {
             self.note_holder(number, terms.hide, now);
             if let Some(attempt) = terms.attempt {
+                if self.numbered(number).is_some_and(Ledger::is_of_queue) {
+                    let runs = Run::of(offsets.iter().map(|offset| (*offset, 0)));
+                    self.attempts.push(Attempt { number, id: attempt, token, runs });
+                }
                 self.with(number, |ledger| ledger.remember(attempt, token, offsets));
             }
         }

@@ -3,17 +3,19 @@
 use super::pop::{holder, named_holder};
 use super::{json, Call, Refused};
 use crate::access::Denied;
+use crate::broker::admin::statistics::Protocol;
 use crate::broker::clients::Connection;
 use crate::broker::QueueKey;
 use crate::frontend::remoting::gate::refuse;
 use crate::frontend::Backend;
+use crate::ops::group_start;
 use crate::ops::groups::{self, Locks};
 use crate::ops::pop::{self, retries};
 use crate::proto::body::small::GetConsumerListByGroupResponseBody;
 use crate::proto::body::{
     from_slice, CheckClientRequestBody, HeartbeatData, LockBatchRequestBody, LockBatchResponseBody, MessageQueue,
 };
-use crate::proto::remoting::requests::{GetConsumerListByGroup, HeartbeatResponse, UnregisterClient};
+use crate::proto::remoting::requests::{GetConsumerListByGroup, HeartbeatResponse, UnregisterClient, IS_GRPC};
 use crate::proto::remoting::Response;
 
 /// 34
@@ -36,9 +38,14 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
     }
     call.backend.note_namespace(call.command.ext("ns").unwrap_or_default());
     pop::holder_seen(call.backend.pop_context(), holder(call, &data.client_id));
-    let Some(reply) = groups::heartbeat(node, tables, peers, connection, &data).await? else {
+    let protocol = if call.command.ext(IS_GRPC) == Some("true") { Protocol::Grpc } else { Protocol::Remoting };
+    let Some(reply) = groups::heartbeat(node, tables, peers, (connection, protocol), &data).await? else {
         return Ok(Response::success());
     };
+    // A gRPC client's endpoint begins its group. The versions in its heartbeats are those of its latest settings.
+    if matches!(protocol, Protocol::Remoting) {
+        Box::pin(group_start::on_heartbeat(call.backend.reader(), &call.lane, &data)).await?;
+    }
     data.consumer_data_set
         .iter()
         .for_each(|member| retries::move_to_pullers(call.backend.pop_context(), &call.lane, &member.group_name));

@@ -4,10 +4,11 @@ use super::{Call, Refused};
 use crate::broker::offsets::Commit;
 use crate::env::Millis;
 use crate::frontend::Backend;
+use crate::ops::group_start::{self, Subscribed};
 use crate::ops::offsets::{self, GroupQueue};
 use crate::proto::remoting::requests::{
     BoundaryType, GetEarliestMsgStoretime, GetMaxOffset, GetMinOffset, OffsetResponse, QueryConsumerOffset,
-    SearchOffsetByTimestamp, StoretimeResponse, UpdateConsumerOffset,
+    SearchOffsetByTimestamp, StoretimeResponse, UpdateConsumerOffset, SUBSCRIBED_AT,
 };
 use crate::proto::remoting::Response;
 use crate::proto::QueueOffset;
@@ -18,8 +19,14 @@ pub async fn query(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryConsumerOffset::decode(&ext)?;
     let of = GroupQueue { group: &header.consumer_group, topic: &header.topic, queue_id: header.queue_id };
-    let offset =
-        offsets::query(&call.backend.log, &call.backend.tables, &call.lane, of, header.set_zero_if_not_found).await?;
+    if let Some(time) = ext.str(SUBSCRIBED_AT) {
+        let version = time.parse().map_err(|_| format!("the field {SUBSCRIBED_AT} must be a time in milliseconds"))?;
+        let subscribed = [Subscribed { group: of.group, topic: of.topic, version }];
+        Box::pin(group_start::begin(call.backend.reader(), &call.lane, &subscribed)).await?;
+    }
+    let Backend { log, tables, .. } = &*call.backend;
+    let zero_if_none = header.set_zero_if_not_found && !offsets::is_searched_by_time(log, tables, of);
+    let offset = offsets::query(log, tables, &call.lane, of, zero_if_none).await?;
     Ok(Response::success().with_ext(&OffsetResponse { offset }))
 }
 

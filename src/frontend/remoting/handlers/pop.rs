@@ -20,7 +20,7 @@ use crate::proto::body::from_slice;
 use crate::proto::filter::ExpressionType;
 use crate::proto::message::receipt::{epoch_of, revive_queue_of, Origin, Receipt};
 use crate::proto::remoting::requests::{
-    AckMessage, ChangeInvisibleTimeResponse, PopMessage, PopQueue, PopResponse, ATTEMPT_ID, DEAD_LETTER,
+    AckMessage, ChangeInvisibleTimeResponse, PopMessage, PopQueue, PopResponse, ATTEMPT_ID, DEAD_LETTER, INIT_MODE,
     IS_LITE_CONSUMER, LEASE_HOLDER, LITE_CLIENT, LITE_TOPIC, STALE_HANDLE, SUSPEND, UNDELIVERED,
 };
 use crate::proto::remoting::{request, response, Response, ResponseFrame};
@@ -70,6 +70,8 @@ async fn delivery(call: &Call) -> Result<Delivery, Refused> {
         is_ordered: header.order,
         attempt_id: header.attempt_id.as_deref(),
     };
+    let now = call.backend.node.now();
+    call.backend.tables.clients().consumers.note_receive(wanted.group, call.connection.id(), wanted.topic, now);
     while_permitted(call, pop::receive(call.backend.pop_context(), &call.lane, &wanted)).await
 }
 
@@ -269,7 +271,7 @@ pub(super) async fn peek(call: &Call) -> Result<Response, Refused> {
 /// 200054
 pub(super) async fn notification(call: &Call) -> Result<Response, Refused> {
     let header = PopQueue::decode(&call.ext()?)?;
-    let wanted = unleased(&header);
+    let wanted = ReceiveRequest { from_first: call.command.ext(INIT_MODE) != Some("1"), ..unleased(&header) };
     let poll = async {
         let pop_context = call.backend.pop_context();
         let result = match call.command.ext(LITE_CLIENT).filter(|_| call.command.ext(IS_LITE_CONSUMER) == Some("true"))

@@ -16,6 +16,12 @@ pub(crate) const UNDELIVERED: &str = "undelivered";
 pub(crate) const ATTEMPT_ID: &str = "attemptId";
 /// 200053: the message becomes a dead letter. The response repeats the field if that was done.
 pub(crate) const DEAD_LETTER: &str = "deadLetter";
+/// 34, with `true`: the client speaks gRPC, so it never pulls.
+pub(crate) const IS_GRPC: &str = "grpc";
+/// 14: the group subscribed to the topic at this time, and begins there in all queues in which it has no offset.
+pub(crate) const SUBSCRIBED_AT: &str = "subscribedAt";
+/// 200054: where a new group begins, as in 200050.
+pub(crate) const INIT_MODE: &str = "initMode";
 
 /// In a pull, an ack or a change: the name of a lite topic, within which the offsets count.
 pub(crate) const LITE_TOPIC: &str = "liteTopic";

@@ -61,6 +61,8 @@ pub(in super::super) enum Fact {
     Claim(Name, u32, String),
     /// Whether the client of this id is a member, at this broker.
     Member(usize, String),
+    /// Each write is a heartbeat with which such a member subscribes to the topic.
+    Subscription(Name),
     IsDrained(usize),
     /// The one setting that is changed, at this broker's machine.
     Setting(NodeId),

@@ -5,6 +5,7 @@
 //!
 //! - [`facts`]: topics, groups, offsets, members, settings and rights
 //! - [`messages`]: what a queue holds
+//! - [`starts`]: where a new group begins
 //! - [`leases`]: POP deliveries and queue locks
 //! - [`lite`]: what lite groups are given
 //! - [`changes`]: the record of changes
@@ -14,6 +15,7 @@ mod facts;
 mod leases;
 mod lite;
 mod messages;
+mod starts;
 #[cfg(test)]
 mod tests;
 
@@ -30,6 +32,7 @@ pub(crate) use self::leases::{LEASES, LOCKS};
 pub(crate) use self::lite::{CHOSEN, IN_TURN};
 pub(super) use self::messages::{tag_of, Kind, Place, Pulled, Sent};
 pub(crate) use self::messages::{KEPT, SHOWN, TOLD};
+pub(crate) use self::starts::BEGUN;
 use crate::history::Message;
 
 /// A time that never comes.

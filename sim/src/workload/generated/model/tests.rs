@@ -60,6 +60,20 @@ fn a_read_shows_the_last_write_or_one_without_a_response() {
 }
 
 #[test]
+fn a_new_group_may_skip_only_what_was_sent_before_it_subscribed() {
+    let model = &mut Model::default();
+    set(model, 1, Fact::Queues(TOPIC), 1);
+    set(model, 3, Fact::Subscription(TOPIC), 1);
+    for (at, offset) in [(2, 0), (4, 1)] {
+        let send = send(model, at, offset, Kind::Plain);
+        model.saw_message(&send, TOPIC.name, offset, Place { offset, ..FIRST }).unwrap();
+    }
+    let read = done(model, 5);
+    let verdicts = [ABSENT, 0, 1, 2].map(|offset| rejecter(model.saw_start(&read, TOPIC, 0, offset)));
+    assert_eq!(verdicts, [Some(BEGUN), None, None, Some(BEGUN)]);
+}
+
+#[test]
 fn only_another_master_may_lack_an_unsaved_commit() {
     let model = &mut Model::default();
     let fact = Fact::Offset(GROUP, TOPIC.name, 0);

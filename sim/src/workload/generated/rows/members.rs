@@ -16,7 +16,7 @@ use crate::kit::{calls, requests};
 use crate::manual::RECOVERY;
 use crate::plan::broker_name;
 
-const MEMBERS: &str = "members";
+pub const MEMBERS: &str = "members";
 const LOCKERS: &str = "lockers";
 /// The group of gRPC's clients that only come and go.
 pub const VISITORS: &str = "visitors";
@@ -27,6 +27,7 @@ pub async fn join(c: &mut Client) -> Taken {
     let id = c.session_id();
     let intent =
         Intent::new().to(To::Session).writes(Fact::Member(c.topic.broker, id.clone()), exactly(true), Hold::Connected);
+    let intent = intent.sets(Fact::Subscription(c.topic), true);
     c.ask(intent, requests::consumer_heartbeat(MEMBERS, &id, &[c.topic.name])).await.map(drop)
 }
 

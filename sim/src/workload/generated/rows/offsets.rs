@@ -7,6 +7,7 @@ use super::super::client::{Client, Taken};
 use super::super::intent::{Intent, To};
 use super::super::model::{exactly, Call, Fact, Hold, Name, ABSENT, ANY, FACTS, PRESENT, VALID};
 use super::super::QUEUES;
+use super::members::MEMBERS;
 use super::reading::{pull_with, somewhere};
 use super::{body, number, GROUPS, PULLERS};
 use crate::checkers::Violation;
@@ -56,12 +57,17 @@ pub async fn read_offsets(c: &mut Client) -> Taken {
 pub async fn read_all_offsets(c: &mut Client) -> Taken {
     let (call, answer) = c.ask(Intent::new(), Command::request(request::GET_ALL_CONSUMER_OFFSET)).await?;
     let table = body::<ConsumerOffsetSerializeWrapper>(&answer)?.offset_table;
-    for (topic, name) in c.run.topics(c.topic.broker).flat_map(|topic| PULLERS.map(|name| (topic, name))) {
-        let offsets = table.get(&ConsumerOffsetSerializeWrapper::key(topic.name, name));
-        for queue in 0..QUEUES {
-            let offset = offsets.and_then(|all| all.get(&(queue as i32))).map_or(ABSENT, |offset| *offset);
-            c.model(|model| model.saw(&call, &Fact::Offset(Name { name, ..topic }, topic.name, queue), offset))?;
+    for (topic, queue) in c.run.topics(c.topic.broker).flat_map(|topic| (0..QUEUES).map(move |queue| (topic, queue))) {
+        let offset_of = |group| {
+            let offsets = table.get(&ConsumerOffsetSerializeWrapper::key(topic.name, group));
+            offsets.and_then(|all| all.get(&(queue as i32))).map_or(ABSENT, |offset| *offset)
+        };
+        for name in PULLERS {
+            c.model(|model| {
+                model.saw(&call, &Fact::Offset(Name { name, ..topic }, topic.name, queue), offset_of(name))
+            })?;
         }
+        c.model(|model| model.saw_start(&call, topic, queue, offset_of(MEMBERS)))?;
     }
     Ok(())
 }

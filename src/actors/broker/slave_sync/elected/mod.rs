@@ -172,11 +172,13 @@ impl Mirror {
     }
 
     async fn ask(&self, session: &mut Session) -> Result<Fetched> {
-        let MetadataSyncArguments { node, log, .. } = &self.parts;
+        let MetadataSyncArguments { node, log, tables, .. } = &self.parts;
         let (connection, _) = session.master.open().await?;
         let rests_until = session.rests_until;
         let own_min = log.store.min();
         session.question.rest_ms = rests_until.since(node.now());
+        session.question.subscriptions =
+            (!node.env.canary(Canary::SubscriptionsNotCopied)).then(|| tables.clients().consumers.kept.digest());
         let fetch =
             Fetch { node, connection: &connection, rests_until, has_new_start: session.numbered_at != Some(own_min) };
         let fetched = match select(pin!(fetch.run(&session.question)), pin!(self.release_when_safe())).await {
@@ -254,6 +256,7 @@ impl Mirror {
         if let Some(modes) = modes.filter(|_| !node.env.canary(Canary::ModesNotCopied)) {
             tables.modes().follow(modes, |_| false, &mut effects);
         }
+        tables.clients().consumers.kept.mirror(news.subscriptions, node.now());
         if let Some(locks) = locks {
             tables.locks().mirror(locks, node.now(), &mut effects);
         }

@@ -67,12 +67,15 @@ pub(crate) async fn news(
         let stamp = quorum.tables_stamp();
         let marks = tables.table_marks();
         let waited_ms = node.now().since(asked);
-        if question.is_due(stamp, &marks, waited_ms) || is_closed() {
+        let lacks_subscriptions = waited_ms >= question.rest_ms
+            && question.subscriptions.is_some_and(|digest| digest != tables.clients().consumers.kept.digest());
+        if question.is_due(stamp, &marks, waited_ms) || lacks_subscriptions || is_closed() {
             let seen = question.seen.filter(|seen| seen.run == run);
             let topics = seen.and_then(|seen| tables.topics().delta(seen.topics));
             let groups = seen.and_then(|seen| tables.groups().delta(seen.groups));
             let writable = Some(node.settings().config.is_writable());
-            return Ok(News { stamp, marks, log_min: log.store.min().0, topics, groups, writable });
+            let subscriptions = lacks_subscriptions.then(|| tables.clients().consumers.kept.snapshot());
+            return Ok(News { stamp, marks, log_min: log.store.min().0, topics, groups, writable, subscriptions });
         }
         let rest_ms = question.rest_ms.checked_sub(waited_ms).filter(|left| *left > 0).unwrap_or(LOOK_EVERY_MS);
         let pause = node.env.clock.sleep(Duration::from_millis(rest_ms.min(LOOK_EVERY_MS)));

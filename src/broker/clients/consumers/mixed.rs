@@ -1,0 +1,126 @@
+//! Which members of a group pull, and which receive by POP.
+//!
+//! A heartbeat tells only in part: Java's push consumer sends the same one in either mode, and its mode can change.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::{ConsumerGroups, Group, Member};
+use crate::broker::{ConnectionId, Effect, Report};
+use crate::env::Millis;
+use crate::proto::body::ConsumeType;
+use crate::proto::message::names;
+
+/// A member that has not received for so long may have gone back to pulling. A poll lasts 30 s at most.
+const RECEIVING_MS: u64 = 60_000;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Way {
+    Pulls,
+    Received { at: Millis },
+}
+
+/// The client ids of a group's members that read one topic.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct MixedMembers {
+    pub topic: Arc<str>,
+    pub pulling: Vec<Arc<str>>,
+    pub receiving: Vec<Arc<str>>,
+}
+
+impl Member {
+    fn can_pull(&self) -> bool {
+        !self.is_grpc && self.consume_type != ConsumeType::ConsumePop
+    }
+
+    fn receives(&self, topic: &str) -> bool {
+        let is_recent = |way: &Way| matches!(*way, Way::Received { at } if self.last_seen.since(at) < RECEIVING_MS);
+        !self.can_pull() || self.ways.get(topic).is_some_and(is_recent)
+    }
+
+    fn note(&mut self, topic: &str, way: Way) {
+        if let Some(known) = self.ways.get_mut(topic) {
+            *known = way;
+        } else if self.can_pull() && self.subscriptions.contains_key(topic) {
+            self.ways.insert(topic.to_owned(), way);
+        }
+    }
+}
+
+impl Group {
+    /// A member that was not seen to read counts as pulling, unless one of its kind receives.
+    fn readers(&self, topic: &str) -> MixedMembers {
+        let subscribed = self.members.values().filter(|member| member.subscriptions.contains_key(topic));
+        let (receiving, mut pulling): (Vec<&Member>, Vec<_>) = subscribed.partition(|member| member.receives(topic));
+        if receiving.iter().any(|member| member.can_pull()) {
+            pulling.retain(|member| member.ways.get(topic) == Some(&Way::Pulls));
+        }
+        let [pulling, receiving] = [pulling, receiving].map(|members| Vec::from_iter(client_ids(members)));
+        MixedMembers { topic: topic.into(), pulling, receiving }
+    }
+}
+
+fn client_ids<'a>(members: impl IntoIterator<Item = &'a Member>) -> BTreeSet<Arc<str>> {
+    members.into_iter().map(|member| Arc::clone(&member.client)).collect()
+}
+
+impl ConsumerGroups {
+    pub(crate) fn note_grpc(&mut self, group: &str, connection: ConnectionId) {
+        if let Some(member) = self.member_mut(group, connection) {
+            member.is_grpc = true;
+        }
+    }
+
+    pub(crate) fn note_receive(&mut self, group: &str, connection: ConnectionId, topic: &str, now: Millis) {
+        if let Some(member) = self.member_mut(group, connection) {
+            member.note(topic, Way::Received { at: now });
+        }
+    }
+
+    pub(crate) fn note_pull(&mut self, group: &str, client: &str, topic: &str) {
+        let members = self.groups.get_mut(group).into_iter().flat_map(|group| group.members.values_mut());
+        members.filter(|member| *member.client == *client).for_each(|member| member.note(topic, Way::Pulls));
+    }
+
+    /// Whether a receive has to leave a queue to the client that last pulled it. The first time in a group, that is reported.
+    pub(crate) fn yields_to(&mut self, name: &str, client: &Arc<str>, topic: &Arc<str>, out: &mut Vec<Effect>) -> bool {
+        let Some(group) = self.groups.get_mut(name) else { return false };
+        let puller = group.members.values_mut().rev().find(|member| member.client == *client);
+        let Some(puller) = puller.filter(|member| !member.receives(topic)) else { return false };
+        puller.note(topic, Way::Pulls);
+        if !std::mem::replace(&mut group.is_mix_reported, true) {
+            let report =
+                Report::MixedMembers { group: name.into(), topic: Arc::clone(topic), puller: Arc::clone(client) };
+            out.push(Effect::Report(report));
+        }
+        true
+    }
+
+    /// The client ids among which pulling members divide the queues; all if none can pull.
+    pub(crate) fn sharers(&self, group: &str) -> BTreeSet<Arc<str>> {
+        let members = self.groups.get(group).into_iter().flat_map(|group| group.members.values());
+        Some(client_ids(members.filter(|member| member.can_pull())))
+            .filter(|ids| !ids.is_empty())
+            .unwrap_or_else(|| self.client_ids(group))
+    }
+
+    pub(crate) fn has_puller(&self, group: &str, topic: &str) -> bool {
+        self.groups.get(group).is_some_and(|group| !group.readers(topic).pulling.is_empty())
+    }
+
+    pub(crate) fn has_receiver(&self, group: &str, topic: &str) -> bool {
+        self.groups.get(group).is_some_and(|group| !group.readers(topic).receiving.is_empty())
+    }
+
+    /// The topics that some members pull and others receive.
+    pub(crate) fn mixed_members(&self, group: &str) -> Vec<MixedMembers> {
+        let Some(group) = self.groups.get(group) else { return Vec::new() };
+        let readers =
+            group.union.keys().filter(|topic| !names::is_retry_topic(topic)).map(|topic| group.readers(topic));
+        readers.filter(|it| !it.pulling.is_empty() && !it.receiving.is_empty()).collect()
+    }
+
+    fn member_mut(&mut self, group: &str, connection: ConnectionId) -> Option<&mut Member> {
+        self.groups.get_mut(group)?.members.get_mut(&connection)
+    }
+}

@@ -1,0 +1,65 @@
+//! The attempt ids of leases, so that the next master can repeat a response that was lost with its predecessor.
+//!
+//! They are a property of a journal record, not operations in its body: releases that do not know them read the record as before.
+
+use base64::engine::general_purpose::STANDARD_NO_PAD;
+use base64::Engine;
+use serde::{Deserialize, Serialize};
+
+use super::journal::{put, take, Run};
+use super::{Number, Token};
+use crate::proto::message::properties;
+
+const PROPERTY: &str = "ATTEMPTS";
+/// Of one record, before base64. Further attempts are left out.
+const BYTES_MAX: usize = 16 << 10;
+
+/// What one receive got from one ledger.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Attempt {
+    pub number: Number,
+    /// The hash of the attempt id.
+    pub id: u64,
+    pub token: Token,
+    pub runs: Vec<Run>,
+}
+
+/// The properties of a record with these attempts, or as many as fit into about `bytes_max`.
+pub(crate) fn encode(attempts: &[Attempt], bytes_max: usize) -> String {
+    let mut bytes = Vec::new();
+    for attempt in attempts {
+        if bytes.len() < bytes_max.min(BYTES_MAX) {
+            put(&mut bytes, attempt);
+        }
+    }
+    let mut text = String::new();
+    if !bytes.is_empty() {
+        properties::append(&mut text, PROPERTY, &STANDARD_NO_PAD.encode(bytes));
+    }
+    text
+}
+
+/// The attempts in a record's properties, up to the first that cannot be read. Without one, its leases only run out.
+pub(crate) fn decode(text: &str) -> Vec<Attempt> {
+    let bytes =
+        properties::find(text, PROPERTY).and_then(|value| STANDARD_NO_PAD.decode(value).ok()).unwrap_or_default();
+    let mut rest = &bytes[..];
+    std::iter::from_fn(|| take(&mut rest).ok()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn attempts_fit_a_records_properties_and_damage_only_loses_some() {
+        let attempt =
+            |number| Attempt { number, id: u64::MAX, token: Token::default(), runs: Run::of([(7, 1), (9, 2)]) };
+        let many = Vec::from_iter((0..5_000).map(attempt));
+        let text = encode(&many, usize::MAX);
+        let kept = decode(&text);
+        assert!(text.len() < i16::MAX as usize && kept.len() > 500 && many.starts_with(&kept));
+        assert!((0..200).all(|end| many.starts_with(&decode(&text[..end]))));
+        assert_eq!(encode(&[], usize::MAX), "");
+    }
+}

@@ -1,0 +1,48 @@
+//! A group reads each queue in one way at a time: a member that pulls it goes before those that receive by POP (INV-OFF-4).
+
+use std::sync::Arc;
+
+use crate::actors::state::{Node, Tables};
+use crate::broker::offsets::HandOver;
+use crate::broker::QueueKey;
+use crate::env::Canary;
+
+/// A member pulls a queue, or commits in it. The group's POP ledger there ends, and the member gets what was not acknowledged.
+#[inline]
+pub(super) fn hand_over_to_puller(node: &Node, tables: &Tables, group: &str, queue: &QueueKey, member: &Arc<str>) {
+    if tables.has_ledger(group, queue) && tables.is_master() {
+        hand_over(node, tables, group, queue, member);
+    }
+}
+
+#[cold]
+fn hand_over(node: &Node, tables: &Tables, group: &str, queue: &QueueKey, member: &Arc<str>) {
+    let has_receiver = tables.clients().consumers.has_receiver(group, &queue.topic);
+    tables.clients().consumers.note_pull(group, member, &queue.topic);
+    let mut effects = Vec::new();
+    // It fails only at a broker that has no ledgers.
+    let _ = tables.ledgers.change(|book| {
+        let Some(ledger) = book.get(group, queue) else { return };
+        let mut offsets = tables.offsets();
+        // A pull below the committed offset is a seek, unless receivers have moved that offset since the member asked for it.
+        let committed = offsets.committed_offset(group, &queue.topic, queue.queue_id).filter(|_| !has_receiver);
+        let hand_over = HandOver {
+            received: committed.unwrap_or(0).min(ledger.oldest() as i64)..ledger.next() as i64,
+            open: ledger.open_offsets().map(|offset| offset as i64).collect(),
+        };
+        offsets.hand_over((group, member), queue, hand_over, node.now(), &mut effects);
+        book.drop_ledger(ledger.number);
+    });
+    tables.submit(effects);
+}
+
+/// Whether receives have to leave this queue alone, because a member of the group pulls it.
+pub(super) fn is_pulled(node: &Node, tables: &Tables, group: &str, queue: &QueueKey) -> bool {
+    let owner =
+        tables.offsets().activity(group, &queue.topic, queue.queue_id).and_then(|it| it.owner(node.now()).cloned());
+    let Some(owner) = owner.filter(|_| !node.env.canary(Canary::ReceiversIgnorePullers)) else { return false };
+    let mut effects = Vec::new();
+    let is_pulled = tables.clients().consumers.yields_to(group, &owner, &queue.topic, &mut effects);
+    tables.submit(effects);
+    is_pulled
+}

@@ -1,0 +1,96 @@
+//! One group with members that pull and members that receive.
+
+use futures::future::join_all;
+use metaq::client::{Action, ConsumeFrom};
+use metaq::proto::remoting::Language;
+
+use super::*;
+use crate::support::{self, commit_offset, Server};
+
+async fn text_of(client: &Client, code: i32) -> String {
+    String::from_utf8(client.ask(Command::request(code).with("consumerGroup", GROUP)).await.body).unwrap()
+}
+
+#[tokio::test]
+async fn mo_4_a_queue_goes_to_a_pulling_member_and_back_without_its_acknowledged_messages() {
+    let run = |topics| async move {
+        let scene = Scene::start(topics, "").await;
+        let puller = scene.remoting().await;
+        let _telemetry = introduce(&scene.grpc, consumer()).await;
+        eventually(async || text_of(&puller, request::GET_CONSUMER_LIST_BY_GROUP).await.contains("c1")).await;
+        scene.call(&SendMessageRequest { messages: ["0", "1", "2"].map(plain).into() }).await;
+        let got = scene.receive(&scene.receiving()).await;
+        assert_eq!(scene.code(&acking([&got[0], &got[2]])).await, code::OK);
+
+        puller.join("puller", GROUP, TOPIC, Language::Java).await;
+        assert_eq!(text_of(&puller, request::GET_CONSUMER_LIST_BY_GROUP).await, r#"{"consumerIdList":["puller"]}"#);
+        assert_eq!(support::bodies(&puller.wait_messages(GROUP, TOPIC, 0).await), ["1"]);
+        puller.get(commit_offset(GROUP, 0)).await;
+        assert_eq!(puller.committed(GROUP).await, 1);
+
+        scene.send(plain("3")).await;
+        assert_eq!(scene.receive(&scene.receiving()).await, [], "it stands by");
+        assert_eq!(support::bodies(&puller.wait_messages(GROUP, TOPIC, 2).await), ["3"]);
+        puller.get(commit_offset(GROUP, 4)).await;
+        scene.send(plain("4")).await;
+        puller
+            .get(Command::request(request::UNREGISTER_CLIENT).with("clientID", "puller").with("consumerGroup", GROUP))
+            .await;
+        assert_eq!(bodies(&scene.receive(&scene.waiting()).await), ["4"]);
+    };
+    join_all(BOTH_WAYS.map(run)).await;
+}
+
+#[tokio::test]
+async fn mo_4_a_member_that_seeks_back_gets_what_receivers_have_acknowledged() {
+    let scene = Scene::start(Topics::Local, "").await;
+    let puller = scene.remoting().await;
+    scene.send(plain("a")).await;
+    scene.call(&acking(&scene.receive(&scene.receiving()).await)).await;
+    eventually(async || puller.committed(GROUP).await == 1).await;
+    puller.join("puller", GROUP, TOPIC, Language::Java).await;
+    assert_eq!(support::bodies(&puller.wait_messages(GROUP, TOPIC, 0).await), ["a"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lo_2_a_redriven_letter_follows_its_group_to_pulling_members() {
+    let server = Server::start();
+    server.done("topic create Orders -q 2");
+    server.done("group create cg --retries 0");
+    server.done("send Orders failed");
+    let client = metaq::client::Client::new(&metaq::env::real::env(), server.nameserver()).unwrap();
+    let receiver = client.simple_consumer(GROUP).subscribe(TOPIC, "*").start().await.unwrap();
+    let mut failed = receiver.receive(LIMIT).await.unwrap().remove(0);
+    receiver.change_invisible(&mut failed, ms(1)).await.unwrap();
+    assert!(receiver.receive(ms(300)).await.unwrap().is_empty());
+    receiver.close().await;
+    server.until("dlq show cg", |ran| ran.out.contains("failed"));
+    server.done("dlq redrive cg --yes");
+
+    let (tell, mut told) = tokio::sync::mpsc::unbounded_channel();
+    let puller = client.push_consumer(GROUP).subscribe(TOPIC, "*").concurrently(move |message| {
+        let _ = tell.send(message);
+        async { Action::Done }
+    });
+    let _puller = puller.await.unwrap();
+    let message = eventually(async || told.try_recv().ok()).await;
+    assert_eq!((&*message.queue.topic, &message.body[..]), ("%RETRY%cg", &b"failed"[..]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lo_4_the_log_names_an_unordered_group_of_a_fifo_topic_and_mixed_members_once() {
+    let server = Server::start();
+    server.done("topic create Orders -q 1 --type fifo");
+    let client = metaq::client::Client::new(&metaq::env::real::env(), server.nameserver()).unwrap();
+    let receiver = client.simple_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
+    let receiver = receiver.start().await.unwrap();
+    assert!(receiver.receive(ms(300)).await.unwrap().is_empty());
+    let puller = server.client().await;
+    puller.join("puller", GROUP, TOPIC, Language::Java).await;
+    puller.pull(GROUP, TOPIC, 0, ms(0)).await;
+    assert!(receiver.receive(ms(300)).await.unwrap().is_empty());
+    let log = server.stop().err;
+    for line in ["FIFO topic Orders can overtake each other", "puller pulls over remoting"] {
+        assert_eq!(log.matches(line).count(), 1, "{log}");
+    }
+}
