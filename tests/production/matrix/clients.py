@@ -72,9 +72,6 @@ class Clients(contextlib.ExitStack):
         number = len(self.sends[topic])
         producers = self._producers[topic]
         key = None if topic == PLAIN else KEYS[number % len(KEYS)]
-        if topic == PARENT and phase is Phase.OLD:
-            # A lite group begins at the oldest message of each name that it subscribes to.
-            key = f"old-{key}"
         fields = {"lite" if topic == PARENT else "group": key} if key else {}
 
         send = Send(f"{topic}-{number}", key, phase, time.time())
@@ -90,7 +87,10 @@ class Clients(contextlib.ExitStack):
         consumer = self.consumers[cell]
         deliveries = [(message["body"], message["came"]) for message in list(consumer.client.told)]
         since = consumer.started + (PICK_SECONDS if cell.kind.picks_offsets else 0)
-        return Ledger(list(self.sends[cell.kind.topic]), since, deliveries)
+        if cell.kind.topic == PARENT:
+            # A lite group begins at the oldest message of each name.
+            since = 0
+        return Ledger(list(self.sends[cell.kind.topic]), consumer.started, since, deliveries)
 
     def write_log(self, file: Path) -> None:
         events = [(at, f"{who} fails: {' '.join(error.split())}") for at, who, error in self.failures]

@@ -34,9 +34,13 @@ class Send:
 
 
 class Ledger:
-    def __init__(self, sends: Sequence[Send], since: float, deliveries: Sequence[tuple[str, float]]) -> None:
+    def __init__(
+        self, sends: Sequence[Send], started: float, since: float, deliveries: Sequence[tuple[str, float]]
+    ) -> None:
         """A topic's sends, and each delivery's body and time, both in order. Sends from `since` on are owed."""
         self._sends = {send.body: send for send in sends}
+        self._started = started
+        self._since = since
         self.owed = [send for send in sends if send.acknowledged is not None and send.began >= since]
         self._first: dict[str, float] = {}
         for body, at in deliveries:
@@ -47,9 +51,9 @@ class Ledger:
         return [send for send in self.owed if send.phase in phases and send.body not in self._first]
 
     def delays(self, *phases: Phase) -> list[float]:
-        """The seconds from each acknowledgement to the first delivery, which can also be the earlier of the two."""
+        """The seconds to each first delivery, from the acknowledgement or the consumer's start, whichever is later."""
         return [
-            max(self._first[send.body] - send.acknowledged, 0)
+            max(self._first[send.body] - max(send.acknowledged, self._started), 0)
             for send in self.owed
             if send.phase in phases and send.acknowledged is not None and send.body in self._first
         ]
@@ -62,7 +66,7 @@ class Ledger:
             "missing": [f"{send.body} ({send.phase.value})" for send in self.missing(*Phase)],
             "never sent": [body for body in self._first if body not in self._sends],
             # A group that reads the log from its beginning would hide a late start.
-            "from the old log": [send.body for send in known if send.phase is Phase.OLD],
+            "from the old log": [send.body for send in known if send.phase is Phase.OLD and send.began < self._since],
             "out of order": _overtaken(known),
             "late": [f"{delay:.1f} s" for delay in self.delays(*WITHOUT_FAULT) if delay > LATE_SECONDS],
         }

@@ -16,7 +16,7 @@ SENDS = [
 
 
 def check(bodies: str, since: float = STARTED, **times: float) -> None:
-    Ledger(SENDS, since, [(body, times.get(body, 7)) for body in bodies.split()]).check()
+    Ledger(SENDS, STARTED, since, [(body, times.get(body, 7)) for body in bodies.split()]).check()
 
 
 class Judgement(unittest.TestCase):
@@ -40,6 +40,10 @@ class Judgement(unittest.TestCase):
 
     def test_a_start_in_the_old_log_fails(self) -> None:
         self.assertRaisesRegex(AssertionError, "1 from the old log", check, "old a1 a2 b1")
+
+    def test_a_lite_group_is_owed_the_old_log(self) -> None:
+        check("old early a1 a2 b1", since=0)
+        self.assertRaisesRegex(AssertionError, "1 missing: old", check, "early a1 a2 b1", since=0)
 
     def test_a_foreign_message_fails(self) -> None:
         self.assertRaisesRegex(AssertionError, "1 never sent", check, "a1 a2 b1 other")
