@@ -146,8 +146,8 @@ fn os_1_lo_8_update_sub_group_keeps_the_attributes_that_it_does_not_name_and_set
 
     server.done(&update(r#"-p {"type":"EXPONENTIAL","exponentialRetryPolicy":{"initial":700}}"#));
     assert!(server.done("cluster export").contains("initialMs: 700"));
-    server.fails(&update(r#"-p {"type":"LINEAR"}"#), 2, &["EXPONENTIAL"]);
-    server.fails(&update(r#"-p {"customizedRetryPolicy":{"next":[-1]}}"#), 2, &["negative"]);
+    server.exits(&update(r#"-p {"type":"LINEAR"}"#), 2, "EXPONENTIAL");
+    server.exits(&update(r#"-p {"customizedRetryPolicy":{"next":[-1]}}"#), 2, "negative");
 }
 
 #[tokio::test]
