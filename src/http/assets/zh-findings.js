@@ -150,4 +150,12 @@ export const FINDINGS = new Map([
     "主题 {0} 是顺序主题，但该消费组未设为顺序消费，消息可能乱序。"],
   ["If their order matters, use {0} and restart the consumers.",
     "如果需要保证顺序，请执行 {0} 并重启消费者。"],
+  ["Some members pull topic {0}, so those that receive it by gRPC or POP stand by and get no messages.",
+    "部分成员以 Pull 方式消费主题 {0}，因此通过 gRPC 或 POP 接收的成员处于待命状态，收不到消息。"],
+  ["Member {0} pulls.",
+    "成员 {0} 以 Pull 方式消费。"],
+  ["Member {0} receives.",
+    "成员 {0} 通过 gRPC 或 POP 接收。"],
+  ["They take over when the last pulling member has left. Finish the move to one kind of client, or give each kind its own group.",
+    "最后一个 Pull 成员退出后，它们会接手。请统一为一种客户端，或为每种客户端使用单独的消费组。"],
 ]);

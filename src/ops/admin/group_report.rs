@@ -17,7 +17,7 @@ use crate::broker::tier::HOUR_MS;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::proto::body::reports::{
-    Barrier, Finishing, GroupReport, GroupSummary, QueueProgress, TopicProgress, LATELY_MS,
+    Barrier, Finishing, GroupReport, GroupSummary, MixedReaders, QueueProgress, TopicProgress, LATELY_MS,
 };
 use crate::proto::body::{permission, MessageModel};
 use crate::proto::message::names;
@@ -172,6 +172,8 @@ impl GroupReporter<'_> {
         let now = self.node.now();
         report.members_ms = info.members.iter().map(|member| now.since(member.joined) as i64).max();
         report.twins = clients.consumers.twins(group, now);
+        let mixed = clients.consumers.mixed_members(group).into_iter().next();
+        report.mixed = mixed.map(|it| MixedReaders { topic: it.topic, pulling: it.pulling, receiving: it.receiving });
     }
 
     pub(super) fn members(&self, group: &str) -> Members {

@@ -1,6 +1,7 @@
 //! What a metaq broker tells tools about groups and topics in one response (70033 to 70035). Durations are in milliseconds.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
@@ -79,6 +80,8 @@ pub(crate) struct GroupReport {
     pub members_ms: Option<i64>,
     /// The addresses of each client id that several processes have.
     pub twins: BTreeMap<String, Vec<String>>,
+    /// The first topic that some members pull and others receive.
+    pub mixed: Option<MixedReaders>,
     /// Those of the last [`LATELY_MS`].
     pub new_dead_letters: i64,
     /// By client id, for members that hold POP messages under their name.
@@ -86,6 +89,15 @@ pub(crate) struct GroupReport {
 }
 
 pub(crate) const LATELY_MS: i64 = 300_000;
+
+/// The client ids of the members that read one topic.
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct MixedReaders {
+    pub topic: Arc<str>,
+    pub pulling: Vec<Arc<str>>,
+    pub receiving: Vec<Arc<str>>,
+}
 
 /// The last message that a member has acknowledged.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]

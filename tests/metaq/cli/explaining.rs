@@ -418,3 +418,17 @@ async fn mo_4_a_topic_that_a_member_pulls_without_a_subscription_is_the_groups()
     assert_eq!(finding(&server, "g", "1s", "stuckMember")["client"], "b");
     assert!(!server.run("group explain g --patience 1s").says("group forget"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn mo_4_pulling_and_receiving_members_of_one_topic_are_named() {
+    let server = Server::start();
+    prepare(&server, "g", 2);
+    let receiving = Client::new(&real::env(), server.nameserver()).unwrap();
+    let _receiver = receiving.simple_consumer("g").subscribe("g", "*").start().await.unwrap();
+    let (pulling, builder) = member(&server, "g");
+    let puller = builder.concurrently(|_| ready(Action::Done)).await.unwrap();
+    let named = [format!("Member {} pulls.", pulling.id()), format!("Member {} receives.", receiving.id())];
+    assert_eq!(finding(&server, "g", "30s", "mixedMembers")["evidence"], Value::from_iter(named));
+    puller.stop(LIMIT).await;
+    server.until("group explain g", |ran| ran.out == "Group g is not behind.\n");
+}

@@ -202,6 +202,7 @@ impl<'a> Case<'a> {
             found.extend(self.no_topics());
             found.extend(self.subscriptions());
             found.extend(self.same_client_id());
+            found.extend(self.mixed_members());
             found.extend(self.unmatched_filters());
             found.extend(self.never_read().filter(|_| is_open));
             let open = self.open_queues();

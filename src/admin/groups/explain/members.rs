@@ -157,7 +157,9 @@ impl<'a> Case<'a> {
     fn idle_members(&self, all: &[Queue<'_>]) -> Option<Finding> {
         let members = self.members();
         let topic = &all[0].topic.topic;
-        if members.len() <= all.len() || all.iter().any(|queue| queue.at.is_shared) {
+        // More queues would give nothing to members that stand by.
+        let is_mixed = self.reports.iter().any(|(_, report)| report.mixed.is_some());
+        if is_mixed || members.len() <= all.len() || all.iter().any(|queue| queue.at.is_shared) {
             return None;
         }
         let idle = members.iter().filter(|member| all.iter().all(|queue| queue.at.owner.as_deref() != Some(**member)));

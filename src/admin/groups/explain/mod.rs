@@ -71,7 +71,7 @@ record! {
     #[derive(Default)]
     Finding, "none";
     /// `missingRight`, `loginRefused`, `switchedOff`, `bucketFails`, `noMember`, `noTopic`, `subscriptions`, `sameClientId`,
-    /// `filterMatchesNothing`, `neverRead`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`, `idleMembers`,
+    /// `mixedMembers`, `filterMatchesNothing`, `neverRead`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`, `idleMembers`,
     /// `slowConsumers`, `leftTopic`, `unorderedFifo`, `deletedUnread`, `deadLetters`, `retries` or `unknown`.
     cause: &'static str, "CAUSE";
     what: String, "WHAT";

@@ -1,6 +1,6 @@
 //! Members that consume in a way that does not fit their group, their topic or each other.
 
-use super::case::{Case, UNKNOWN};
+use super::case::{Case, NAMED_MAX, UNKNOWN};
 use super::Finding;
 use crate::admin::text::{sentence, words};
 use crate::proto::body::reports::TopicProgress;
@@ -34,6 +34,19 @@ impl Case<'_> {
         };
         let next = sentence!("If that is not intended, change it with {0}.", self.command(&command));
         Some(Finding::new("switchedOff", what, [], next))
+    }
+
+    pub(super) fn mixed_members(&self) -> Option<Finding> {
+        let mixed = self.reports.iter().find_map(|(_, report)| report.mixed.as_ref())?;
+        let what = sentence!(
+            "Some members pull topic {0}, so those that receive it by gRPC or POP stand by and get no messages.",
+            &*mixed.topic
+        );
+        let pulling = mixed.pulling.iter().take(NAMED_MAX).map(|member| sentence!("Member {0} pulls.", &**member));
+        let receiving =
+            mixed.receiving.iter().take(NAMED_MAX).map(|member| sentence!("Member {0} receives.", &**member));
+        let next = sentence!("They take over when the last pulling member has left. Finish the move to one kind of client, or give each kind its own group.");
+        Some(Finding::new("mixedMembers", what, pulling.chain(receiving), next).in_topic(&mixed.topic))
     }
 
     /// A remoting POP consumer asks for order itself, so the group's setting alone does not tell.
