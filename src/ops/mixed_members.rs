@@ -18,7 +18,9 @@ pub(super) fn hand_over_to_puller(node: &Node, tables: &Tables, group: &str, que
 #[cold]
 fn hand_over(node: &Node, tables: &Tables, group: &str, queue: &QueueKey, member: &Arc<str>) {
     let has_receiver = tables.clients().consumers.has_receiver(group, &queue.topic);
-    tables.clients().consumers.note_pull(group, member, &queue.topic);
+    if !tables.clients().consumers.note_pull(group, member, &queue.topic) {
+        return;
+    }
     let mut effects = Vec::new();
     // It fails only at a broker that has no ledgers.
     let _ = tables.ledgers.change(|book| {
@@ -36,13 +38,12 @@ fn hand_over(node: &Node, tables: &Tables, group: &str, queue: &QueueKey, member
     tables.submit(effects);
 }
 
-/// Whether receives have to leave this queue alone, because a member of the group pulls it.
+/// Whether receives have to leave this queue alone, because members of the group pull its topic.
 pub(super) fn is_pulled(node: &Node, tables: &Tables, group: &str, queue: &QueueKey) -> bool {
     let owner =
         tables.offsets().activity(group, &queue.topic, queue.queue_id).and_then(|it| it.owner(node.now()).cloned());
-    let Some(owner) = owner.filter(|_| !node.env.canary(Canary::ReceiversIgnorePullers)) else { return false };
     let mut effects = Vec::new();
-    let is_pulled = tables.clients().consumers.yields_to(group, &owner, &queue.topic, &mut effects);
+    let is_pulled = tables.clients().consumers.is_left_to_pullers(group, &queue.topic, owner.as_ref(), &mut effects);
     tables.submit(effects);
-    is_pulled
+    is_pulled && !node.env.canary(Canary::ReceiversIgnorePullers)
 }

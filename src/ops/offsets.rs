@@ -69,7 +69,10 @@ pub(crate) fn is_searched_by_time(
     tables: &Tables,
     GroupQueue { group, topic, queue_id }: GroupQueue<'_>,
 ) -> bool {
-    !is_retry_topic(topic) && max(log, topic, queue_id).0 > 0 && tables.clients().consumers.begins_by_time(group)
+    !is_retry_topic(topic)
+        && max(log, topic, queue_id).0 > 0
+        && tables.clients().consumers.begins_by_time(group)
+        && !is_unseeded(tables, topic)
 }
 
 fn is_unseeded(tables: &Tables, topic: &str) -> bool {

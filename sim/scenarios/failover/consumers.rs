@@ -145,7 +145,10 @@ async fn resumed(world: World, plan: Arc<Plan>) -> Verdict {
         world.kill(master);
         caller.await_successor(master).await
     };
-    let first = ReceiveMessageRequest { attempt_id: Some("first".to_owned()), ..request.clone() };
+    let first = ReceiveMessageRequest {
+        attempt_id: plan.seed.is_multiple_of(2).then(|| "first".to_owned()),
+        ..request.clone()
+    };
     join(sdk.receive(&first), lose_response).await.1?;
     world.open_all_links();
     world.boot(master);

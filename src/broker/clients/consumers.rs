@@ -74,6 +74,7 @@ pub struct Member {
     /// It is a gRPC client, here or at the broker that forwards its calls.
     pub(crate) is_grpc: bool,
     consume_type: ConsumeType,
+    broadcasts: bool,
     /// How it was last seen to read each of its topics.
     ways: BTreeMap<String, Way>,
     subscriptions: BTreeMap<String, Arc<Subscribed>>,
@@ -206,6 +207,7 @@ impl ConsumerGroups {
             joined: now,
             is_grpc: false,
             consume_type: data.consume_type,
+            broadcasts: false,
             ways: BTreeMap::new(),
             subscriptions: BTreeMap::new(),
             fingerprint: 0,
@@ -214,6 +216,7 @@ impl ConsumerGroups {
         member.last_seen = now;
         member.connection = connection;
         member.consume_type = data.consume_type;
+        member.broadcasts = data.message_model == MessageModel::Broadcasting;
         let resubscribed = !registration.without_subscriptions && member.subscribe(data);
         if !registration.without_subscriptions {
             member.fingerprint = fingerprint;
@@ -330,9 +333,11 @@ impl ConsumerGroups {
     /// What is known of a group with members.
     pub fn info(&self, group: &str) -> Option<GroupInfo<'_>> {
         let group = self.groups.get(group)?;
+        // One stray broadcasting member must not hide the lag of the others.
+        let all_broadcast = group.members.values().all(|member| member.broadcasts);
         Some(GroupInfo {
             consume_type: group.consume_type,
-            message_model: group.message_model,
+            message_model: if all_broadcast { MessageModel::Broadcasting } else { MessageModel::Clustering },
             consume_from_where: group.consume_from_where,
             members: group.members.values().collect(),
             subscriptions: group.union.values().map(|subscribed| &subscribed.data).collect(),

@@ -277,6 +277,11 @@ impl OffsetTable {
         }
     }
 
+    /// The queue goes back to receivers.
+    pub(crate) fn take_hand_over(&mut self, group: &str, queue: &QueueKey) -> Option<HandOver> {
+        self.groups.get_mut(group)?.get_mut(&queue.topic)?.get_mut(&queue.queue_id)?.take_hand_over()
+    }
+
     /// The offsets that a member's pull at `from` may read, if receivers of its group have acknowledged some.
     #[inline]
     pub(crate) fn owed_from(&self, group: &str, queue: &QueueKey, from: i64) -> Option<Range<i64>> {

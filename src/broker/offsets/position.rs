@@ -125,6 +125,10 @@ impl Position {
         self.active(member, now).on_pull(member, now);
     }
 
+    pub(super) fn take_hand_over(&mut self) -> Option<HandOver> {
+        self.hand_over.take().map(|boxed| *boxed)
+    }
+
     pub(super) fn owed_from(&self, from: i64) -> Option<Range<i64>> {
         Some(self.hand_over.as_ref()?.owed_from(from))
     }

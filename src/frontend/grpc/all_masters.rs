@@ -59,6 +59,8 @@ struct Source {
     pause: Duration,
     /// The last receive there got an error.
     has_failed: bool,
+    /// A receive there has succeeded, so the group has begun there.
+    has_begun: bool,
     /// When it last gave messages, by the monotonic clock.
     served_at: Duration,
 }
@@ -134,13 +136,16 @@ pub(super) async fn receive(
             }
             let Err(status) = take(call, of, (wanted, manner), (name, place), responder).await else {
                 let served_at = node.env.clock.monotonic();
-                sources.with(of, name, |it| *it = Source { served_at, is_watched: it.is_watched, ..Source::default() });
+                sources.with(of, name, |it| {
+                    *it = Source { served_at, has_begun: true, is_watched: it.is_watched, ..Source::default() }
+                });
                 return Ok(());
             };
             let has_failed = status.code != code::MESSAGE_NOT_FOUND;
             sources.with(of, name, |source| {
                 source.is_quiet = true;
                 source.has_failed = has_failed;
+                source.has_begun |= !has_failed;
                 source.pause = if has_failed { AGAIN } else { source.pause };
             });
             if has_failed && (name == named || manner == Manner::Lite) {
@@ -256,6 +261,10 @@ impl Watch {
         let client = &self.by.client;
         if group_start::tell(&self.by, of, broker_name, &self.place).await.is_err() {
             return News::Silence;
+        }
+        // At a master of 0.4.0, a notification would begin a new group at the oldest message.
+        if self.manner != Manner::Lite && !client.sources.with(of, broker_name, |source| source.has_begun) {
+            return News::Messages;
         }
         // What a lost attempt has leased is invisible, so only a receive finds it.
         let has_lost = !client.lost_attempts.at(of, broker_name, client.backend.node.now()).is_empty();

@@ -43,10 +43,13 @@ pub(super) async fn receive(
     let responses = &call.connection.responses;
     let (answer, answered) = oneshot::channel();
     let (delivered, is_delivered) = oneshot::channel();
+    // Simple consumers send no attempt id.
+    let own_id = || (manner != Manner::Lite).then(|| format!("{:016x}", call.node().env.rng.next_u64()));
+    let attempt_id = wanted.attempt_id.filter(|id| !id.is_empty()).map(str::to_owned).or_else(own_id);
     let is_sent = AtomicBool::new(false);
     let polled = async {
         let link = responses.with_room(true, client.link(master)).await?;
-        spawn(Poll::new(call, wanted, manner, master)?.run(link, answer, is_delivered));
+        spawn(Poll::new(call, wanted, attempt_id.as_deref(), manner, master)?.run(link, answer, is_delivered));
         is_sent.store(true, Ordering::Relaxed);
         answered.await.map_err(|_| nothing())?
     };
@@ -55,7 +58,7 @@ pub(super) async fn receive(
     let outcome = while_wanted(call, responder, select(polled, replaced)).await?;
     let is_clear = matches!(&outcome, Either::Left((Ok(answer), _)) if answer.code != response::SYSTEM_ERROR);
     let may_have_leased = is_sent.load(Ordering::Relaxed) && !is_clear && manner != Manner::Lite;
-    if let Some(attempt_id) = wanted.attempt_id.filter(|id| may_have_leased && !id.is_empty()) {
+    if let Some(attempt_id) = attempt_id.as_deref().filter(|_| may_have_leased) {
         client.lost_attempts.note(of, &master.name, attempt_id, call.node().now());
     }
     // After "no new message" the consumer asks again at once, and that receive goes to the next master.
@@ -92,11 +95,19 @@ struct Poll {
     header: PopMessage<'static>,
     manner: Manner,
     is_renewed: bool,
+    /// The attempt id is the client's, not this broker's.
+    has_clients_id: bool,
     _charge: Charge,
 }
 
 impl Poll {
-    fn new(call: &Call, wanted: &ReceiveRequest<'_>, manner: Manner, master: &Master) -> Result<Poll, Status> {
+    fn new(
+        call: &Call,
+        wanted: &ReceiveRequest<'_>,
+        attempt_id: Option<&str>,
+        manner: Manner,
+        master: &Master,
+    ) -> Result<Poll, Status> {
         let _charge = call.backend().grpc.keep(POLL_BYTES + wanted.expression.1.len())?;
         let (is_renewed, hidden_ms) = match wanted.hide {
             Hide::For(ms) => (false, ms),
@@ -115,9 +126,10 @@ impl Poll {
             exp_type: Some(owned(wanted.expression.0.name())),
             exp: Some(owned(wanted.expression.1)),
             order: wanted.is_ordered,
-            attempt_id: wanted.attempt_id.filter(|id| !id.is_empty()).map(owned),
+            attempt_id: attempt_id.map(owned),
         };
-        Ok(Poll { by: call.forwarder(), master: master.clone(), header, manner, is_renewed, _charge })
+        let has_clients_id = wanted.attempt_id.is_some_and(|id| !id.is_empty());
+        Ok(Poll { by: call.forwarder(), master: master.clone(), header, manner, is_renewed, has_clients_id, _charge })
     }
 
     /// It ends with the client at the latest. Then the link closes, and with it the master's poll.
@@ -168,7 +180,7 @@ impl Poll {
     /// tell keeps it invisible.
     fn handing_back(&self, of: Consuming<'_>, receipt: &Receipt) -> Command {
         let attempt_id = self.header.attempt_id.as_deref();
-        let may_repeat = attempt_id.is_some() && lock(&self.by.client.state).membership.is_some();
+        let may_repeat = self.has_clients_id && lock(&self.by.client.state).membership.is_some();
         let hidden_ms = if may_repeat { self.header.invisible_time } else { 0 };
         of.command(receipt, Some(hidden_ms)).with(UNDELIVERED, attempt_id.unwrap_or("-"))
     }

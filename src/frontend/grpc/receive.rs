@@ -113,7 +113,7 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
     if let Some(attempt_id) = wanted.attempt_id {
         call.client.renewals.end_attempt(of, broker_name, attempt_id);
     }
-    if manner == Manner::Lite && covers_all {
+    if manner == Manner::Lite {
         sources.note_lite_group(of.group);
     }
     match place.filter(|_| !covers_all) {

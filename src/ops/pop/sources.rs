@@ -6,6 +6,7 @@ use super::{retries, PopContext, ReceiveRequest};
 use crate::actors::state::{store_failure, Lane, Node, Tables};
 use crate::broker::groups::GroupView;
 use crate::broker::lite::{refuse_lite_group, NEEDS_LITE_CONSUMER};
+use crate::broker::offsets::HandOver;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
 use crate::env::Canary;
@@ -155,7 +156,15 @@ impl Sources {
                 let next =
                     offsets.committed_offset(group, &key.topic, key.queue_id).map_or(first, |offset| offset as u64);
                 let next = next.min(queue.stored_end().0);
-                book.start(group, key, next);
+                match offsets.take_hand_over(group, key).filter(|it| it.received.contains(&(next as i64))) {
+                    // The puller has left before it had caught up with the earlier receivers.
+                    Some(HandOver { received, open }) => {
+                        let number = book.start(group, key, received.end as u64);
+                        let open = open.into_iter().map(|offset| offset as u64).filter(|offset| *offset >= next);
+                        book.adopt(number, open.map(|offset| (offset, node.now())));
+                    }
+                    None => _ = book.start(group, key, next),
+                }
                 offsets.follow_ledger(group, key, next as i64, &mut effects);
             }
             Ok(())

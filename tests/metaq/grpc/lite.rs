@@ -310,10 +310,23 @@ async fn lt_1_a_consumer_resumes_behind_the_offset_of_its_last_message() {
 }
 
 #[tokio::test]
+async fn lt_5_a_consumer_that_comes_from_another_endpoint_takes_no_name_back() {
+    let scene = start(Topics::Local, "", Some(("+lite.sub.model", "Exclusive"))).await;
+    let moved = Channel::connect(&scene.cluster.env, &scene.address, "c2").await.unwrap();
+    let request = receiving(PARENT, scene.holder());
+    scene.call(&syncing(COMPLETE_ADD, &["a"])).await;
+    moved.receive(&request, LIMIT).await.unwrap();
+    moved.call(&syncing(COMPLETE_ADD, &["a"]), LIMIT).await.unwrap();
+    scene.send(lite("a", "x")).await;
+    assert_eq!(bodies(&scene.receive(&request).await), ["x"]);
+}
+
+#[tokio::test]
 async fn lt_5_a_name_displaces_when_it_is_new_in_a_whole_set_and_not_when_it_is_repeated() {
     for topics in BOTH_WAYS {
         let scene = start(topics, "", Some(("+lite.sub.model", "Exclusive"))).await;
         let other = Channel::connect(&scene.cluster.env, &scene.address, "c2").await.unwrap();
+        other.call(&syncing(COMPLETE_ADD, &[]), LIMIT).await.unwrap();
         let members = [&scene.grpc, &other];
         let request = receiving(PARENT, scene.holder());
         for (sender, name, owner) in [(0, "a", 0), (1, "a", 1), (0, "a", 1), (0, "a", 1), (0, "b", 1), (0, "a", 0)] {

@@ -2,6 +2,7 @@
 
 use futures::future::join_all;
 use metaq::client::{Action, ConsumeFrom};
+use metaq::proto::body::{from_slice, HeartbeatData, MessageModel};
 use metaq::proto::remoting::Language;
 
 use super::*;
@@ -39,6 +40,28 @@ async fn mo_4_a_queue_goes_to_a_pulling_member_and_back_without_its_acknowledged
         assert_eq!(bodies(&scene.receive(&scene.waiting()).await), ["4"]);
     };
     join_all(BOTH_WAYS.map(run)).await;
+}
+
+#[tokio::test]
+async fn mo_4_receivers_stand_by_until_the_last_puller_has_left_and_never_for_a_broadcasting_member() {
+    let scene = Scene::start(Topics::Local, "").await;
+    scene.call(&SendMessageRequest { messages: ["open", "done"].map(plain).into() }).await;
+    scene.call(&acking(&scene.receive(&scene.receiving()).await[1..])).await;
+    let [first, second, stray] = [scene.remoting().await, scene.remoting().await, scene.remoting().await];
+    let leaving = Command::request(request::UNREGISTER_CLIENT).with("clientID", "any").with("consumerGroup", GROUP);
+    first.join("first", GROUP, TOPIC, Language::Java).await;
+    second.join("second", GROUP, TOPIC, Language::Java).await;
+    first.wait_messages(GROUP, TOPIC, 0).await;
+    first.get(leaving.clone()).await;
+    assert_eq!(scene.receive(&scene.receiving()).await, []);
+
+    let mut beat: HeartbeatData = from_slice(&support::heartbeat("stray", GROUP, TOPIC, ("*", 0)).body).unwrap();
+    beat.consumer_data_set[0].message_model = MessageModel::Broadcasting;
+    stray.get(Command::request(request::HEART_BEAT).with_body(to_vec(&beat))).await;
+    second.get(leaving).await;
+    let got = scene.receive(&scene.receiving()).await;
+    assert_eq!(stray.wait_messages(GROUP, TOPIC, 0).await.len(), 2);
+    assert_eq!((bodies(&got), scene.code(&acking(&got)).await), (vec!["open"], code::OK));
 }
 
 #[tokio::test]

@@ -50,13 +50,25 @@ impl Member {
 impl Group {
     /// A member that was not seen to read counts as pulling, unless one of its kind receives.
     fn readers(&self, topic: &str) -> MixedMembers {
-        let subscribed = self.members.values().filter(|member| member.subscriptions.contains_key(topic));
+        let subscribed =
+            self.members.values().filter(|member| !member.broadcasts && member.subscriptions.contains_key(topic));
         let (receiving, mut pulling): (Vec<&Member>, Vec<_>) = subscribed.partition(|member| member.receives(topic));
         if receiving.iter().any(|member| member.can_pull()) {
             pulling.retain(|member| member.ways.get(topic) == Some(&Way::Pulls));
         }
         let [pulling, receiving] = [pulling, receiving].map(|members| Vec::from_iter(client_ids(members)));
         MixedMembers { topic: topic.into(), pulling, receiving }
+    }
+
+    /// The member that keeps receives away from a queue, whose last puller was `owner`.
+    fn puller(&self, topic: &str, owner: Option<&Arc<str>>) -> Option<Arc<str>> {
+        let owner = self.members.values().rev().find(|member| Some(&member.client) == owner);
+        if let Some(owner) = owner.filter(|member| !member.broadcasts && !member.receives(topic)) {
+            return Some(Arc::clone(&owner.client));
+        }
+        // The pullers take a queue without an owner at their next rebalance, unless they count a receiver among themselves.
+        let is_shared = self.members.values().any(|member| member.can_pull() && member.receives(topic));
+        self.readers(topic).pulling.pop().filter(|_| !is_shared)
     }
 }
 
@@ -77,21 +89,33 @@ impl ConsumerGroups {
         }
     }
 
-    pub(crate) fn note_pull(&mut self, group: &str, client: &str, topic: &str) {
+    /// `false` for a broadcasting member, whose pulls are no progress of the group.
+    pub(crate) fn note_pull(&mut self, group: &str, client: &str, topic: &str) -> bool {
         let members = self.groups.get_mut(group).into_iter().flat_map(|group| group.members.values_mut());
-        members.filter(|member| *member.client == *client).for_each(|member| member.note(topic, Way::Pulls));
+        let Some(member) = members.rev().find(|member| *member.client == *client) else { return true };
+        member.note(topic, Way::Pulls);
+        !member.broadcasts
     }
 
-    /// Whether a receive has to leave a queue to the client that last pulled it. The first time in a group, that is reported.
-    pub(crate) fn yields_to(&mut self, name: &str, client: &Arc<str>, topic: &Arc<str>, out: &mut Vec<Effect>) -> bool {
+    /// Whether a receive has to leave a queue to the pulling members. The first time in a group, that is reported.
+    pub(crate) fn is_left_to_pullers(
+        &mut self,
+        name: &str,
+        topic: &Arc<str>,
+        owner: Option<&Arc<str>>,
+        out: &mut Vec<Effect>,
+    ) -> bool {
         let Some(group) = self.groups.get_mut(name) else { return false };
-        let puller = group.members.values_mut().rev().find(|member| member.client == *client);
-        let Some(puller) = puller.filter(|member| !member.receives(topic)) else { return false };
-        puller.note(topic, Way::Pulls);
+        let Some(puller) = group.puller(topic, owner) else { return false };
         if !std::mem::replace(&mut group.is_mix_reported, true) {
-            let report =
-                Report::MixedMembers { group: name.into(), topic: Arc::clone(topic), puller: Arc::clone(client) };
-            out.push(Effect::Report(report));
+            out.push(Effect::Report(Report::MixedMembers {
+                group: name.into(),
+                topic: Arc::clone(topic),
+                puller: Arc::clone(&puller),
+            }));
+        }
+        if owner == Some(&puller) {
+            self.note_pull(name, &puller, topic);
         }
         true
     }
@@ -99,7 +123,7 @@ impl ConsumerGroups {
     /// The client ids among which pulling members divide the queues; all if none can pull.
     pub(crate) fn sharers(&self, group: &str) -> BTreeSet<Arc<str>> {
         let members = self.groups.get(group).into_iter().flat_map(|group| group.members.values());
-        Some(client_ids(members.filter(|member| member.can_pull())))
+        Some(client_ids(members.filter(|member| member.can_pull() && !member.broadcasts)))
             .filter(|ids| !ids.is_empty())
             .unwrap_or_else(|| self.client_ids(group))
     }

@@ -82,7 +82,7 @@ pub(in super::super) async fn sync(
     set.update(&call.client, of);
     let charge = call.backend().grpc.keep((set.names.len() + set.lost.len() + names.len()) * NAME_BYTES)?;
     let (new, names): (Names, Names) = match action {
-        LiteAction::CompleteAdd if !announces_additions(call.client.language) => {
+        LiteAction::CompleteAdd if !announces_additions(call.client.language) && !set.is_resumed(&call.client) => {
             names.into_iter().partition(|name| !set.names.contains(name) && !set.lost.contains(name))
         }
         _ => (Names::new(), names),
@@ -214,6 +214,15 @@ impl LiteSet {
         if (&*self.of.0, &*self.of.1) != (group, topic) {
             *self = LiteSet { of: (group.to_owned(), topic.to_owned()), ..LiteSet::default() };
         }
+    }
+
+    /// Whether the client has come from another endpoint, and has changed nothing since. Its first whole set is then an old one.
+    /// Such a client sends heartbeats or receives, but no settings.
+    fn is_resumed(&self, client: &Client) -> bool {
+        let has_received = client.sources.is_lite_group(&self.of.0);
+        let state = lock(&client.state);
+        let is_running = state.commands.is_none() && (has_received || state.membership.is_some());
+        is_running && !self.is_complete && self.names.is_empty()
     }
 
     fn apply(&mut self, action: LiteAction, names: Names) {
