@@ -12,7 +12,7 @@ use super::scan::Letters;
 use super::{choose, Selection};
 use crate::admin::messages::bodies::{unpacked, BodyArg};
 use crate::admin::messages::records::Message;
-use crate::admin::messages::resend::{copy_of, send_copy};
+use crate::admin::messages::resend::{copy_of, CopySender};
 use crate::admin::text::{count, words};
 use crate::admin::{groups, note, record, Cluster, Failure, Needs, Partial, Plan};
 use crate::client::{Durability, Error, MessageQueue, Producer, Received};
@@ -151,6 +151,7 @@ impl Redrive {
             // Without the marks, each try would send the same letters again.
             marker.probe(&dead.queue).await.context("nothing was sent, because the progress could not be saved")?;
         }
+        let mut sender = CopySender::default();
         let mut sent = 0;
         let mut left = 0;
         let mut marked = cluster.env.clock.monotonic();
@@ -162,7 +163,7 @@ impl Redrive {
                     left += 1;
                 } else {
                     origins.add(&cluster, &args, &message.topic);
-                    send(&producer, &args, &message, lacks_retry_topic)
+                    send(&cluster, &producer, &mut sender, &args, &message, lacks_retry_topic)
                         .await
                         .with_context(|| format!("at {}", message.message_id()))?;
                     sent += 1;
@@ -191,7 +192,14 @@ impl Redrive {
     }
 }
 
-async fn send(producer: &Producer, args: &RedriveArgs, message: &Received, lacks_retry_topic: bool) -> Result<()> {
+async fn send(
+    cluster: &Cluster,
+    producer: &Producer,
+    sender: &mut CopySender,
+    args: &RedriveArgs,
+    message: &Received,
+    lacks_retry_topic: bool,
+) -> Result<()> {
     let copy = match &args.to_topic {
         Some(topic) => copy_of(message, topic),
         None if args.to_own_topic => copy_of(message, &message.topic),
@@ -205,8 +213,11 @@ async fn send(producer: &Producer, args: &RedriveArgs, message: &Received, lacks
     // The broker makes a retry topic with one queue, while a producer assumes several for a topic without a route.
     let first =
         MessageQueue { topic: copy.topic().to_owned(), broker_name: message.queue.broker_name.clone(), queue_id: 0 };
-    let sent =
-        if lacks_retry_topic { producer.send_to(copy, &first).await } else { send_copy(producer, copy, message).await };
+    let sent = if lacks_retry_topic {
+        producer.send_to(copy, &first).await
+    } else {
+        sender.send(cluster, producer, copy, message).await
+    };
     let durability = sent?.durability;
     anyhow::ensure!(durability == Durability::AsAsked, "the broker did not confirm the flush or replication: see `metaq cluster health`, then redrive again; the message may be delivered twice");
     Ok(())

@@ -1,5 +1,6 @@
 //! Sending a stored message again, and taking a scheduled one back.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -9,13 +10,14 @@ use super::bodies::BodyArg;
 use super::list::MessageList;
 use super::{look_up, records};
 use crate::admin::text::words;
+use crate::admin::topics::order;
 use crate::admin::{groups, note, record, Cluster, Failure, Plan};
 use crate::client::{Message, MessageQueue, Producer, Received, SendError, Sent};
 use crate::proto::body::client::ConsumeResult;
 use crate::proto::grpc::inbound::queue_of_group;
 use crate::proto::message::hash::java_hash;
-use crate::proto::message::properties::LITE_TOPIC;
-use crate::proto::message::{lite, RecallHandle};
+use crate::proto::message::properties::{KEYS, LITE_TOPIC, SHARDING_KEY};
+use crate::proto::message::{lite, names, RecallHandle};
 
 #[derive(Debug, Args)]
 pub struct ResendMessage {
@@ -141,21 +143,43 @@ pub async fn resend(cluster: Cluster, args: ResendMessage) -> Result<Plan<Vec<re
     }
     Ok(Plan::new(format!("send a copy of the message to topic {topic}"), changes, async move {
         let producer = cluster.client.producer("metaq-resend").timeout(Duration::from_secs(5)).start()?;
-        let sent = send_copy(&producer, copy_of(&message, &topic), &message).await?;
+        let sent = CopySender::default().send(&cluster, &producer, copy_of(&message, &topic), &message).await?;
         let MessageQueue { topic, broker_name: broker, queue_id: queue } = sent.queue.clone();
         Ok(Some(Resent { topic, broker, queue, offset: sent.offset, id: sent.message_id }))
     }))
 }
 
-/// The copy of a lite topic's message goes to the queue of that name.
-pub(in crate::admin) async fn send_copy(
-    producer: &Producer,
-    copy: Message,
-    original: &Received,
-) -> Result<Sent, SendError> {
-    match original.property(LITE_TOPIC).map(java_hash) {
-        Some(hash) => producer.send_with(copy, |queues, _| queue_of_group(hash, queues.len())).await,
-        None => producer.send(copy).await,
+/// Chooses the queues of copies as `metaq send` does: by lite topic, by message group, or in an ordered topic by the first key.
+#[derive(Default)]
+pub(in crate::admin) struct CopySender {
+    /// By topic.
+    is_ordered: BTreeMap<String, bool>,
+}
+
+impl CopySender {
+    pub(in crate::admin) async fn send(
+        &mut self,
+        cluster: &Cluster,
+        producer: &Producer,
+        copy: Message,
+        original: &Received,
+    ) -> Result<Sent, SendError> {
+        let property = |name| original.property(name).filter(|value| !value.is_empty());
+        if let Some(hash) = property(LITE_TOPIC).or(property(SHARDING_KEY)).map(java_hash) {
+            return producer.send_with(copy, |queues, _| queue_of_group(hash, queues.len())).await;
+        }
+        match property(KEYS).and_then(|keys| keys.split(' ').find(|key| !key.is_empty())) {
+            Some(key) if self.is_ordered(cluster, copy.topic()).await => producer.send_ordered(copy, key).await,
+            _ => producer.send(copy).await,
+        }
+    }
+
+    async fn is_ordered(&mut self, cluster: &Cluster, topic: &str) -> bool {
+        if !self.is_ordered.contains_key(topic) {
+            let is_ordered = !names::is_retry_topic(topic) && order::is_ordered_anywhere(cluster, topic).await;
+            self.is_ordered.insert(topic.to_owned(), is_ordered);
+        }
+        self.is_ordered[topic]
     }
 }
 

@@ -104,3 +104,27 @@ fn a_redrive_makes_a_missing_retry_topic() {
     assert_eq!(server.json("dlq redrive g --yes")["redriven"], 6);
     server.until("tail %RETRY%g", |ran| ran.out.lines().count() == 6);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lo_1_copies_go_to_the_queue_of_their_message_group_or_key() {
+    let server = Server::start();
+    let client = server.client().await;
+    for (name, property) in [("grouped", "__SHARDINGKEY"), ("keyed", "KEYS")] {
+        server.done(&format!("topic create {name} -q 8 --type fifo"));
+        server.done(&format!("group create {name}"));
+        for body in ["a", "b", "c"] {
+            client.send(&format!("%DLQ%{name}"), body, &[(property, "order-1"), ("RETRY_TOPIC", name)]).await;
+        }
+        server.until(&format!("dlq show {name} --format {{body}}"), |ran| ran.out == "a\nb\nc\n");
+        server.done(&format!("dlq redrive {name} --to-topic {name} --yes"));
+        let first = server.rows(&format!("tail {name} --from begin --max 1"), "{offsetId}");
+        server.done(&format!("message resend {first} --yes"));
+        let copies = server.rows(&format!("tail {name} --from begin"), "{queue}{body}");
+        let queue = match property {
+            "KEYS" => server.json("send keyed x -k order-1 --ordered")["queue"].to_string(),
+            // Where a gRPC send of this message group goes.
+            _ => "3".to_owned(),
+        };
+        assert_eq!(copies, format!("{queue}a|{queue}b|{queue}c|{queue}a"));
+    }
+}
