@@ -75,6 +75,7 @@ pub struct BrokerConnection {
     pub(super) run_end: RunEnd,
     callers: Callers,
     paced: Paced,
+    has_named_namespace: bool,
 }
 
 /// Memory for the lookup caches of all connections. Above it a connection keeps only [`CACHED_BYTES_ALWAYS`] between reads.
@@ -329,6 +330,10 @@ impl BrokerService {
         admitted: Option<Admitted<'_>>,
         output: &mut Output,
     ) -> Result<(), String> {
+        if let Some(namespace) = head.ext.get("ns").filter(|it| !connection.has_named_namespace && !it.is_empty()) {
+            connection.has_named_namespace = true;
+            self.backend.note_namespace(&namespace.str());
+        }
         let reply = ReplyTo::new(head, frame);
         match head.code {
             request::SEND_MESSAGE | request::SEND_MESSAGE_V2 | request::SEND_BATCH_MESSAGE => {
@@ -435,6 +440,7 @@ impl Service for BrokerService {
         BrokerConnection {
             callers: callers_of(&handle),
             paced: Paced::default(),
+            has_named_namespace: false,
             handle,
             peer,
             topics: Cache::default(),

@@ -1,10 +1,10 @@
 //! Scripts and products that were written for Apache's brokers.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use metaq::proto::remoting::Command;
 
-use crate::support::{create_topic, heartbeat, set_flags, Server};
+use crate::support::{create_topic, heartbeat, pull_command, send_command, set_flags, Server};
 
 /// With runs of spaces as one.
 fn lines(server: &Server, args: &str) -> Vec<String> {
@@ -110,4 +110,14 @@ async fn ev_16_a_namespace_gets_a_warning_and_the_machines_own_name_may_scrape()
     server.process.wait_for("namespace has no effect");
     let host = format!("Host: {}", metaq::env::real::env().net.own_name());
     assert_eq!(server.http().ask("GET /metrics", &[&host], "").status, 200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lo_7_a_namespace_in_a_send_or_a_pull_gets_a_warning() {
+    let server = Server::start();
+    server.client().await.get(send_command("T", "x", &[]).with("ns", "team-a")).await;
+    server.client().await.ask(pull_command("g", "T", 0, Duration::ZERO).with("ns", "team-b")).await;
+    let log = server.end(libc::SIGTERM);
+    let warnings: Vec<_> = log.lines_with("namespace has no effect").collect();
+    assert!(matches!(warnings[..], [a, b] if a.contains("team-a") && b.contains("team-b")), "{log:?}");
 }
