@@ -11,7 +11,7 @@ use anyhow::Result;
 use clap::Args;
 use futures::future::{pending, select, Either, LocalBoxFuture};
 
-use super::text::{with_flags, words, When, Zone};
+use super::text::{with_flags, words, When};
 use super::Failure;
 use crate::client::{Admin, Client, ClientOptions, Credentials, Error, Scope};
 use crate::config::keys::nearest;
@@ -270,12 +270,12 @@ impl Cluster {
 
     /// The instant that a time of the command line means.
     pub fn time(&self, when: When) -> Result<Millis, Failure> {
-        when.resolve(self.now(), Zone::LOCAL)
+        when.resolve(self.now(), when.local_zone()?)
     }
 
     /// The same of a time from which messages are read: one far in the future is refused.
     pub fn start_time(&self, when: When) -> Result<Millis, Failure> {
-        when.resolve_start(self.now(), Zone::LOCAL)
+        when.resolve_start(self.now(), when.local_zone()?)
     }
 
     /// Whether `--cluster` or `--broker` leaves brokers out.

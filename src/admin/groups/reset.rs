@@ -59,6 +59,9 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueRe
     let wholes = ends(&cluster, queues).await?;
     let Some(to) = &args.to else { return undo(cluster, args, wholes).await };
     let place = to.start(&cluster, &wholes)?;
+    if !args.rewind_only {
+        to.refuse_future(&cluster)?;
+    }
     let of_topic = match place {
         _ if args.queue.is_some() || args.rewind_only => None,
         Place::Begin => Some(ResetTo::Begin),

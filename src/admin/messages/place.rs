@@ -70,6 +70,21 @@ impl From {
         }
     }
 
+    /// Refuses a date or time of day that is ahead, as the target of a reset. It would skip all messages, and most likely
+    /// belongs to another time zone.
+    pub(in crate::admin) fn refuse_future(self, cluster: &Cluster) -> Result<(), Failure> {
+        /// Clocks may differ by so much.
+        const AHEAD_MS_MAX: i64 = 10 * 60_000;
+        let From::Time(when @ (When::At(_) | When::Local(_) | When::Today { .. })) = self else { return Ok(()) };
+        let time = cluster.time(when)?;
+        if time <= cluster.now().plus(AHEAD_MS_MAX) {
+            return Ok(());
+        }
+        let [time, now] = [time, cluster.now()].map(|it| zoned_text(it, Zone::LOCAL));
+        let failure = Failure::usage(format!("the time was read as {time}, which is in the future: it is {now}"));
+        Err(failure.hint("check the time zone (`TZ`); to skip all messages, write `now`"))
+    }
+
     /// The place at which reading stops. It may lie beyond the end, unless its number looks like a time.
     pub fn stop(self, cluster: &Cluster, queues: &[Range]) -> Result<Place, Failure> {
         match self {

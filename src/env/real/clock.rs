@@ -1,5 +1,6 @@
 //! The operating system's clocks.
 
+use std::sync::Once;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::env::{BoxFuture, Clock, Millis};
@@ -40,6 +41,12 @@ impl Clock for SystemClock {
     }
 
     fn local_offset_seconds(&self) -> i32 {
+        static CHECKED: Once = Once::new();
+        CHECKED.call_once(|| {
+            if let Some(problem) = super::zone_problem() {
+                tracing::warn!("{problem}; the hours of deleteWhen may not be those that you mean");
+            }
+        });
         self.local_offset_seconds_at(self.now())
     }
 

@@ -12,9 +12,11 @@ pub mod poll;
 pub mod process;
 mod rng;
 mod thread;
+mod zone;
 
 use std::sync::{Arc, LazyLock};
 
+pub(crate) use self::zone::zone_problem;
 use super::{Descriptors, Env};
 
 /// The environment of this process.

@@ -33,6 +33,18 @@ pub enum When {
 }
 
 impl When {
+    /// The zone in which to resolve it. It fails if the time depends on a `TZ` that may be misread.
+    pub(crate) fn local_zone(self) -> Result<Zone, Failure> {
+        let needs_zone = matches!(self, When::Local(_) | When::Today { offset: None, .. });
+        match needs_zone.then(Zone::local_problem).flatten() {
+            None => Ok(Zone::LOCAL),
+            Some(problem) => Err(Failure::usage(problem).hint(
+                "end the time with its offset, such as `+08:00`; or set `TZ` to an installed zone, such as \
+                 `Asia/Shanghai`, or to a rule, such as `CST-8` for UTC+8",
+            )),
+        }
+    }
+
     /// The instant meant.
     ///
     /// # Errors

@@ -27,6 +27,14 @@ impl Zone {
     #[cfg(not(feature = "tokio"))]
     pub const LOCAL: Zone = Zone::UTC;
 
+    /// Why [`Zone::LOCAL`] may not be the zone that the user means.
+    pub(crate) fn local_problem() -> Option<String> {
+        #[cfg(feature = "tokio")]
+        return crate::env::real::zone_problem();
+        #[cfg(not(feature = "tokio"))]
+        None
+    }
+
     /// Milliseconds to add to UTC at `instant`.
     pub(super) fn offset_ms(self, instant: Millis) -> i64 {
         i64::from((self.0)(instant)) * 1000

@@ -73,7 +73,7 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
             backups.unusable.iter().for_each(|(name, why)| tell!("warning: backup {name} cannot be used: {why}"));
             return args.output.print(Vec::from_iter(backups.all.iter().map(row)));
         }
-        let at = args.at.map(|at| at.resolve(env.clock.now(), Zone::LOCAL)).transpose()?;
+        let at = args.at.map(|at| at.resolve(env.clock.now(), at.local_zone()?)).transpose()?;
         let backup = backups.choose(args.id.as_deref(), at)?;
         tell!("restoring the backup of {}", zoned_text(backup.time, Zone::LOCAL));
         let mut progress = Progress::new(&env.clock, "bytes", Some(backup.end - backup.start));

@@ -9,6 +9,7 @@ mod table;
 mod template;
 
 use std::io::{self, IsTerminal};
+use std::sync::Once;
 
 use anyhow::Result;
 use clap::Args;
@@ -19,7 +20,7 @@ pub use self::confirm::ConfirmArgs;
 pub use self::messages::{message_listing, message_table};
 pub use self::progress::Progress;
 pub use self::template::Template;
-use super::output::write_data;
+use super::output::{tell, write_data};
 use crate::admin::cluster::Limits;
 use crate::admin::record::{Listing, Record};
 use crate::admin::text::{append_json, Zone};
@@ -119,7 +120,16 @@ impl Screen {
         let terminal = io::stdout().is_terminal();
         let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_none_or(|terminal| terminal == "dumb");
-        Screen { zone: Zone::LOCAL, styled: terminal && !plain, terminal }
+        let zone = Zone(|instant| {
+            static CHECKED: Once = Once::new();
+            CHECKED.call_once(|| {
+                if let Some(problem) = Zone::local_problem() {
+                    tell!("warning: {problem}; the times shown may be hours off");
+                }
+            });
+            (Zone::LOCAL.0)(instant)
+        });
+        Screen { zone, styled: terminal && !plain, terminal }
     }
 }
 

@@ -72,3 +72,23 @@ fn mm_12_a_time_has_the_utc_offset_of_its_own_date() {
         site.exits(&format!("group reset g R --to {to}"), 2, understood);
     }
 }
+
+#[test]
+fn mo_7_a_misread_time_zone_skips_no_messages() {
+    let (mut site, _broker) = eight_messages();
+    let reset = "mqadmin resetOffsetByTime -g g -t R -s";
+    let in_two_hours = metaq::env::real::env().clock.now().0 + 7_200_000;
+    site.exits(&format!("{reset} {in_two_hours}"), 2, "check the time zone");
+    for (zone, says) in [("GMT+8", "`TZ=GMT+8` on opposite sides"), ("Asia/Beijing", "`TZ=Asia/Beijing` is unknown")] {
+        site.tools.zone = zone;
+        site.exits(&format!("{reset} 2021-07-01#12:00:00:000"), 2, says);
+        site.exits("send R x --at 23:59", 2, says);
+        site.exits("tail R --from begin", 0, says);
+        site.exits("group reset g R --to 2021-07-01T12:00+08:00", 2, "replay 2 messages");
+    }
+    assert_eq!(site.rows("group lag g", "{lag}"), "6");
+    for zone in ["CST-8", "<+08>-8", "GMT+0"] {
+        site.tools.zone = zone;
+        site.exits("group reset g R --to 2021-07-01T12:00", 2, "replay 2 messages");
+    }
+}
