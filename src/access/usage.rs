@@ -79,6 +79,12 @@ impl Meter {
         lock(&self.connections).len()
     }
 
+    #[inline]
+    pub(crate) fn count_send(&self, bytes: usize) {
+        self.sends.fetch_add(1, Relaxed);
+        self.sent_bytes.fetch_add(bytes as u64, Relaxed);
+    }
+
     /// How long a send has to wait at `rate` bytes a second; `None` if longer than `patience`, and then it takes no turn. A send
     /// waits for those before it, and not for its own size. `now` is monotonic.
     pub(crate) fn take_turn(&self, bytes: usize, rate: i64, patience: Duration, now: Duration) -> Option<Duration> {

@@ -92,7 +92,6 @@ pub(super) fn pace(
             .take_turn(bytes, rate, patience, node.env.clock.monotonic())
             .ok_or_else(|| BrokerError::SendRate { user: user.name.clone(), rate })?,
     };
-    meter.sends.fetch_add(1, Relaxed);
-    meter.sent_bytes.fetch_add(bytes as u64, Relaxed);
+    meter.count_send(bytes);
     Ok(wait)
 }

@@ -31,7 +31,8 @@ use crate::net::{Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Gaug
 use crate::ops;
 use crate::ops::pull::ConsumedCache;
 use crate::ops::send::Sends;
-use crate::proto::remoting::requests::LITE_TOPIC;
+use crate::proto::message::names;
+use crate::proto::remoting::requests::{SendHeader, LITE_TOPIC};
 use crate::proto::remoting::{request, response, Command, Head, RawFrame, Response, Text};
 
 /// Serves the connections of one broker.
@@ -93,6 +94,11 @@ pub(super) fn callers_of(handle: &ConnectionHandle) -> Callers {
 fn is_send(code: i32) -> bool {
     use request::{SEND_BATCH_MESSAGE, SEND_MESSAGE, SEND_MESSAGE_V2, SEND_REPLY_MESSAGE, SEND_REPLY_MESSAGE_V2};
     matches!(code, SEND_MESSAGE | SEND_MESSAGE_V2 | SEND_BATCH_MESSAGE | SEND_REPLY_MESSAGE | SEND_REPLY_MESSAGE_V2)
+}
+
+/// Whether a send gives a message back. An orderly consumer does so, and any other after its send-back has failed.
+fn is_retry(head: &Head<'_>) -> bool {
+    SendHeader::decode(head.code, &head.ext).is_ok_and(|header| names::is_retry_topic(&header.topic))
 }
 
 impl BrokerConnection {
@@ -239,6 +245,10 @@ impl BrokerService {
         };
         meter.requests.fetch_add(1, Ordering::Relaxed);
         if !is_send(head.code) {
+            return true;
+        }
+        if caller.is_some_and(|caller| caller.limits().send_rate.is_some()) && is_retry(head) {
+            meter.count_send(frame.len);
             return true;
         }
         let patience = if head.is_oneway() { one_way_patience(caller) } else { SEND_PATIENCE };

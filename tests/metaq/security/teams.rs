@@ -159,6 +159,16 @@ async fn gr_14_a_sender_above_its_rate_waits_and_others_on_its_connection_do_not
 }
 
 #[tokio::test]
+async fn mo_10_a_user_above_its_rate_can_give_a_message_back() {
+    let (broker, admin) = protected("").await;
+    let flood = admin.creates(&broker, "flood", &["Allow All Topic:*", "Allow All Group:g"]).await;
+    admin.get(limits("flood", json!({ "sendRate": 1_000 }))).await;
+    flood.get(send_command("Orders", &"x".repeat(100_000), &[])).await;
+    flood.get(send_command("%RETRY%g", "x", &[("RETRY_TOPIC", "Orders")])).await;
+    assert_eq!(flood.ask(send_command("Orders", "x", &[])).await.code, response::SYSTEM_BUSY);
+}
+
+#[tokio::test]
 async fn a_bad_limit_is_refused_by_name() {
     let (broker, admin) = protected("").await;
     admin.creates(&broker, "team", &[]).await;
