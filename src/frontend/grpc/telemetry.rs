@@ -165,8 +165,9 @@ async fn producer(call: &mut Call, publishing: &mut Publishing, kept: usize) -> 
     members::join(call, Arc::new(members::producer(topics?)), Some(kept)).await?;
     publishing.max_body_size = send::body_bytes_max(call.node()) as i32;
     publishing.validate_message_type = call.node().settings().extra.enable_topic_message_type_check;
-    // Java's producer takes no other kind.
-    let backoff = ExponentialBackoff { initial: Some(Time::of_ms(10)), max: Some(Time::of_ms(1000)), multiplier: 2.0 };
+    // Java's producer takes no other kind. SDKs pause after TOO_MANY_REQUESTS, and a user's rate needs seconds to recover.
+    let backoff =
+        ExponentialBackoff { initial: Some(Time::of_ms(1000)), max: Some(Time::of_ms(4000)), multiplier: 2.0 };
     Ok(RetryPolicy { max_attempts: 3, exponential_backoff: Some(backoff), customized_backoff: None })
 }
 

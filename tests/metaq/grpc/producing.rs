@@ -73,6 +73,14 @@ async fn compressed_bodies_cross_between_the_protocols_unpacked() {
 }
 
 #[tokio::test]
+async fn os_4_a_producer_is_told_to_pause_for_a_second_or_more() {
+    let scene = Scene::start(Topics::Local, "").await;
+    let policy = introduce(&scene.grpc, producer()).await.1.settings.unwrap().backoff_policy.unwrap();
+    let backoff = policy.exponential_backoff.unwrap();
+    assert_eq!([backoff.initial, backoff.max].map(|pause| pause.unwrap().ms()), [1_000, 4_000]);
+}
+
+#[tokio::test]
 async fn a_delayed_message_comes_at_its_time_unless_it_is_recalled() {
     let run = |topics| async move {
         let scene = Scene::start(topics, "recallMessageEnable=true").await;
