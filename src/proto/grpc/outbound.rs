@@ -15,7 +15,7 @@ use crate::proto::remoting::Language;
 
 /// The message of a record, without a receipt handle. `topic` is the one that the client named.
 pub(crate) fn message(topic: &str, record: &RecordView<'_>, body_bytes_max: usize, reader: Language) -> Message {
-    let (body, body_encoding) = body(record, body_bytes_max);
+    let (body, body_encoding) = body(record, body_bytes_max, reader);
     let mut system = SystemProperties {
         body_digest: Some(digest(&body, reader)),
         body_encoding,
@@ -90,9 +90,9 @@ fn digest(body: &[u8], reader: Language) -> Digest {
     }
 }
 
-/// Only Java's SDK reads what remoting clients compress, so it is unpacked. A body that cannot be is passed on as GZIP, and the
-/// consumer treats it as corrupt unless it can read it.
-fn body(record: &RecordView<'_>, max: usize) -> (Bytes, i32) {
+/// Only Java's SDK reads what remoting clients compress, so it is unpacked. Above `max` bytes, the others get it as
+/// gzip. What is left is passed on as stored and marked as GZIP; a consumer that cannot read it treats it as corrupt.
+fn body(record: &RecordView<'_>, max: usize, reader: Language) -> (Bytes, i32) {
     let flags = record.sys_flag();
     let stored = record.body();
     if flags & sys_flag::COMPRESSED == 0 {
@@ -100,6 +100,9 @@ fn body(record: &RecordView<'_>, max: usize) -> (Bytes, i32) {
     }
     match packed::unpack_within(flags, stored, max as u64) {
         Ok(body) => (body.into(), encoding::IDENTITY),
+        Err(packed::UnpackError::TooLong) if reader != Language::Java => {
+            (packed::to_gzip(flags, stored).unwrap_or_else(|_| stored.to_vec()).into(), encoding::GZIP)
+        }
         Err(_) => (Bytes::copy_from_slice(stored), encoding::GZIP),
     }
 }

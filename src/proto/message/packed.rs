@@ -3,6 +3,7 @@
 use std::io::{self, Read};
 
 use flate2::read::{MultiGzDecoder, ZlibDecoder};
+use flate2::write::GzEncoder;
 use lz4_flex::frame::FrameDecoder as Lz4Decoder;
 use ruzstd::decoding::{FrameDecoder as ZstdDecoder, StreamingDecoder};
 
@@ -53,6 +54,16 @@ pub(crate) fn decoder(flags: i32, body: &[u8]) -> Result<Box<dyn Read + '_>, Unp
         }
         Compression::Unknown(number) => return Err(UnpackError::UnknownType(number)),
     })
+}
+
+/// The body as a gzip stream, if it unpacks to at most [`UNPACKED_MAX`] bytes. It is converted piece by piece.
+pub(crate) fn to_gzip(flags: i32, body: &[u8]) -> Result<Vec<u8>, UnpackError> {
+    let damaged = |error: io::Error| UnpackError::Damaged(error.to_string());
+    let mut gzip = GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    if io::copy(&mut decoder(flags, body)?.take(UNPACKED_MAX + 1), &mut gzip).map_err(damaged)? > UNPACKED_MAX {
+        return Err(UnpackError::TooLong);
+    }
+    gzip.finish().map_err(damaged)
 }
 
 /// Whether a body begins like a gzip stream. Only gRPC clients send those.

@@ -1,6 +1,6 @@
 //! Sends of every type.
 
-use std::io::Write;
+use std::io::{Read, Write};
 
 use metaq::proto::grpc::kinds::{encoding, transaction_source};
 
@@ -70,6 +70,29 @@ async fn compressed_bodies_cross_between_the_protocols_unpacked() {
     let packed = message("x", |system| system.body_encoding = encoding::GZIP);
     scene.send(Message { body: gzip.finish().unwrap().into(), ..packed }).await;
     assert_eq!(scene.remoting().await.wait_messages("other", TOPIC, 3).await[0].body, body);
+}
+
+#[tokio::test]
+async fn mo_11_a_body_that_unpacks_beyond_the_size_limit_comes_as_real_gzip() {
+    let body = "a book ".repeat(20_000).into_bytes();
+    let mut lz4 = lz4_flex::frame::FrameEncoder::new(Vec::new());
+    lz4.write_all(&body).unwrap();
+    let zstd = ruzstd::encoding::compress_to_vec(&body[..], ruzstd::encoding::CompressionLevel::Fastest);
+    let mut zlib = flate2::write::ZlibEncoder::new(Vec::new(), flate2::Compression::fast());
+    zlib.write_all(&body).unwrap();
+    let packed = [(0x101, lz4.finish().unwrap()), (0x201, zstd), (0x301, zlib.finish().unwrap())];
+    for topics in BOTH_WAYS {
+        let scene = Scene::start(topics, "maxMessageSize=100000").await;
+        for (flags, packed) in &packed {
+            let mut command = send_command(TOPIC, "", &[]).with_body(packed.clone());
+            command.ext.set("f", &flags.to_string());
+            scene.remoting().await.get(command).await;
+            let got = scene.receive(&scene.waiting()).await.remove(0);
+            let mut unpacked = Vec::new();
+            flate2::read::GzDecoder::new(&got.body[..]).read_to_end(&mut unpacked).unwrap();
+            assert!(system(&got).body_encoding == encoding::GZIP && unpacked == body, "{flags:x}");
+        }
+    }
 }
 
 #[tokio::test]
