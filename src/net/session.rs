@@ -20,7 +20,7 @@ use super::{CallError, ConnectionHandle, Output, Request, Service};
 use crate::env::{BoxFuture, Clock, Identity, Stream};
 use crate::proto::foreign;
 use crate::proto::remoting::frame::{self, FrameError};
-use crate::proto::remoting::{Command, Head, RawFrame, Serialization};
+use crate::proto::remoting::{with_lossy_values, Command, Head, HeadError, RawFrame, Serialization};
 
 /// Bytes asked for in one read. With 16 KiB one client with 64 sends in flight costs 13 % more CPU; with 256 KiB all of them
 /// come at once, and client and server wait for each other in turn.
@@ -439,8 +439,25 @@ impl<S: Service> Running<S> {
 
     /// Hands one frame over, or sets `delayed` and leaves it for later.
     fn frame<'a>(&mut self, head: &mut Head<'a>, frame: &RawFrame<'a>) -> Result<(), End> {
-        head.read(frame.serialization, frame.header)
-            .map_err(|error| malformed("a header that cannot be read", format!("header cannot be read: {error}")))?;
+        match head.read(frame.serialization, frame.header) {
+            Ok(()) => self.hand_over(head, frame),
+            Err(HeadError::NotUtf8) if frame.serialization == Serialization::RocketMq => self.lossy_frame(frame),
+            Err(error) => Err(unreadable(error)),
+        }
+    }
+
+    /// Go and C++ clients pass on the bytes of their application, such as a key in GBK.
+    #[cold]
+    fn lossy_frame(&mut self, frame: &RawFrame<'_>) -> Result<(), End> {
+        let other_bytes = frame.len - frame.header.len();
+        let header = with_lossy_values(frame.header).filter(|it| other_bytes + it.len() <= frame::MAX_FRAME_LEN);
+        let header = header.ok_or_else(|| unreadable(HeadError::NotUtf8))?;
+        let head = Head::parse(frame.serialization, &header).map_err(unreadable)?;
+        self.hand_over(&head, &RawFrame { header: &header, len: other_bytes + header.len(), ..*frame })
+    }
+
+    #[inline]
+    fn hand_over(&mut self, head: &Head<'_>, frame: &RawFrame<'_>) -> Result<(), End> {
         self.serialization = frame.serialization;
         self.large = frame.len > LARGE_FRAME;
         self.has_framed = true;
@@ -461,6 +478,10 @@ impl<S: Service> Running<S> {
         }
         Ok(())
     }
+}
+
+fn unreadable(error: HeadError) -> End {
+    malformed("a header that cannot be read", format!("header cannot be read: {error}"))
 }
 
 fn malformed(kind: &'static str, what: String) -> End {

@@ -33,6 +33,31 @@ pub(super) fn read<'a>(header: &'a [u8], head: &mut Head<'a>) -> Result<(), Head
     Ok(())
 }
 
+/// The header with U+FFFD for the bytes of its fields' values that are not UTF-8, as Java reads them. `None` if it is
+/// malformed, or far longer than that of any send.
+pub(crate) fn with_lossy_values(header: &[u8]) -> Option<Vec<u8>> {
+    /// From the code to the flag.
+    const NUMBERS_LEN: usize = 13;
+    const HEADER_BYTES_MAX: usize = 128 << 10;
+    let put4 = |out: &mut Vec<u8>, piece: &[u8]| {
+        out.extend((piece.len() as u32).to_be_bytes());
+        out.extend_from_slice(piece);
+    };
+    let mut reader = (header.len() <= HEADER_BYTES_MAX).then_some(Reader { rest: header })?;
+    let mut out = reader.array::<NUMBERS_LEN>("the numbers").ok()?.to_vec();
+    put4(&mut out, reader.piece4("the remark").ok()?);
+    let mut fields = Reader { rest: reader.piece4("the ext fields").ok()? };
+    let mut replaced = Vec::new();
+    while !fields.rest.is_empty() {
+        let field = fields.rest;
+        fields.text2("a field's name").ok()?;
+        replaced.extend_from_slice(&field[..field.len() - fields.rest.len()]);
+        put4(&mut replaced, String::from_utf8_lossy(fields.piece4("a field's value").ok()?).as_bytes());
+    }
+    put4(&mut out, &replaced);
+    Some(out)
+}
+
 /// The request code behind the 16 bits a binary header has for it: Java cuts the codes of POP off, and nothing else
 /// uses what is left of them.
 fn request_code(short: i16) -> i32 {

@@ -22,6 +22,7 @@ pub mod version;
 mod writer;
 
 pub use answer::{encode_response, Response, ResponseFrame};
+pub(crate) use binary::with_lossy_values;
 pub use codes::{own_request, request, response};
 pub use command::{Command, EncodeError};
 pub use ext::{ExtField, ExtFields, ExtSink, FieldError, ToExt, MAX_EXT_FIELDS};

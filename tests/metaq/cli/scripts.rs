@@ -2,9 +2,9 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use metaq::proto::remoting::Command;
+use metaq::proto::remoting::{response, Command, Serialization};
 
-use crate::support::{create_topic, heartbeat, pull_command, send_command, set_flags, Server};
+use crate::support::{create_topic, heartbeat, pull_command, send_command, set_flags, Peer, Server};
 
 /// With runs of spaces as one.
 fn lines(server: &Server, args: &str) -> Vec<String> {
@@ -120,4 +120,18 @@ async fn lo_7_a_namespace_in_a_send_or_a_pull_gets_a_warning() {
     let log = server.end(libc::SIGTERM);
     let warnings: Vec<_> = log.lines_with("namespace has no effect").collect();
     assert!(matches!(warnings[..], [a, b] if a.contains("team-a") && b.contains("team-b")), "{log:?}");
+}
+
+#[test]
+fn mo_12_a_key_in_gbk_is_stored_with_replacement_characters() {
+    let server = Server::start();
+    server.done("topic create T -q 1");
+    let mut frame = Vec::new();
+    send_command("T", "x", &[("KEYS", "??-1"), ("TAGS", "中")]).encode(Serialization::RocketMq, &mut frame).unwrap();
+    let key = frame.windows(4).position(|bytes| bytes == b"??-1").unwrap();
+    frame[key..key + 2].copy_from_slice(&[0xB6, 0xA9]);
+    let mut peer = Peer::connect(server.broker());
+    peer.write(&frame.repeat(2));
+    assert_eq!([(); 2].map(|()| peer.read().unwrap().code), [response::SUCCESS; 2]);
+    assert_eq!(server.rows("tail T --from begin --max 1", "{key}:{tag}:{body}"), "\u{FFFD}\u{FFFD}-1:中:x");
 }
