@@ -1,7 +1,7 @@
 //! What each user takes of a broker, or each address without access control, and the limits on that (INV-TEAM-2).
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -36,6 +36,10 @@ pub(crate) struct Meter {
     rate: AtomicU64,
     /// Each with the number of its [`Presence`]s.
     connections: Mutex<BTreeMap<ConnectionId, usize>>,
+    /// How many of them have a [`Silence`].
+    silent: AtomicUsize,
+    /// The limit when the last connection came; 0 without one.
+    connections_max: AtomicUsize,
 }
 
 /// Counts a connection for as long as it lives.
@@ -45,12 +49,17 @@ pub(crate) struct Presence {
     connection: ConnectionId,
 }
 
+/// Takes one connection out of the count for as long as it lives.
+pub(crate) struct Silence<'a>(&'a Meter);
+
 impl Usage {
     /// `None` if the party has `limit` other connections.
     pub(crate) fn enter(&self, party: &Party, connection: ConnectionId, limit: Option<i64>) -> Option<Presence> {
         let meter = lock(&self.0).of(party);
         let mut connections = lock(&meter.connections);
-        if limit.is_some_and(|limit| connections.len() as i64 >= limit) && !connections.contains_key(&connection) {
+        meter.connections_max.store(limit.unwrap_or(0) as usize, Relaxed);
+        let counted = connections.len().saturating_sub(meter.silent.load(Relaxed));
+        if limit.is_some_and(|limit| counted as i64 >= limit) && !connections.contains_key(&connection) {
             meter.refusals.fetch_add(1, Relaxed);
             return None;
         }
@@ -76,7 +85,17 @@ impl Meters {
 
 impl Meter {
     pub(crate) fn connections(&self) -> usize {
-        lock(&self.connections).len()
+        lock(&self.connections).len().saturating_sub(self.silent.load(Relaxed))
+    }
+
+    /// Whether its limit leaves no room for all its clients to connect a second time.
+    pub(crate) fn is_near_connection_limit(&self) -> bool {
+        2 * lock(&self.connections).len() > self.connections_max.load(Relaxed)
+    }
+
+    pub(crate) fn silence(&self) -> Silence<'_> {
+        self.silent.fetch_add(1, Relaxed);
+        Silence(self)
     }
 
     #[inline]
@@ -100,6 +119,12 @@ impl Meter {
             None => self.refusals.fetch_add(1, Relaxed),
         };
         wait
+    }
+}
+
+impl Drop for Silence<'_> {
+    fn drop(&mut self) {
+        self.0.silent.fetch_sub(1, Relaxed);
     }
 }
 
@@ -132,6 +157,17 @@ mod tests {
         assert_eq!(waits, [Some(0), Some(0), Some(1_000), Some(2_000), None, Some(2_000), Some(0)]);
         let wait = |rate| meter.take_turn(1_000_000, rate, Duration::ZERO, Duration::from_secs(200));
         assert_eq!([1_000, 1_000, 2_000].map(wait), [Some(Duration::ZERO), None, Some(Duration::ZERO)]);
+    }
+
+    #[test]
+    fn gp_9_a_connection_does_not_count_while_it_is_silent() {
+        let usage = Usage::default();
+        let enter = |id| usage.enter(&Party::User("shop".into()), ConnectionId(id), Some(1));
+        let link = enter(1).unwrap();
+        let silence = link.meter.silence();
+        assert_eq!([enter(2), enter(3)].map(|entered| entered.is_some()), [true, false]);
+        drop(silence);
+        assert!(enter(2).is_none());
     }
 
     #[test]

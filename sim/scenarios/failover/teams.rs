@@ -8,12 +8,14 @@ use futures::FutureExt;
 use metaq::proto::remoting::{request, response, Command};
 use serde_json::json;
 
-use super::caller::{make_topic, Caller};
-use super::drafts::{cluster, kill};
+use super::caller::{make_topic, Caller, TOPIC};
+use super::cut_off::{a_slave, start, with_grpc};
+use super::drafts::{cluster, kill, power_cut};
 use crate::checkers::Violation;
+use crate::client::sdk::Sdk;
 use crate::client::Remote;
 use crate::kit::requests::{self, SendMessage};
-use crate::kit::{changes, users};
+use crate::kit::{calls, changes, users};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::security::{self, Security};
@@ -24,6 +26,7 @@ use crate::world::{NodeId, World};
 
 pub(crate) const WITHIN_LIMITS: &str = "a user gets no more than its limits";
 pub(crate) const UNHARMED: &str = "one user's excess leaves the others alone";
+const RECONNECTS: &str = "the clients of a lost host can reconnect within their limit";
 
 pub const TEAMS: Scenario = Scenario {
     name: "teams",
@@ -34,6 +37,17 @@ pub const TEAMS: Scenario = Scenario {
         cluster(draft).security(Security::Users).set("sessionsMax", SESSIONS).set("mappedFileSizeCommitLog", 1 << 20);
     },
     play: |world, plan| play(world, plan).boxed_local(),
+};
+
+pub const LOST_LINKS: Scenario = Scenario {
+    name: "teams_lost_links",
+    mark: "a user at its limit reconnected after the loss of a host",
+    story: "a slave loses power while it relays and forwards all the connections that a user may have",
+    draft: |draft| {
+        with_grpc(draft);
+        draft.security(Security::Users);
+    },
+    play: |world, plan| lost_links(world, plan).boxed_local(),
 };
 
 const SESSIONS: usize = 40;
@@ -92,6 +106,43 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         check(is_promised && recorded > 0, RECORDED, format!("the next master lacks the deletion of {topic}"))?;
         sometimes!(round == 1, "limits and the record held at the next master");
     }
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
+}
+
+async fn lost_links(world: World, plan: Arc<Plan>) -> Verdict {
+    /// A probe's period and its time limit, and a margin.
+    const NOTICED_AFTER: Duration = Duration::from_millis(2_500);
+    let (stage, admin) = start(&world, &plan).await?;
+    let workload = stage.begin();
+    admin.insist(users::create("shop")).await?;
+    admin.insist(users::decide("shop", "Allow", &["Pub"], &["Topic:*".to_owned()])).await?;
+    admin.insist(users::about("shop", request::AUTH_UPDATE_USER, &json!({ "limits": { "connections": 2 } }))).await?;
+    let teams = Teams { admin, stage: stage.clone() };
+    let slave = a_slave(&stage);
+    let mut relayed = teams.connect("shop", slave);
+    let mut forwarded = Sdk::new(&world, stage.clients.admin, "producer", &[slave]);
+    forwarded.user = security::credentials("shop");
+    let message = calls::send([calls::message(TOPIC, world.next_message(), |_| {})]);
+    let are_served = succeeds(&mut relayed, send(TOPIC, 10)).await && forwarded.is_ok(&message).await;
+    check(are_served, RECONNECTS, "a send through a slave failed without a fault".to_owned())?;
+
+    let places_at_master = async || {
+        world.sleep(NOTICED_AFTER).await;
+        let mut remotes = [(); 3].map(|()| teams.connect("shop", teams.admin.master()));
+        let mut places = 0;
+        for remote in &mut remotes {
+            // A send would wait for the lost slave.
+            places += usize::from(succeeds(remote, requests::producer_heartbeat("shop", "client")).await);
+        }
+        places
+    };
+    let places = places_at_master().await;
+    check(places == 0, WITHIN_LIMITS, format!("{places} idle links of a living slave do not count"))?;
+    power_cut(&world.name(slave), 4_000).apply(&world);
+    let places = places_at_master().await;
+    check(places == 2, RECONNECTS, format!("a user with a limit of 2 got {places} new connections"))?;
+    sometimes!("a user at its limit reconnected after the loss of a host");
     stage.heal(&workload).await?;
     stage.judge(&workload).await
 }

@@ -3,6 +3,7 @@
 mod connections;
 mod gate;
 pub(crate) mod handlers;
+mod link_probes;
 mod owed;
 mod paced;
 mod pull;

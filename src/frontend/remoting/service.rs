@@ -13,7 +13,7 @@ use super::owed::{Owed, RunEnd};
 use super::paced::Paced;
 use super::relay::held::requests_in;
 use super::responses::{refusal, ReplyTo};
-use super::{handlers, pull, send};
+use super::{handlers, link_probes, pull, send};
 use crate::access::requests::is_between_servers;
 use crate::access::{Caller, Meter, Source};
 use crate::actors::state::{Lane, Node, QueueCache};
@@ -77,6 +77,10 @@ pub struct BrokerConnection {
     callers: Callers,
     paced: Paced,
     has_named_namespace: bool,
+    /// It comes from a relay that responds to probes itself.
+    pub(super) takes_probes: bool,
+    /// The users for which it is probed.
+    probed_for: Vec<Arc<Meter>>,
 }
 
 /// Memory for the lookup caches of all connections. Above it a connection keeps only [`CACHED_BYTES_ALWAYS`] between reads.
@@ -244,6 +248,16 @@ impl BrokerService {
             },
         };
         meter.requests.fetch_add(1, Ordering::Relaxed);
+        if let Some(caller) = caller.filter(|caller| caller.limits().connections.is_some()) {
+            // Only a server of the cluster can vouch for another address.
+            let is_link = connection.takes_probes || caller.peer != connection.peer;
+            if is_link && !connection.probed_for.iter().any(|probed| Arc::ptr_eq(probed, meter)) {
+                connection.probed_for.push(Arc::clone(meter));
+                let clock = Arc::clone(&self.backend.node.env.clock);
+                let probes = link_probes::run(clock, connection.handle.clone(), Arc::clone(meter));
+                output.hold(self.end.guard(None, Box::pin(probes)));
+            }
+        }
         if !is_send(head.code) {
             return true;
         }
@@ -451,6 +465,8 @@ impl Service for BrokerService {
             callers: callers_of(&handle),
             paced: Paced::default(),
             has_named_namespace: false,
+            takes_probes: false,
+            probed_for: Vec::new(),
             handle,
             peer,
             topics: Cache::default(),

@@ -9,7 +9,7 @@ use futures::future::BoxFuture;
 
 use super::handling::{Handling, Kind, HOLD};
 use super::held::{put, requests_in, Held, Introduction, Request};
-use super::link::{put_signal, Link, CLIENT_ADDRESS, OUTPUT_BYTES_MAX};
+use super::link::{put_signal, Link, CLIENT_ADDRESS, OUTPUT_BYTES_MAX, TAKES_PROBES};
 use super::local::Local;
 use super::upstream::Upstream;
 use super::MemberService;
@@ -220,6 +220,7 @@ impl MemberConnection {
         self.peer = client.ok_or_else(|| refused("the field clientAddr must be IP:PORT"))?;
         self.introduction.adopt(frame.body, member.now());
         self.origin = Origin::Relay;
+        self.local.takes_probes = head.ext.bool(TAKES_PROBES) == Some(true);
         self.is_unknown_here = true;
         self.has_needed_master = true;
         member.relays.fetch_add(1, Ordering::Relaxed);

@@ -14,12 +14,16 @@ use futures::stream::{FuturesUnordered, StreamExt};
 
 use super::held::{put, Request, ENTRY_BYTES};
 use crate::env::{Env, Party, Stream};
+use crate::frontend::remoting::link_probes::PROBE;
 use crate::frontend::remoting::owed::Owed;
+use crate::frontend::remoting::responses::ReplyTo;
 use crate::net::{self, Charge, ConnectionHandle};
 use crate::proto::remoting::{frame, own_request, response, Command, Head, RawFrame, Response, Serialization};
 
 /// The field of RELAY_OPEN that holds the client's `ip:port`.
 pub(super) const CLIENT_ADDRESS: &str = "clientAddr";
+/// The field of RELAY_OPEN that says that the relay responds to a [`PROBE`]. Up to 0.4.0 it would ask its client.
+pub(super) const TAKES_PROBES: &str = "takesProbes";
 /// Bytes in a client's buffer above which nothing more is fetched for it.
 pub(super) const OUTPUT_BYTES_MAX: usize = 1 << 20;
 
@@ -67,7 +71,9 @@ impl Link {
     /// Connects, and has the master accept the link. No request of the client is sent before that: a server that does
     /// not know RELAY_OPEN would grant it the rights of this member's address.
     pub(super) async fn open(env: Env, address: String, client: SocketAddr, introduction: Vec<u8>) -> io::Result<Link> {
-        let mut open = Command::request(own_request::RELAY_OPEN).with(CLIENT_ADDRESS, &client.to_string());
+        let mut open = Command::request(own_request::RELAY_OPEN)
+            .with(CLIENT_ADDRESS, &client.to_string())
+            .with(TAKES_PROBES, "true");
         open.body = introduction;
         if let Some(credentials) = env.identity.as_ref().and_then(|identity| identity.credentials()) {
             open = open.signed(&credentials);
@@ -257,6 +263,10 @@ impl Link {
             } else if head.code == own_request::RELAY_RETURN {
                 self.is_returning = true;
                 self.leave(now);
+            } else if head.code == PROBE {
+                if !self.is_leaving() {
+                    ReplyTo::new(&head, &frame).write(&mut self.unwritten, &Response::success());
+                }
             } else {
                 self.ask(client, Command::of(&head, &frame), frame.serialization, now);
             }

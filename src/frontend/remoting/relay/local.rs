@@ -19,6 +19,8 @@ pub(super) struct Run {
 
 #[derive(Default)]
 pub(super) struct Local {
+    /// The connection comes from a relay that responds to probes itself.
+    pub takes_probes: bool,
     run: Option<Arc<Run>>,
     /// Made by the first request that the run serves.
     connection: Option<BrokerConnection>,
@@ -70,6 +72,7 @@ impl Local {
     ) -> Result<(), String> {
         let Some(Run { service, .. }) = self.run.as_deref() else { return Ok(()) };
         let connection = self.connection.get_or_insert_with(|| service.connected(handle.clone(), peer));
+        connection.takes_probes = self.takes_probes;
         service.request(connection, head, frame, output)
     }
 

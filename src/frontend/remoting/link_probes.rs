@@ -1,0 +1,39 @@
+//! Probes the links that other brokers have opened for a user with a limit of connections.
+//!
+//! A host that loses power leaves its links open, and its clients reconnect elsewhere. So a link does not count while it is
+//! silent. It stays open, because its broker may only be slow.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{select, Either};
+
+use crate::access::Meter;
+use crate::env::Clock;
+use crate::net::{Answer, ConnectionHandle};
+use crate::proto::remoting::{own_request, Command};
+
+/// Any response to it shows life.
+pub(super) const PROBE: i32 = own_request::GET_STANDING;
+
+const PROBE_EVERY: Duration = Duration::from_secs(1);
+const SILENT_AFTER: Duration = Duration::from_secs(1);
+/// Longer than an idle connection lasts, which a further probe would keep open.
+const PROBE_LIMIT: Duration = Duration::from_secs(3_600);
+
+/// Runs in the link's session, and ends with it.
+pub(super) async fn run(clock: Arc<dyn Clock>, link: ConnectionHandle, meter: Arc<Meter>) -> Option<Answer> {
+    while !link.is_closed() {
+        clock.sleep(PROBE_EVERY).await;
+        if !meter.is_near_connection_limit() {
+            continue;
+        }
+        let response = pin!(link.call(&*clock, Command::request(PROBE), PROBE_LIMIT));
+        if let Either::Right(((), response)) = select(response, clock.sleep(SILENT_AFTER)).await {
+            let _silence = meter.silence();
+            let _ = response.await;
+        }
+    }
+    None
+}
