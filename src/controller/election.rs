@@ -77,13 +77,15 @@ impl Ballot<'_> {
     }
 
     /// Fitness counts first, and then an operator's wish. Then the last master comes last, because its promotion may have failed.
-    /// Then a log that begins earlier wins: the other member may have deleted unread messages. Then the host with fewer masters.
+    /// Then a log that begins earlier wins: the other member may have deleted unread messages. Then a member that can deliver
+    /// timed messages at once, and then the host with fewer masters.
     fn best_of(&self, ids: impl Iterator<Item = u64>, load: &Load<'_>) -> Option<u64> {
         ids.min_by_key(|id| {
             let report = self.living[id];
             let fitness = if self.canaries.has(Canary::FullMemberElected) { Fitness::Fit } else { report.fitness };
             let was_master = *id == self.group.elected;
-            (fitness, self.is_vacated(*id), was_master, report.begin, self.load_at(*id, load), Reverse(report.end), *id)
+            let load = self.load_at(*id, load);
+            (fitness, self.is_vacated(*id), was_master, report.begin, report.timer_lags, load, Reverse(report.end), *id)
         })
     }
 

@@ -48,6 +48,7 @@ impl Ballot<'_> {
             let report = self.living[id];
             report.fitness == Fitness::Fit
                 && report.begin <= begin
+                && !report.timer_lags
                 && !self.is_vacated(*id)
                 && self.load_at(*id, load) + gap <= self.load_at(master, load)
         };
@@ -61,5 +62,29 @@ impl Ballot<'_> {
 
     pub(super) fn load_at(&self, id: u64, load: &Load<'_>) -> usize {
         self.group.members.get(&id).map_or(0, |member| load.at(member.host()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::env::Canaries;
+    use crate::proto::controller::{Group, Member, Report};
+
+    #[test]
+    fn a_member_whose_timer_lags_gets_a_master_only_if_no_other_can() {
+        let member = |id| (id, Member { address: format!("host{id}:1"), ..Member::default() });
+        let members = [1, 2, 3].map(member).into();
+        let group = Group { epoch: 2, master: Some(1), set: [1, 2, 3].into(), members, ..Group::default() };
+        let load = Load::of(["host1"; 2].into_iter());
+        let chosen = |lags: [bool; 3]| {
+            let reports = lags.map(|timer_lags| Report { ready: true, timer_lags, ..Report::default() });
+            let canaries = &Canaries::default();
+            let ballot = Ballot { group: &group, living: (1..).zip(&reports).collect(), canaries };
+            (ballot.lighter_member(&load), ballot.successor(&load))
+        };
+        assert_eq!(chosen([false, false, false]), (Some(2), Some(2)));
+        assert_eq!(chosen([false, true, false]), (Some(3), Some(3)));
+        assert_eq!(chosen([false, true, true]), (None, Some(2)));
     }
 }

@@ -42,6 +42,8 @@ pub enum Point {
     Catalog,
     /// The append to the record of changes.
     Change,
+    /// A slave is about to read on in the log for its timer. Only a scenario's own code pauses it.
+    TimerScan,
 }
 
 #[cfg(feature = "sim")]

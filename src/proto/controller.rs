@@ -177,6 +177,9 @@ pub struct Report {
     pub behind: Option<u64>,
     /// The first start of its process. It stays when the store is opened again.
     pub process: u64,
+    /// It is a slave that is still reading the log for timed messages. As the master, it would deliver them late.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) timer_lags: bool,
 }
 
 /// Whether a member can store messages, from good to bad. A release that does not report it counts as fit.

@@ -247,6 +247,7 @@ impl Run {
             role: role.clone(),
             registrar: owner.registrar.clone(),
             slave_sync: owner.slave_sync.clone(),
+            timer: self.backend.timer.clone(),
         };
         Ok(self.agent.spawn(FailoverAgent, (parts, file), self.root.get_cell()).await?)
     }

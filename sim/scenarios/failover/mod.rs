@@ -71,6 +71,7 @@ pub const SUBJECT: Subject = Subject {
         (teams::LOST_LINKS, 1),
         (lite::LITE, 4),
         (waiting::WAITING, 2),
+        (waiting::SLOW_SCAN, 1),
         (operations::ADOPT, 2),
         (growing::GROW, 4),
         (growing::WRONG_ORDER, 3),

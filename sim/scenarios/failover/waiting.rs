@@ -5,11 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
+use metaq::env::Point;
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::message::{properties, sys_flag};
 use metaq::proto::remoting::{response, Command};
 
 use super::caller::{send, Caller, GROUP, TOPIC};
+use super::cut_off::start;
 use super::drafts::{at, cluster, isolate, kill, load};
 use crate::checkers::Violation;
 use crate::client::message_of;
@@ -38,6 +40,17 @@ pub const WAITING: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+pub const SLOW_SCAN: Scenario = Scenario {
+    name: "failover_slow_scan",
+    mark: "another master was elected",
+    story: "the master is lost while the first in line is still reading the log for timed messages",
+    draft: |draft| {
+        cluster(draft);
+    },
+    play: |world, plan| slow_scan(world, plan).boxed_local(),
+};
+
+const PUNCTUAL: &str = "an election delays no timed message while a member has read the log";
 const ONCE: &str = "what waits or is sent again takes effect once";
 /// The client goes on until both faults are over.
 const BUSY_FOR: Duration = Duration::from_secs(13);
@@ -45,10 +58,7 @@ const TIMER_SEC: u64 = 3;
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = Stage::start(&world, &plan).await?;
-    // A time of delivery is read from the master's clock, so the checkers can call a message early only if all clocks agree.
-    let clocks: Vec<_> = stage.members[0].iter().map(|node| world.oscillator(*node)).collect();
-    let latest = clocks.iter().map(|clock| clock.now().0).max().unwrap_or_default();
-    clocks.iter().for_each(|clock| clock.shift(latest - clock.now().0));
+    align_clocks(&stage);
     let caller = Caller::start(&stage).await?;
     let mut random = world.random("kinds");
     let workload = stage.begin();
@@ -96,6 +106,44 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         return Err(Violation::new(ONCE, format!("message {message} is there {found} times, not {expected}")));
     }
     stage.judge(&workload).await
+}
+
+async fn slow_scan(world: World, plan: Arc<Plan>) -> Verdict {
+    const SCAN: Duration = Duration::from_secs(16);
+    let (stage, caller) = start(&world, &plan).await?;
+    align_clocks(&stage);
+    let workload = stage.begin();
+    let group = stage.group(0).expect("the group has formed");
+    let mut slaves =
+        group.trusted().filter(|id| Some(*id) != group.master).filter_map(|id| stage.machine_of(&group, id));
+    let [slow, other] = [(); 2].map(|()| slaves.next().expect("a group has three members"));
+    let [ordinary, delivered, waiting] = [(); 3].map(|()| world.next_message());
+    caller.insist(send(TOPIC, ordinary, &[])).await?;
+    caller.insist(send(TOPIC, delivered, &[("TIMER_DELAY_SEC", "1")])).await?;
+    world.sleep(Duration::from_secs(3)).await;
+    // It forgets what was delivered, and has to find that in the log.
+    stage.restart(other, Duration::from_millis(100)).await?;
+    stage.become_whole().await?;
+
+    world.inside().pause_once(slow, Point::TimerScan, SCAN);
+    caller.insist(send(TOPIC, waiting, &[("TIMER_DELAY_SEC", "7")])).await?;
+    world.sleep(Duration::from_secs(5)).await;
+    kill(&world.name(caller.master()), 4_000).apply(&world);
+    world.sleep(Duration::from_secs(7)).await;
+    let found = copies(&caller).await?;
+    if found != BTreeMap::from([ordinary, delivered, waiting].map(|message| (message, 1))) {
+        return Err(Violation::new(PUNCTUAL, format!("{waiting} was due 5 s ago, and the queue has {found:?}")));
+    }
+    world.sleep(Duration::from_secs(5)).await;
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
+}
+
+/// A time of delivery is read from the master's clock, so the checkers can call a message early only if all clocks agree.
+fn align_clocks(stage: &Stage) {
+    let clocks: Vec<_> = stage.members[0].iter().map(|node| stage.world.oscillator(*node)).collect();
+    let latest = clocks.iter().map(|clock| clock.now().0).max().unwrap_or_default();
+    clocks.iter().for_each(|clock| clock.shift(latest - clock.now().0));
 }
 
 /// A new master may know only that an earlier attempt has ended the transaction.

@@ -9,6 +9,7 @@ use metaq::env::{BuggifySite, Canary, Faults, Point};
 use super::PointFault;
 use crate::marks;
 use crate::random::Stream;
+use crate::world::{current_machine, NodeId};
 
 /// The mark of a task that stands still at a point. Crashes aim at it.
 pub(crate) const PAUSED: &str = "a task was paused at a point";
@@ -30,18 +31,25 @@ pub struct SimFaults {
 
 struct Points {
     armed: Vec<PointFault>,
+    /// A single pause that a scenario has asked for.
+    once: Option<(NodeId, Point, Duration)>,
     random: Stream,
 }
 
 impl SimFaults {
     /// With these planted bugs on; rare behaviour happens only with `quirks`.
     pub fn new(seed: u64, canaries: BTreeSet<Canary>, quirks: bool) -> SimFaults {
-        let points = Mutex::new(Points { armed: Vec::new(), random: Stream::new(seed, "points") });
+        let points = Mutex::new(Points { armed: Vec::new(), once: None, random: Stream::new(seed, "points") });
         SimFaults { seed, canaries, quirks, sites: Mutex::default(), points }
     }
 
     pub(super) fn arm(&self, fault: PointFault) {
         self.points().armed.push(fault);
+    }
+
+    /// The next task of this machine that reaches the point stands still.
+    pub(crate) fn pause_once(&self, node: NodeId, point: Point, pause: Duration) {
+        self.points().once = Some((node, point, pause));
     }
 
     pub(super) fn disarm(&self, is_over: impl Fn(&PointFault) -> bool) {
@@ -59,7 +67,10 @@ impl Faults for SimFaults {
     }
 
     fn pause(&self, point: Point) -> Option<Duration> {
-        let Points { armed, random } = &mut *self.points();
+        let Points { armed, once, random } = &mut *self.points();
+        if let Some((.., pause)) = once.take_if(|(node, at, _)| *at == point && *node == current_machine().0) {
+            return Some(pause);
+        }
         let most_us = armed.iter().find_map(|fault| match fault {
             PointFault::PauseAt { points, pause_us, .. } if points.contains(&point) => Some(*pause_us),
             _ => None,
@@ -73,7 +84,7 @@ impl Faults for SimFaults {
     }
 
     fn refuses(&self, point: Point) -> bool {
-        let Points { armed, random } = &mut *self.points();
+        let Points { armed, random, .. } = &mut *self.points();
         let is_armed =
             |fault: &PointFault| matches!(fault, PointFault::RefuseAppends { points, .. } if points.contains(&point));
         let refuses = armed.iter().any(is_armed) && random.chance(500);

@@ -154,6 +154,7 @@ impl Member {
             end: facts.log_end,
             begin: facts.log_min,
             fitness: self.succession.reported(now),
+            timer_lags: self.standing.phase == Phase::Slave && facts.timer_lags,
             ..Report::default()
         };
         match &mut self.state {

@@ -67,6 +67,8 @@ pub(crate) struct Facts {
     pub is_left_behind: bool,
     /// It has fetched segments that its disk had lost. They count once the store is opened again.
     pub has_fetched_segments: bool,
+    /// At a slave: it is still reading the log for timed messages.
+    pub timer_lags: bool,
 }
 
 /// What is to be done, in order. Each is complete before the next begins, unless it says "begin". The events that it causes

@@ -23,6 +23,7 @@ use crate::actors::address::Address;
 use crate::actors::broker::handle::RoleHandle;
 use crate::actors::broker::registration::RegistrarHandle;
 use crate::actors::broker::slave_sync::SlaveSyncHandle;
+use crate::actors::broker::timed::TimerStatus;
 use crate::actors::failover::Failover;
 use crate::actors::ha::FollowState;
 use crate::actors::state::options::checked_retention_policy;
@@ -75,6 +76,7 @@ pub(crate) struct Parts {
     pub role: RoleHandle,
     pub registrar: RegistrarHandle,
     pub slave_sync: SlaveSyncHandle,
+    pub timer: Arc<TimerStatus>,
 }
 
 pub(crate) struct Agent {
@@ -258,6 +260,7 @@ impl Parts {
             master_confirmed: ha.master_confirmed(),
             is_left_behind: ha.left_behind().is_some(),
             has_fetched_segments: ha.has_fetched(),
+            timer_lags: self.timer.scan_lags(node.now()),
         }
     }
 }

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use crate::broker::timer::record::{copied_number, TIMER_QUEUE};
-use crate::proto::message::system;
+use crate::proto::message::{parse, system, BodyCrc, Parsed};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::LogScan;
-use crate::store::{Store, StoreError};
+use crate::store::{ConsumeQueue, Store, StoreError};
 
 /// Chunks of the log that are read before other messages get their turn.
 const STEPS_MAX: usize = 16;
@@ -32,6 +32,10 @@ impl Copies {
         };
         while let Some(expired) = self.runs.first_entry().filter(|run| *run.get() <= queue.min().0) {
             expired.remove();
+        }
+        if self.read_to <= store.min() {
+            // A copy lies behind its record.
+            self.read_to = first_record(store, &queue).filter(|first| *first <= confirmed).unwrap_or(self.read_to);
         }
         let mut scan = LogScan::between(store, self.read_to, confirmed);
         for _ in 0..STEPS_MAX {
@@ -59,6 +63,18 @@ impl Copies {
         let (_, end) = self.runs.range(..=number.0).next_back()?;
         (*end > number.0).then_some(QueueOffset(*end))
     }
+}
+
+/// Where the oldest record of the timer topic is, if its queue and the log agree on that.
+fn first_record(store: &Store, queue: &ConsumeQueue) -> Option<PhysicalOffset> {
+    let number = queue.min();
+    let mut entries = Vec::new();
+    store.entries(queue, number, 1, &mut entries).ok()?;
+    let position = entries.first()?.1.physical;
+    let mut bytes = Vec::new();
+    store.stored_record_at(position, &mut bytes).ok()?;
+    let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Trust) else { return None };
+    (record.topic() == system::TIMER_TOPIC && record.queue_offset() == number).then_some(position)
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use crate::broker::delay::{DueError, DueMessage, Now};
 use crate::broker::timer::record::{self, TIMER_QUEUE};
 use crate::broker::timer::{DueSecond, TimerDue};
 use crate::broker::{Effect, Report};
-use crate::env::{Canary, Millis};
+use crate::env::{pause_point, Canary, Millis};
 use crate::proto::message::{parse, system, BodyCrc, Parsed, RecordView};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::PendingKind;
@@ -65,6 +65,7 @@ impl State {
         if self.node.role.is_slave() {
             self.open = None;
             if self.node.member().is_some() {
+                pause_point!(self.node.env, TimerScan);
                 self.note_copies(myself);
             }
             return;
@@ -96,6 +97,9 @@ impl State {
     fn note_copies(&mut self, myself: &ActorRef<TimerMessage>) {
         let has_more = self.copies.follow(&self.log.store);
         self.trouble.note("read the commit log for the timer", &has_more);
+        if matches!(has_more, Ok(false)) {
+            self.status.on_scanned(self.node.now());
+        }
         let pause = if matches!(has_more, Ok(true)) { 1 } else { RETRY_MS };
         self.wake_at(myself, self.node.now().plus(pause));
     }

@@ -13,6 +13,9 @@ use crate::proto::QueueOffset;
 /// How many messages may be taken back in one second: their names are in memory while it is delivered.
 pub const RECALLS_PER_SECOND_MAX: u32 = 65_536;
 
+/// A slave reads on once a second. It lags if it has not reached the log's end for so long.
+const SCAN_LAG_MS_MAX: i64 = 3_000;
+
 /// Shared between the timer, which writes it, and sessions.
 #[derive(Debug)]
 pub struct TimerStatus {
@@ -28,6 +31,8 @@ pub struct TimerStatus {
     under_way: AtomicU64,
     /// Messages to take back, by second.
     recalls: Mutex<BTreeMap<i64, u32>>,
+    /// At a slave: from this monotonic time on, its scan for delivered copies lags.
+    scan_lags_from: AtomicI64,
 }
 
 impl Default for TimerStatus {
@@ -40,6 +45,7 @@ impl Default for TimerStatus {
             last: AtomicI64::new(0),
             under_way: AtomicU64::new(0),
             recalls: Mutex::default(),
+            scan_lags_from: AtomicI64::new(0),
         }
     }
 }
@@ -102,6 +108,16 @@ impl TimerStatus {
             not_taken_in: end.0.saturating_sub(self.next().0),
             under_way: self.under_way.load(Ordering::Relaxed),
         }
+    }
+
+    /// A slave has read all of the confirmed log.
+    pub(super) fn on_scanned(&self, now: Millis) {
+        self.scan_lags_from.store(now.plus(SCAN_LAG_MS_MAX).0, Ordering::Relaxed);
+    }
+
+    /// Whether this slave, if it were elected now, would have to read much of the log before it delivers.
+    pub(crate) fn scan_lags(&self, now: Millis) -> bool {
+        now.0 >= self.scan_lags_from.load(Ordering::Relaxed)
     }
 
     pub(super) fn set_last(&self, second: Option<i64>) {
