@@ -16,6 +16,7 @@ mod routes;
 mod server;
 mod service_addresses;
 mod shedding;
+mod template;
 mod topics;
 mod unrouted;
 mod views;
@@ -32,6 +33,7 @@ pub(crate) use requests::{GROUP_ID, HAS_FAILOVER, HAS_TOPIC_TABLE, REMOVED_TOPIC
 pub use routes::RouteTable;
 pub use server::NameServer;
 pub(crate) use shedding::{Freshness, Shedding};
+pub(crate) use template::ManagedGroup;
 pub use topics::{Queues, PERM_READ, PERM_WRITE};
 pub use views::UnitList;
 

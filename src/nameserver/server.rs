@@ -4,6 +4,7 @@ use crate::config::nameserver::{ChangeError, NameServerSettings};
 use crate::env::{Canaries, ConnectionId, Millis};
 use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::{self, KvTable, TopicList};
+use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::{
     AddWritePermOfBroker, AddWritePermOfBrokerResponse, DeleteKvConfig, DeleteTopicInNamesrv, GetBrokerMemberGroup,
     GetKvConfig, GetKvConfigResponse, GetKvListByNamespace, GetRouteInfoByTopic, GetTopicsByCluster, PutKvConfig,
@@ -15,7 +16,7 @@ use super::kv::{KvConfig, ORDER_TOPIC_CONFIG};
 use super::names::UnsavedNames;
 use super::registration::legal_name;
 use super::views::UnitList;
-use super::{Effect, RouteTable};
+use super::{Effect, ManagedGroup, RouteTable};
 
 /// What RocketMQ adds to remarks that users search for.
 const FAQ: &str = "\nSee https://rocketmq.apache.org/docs/bestPractice/06FAQ for further details.";
@@ -25,6 +26,7 @@ pub struct NameServer {
     pub(super) routes: RouteTable,
     pub(super) kv: KvConfig,
     pub(super) unsaved_names: UnsavedNames,
+    pub(super) managed_groups: Vec<ManagedGroup>,
     started: Millis,
     has_standby_routes: bool,
 }
@@ -36,7 +38,14 @@ impl NameServer {
     /// step of the wall clock would expire every broker at once.
     pub fn new(settings: NameServerSettings, kv: KvConfig, now: Millis) -> Self {
         let unsaved_names = UnsavedNames::new();
-        NameServer { routes: RouteTable::new(settings), kv, unsaved_names, started: now, has_standby_routes: false }
+        NameServer {
+            routes: RouteTable::new(settings),
+            kv,
+            unsaved_names,
+            managed_groups: Vec::new(),
+            started: now,
+            has_standby_routes: false,
+        }
     }
 
     /// The same rules with planted bugs.
@@ -135,6 +144,11 @@ impl NameServer {
             let remark = format!("No topic route info in name server for the topic: {topic}{FAQ}");
             return Ok(Response::error(response::TOPIC_NOT_EXIST, remark));
         };
+        if topic == AUTO_CREATE_TOPIC {
+            if let Err(remark) = self.narrow_template(&mut route) {
+                return Ok(Response::error(response::TOPIC_NOT_EXIST, remark));
+            }
+        }
         let pinned = self.kv.get(ORDER_TOPIC_CONFIG, &topic).filter(|_| settings.order_message_enable);
         route.order_topic_conf = pinned.or_else(|| self.routes.key_queues(&topic)).map(str::to_owned);
         if ext.bool(body::route::MEMBER_ADDRESSES) != Some(true) {

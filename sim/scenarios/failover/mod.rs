@@ -17,6 +17,7 @@ mod administered;
 pub(crate) mod lite;
 mod lost_data;
 mod lost_masters;
+mod missing_group;
 pub(crate) mod names;
 mod operations;
 pub(crate) mod order;
@@ -64,6 +65,7 @@ pub const SUBJECT: Subject = Subject {
         (owed::SILENT_GROUP, 2),
         (consumers::NEW_GROUP, 4),
         (consumers::RESUMED, 4),
+        (missing_group::MISSING_GROUP, 1),
         (order::ORDER, 2),
         (presets::TABLES, 160),
         (administered::ADMINISTERED, 2),
@@ -124,6 +126,7 @@ pub const MARKS: &[&str] = &[
     "a new group began at two masters across an election",
     "consumers went on at once after an election",
     "sends returned to a group that had been silent",
+    "the template's route returned with a missing group",
     "a cluster formed with slow names",
     "a cluster formed after stale names",
     "a running group was moved in",

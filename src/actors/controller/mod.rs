@@ -25,6 +25,7 @@ pub(crate) use self::raft::{address_in_cluster, Setup};
 use super::address::{Address, Stopping};
 use crate::controller::{check_size, Change, Ordered, Refusal, Step};
 use crate::env::{Clock, ConnectionId};
+use crate::nameserver::ManagedGroup;
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Overview, Wish};
 use crate::proto::marks::MissedChange;
 
@@ -153,6 +154,16 @@ impl ControllerHandle {
     /// The [`Group::id`] of this broker name, if this controller can tell.
     pub(crate) fn group_id(&self, name: &str) -> Option<u64> {
         self.consensus.view(|view| view.groups.managed(name).filter(|_| view.is_informed).map(|group| group.id))
+    }
+
+    /// The groups with failover that are not retired.
+    pub(crate) fn managed_groups(&self) -> Vec<ManagedGroup> {
+        self.consensus.view(|view| {
+            let managed = view.groups.iter().filter(|(_, group)| !group.manual && !group.retired);
+            managed
+                .map(|(name, group)| ManagedGroup { name: name.to_owned(), cluster: group.cluster.clone() })
+                .collect()
+        })
     }
 
     /// Stores the marks of a change that some groups have missed.

@@ -29,6 +29,7 @@ use crate::env::{spawn, Canary, ConnectionId, Env, Millis};
 use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer};
 use crate::net::tls::Expiry;
 use crate::net::{Charge, ConnectionHandle, Gauge, ListenerHandle, ListenerOptions};
+use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
 use crate::proto::remoting::{request, response, Command, Head, Response, Serialization};
 
@@ -142,7 +143,15 @@ impl NameServerHandle {
         }
         let more_settings = if *config == ControllerConfig::default() { String::new() } else { config.to_properties() };
         let expiry = Arc::clone(security.entrance.expiry());
-        let arguments = Arguments { env: env.clone(), rules, files, scan_every, more_settings, expiry };
+        let arguments = Arguments {
+            env: env.clone(),
+            rules,
+            files,
+            scan_every,
+            more_settings,
+            expiry,
+            controller: controller.clone(),
+        };
         let (actor, _) = Actor::spawn(None, NameServerActor, arguments).await?;
         let shedder = Shedder::start(env, controller.clone(), config.close_clients_beside_master);
         let service = Arc::new(NameServerService::new(actor.clone(), controller.clone(), shedder, &security));
@@ -256,6 +265,7 @@ struct Arguments {
     scan_every: Duration,
     more_settings: String,
     expiry: Arc<Expiry>,
+    controller: Option<ControllerHandle>,
 }
 
 struct State {
@@ -269,6 +279,7 @@ struct State {
     /// The [`ControllerConfig`] as a properties text, unless it is the default.
     more_settings: String,
     expiry: Arc<Expiry>,
+    controller: Option<ControllerHandle>,
 }
 
 impl Actor for NameServerActor {
@@ -281,7 +292,7 @@ impl Actor for NameServerActor {
         myself: ActorRef<Self::Msg>,
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        let Arguments { env, rules, files, scan_every, more_settings, expiry } = arguments;
+        let Arguments { env, rules, files, scan_every, more_settings, expiry, controller } = arguments;
         myself.send_interval(scan_every, || NameServerMessage::Scan);
         Ok(State {
             env,
@@ -291,6 +302,7 @@ impl Actor for NameServerActor {
             connections: BTreeMap::new(),
             more_settings,
             expiry,
+            controller,
         })
     }
 
@@ -340,7 +352,13 @@ impl State {
                 }
                 response.with_body(self.rules.settings().to_properties() + &self.more_settings)
             }
-            Ok(head) => self.rules.handle(now(&self.env), request.connection, &head, &request.body, effects),
+            Ok(head) => {
+                let names_template = || head.ext.str("topic").is_some_and(|topic| topic == AUTO_CREATE_TOPIC);
+                if let Some(controller) = self.controller.as_ref().filter(|_| names_template()) {
+                    self.rules.set_managed_groups(controller.managed_groups());
+                }
+                self.rules.handle(now(&self.env), request.connection, &head, &request.body, effects)
+            }
             Err(error) => Response::error(response::SYSTEM_ERROR, error.to_string()),
         }
     }

@@ -5,6 +5,7 @@ mod import;
 mod input;
 mod lag;
 mod mqadmin;
+mod new_topics;
 mod slaves;
 mod times;
 

@@ -1,0 +1,47 @@
+//! No producer creates a topic in a cluster while one of its replica groups is down.
+//!
+//! A producer that finds no route asks for that of the template `TBW102`, and its send creates the topic there. But the topic may
+//! exist at the missing group, with a type and with keys in its queues.
+
+use super::NameServer;
+use crate::proto::body::TopicRouteData;
+use crate::proto::roster::KNOWN_NAMES;
+
+/// A replica group that the controllers list.
+pub(crate) struct ManagedGroup {
+    pub name: String,
+    pub cluster: String,
+}
+
+impl NameServer {
+    /// To be called before a request for the template's route.
+    pub(crate) fn set_managed_groups(&mut self, groups: Vec<ManagedGroup>) {
+        self.managed_groups = groups;
+    }
+
+    /// Takes such clusters out of the template's route. The error is the remark if no broker is left.
+    pub(super) fn narrow_template(&self, route: &mut TopicRouteData) -> Result<(), String> {
+        for (name, cluster) in self.missing_groups() {
+            let TopicRouteData { broker_datas, queue_datas, .. } = route;
+            broker_datas.retain(|broker| broker.cluster != cluster);
+            queue_datas.retain(|queues| broker_datas.iter().any(|broker| broker.broker_name == queues.broker_name));
+            if broker_datas.is_empty() {
+                return Err(format!(
+                    "no send creates a topic while {name} is down, which may have it; start {name}, or run \
+                     `metaq broker retire {name}`"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Name and cluster of each group whose topics are unknown here. Without failover, one that has unregistered does not
+    /// count: that is how RocketMQ's operators remove a broker.
+    fn missing_groups(&self) -> impl Iterator<Item = (&str, &str)> {
+        let is_listed = |name: &str| self.kv.get(KNOWN_NAMES, name).is_some();
+        let lost = self.routes.unrouted.list().into_iter().filter(move |it| it.lost && is_listed(&it.broker_name));
+        let managed = self.managed_groups.iter().map(|group| (&*group.name, &*group.cluster));
+        let expected = managed.chain(lost.map(|broker| (&*broker.broker_name, &*broker.cluster)));
+        expected.filter(|(name, _)| self.routes.topics.count_of(name) == 0)
+    }
+}
