@@ -195,11 +195,13 @@ impl GroupThread {
 
     /// Stops all side by side. The error is the first.
     pub async fn stop_all(all: Vec<GroupThread>) -> Result<()> {
-        let stop = async |GroupThread { stop, stopped, thread: _thread, .. }| {
-            let _ = stop.send(());
-            stopped.await.unwrap_or(Ok(()))
-        };
-        join_all(all.into_iter().map(stop)).await.into_iter().collect()
+        join_all(all.into_iter().map(GroupThread::stop)).await.into_iter().collect()
+    }
+
+    async fn stop(self) -> Result<()> {
+        let GroupThread { stop, stopped, thread: _thread, .. } = self;
+        let _ = stop.send(());
+        stopped.await.unwrap_or(Ok(()))
     }
 }
 
