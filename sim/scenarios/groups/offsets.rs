@@ -157,6 +157,15 @@ impl Offsets {
         for member in &mut self.clients[..TOOL] {
             member.join(&GROUPS).await?;
         }
+        // A heartbeat begins a group at either end of a queue, if the table has room (INV-OFF-3).
+        for (group, queue) in keys() {
+            if self.position(group, queue).offset.is_none() {
+                if let Some(first @ (0 | END)) = self.clients[TOOL].offset(group, queue).await? {
+                    let now = self.stage.world.now();
+                    self.position(group, queue).commit(TOOL, first, now);
+                }
+            }
+        }
         Ok(())
     }
 
