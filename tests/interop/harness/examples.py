@@ -31,7 +31,10 @@ SETTINGS = {
     "mappedFileSizeCommitLog": 16 << 20,
 }
 # The pages whose commands a reader tries on the broker of README's first five minutes.
-PAGES = ["concepts", "clients", "ordering", "lite", "delayed-messages", "deduplication", "filtering", "cli", "messages"]
+PAGES = [
+    "concepts", "clients", "grpc", "ordering", "lite", "delayed-messages", "deduplication", "filtering", "cli",
+    "messages",
+]
 
 
 def run(report: Report, binary: Path, directory: Path) -> None:
