@@ -50,8 +50,8 @@ def play(plan: Plan, extent: Extent, report: Report, directory: Path) -> None:
 
         step("calm", partial(run.send_singly, Phase.CALM))
         step("steady", partial(run.send_steadily, Phase.STEADY))
+        run.settle(Phase.STEADY, LIMIT_SECONDS)
         step("no-finding", run.check_explain)
-        run.settle(Phase.STEADY, SETTLE_SECONDS)
 
         step("election", run.elect)
         run.settle(Phase.ELECTION, LIMIT_SECONDS)

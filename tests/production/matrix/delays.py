@@ -4,7 +4,7 @@ import statistics
 
 from .. import figures
 from .clients import Clients
-from .ledger import TARGET_SECONDS, WITHOUT_FAULT, Phase
+from .ledger import CALM_PHASES, TARGET_SECONDS, Phase
 
 PHASES = [phase for phase in Phase if phase is not Phase.OLD]
 
@@ -17,9 +17,9 @@ def table(clients: Clients) -> str:
         counts = [len(ledger.owed), len(ledger.missing(*Phase)), ledger.repeated, failed]
         longest = [f"{max(delays):.2f}" if (delays := ledger.delays(phase)) else "-" for phase in PHASES]
 
-        without_fault = ledger.delays(*WITHOUT_FAULT)
-        median = f"{statistics.median(without_fault):.3f}" if without_fault else "-"
-        over_target = sum(delay > TARGET_SECONDS for delay in without_fault)
-        lines.append([cell.name, *map(str, counts), *longest, median, f"{over_target} of {len(without_fault)}"])
+        calm = ledger.delays(*CALM_PHASES)
+        median = f"{statistics.median(calm):.3f}" if calm else "-"
+        over_target = sum(delay > TARGET_SECONDS for delay in calm)
+        lines.append([cell.name, *map(str, counts), *longest, median, f"{over_target} of {len(calm)}"])
     titles = ["cell", "owed", "missing", "repeated", "failed calls", *(f"{phase.value} (s)" for phase in PHASES)]
-    return figures.table([*titles, "median (s)", f"over {TARGET_SECONDS} s"], lines)
+    return figures.table([*titles, "calm median (s)", f"calm over {TARGET_SECONDS} s"], lines)

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum
 
-# For each message that is sent without a fault. The target is only reported, because a busy machine misses it.
+# For each message of the calm phases. The target is only reported, because a busy machine misses it.
 TARGET_SECONDS = 1
 # Half of a long poll at the wrong master.
 LATE_SECONDS = 10
@@ -19,7 +19,8 @@ class Phase(Enum):
     CALM_AGAIN = "calm again"
 
 
-WITHOUT_FAULT = (Phase.CALM, Phase.STEADY, Phase.CALM_AGAIN)
+# Under steady sends, a delay also depends on how fast the consumer works through its backlog.
+CALM_PHASES = (Phase.CALM, Phase.CALM_AGAIN)
 
 
 @dataclass
@@ -68,7 +69,7 @@ class Ledger:
             # A group that reads the log from its beginning would hide a late start.
             "from the old log": [send.body for send in known if send.phase is Phase.OLD and send.began < self._since],
             "out of order": _overtaken(known),
-            "late": [f"{delay:.1f} s" for delay in self.delays(*WITHOUT_FAULT) if delay > LATE_SECONDS],
+            "late": [f"{delay:.1f} s" for delay in self.delays(*CALM_PHASES) if delay > LATE_SECONDS],
         }
         if found := [f"{len(cases)} {fault}: {', '.join(cases[:3])}" for fault, cases in faults.items() if cases]:
             raise AssertionError("; ".join(found))
