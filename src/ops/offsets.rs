@@ -107,7 +107,8 @@ pub(crate) fn commit(
         let mut offsets = tables.offsets();
         // A first offset at the queue's beginning skips nothing and undoes nothing, so a lock does not fence it off. `broker replace`
         // sets it, and an orderly consumer may be there sooner.
-        let is_seed = is_tools_beginning && offsets.committed_offset(group, topic, queue_id).is_none();
+        let is_seed =
+            is_tools_beginning && offsets.committed_offset(group, topic, queue_id).is_none_or(|it| it == offset);
         let by = (client.as_ref().map_or(Who::Other, Who::Member), holder.as_deref().filter(|_| !is_seed));
         offsets.commit(group, (topic, queue_id), offset, by, node.now(), &mut effects)
     };

@@ -261,6 +261,12 @@ impl OffsetTable {
         self.count < self.limit / 2 && self.committed_offset(group, &queue.topic, queue.queue_id).is_none()
     }
 
+    /// Whether the group has only the offsets that it began with in a topic.
+    pub(crate) fn is_untouched(&self, group: &str, topic: &str) -> bool {
+        let queues = self.groups.get(group).and_then(|topics| topics.get(topic));
+        queues.is_some_and(|queues| queues.values().all(Position::is_untouched))
+    }
+
     /// The group has consumed this queue by POP, and `member` pulls it from now on.
     pub(crate) fn hand_over(
         &mut self,

@@ -80,6 +80,8 @@ pub(super) struct Position {
     beyond_log: bool,
     /// Since a member has pulled or committed.
     activity: Option<Box<Activity>>,
+    /// This process has given the group its first offset, and nobody has committed since.
+    is_untouched: bool,
     /// Until a commit has passed it, or a member seeks to an earlier offset.
     hand_over: Option<Box<HandOver>>,
 }
@@ -114,6 +116,11 @@ impl Position {
     /// A member that has pulled without a commit may have chosen an earlier offset.
     pub(super) fn begin_at(&mut self, offset: i64) {
         self.committed = Some(self.pulled.map_or(offset, |pulled| pulled.min(offset).max(0)));
+        self.is_untouched = true;
+    }
+
+    pub(super) fn is_untouched(&self) -> bool {
+        self.is_untouched
     }
 
     /// A reset counts for more than earlier acks.
@@ -172,6 +179,7 @@ impl Position {
         self.hand_over.take_if(|it| by == Who::Other || !it.received.contains(&offset));
         let offset = self.owed_from(offset).map_or(offset, |owed| owed.start);
         self.check_commit(offset, by, holder);
+        self.is_untouched = false;
         self.is_rewound |= self.committed > Some(offset);
         self.committed = Some(offset);
         if let Who::Member(member) = by {

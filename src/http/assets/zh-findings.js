@@ -136,6 +136,7 @@ export const FINDINGS = new Map([
   ["Cannot tell: no consumer is connected, and the group has no offsets.", "无法判断：没有在线的消费者，该消费组也没有位点。"],
   ["If its consumers run, check their topics with {0}: a client finds no broker until one of them exists.",
     "若消费者已在运行，请用 {0} 核对其主题：订阅的主题都不存在时，客户端找不到 Broker。"],
+  ["It has {0} for the group.", "其中有 {0} 等待该消费组读取。"],
   ["It has {0}. They are no lag yet: the first read chooses where the group begins.",
     "该主题有 {0}。它们暂不计入堆积：消费起点由首次读取决定。"],
   ["A lite group also loses the messages of names that expire, and does not read the bucket.",

@@ -217,6 +217,7 @@ impl GroupReporter<'_> {
         let is_pulled =
             |queue: &QueueProgress| tables.offsets().pulled_offset(group, topic.name(), queue.queue).is_some();
         let is_asked_for = queues.iter().any(|queue| queue.is_shared || is_pulled(queue));
+        let is_untouched = tables.offsets().is_untouched(group, topic.name());
         let lost = tables.losses().of(group, topic.name(), node.now());
         let settings = node.settings();
         let usual_ms = (settings.config.file_reserved_time as i64).saturating_mul(HOUR_MS);
@@ -225,6 +226,7 @@ impl GroupReporter<'_> {
         Ok(TopicProgress {
             topic: topic.name().to_string(),
             is_new: false,
+            is_untouched,
             per_second: node.statistics.get_rate(topic.name(), group),
             finished_per_second: Some(self.finished_per_second(group, progress)),
             delivered: node.statistics.delivered(topic.name(), group) as i64,

@@ -123,8 +123,10 @@ pub(crate) struct Unmatched {
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct TopicProgress {
     pub topic: String,
-    /// Members subscribe to it, but have committed nothing yet.
+    /// Members subscribe to it, but the group has no offset yet.
     pub is_new: bool,
+    /// The group has only the offsets that it began with.
+    pub is_untouched: bool,
     /// Messages delivered in a second.
     pub per_second: f64,
     pub finished_per_second: Option<f64>,

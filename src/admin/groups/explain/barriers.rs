@@ -231,18 +231,20 @@ impl Case<'_> {
             .filter(|ms| *ms >= self.patience_ms)?;
         // A client needs up to 50 s to find a new topic.
         let has_waited = |queue: &QueueProgress| queue.lag() > 0 && queue.oldest_ms >= Some(2 * self.patience_ms);
-        let is_unread = |topic: &str| self.topics().all(|(_, it)| it.topic != topic || it.is_new && !it.is_asked_for);
-        let (_, topic) = self.topics().find(|(_, it)| it.queues.iter().any(has_waited) && is_unread(&it.topic))?;
+        let (_, topic) = self.topics().find(|(_, it)| it.queues.iter().any(has_waited) && self.is_unread(&it.topic))?;
         let what = sentence!(
             "Members have been connected for {0}, and none has ever read topic {1}.",
             Millis(connected_ms),
             &topic.topic
         );
         let stored = lag_of(&queues_in(self.topics().filter(|(_, it)| it.topic == topic.topic)));
-        let evidence = [sentence!(
-            "It has {0}. They are no lag yet: the first read chooses where the group begins.",
-            Messages(stored)
-        )];
+        let evidence = [match topic.is_new {
+            true => sentence!(
+                "It has {0}. They are no lag yet: the first read chooses where the group begins.",
+                Messages(stored)
+            ),
+            false => sentence!("It has {0} for the group.", Messages(stored)),
+        }];
         let next = sentence!("Check that the application receives or polls, and read its log.");
         Some(Finding::new("neverRead", what, evidence, next).in_topic(&topic.topic))
     }

@@ -170,6 +170,11 @@ impl<'a> Case<'a> {
         queue.at.lag() > 0 && age.is_some_and(|age| age >= self.patience_ms)
     }
 
+    /// Whether no member has asked any broker for a topic's messages since the group began.
+    pub(super) fn is_unread(&self, topic: &str) -> bool {
+        self.topics().all(|(_, it)| it.topic != topic || (it.is_new || it.is_untouched) && !it.is_asked_for)
+    }
+
     /// Whether a refused consumer would explain something.
     pub(super) fn waits(&self) -> bool {
         match self.members().is_empty() {
@@ -206,7 +211,7 @@ impl<'a> Case<'a> {
             found.extend(self.unmatched_filters());
             found.extend(self.never_read().filter(|_| is_open));
             let open = self.open_queues();
-            let behind = open.iter().filter(|queue| self.is_behind(queue));
+            let behind = open.iter().filter(|queue| self.is_behind(queue) && !self.is_unread(&queue.topic.topic));
             let (unreached, behind): (Vec<_>, _) = behind.partition(|queue| !self.has_members_at(queue.broker));
             found.extend(self.unreached_brokers(&unreached));
             found.extend(self.of_members(&open, behind));
