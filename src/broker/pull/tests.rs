@@ -296,9 +296,13 @@ fn a_slave_is_suggested_only_if_slaves_serve_pulls() {
 #[test]
 fn before_its_heartbeat_a_client_gets_all_tags_of_a_topic_that_its_group_may_read() {
     let known = group(SubscriptionGroupConfig::default());
-    let of_kind = |kind| PullRequest { expression_type: kind, ..request(0) };
-    assert_eq!(filter_before_heartbeat(&of_kind(Some("TAG")), &known), Ok(Arc::new(Filter::ALL)));
-    assert_eq!(refusal(filter_before_heartbeat(&of_kind(Some("SQL92")), &known)), (24, None));
+    let filter = |kind, compares_tags, group: &GroupView| {
+        let request = PullRequest { expression_type: kind, ..request(0) };
+        filter_before_heartbeat(&rules(), (&request, compares_tags), group, None, &mut Expressions::default())
+    };
+    assert_eq!(filter(Some("TAG"), true, &known), Ok(Arc::new(Filter::ALL)));
+    assert_eq!(refusal(filter(Some("TAG"), false, &known)), (24, None));
+    assert_eq!(refusal(filter(Some("SQL92"), true, &known)), (24, None));
 
     let saved = SubscriptionGroupWrapper {
         subscription_group_table: [("g".to_owned(), SubscriptionGroupConfig::default())].into(),
@@ -306,7 +310,7 @@ fn before_its_heartbeat_a_client_gets_all_tags_of_a_topic_that_its_group_may_rea
         ..SubscriptionGroupWrapper::default()
     };
     let groups = GroupTable::new(GroupRules { auto_create: true, groups_max: 100 }, saved, Millis(0), &mut Vec::new());
-    assert_eq!(refusal(filter_before_heartbeat(&of_kind(None), groups.get("g").unwrap())).0, 16);
+    assert_eq!(refusal(filter(None, true, groups.get("g").unwrap())).0, 16);
 }
 
 #[test]
