@@ -14,7 +14,7 @@ const RELEASES: [&str; 4] = [
     include_str!("../../tests/released/7/commands.txt"),
 ];
 /// An argument without a list of values gets each of these that it takes, or only the first if it takes any text.
-const SAMPLES: [&str; 16] = [
+const SAMPLES: [&str; 18] = [
     "x",
     "4",
     "127.0.0.1:9876",
@@ -31,6 +31,8 @@ const SAMPLES: [&str; 16] = [
     "0.5",
     "10.0.0.1",
     "User:x",
+    "lite.sub.client.quota=5",
+    r#"{"type":"CUSTOMIZED","customizedRetryPolicy":{"next":[1000]}}"#,
 ];
 
 /// `--help` ends as an error too, but on standard output.

@@ -86,7 +86,7 @@ pub(crate) fn commit(
     log: &Log,
     tables: &Tables,
     GroupQueue { group, topic, queue_id }: GroupQueue<'_>,
-    offset: i64,
+    mut offset: i64,
     connection: ConnectionId,
 ) -> Result<Commit, BrokerError> {
     let max = match node.role.is_slave() {
@@ -97,9 +97,15 @@ pub(crate) fn commit(
     check(tables, group, topic, (queue_id, max), offset)?;
     let queue = QueueKey::new(topic, queue_id);
     let (client, holder) = tables.committer(group, &queue, connection);
+    // Java's last commit can come behind its unregistration. Unlike a tool's, it must not undo the acks of receivers.
+    let is_parting = client.is_none() && tables.clients().consumers.has_left_to_receivers(group, connection, topic);
     match &client {
         Some(member) => hand_over_to_puller(node, tables, group, &queue, member),
-        None => tables.end_ledger(group, &queue),
+        None if !is_parting => tables.end_ledger(group, &queue),
+        None if tables.has_ledger(group, &queue) => {
+            return Ok(Commit::Late { kept: tables.offsets().committed_offset(group, topic, queue_id).unwrap_or(0) });
+        }
+        None => offset = tables.offsets().owed_from(group, &queue, offset).map_or(offset, |owed| owed.start),
     }
     let is_tools_beginning = client.is_none() && holder.is_some() && offset == min(log, topic, queue_id).0 as i64;
     let mut effects = Vec::new();

@@ -157,6 +157,8 @@ struct Group {
     conflicts: Vec<Conflict>,
     /// The log has said that its members consume in different ways.
     is_mix_reported: bool,
+    /// The connections of the last few members that have left, the newest first.
+    departed: Vec<ConnectionId>,
 }
 
 impl ConsumerGroups {
@@ -195,6 +197,7 @@ impl ConsumerGroups {
             union: BTreeMap::new(),
             conflicts: Vec::new(),
             is_mix_reported: false,
+            departed: Vec::new(),
         });
         group.consume_type = data.consume_type;
         group.message_model = data.message_model;
@@ -286,6 +289,7 @@ impl ConsumerGroups {
                 entry.recompute(&name, out);
             }
             entry.tell_if(true, &name, out);
+            left.iter().for_each(|member| entry.note_departure(member));
         }
         self.count -= left.len();
         for member in &left {

@@ -176,7 +176,8 @@ impl Position {
                 return Commit::Late { kept: self.committed().unwrap_or(0) };
             }
         }
-        self.hand_over.take_if(|it| by == Who::Other || !it.received.contains(&offset));
+        let is_rewind = by == Who::Other && self.committed > Some(offset);
+        self.hand_over.take_if(|it| is_rewind || !it.received.contains(&offset));
         let offset = self.owed_from(offset).map_or(offset, |owed| owed.start);
         self.check_commit(offset, by, holder);
         self.is_untouched = false;

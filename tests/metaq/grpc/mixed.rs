@@ -65,6 +65,24 @@ async fn mo_4_receivers_stand_by_until_the_last_puller_has_left_and_never_for_a_
 }
 
 #[tokio::test]
+async fn mo_4_a_commit_behind_its_members_unregistration_undoes_no_ack() {
+    let scene = Scene::start(Topics::Local, "").await;
+    let puller = scene.remoting().await;
+    let _telemetry = introduce(&scene.grpc, consumer()).await;
+    scene.call(&SendMessageRequest { messages: ["0", "1", "2", "3"].map(plain).into() }).await;
+    let got = scene.receive(&scene.receiving()).await;
+    scene.call(&acking([&got[1], &got[3]])).await;
+    puller.join("puller", GROUP, TOPIC, Language::Java).await;
+    puller.wait_messages(GROUP, TOPIC, 0).await;
+    let leaving = Command::request(request::UNREGISTER_CLIENT).with("clientID", "puller").with("consumerGroup", GROUP);
+    puller.get(leaving).await;
+    for expected in [&["2"][..], &[]] {
+        puller.get(commit_offset(GROUP, 1)).await;
+        assert_eq!(bodies(&scene.receive(&scene.receiving()).await), expected);
+    }
+}
+
+#[tokio::test]
 async fn mo_4_a_member_that_seeks_back_gets_what_receivers_have_acknowledged() {
     let scene = Scene::start(Topics::Local, "").await;
     let puller = scene.remoting().await;

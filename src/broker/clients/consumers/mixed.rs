@@ -13,6 +13,8 @@ use crate::proto::message::names;
 
 /// A member that has not received for so long may have gone back to pulling. A poll lasts 30 s at most.
 const RECEIVING_MS: u64 = 60_000;
+/// Departed members that a group remembers.
+const DEPARTED_MAX: usize = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Way {
@@ -48,6 +50,13 @@ impl Member {
 }
 
 impl Group {
+    pub(super) fn note_departure(&mut self, member: &Member) {
+        if member.can_pull() {
+            self.departed.insert(0, member.connection.id);
+            self.departed.truncate(DEPARTED_MAX);
+        }
+    }
+
     /// A member that was not seen to read counts as pulling, unless one of its kind receives.
     fn readers(&self, topic: &str) -> MixedMembers {
         let subscribed =
@@ -134,6 +143,11 @@ impl ConsumerGroups {
 
     pub(crate) fn has_receiver(&self, group: &str, topic: &str) -> bool {
         self.groups.get(group).is_some_and(|group| !group.readers(topic).receiving.is_empty())
+    }
+
+    /// Whether this connection's member has left a topic to receivers.
+    pub(crate) fn has_left_to_receivers(&self, group: &str, connection: ConnectionId, topic: &str) -> bool {
+        self.groups.get(group).is_some_and(|it| it.departed.contains(&connection)) && self.has_receiver(group, topic)
     }
 
     /// The topics that some members pull and others receive.
