@@ -107,6 +107,8 @@ async fn beginnings(cluster: &Cluster) -> Verdict {
     world.sleep(Duration::from_secs(1)).await;
     let time = world.env(cluster.brokers[0]).clock.now();
     let recent = send(cluster, "a").await?;
+    // A group begins by its member's clock, which can be this much behind.
+    world.sleep(Duration::from_secs(1)).await;
     let nodes = MACHINES.map(|name| world.add_node(name));
     for node in nodes {
         let nameservers = cluster.nameserver_addresses().join(";");

@@ -2,6 +2,7 @@
 //!
 //! Each call is recorded before it is made, since its consumer may die before the response.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use metaq::proto::grpc::kinds::filter_type;
@@ -18,6 +19,7 @@ use crate::kit::requests::{self, Pop};
 use crate::plan::broker_name;
 use crate::sometimes;
 use crate::stage::kept::POP_JOURNAL;
+use crate::stage::lasting::Phase;
 use crate::workload::pop::checkers::HANDLE;
 use crate::workload::pop::seen::{Call, Delivery, Use};
 use crate::workload::{Consumes, Filter};
@@ -34,6 +36,8 @@ const UNREADABLE: usize = 2;
 pub(super) struct Lease {
     pub message: Message,
     pub attempts: u32,
+    /// The broker that has leased it.
+    broker: usize,
     /// Index into the deliveries of its broker.
     pub delivery: usize,
     queue: u32,
@@ -52,7 +56,7 @@ pub(super) enum Action {
     GiveUp,
 }
 
-/// A consumer's connection for the queues of one broker.
+/// A consumer's connection for the queues of one broker. A gRPC simple consumer also gets messages of the others.
 pub(super) struct Leases<'a> {
     pub app: &'a App,
     pub link: Link,
@@ -68,12 +72,21 @@ impl Leases<'_> {
     /// `None` after an error.
     pub async fn receive(&mut self, poll_ms: u64) -> Option<Vec<Lease>> {
         let app = self.app;
-        let broker = self.broker;
-        let (call, process) = self.begin();
-        let receive = app.shared().seen[broker].receives.len();
-        app.shared().seen[broker].receives.push(call);
+        let covers_all = matches!(self.link, Link::Grpc(_)) && self.invisible_ms.is_some();
+        let brokers = if covers_all { 0..app.stage.members.len() } else { self.broker..self.broker + 1 };
+        let begun = BTreeMap::from_iter(brokers.map(|broker| {
+            let (call, process) = self.begin(broker);
+            let receives = &mut app.shared().seen[broker].receives;
+            receives.push(call);
+            (broker, (call, process, receives.len() - 1))
+        }));
+        // Such a receive hides the failure of one master, which may have leased messages.
+        let plan = &app.stage.plan;
+        let may_hide_failure = begun.len() > 1
+            && !(plan.faults.is_empty() && plan.lasting.is_empty())
+            && app.stage.phase() != Phase::Settled;
         let is_repeated = self.failed_attempt.is_some();
-        let attempt = self.failed_attempt.get_or_insert_with(|| format!("attempt-{receive}")).clone();
+        let attempt = self.failed_attempt.get_or_insert_with(|| format!("attempt-{}", begun[&self.broker].2)).clone();
         let has_ids = app.flow.consumes.is_push() || app.flow.consumes == Consumes::Fifo;
         let mut batch = self.fetch(poll_ms, has_ids.then_some(&attempt)).await?;
 
@@ -82,13 +95,19 @@ impl Leases<'_> {
             return None;
         }
         self.failed_attempt = None;
-        let call = self.answered(call, process);
-        // A broker ends a forwarded receive without messages when its master is replaced or out of reach, whatever that one
-        // has leased.
-        let is_on_time = (app.now() - call.asked).abs_diff(Duration::from_millis(poll_ms)) < POLL_SLACK;
-        if !batch.is_empty() || call.life.is_some() && is_on_time {
-            app.shared().seen[broker].receives[receive] = call;
+        let source = batch.first().map(|(lease, _)| lease.broker);
+        for (&broker, &(call, process, receive)) in &begun {
+            let call = self.answered(broker, call, process);
+            // A broker ends a forwarded receive without messages when its master is replaced or out of reach, whatever that one
+            // has leased.
+            let is_on_time = (app.now() - call.asked).abs_diff(Duration::from_millis(poll_ms)) < POLL_SLACK;
+            if source == Some(broker) || call.life.is_some() && !may_hide_failure && (is_on_time || source.is_some()) {
+                app.shared().seen[broker].receives[receive] = call;
+            }
         }
+        let Some(broker) = source else { return Some(Vec::new()) };
+        let (call, process, receive) = begun[&broker];
+        let call = self.answered(broker, call, process);
         for (lease, content) in &mut batch {
             let Lease { message, attempts, queue, offset, .. } = *lease;
             sometimes!(attempts > 1, "a POP message came again");
@@ -124,22 +143,22 @@ impl Leases<'_> {
     pub async fn apply(&mut self, lease: &Lease, action: Action) -> bool {
         let app = self.app;
         let message = lease.message;
-        let (call, process) = self.begin();
+        let (call, process) = self.begin(lease.broker);
         let hide = if let Action::Hide { ms } = action { Some(Duration::from_millis(ms)) } else { None };
         if hide.is_none() {
             app.finishing(message, action == Action::Ack);
         }
-        app.shared().seen[self.broker].deliveries[lease.delivery].uses.push(Use { call, hide, is_accepted: false });
+        app.shared().seen[lease.broker].deliveries[lease.delivery].uses.push(Use { call, hide, is_accepted: false });
         let outcome = self.send(lease, action).await;
         let words = outcome.map_or("no clear response", |is_accepted| if is_accepted { "accepted" } else { "refused" });
         app.tell(&format!("{action:?} for attempt {} of #{message}: {words}", lease.attempts));
         let Some(is_accepted) = outcome else { return false };
 
-        let call = self.answered(call, process);
+        let call = self.answered(lease.broker, call, process);
         let mut shared = app.shared();
-        let seen = &mut shared.seen[self.broker];
+        let seen = &mut shared.seen[lease.broker];
         if !is_accepted {
-            seen.take_wrong_clocks(self.broker, app.stage.wrong_clocks());
+            seen.take_wrong_clocks(lease.broker, app.stage.wrong_clocks());
         }
         let delivery = &seen.deliveries[lease.delivery];
         let is_valid =
@@ -183,7 +202,18 @@ impl Leases<'_> {
                     let offset = record.queue_offset().0;
                     let handle = format!("{offset} {terms} 0 {broker} {queue} {offset}");
                     let attempts = record.reconsume_times() as u32 + 1;
-                    (Lease { message: content.number, attempts, delivery: 0, queue, offset, handle }, content)
+                    (
+                        Lease {
+                            message: content.number,
+                            attempts,
+                            broker: self.broker,
+                            delivery: 0,
+                            queue,
+                            offset,
+                            handle,
+                        },
+                        content,
+                    )
                 });
                 [response::SUCCESS, response::POLLING_TIMEOUT].contains(&answer.code).then(|| batch.collect())
             }
@@ -226,25 +256,27 @@ impl Leases<'_> {
     }
 
     /// A call without a response, and the process that is the master now.
-    fn begin(&self) -> (Call, u64) {
-        let broker = self.app.stage.members[self.broker][0];
+    fn begin(&self, broker: usize) -> (Call, u64) {
+        let node = self.app.stage.members[broker][0];
         let asked = self.app.now();
-        (Call { broker, asked, answered: None, life: None, is_replicated: false }, self.process())
+        (Call { broker: node, asked, answered: None, life: None, is_replicated: false }, self.process(broker))
     }
 
-    fn answered(&self, call: Call, process: u64) -> Call {
-        Call { answered: Some(self.app.now()), life: (process == self.process()).then_some(process), ..call }
+    fn answered(&self, broker: usize, call: Call, process: u64) -> Call {
+        Call { answered: Some(self.app.now()), life: (process == self.process(broker)).then_some(process), ..call }
     }
 
-    fn process(&self) -> u64 {
+    fn process(&self, broker: usize) -> u64 {
         let stage = &self.app.stage;
-        (stage.elections() << 32) + stage.world.incarnation(stage.present_master(self.broker))
+        (stage.elections() << 32) + stage.world.incarnation(stage.present_master(broker))
     }
 }
 
 fn lease_of(message: &grpc::Message) -> Lease {
     let system = message.system_properties.clone().unwrap_or_default();
+    let broker = system.receipt_handle().split(' ').find_map(|part| part.strip_prefix("broker-")?.parse().ok());
     Lease {
+        broker: broker.expect("a handle names its broker"),
         message: calls::number_of(message),
         attempts: system.delivery_attempt() as u32,
         delivery: 0,

@@ -83,6 +83,8 @@ pub async fn receive_grpc(c: &mut Client) -> Taken {
     let group = c.group(&POPPERS[..1]);
     let invisible_ms = *c.dice.pick(&INVISIBLE_MS);
     let poll_ms = *c.dice.pick(&[0, 0, 1_000]);
+    // One that waits covers all brokers, and a call of the model concerns one. The flows have such receives.
+    let poll_ms = if c.run.stage.members.len() == 1 { poll_ms } else { 0 };
     let request = calls::receive(group.name, topic.name, &broker_name(topic.broker), Some(invisible_ms), poll_ms);
     // A forwarded receive that its master's loss cuts short ends without messages, and without an error.
     let intent = Intent::new().needs_readable(topic, group).lenient().assumes_group(group);
