@@ -347,7 +347,8 @@ async fn lt_6_messages_behind_a_failing_one_get_their_own_attempts_in_lite_and_f
         // The size of each receive, and the body and attempt of each message that it gets.
         for (retries, batches) in [
             (0, &[(32, "a1 b1 c1"), (32, "b1 c1"), (32, "c1")][..]),
-            (1, &[(32, "a1 b1 c1"), (32, "a2 b1 c1"), (32, "b1 c1"), (1, "b2"), (32, "c1"), (32, "c2")]),
+            (1, &[(32, "a1 b1 c1"), (32, "a2 b2 c2"), (32, "b1 c1"), (1, "b2"), (32, "c1"), (32, "c2")]),
+            (2, &[(32, "a1 b1 c1"), (32, "a2 b2 c2"), (32, "a3 b2 c2"), (32, "b1 c1")]),
         ] {
             let (scene, topic) = match is_lite {
                 true => (start(Topics::Local, "", Some(("+lite.sub.wildcard", "true"))).await, PARENT),

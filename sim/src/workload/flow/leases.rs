@@ -113,10 +113,10 @@ impl Leases<'_> {
             sometimes!(attempts > 1, "a POP message came again");
             app.got(content, &format!("{}/{}/{queue}", broker_name(broker), app.flow.topic), offset);
             let invisible = self.invisible_ms.map_or(UNRENEWED, Duration::from_millis);
-            // A FIFO message has attempt 1 for as long as it comes behind another.
+            // The attempt of a FIFO message behind another can stay, or fall.
             let is_ordered = app.shared().seen[broker].terms.is_ordered;
             let pop_time = lease.handle.split(' ').nth(1).and_then(|time| time.parse().ok()).filter(|_| is_ordered);
-            let token = (false, attempts.into(), pop_time.unwrap_or(0));
+            let token = (false, if is_ordered { 0 } else { attempts.into() }, pop_time.unwrap_or(0));
             // A renewed lease has no known end.
             let call = Call { life: call.life.filter(|_| self.invisible_ms.is_some()), ..call };
             let deliveries = &mut app.shared().seen[broker].deliveries;

@@ -17,7 +17,7 @@ pub(crate) const INVISIBLE: &str = "a leased message is invisible";
 /// INV-POP-4.
 pub(crate) const HANDLE: &str = "a handle acts only on its own delivery";
 /// INV-POP-5. A receive without a response may use up one attempt. So may one that its forwarding broker gave up.
-/// In a FIFO batch, all messages but the first have attempt 1.
+/// In a FIFO batch, all messages but the first have attempt 2 at most, and can begin again at 1.
 pub(crate) const ATTEMPTS: &str = "attempts are counted, and end in one dead letter";
 /// INV-POP-6.
 pub(crate) const FIFO: &str = "a FIFO queue has one batch out, from its oldest open message";
@@ -150,8 +150,11 @@ fn attempts_are_counted(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
             };
             let unclear = seen.unclear_receives(delivery.call.end());
             let is_next = match delivery.attempts {
-                attempts if follows(delivery) => attempts == 1,
-                1 if all[..index].last().is_some_and(|before| follows(before)) => true,
+                3.. if follows(delivery) => false,
+                2 if follows(delivery) && before >= Some(2) => true,
+                attempts if attempts <= 1 + unclear && all[..index].last().is_some_and(|before| follows(before)) => {
+                    true
+                }
                 attempts => before.is_none_or(|before| (before + 1..=before + 1 + unclear).contains(&attempts)),
             };
             if !is_next || delivery.attempts > most {

@@ -130,7 +130,17 @@ fn broken_promises_are_named() {
         (|s| s.receive(0, &[0], 1).receive(6_000, &[0], 2).ack(6_010, 0), HANDLE),
         (|s| s.receive(0, &[0], 1).ack(6_000, 0), HANDLE),
         (|s| s.again(0), ATTEMPTS),
-        (|s| s.fifo().receive(0, &[0, 1], 1).receive(6_000, &[0, 1], 2).ack(6_010, 2).ack(6_010, 3), ATTEMPTS),
+        (
+            |s| {
+                s.fifo()
+                    .receive(0, &[0, 1], 1)
+                    .receive(6_000, &[0, 1], 2)
+                    .receive(12_000, &[0, 1], 3)
+                    .ack(12_010, 4)
+                    .ack(12_010, 5)
+            },
+            ATTEMPTS,
+        ),
         (|s| s.receive(0, &[0], 1).receive(6_000, &[0], 1).ack(6_010, 1), ATTEMPTS),
         (|s| s.with(|seen| seen.terms.attempts_max = 1).receive(0, &[0], 1).again(6_000), ATTEMPTS),
         (|s| s.receive(0, &[0], 1).with(|seen| seen.dead_letters.push(0)), ATTEMPTS),
@@ -175,10 +185,7 @@ fn what_a_correct_broker_may_do_is_accepted() {
         |s| s.done().promote().again(100),
         |s| s.with(sync_master).receive(0, &[0], 1).promote().again(4_100),
         |s| s.receive(0, &[0], 1).with(|seen| (seen.terms.attempts_max, seen.dead_letters) = (1, vec![0])),
-        |s| {
-            s.fifo().receive(0, &[0, 1], 1).ack(10, 1).receive(6_000, &[0, 1], 2).ack(6_010, 2).ack(6_010, 3);
-            s.with(|seen| seen.deliveries[3].attempts = 1)
-        },
+        |s| s.fifo().receive(0, &[0, 1], 1).ack(10, 1).receive(6_000, &[0, 1], 2).ack(6_010, 2).ack(6_010, 3),
         |s| s.receive(0, &[0], 1).with(|seen| (seen.stored, seen.expired_below) = ([].into(), [(0, 1)].into())),
         |s| {
             s.with(|seen| seen.terms = Terms { is_filtered: true, ..seen.terms })

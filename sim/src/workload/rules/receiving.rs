@@ -154,7 +154,7 @@ pub(super) async fn fifo(c: &mut Client<'_>) -> Verdict {
     c.ack("an ack behind an open message", &third, code::OK).await?;
     c.gets("while a batch is out", c.receive(2_000), []).await?;
     c.sleep(2_100).await;
-    let [second, third] = c.gets("the rest of the batch", c.receive(LONG_MS), [(b, 2), (d, 1)]).await?;
+    let [second, third] = c.gets("the rest of the batch", c.receive(LONG_MS), [(b, 2), (d, 2)]).await?;
     c.gets_code("giving up", calls::give_up(topic, topic, &second), code::OK).await?;
     c.sdk.call(&calls::give_up(topic, topic, &second)).await;
     c.ack("the batch's last ack", &third, code::OK).await?;

@@ -14,6 +14,8 @@ const DYING_MAX: usize = 256;
 const BURY_AGAIN_MS: i64 = 1_000;
 /// How long a message waits after a push consumer could not read it.
 const UNREAD_PAUSE_MS: u64 = 5_000;
+/// The highest attempt of a FIFO message behind another. It tells the consumer that the message may have been processed.
+const REPEATED: u32 = 2;
 
 /// What a receive has read of one queue, without holding the book.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -68,8 +70,8 @@ pub(crate) struct Burial {
 }
 
 impl Terms {
-    /// How many messages at the start of a batch keep their earlier deliveries. A FIFO consumer stops at a message that fails,
-    /// so those behind it have had no attempt yet (INV-POP-5).
+    /// How many messages at the start of a batch have each delivery counted. A FIFO consumer stops at a message that fails,
+    /// so those behind it must not use up their attempts (INV-POP-5).
     fn counted_max(&self) -> usize {
         if self.is_ordered {
             1
@@ -164,10 +166,11 @@ impl Book {
         let ledger = self.numbered(number).filter(|ledger| is_unchecked || pick.holds(ledger, terms, now))?;
         pick.check(ledger, terms, token, now);
         let offsets: Vec<u64> = pick.due.iter().chain(&pick.new).copied().collect();
-        let counted = pick.due.iter().take(terms.counted_max());
         let mut attempts =
-            Vec::from_iter(counted.map(|offset| ledger.get(*offset).map_or(1, |open| open.attempts + 1)));
-        attempts.resize(offsets.len(), 1);
+            Vec::from_iter(offsets.iter().map(|offset| ledger.get(*offset).map_or(1, |open| open.attempts + 1)));
+        for attempt in attempts.iter_mut().skip(terms.counted_max()) {
+            *attempt = REPEATED.min(*attempt).min(terms.attempts_max);
+        }
         let from = ledger.next();
         let runs = Run::of(offsets.iter().copied().zip(attempts.iter().copied()));
         let (hidden, moment) = terms.hide.hidden(now);
@@ -176,9 +179,6 @@ impl Book {
             pick.new.iter().filter(|offset| (from..pick.to).contains(*offset)).all(|it| self.is_leased(number, *it)),
             "INV-POP-1: a message is given out and not open"
         );
-        if let Some(last) = pick.due.last().filter(|_| is_ordered) {
-            self.clear_attempts_behind(number, *last, now);
-        }
         if !offsets.is_empty() {
             self.note_holder(number, terms.hide, now);
             if let Some(attempt) = terms.attempt {
@@ -192,7 +192,7 @@ impl Book {
         Some(attempts)
     }
 
-    /// For the FIFO messages that have waited behind a failed one, and are not delivered again with it.
+    /// For the FIFO messages that have waited behind one that becomes a dead letter.
     fn clear_attempts_behind(&mut self, number: Number, offset: u64, now: Millis) {
         let ledger = self.numbered(number).filter(|ledger| ledger.is_ordered());
         for (token, offset) in ledger.map(|ledger| ledger.counted_behind(offset, now)).unwrap_or_default() {
