@@ -14,7 +14,7 @@ const QUICK_BUDGET: u64 = 400;
 /// A run of more units is quick only if it is one of [`SEVERAL`].
 const QUICK_RUN_MAX: u64 = 8;
 /// The long tier takes further seeds up to so many units, the quick runs included.
-const LONG_BUDGET: u64 = 1_500;
+const LONG_BUDGET: u64 = 1_250;
 /// Quick runs of each scenario that README names.
 const SEVERAL: usize = 3;
 
