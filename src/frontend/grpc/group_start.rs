@@ -21,7 +21,7 @@ use crate::env::{spawn, Millis};
 use crate::net::Charge;
 use crate::ops::group_start::{begin, Subscribed};
 use crate::proto::grpc::Status;
-use crate::proto::remoting::requests::{QueryConsumerOffset, SUBSCRIBED_AT};
+use crate::proto::remoting::requests::{QueryConsumerOffset, SUBSCRIBED_AT, SUBSCRIBED_MS_AGO};
 use crate::proto::remoting::{request, response, Command};
 
 /// How long a consumer's start waits for the masters. SDKs give a call 3 s.
@@ -158,7 +158,9 @@ async fn begin_at(
     };
     let command =
         Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&header).with(SUBSCRIBED_AT, &at.0.to_string());
-    match by.client.link(master).await?.call(by, command, WRITE_LIMIT_MS).await? {
+    let link = by.client.link(master).await?;
+    let command = command.with(SUBSCRIBED_MS_AGO, &backend.node.wall().since(at).to_string());
+    match link.call(by, command, WRITE_LIMIT_MS).await? {
         // Apache's brokers and earlier releases ignore the field.
         answer if answer.code == response::QUERY_NOT_FOUND => Ok(()),
         answer => successful(answer).map(drop),

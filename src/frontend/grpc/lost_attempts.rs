@@ -3,9 +3,11 @@
 //! It may have leased messages. SDKs repeat an attempt id only after a time-out of their own, so the forwarding broker repeats it
 //! for them, with their next receive.
 
+use std::net::SocketAddr;
 use std::sync::Mutex;
 
 use super::acks::Consuming;
+use super::calls::Call;
 use crate::actors::state::lock;
 use crate::broker::pop::HELD_AFTER_LOSS_MS;
 use crate::env::Millis;
@@ -22,6 +24,8 @@ struct Lost {
     broker_name: String,
     id: String,
     at: Millis,
+    /// Names the client's connection.
+    peer: SocketAddr,
 }
 
 impl Lost {
@@ -31,12 +35,17 @@ impl Lost {
 }
 
 impl LostAttempts {
-    pub(super) fn note(&self, of: Consuming<'_>, broker_name: &str, id: &str, now: Millis) {
+    pub(super) fn note(&self, call: &Call, of: Consuming<'_>, broker_name: &str, id: &str) {
         let mut all = lock(&self.0);
         if all.len() < ATTEMPTS_MAX && !all.iter().any(|lost| lost.is(broker_name, id)) {
             let [group, topic, broker_name, id] = [of.group, of.topic, broker_name, id].map(str::to_owned);
-            all.push(Lost { group, topic, broker_name, id, at: now });
+            all.push(Lost { group, topic, broker_name, id, at: call.node().now(), peer: call.connection.peer });
         }
+    }
+
+    /// A client on another connection may have been to other brokers, and have repeated its attempts there itself.
+    pub(super) fn forget_other_connections(&self, call: &Call) {
+        lock(&self.0).retain(|lost| lost.peer == call.connection.peer);
     }
 
     /// The attempt ids to repeat at this broker.

@@ -132,6 +132,7 @@ pub(super) async fn from_one(
 ) -> Result<(), Status> {
     while_wanted(call, responder, group_start::tell(&call.forwarder(), of, broker_name, place)).await??;
     let lost = &call.client.lost_attempts;
+    lost.forget_other_connections(call);
     for attempt_id in lost.at(of, broker_name, call.node().now()) {
         // Another receive of this client may have taken it meanwhile.
         if !lost.take(broker_name, &attempt_id) {
@@ -142,7 +143,7 @@ pub(super) async fn from_one(
             Ok(()) => return Ok(()),
             Err(status) if status.code == code::MESSAGE_NOT_FOUND => {}
             Err(status) => {
-                lost.note(of, broker_name, &attempt_id, call.node().now());
+                lost.note(call, of, broker_name, &attempt_id);
                 return Err(status);
             }
         }

@@ -8,7 +8,7 @@ use crate::ops::group_start::{self, Subscribed};
 use crate::ops::offsets::{self, GroupQueue};
 use crate::proto::remoting::requests::{
     BoundaryType, GetEarliestMsgStoretime, GetMaxOffset, GetMinOffset, OffsetResponse, QueryConsumerOffset,
-    SearchOffsetByTimestamp, StoretimeResponse, UpdateConsumerOffset, SUBSCRIBED_AT,
+    SearchOffsetByTimestamp, StoretimeResponse, UpdateConsumerOffset, SUBSCRIBED_AT, SUBSCRIBED_MS_AGO,
 };
 use crate::proto::remoting::Response;
 use crate::proto::QueueOffset;
@@ -20,7 +20,11 @@ pub async fn query(call: &Call) -> Result<Response, Refused> {
     let header = QueryConsumerOffset::decode(&ext)?;
     let of = GroupQueue { group: &header.consumer_group, topic: &header.topic, queue_id: header.queue_id };
     if let Some(time) = ext.str(SUBSCRIBED_AT) {
-        let version = time.parse().map_err(|_| format!("the field {SUBSCRIBED_AT} must be a time in milliseconds"))?;
+        let time: i64 =
+            time.parse().map_err(|_| format!("the field {SUBSCRIBED_AT} must be a time in milliseconds"))?;
+        // The time is too late if the sender's clock is ahead, and the age too small if the request was held up.
+        let age_ms: u32 = ext.str(SUBSCRIBED_MS_AGO).and_then(|age| age.parse().ok()).unwrap_or(0);
+        let version = time.min(call.backend.node.wall().plus(-i64::from(age_ms)).0);
         let subscribed = [Subscribed { group: of.group, topic: of.topic, version }];
         Box::pin(group_start::begin(call.backend.reader(), &call.lane, &subscribed)).await?;
     }

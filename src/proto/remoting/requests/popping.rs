@@ -20,6 +20,8 @@ pub(crate) const DEAD_LETTER: &str = "deadLetter";
 pub(crate) const IS_GRPC: &str = "grpc";
 /// 14: the group subscribed to the topic at this time, and begins there in all queues in which it has no offset.
 pub(crate) const SUBSCRIBED_AT: &str = "subscribedAt";
+/// With that: how long ago it was.
+pub(crate) const SUBSCRIBED_MS_AGO: &str = "subscribedMsAgo";
 /// 200054: where a new group begins, as in 200050.
 pub(crate) const INIT_MODE: &str = "initMode";
 
