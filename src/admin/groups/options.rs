@@ -41,6 +41,12 @@ struct StrictPolicy {
 pub(super) fn retry_policy(json: &str) -> Result<GroupRetryPolicy, String> {
     let StrictPolicy { kind, customized_retry_policy, exponential_retry_policy } =
         serde_json::from_str(json).map_err(|error| error.to_string())?;
+    let is_exponential = kind == GroupRetryPolicyType::Exponential;
+    match (&customized_retry_policy, &exponential_retry_policy) {
+        (None, Some(_)) if !is_exponential => return Err(r#"these waits need "type":"EXPONENTIAL""#.to_owned()),
+        (Some(_), None) if is_exponential => return Err(r#"these waits need "type":"CUSTOMIZED""#.to_owned()),
+        _ => {}
+    }
     let listed = customized_retry_policy.iter().flat_map(|it| it.next.iter().copied());
     let growing = exponential_retry_policy.iter().flat_map(|it| [it.initial, it.max, it.multiplier]);
     if listed.chain(growing).any(|number| number < 0) {

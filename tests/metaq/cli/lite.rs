@@ -148,6 +148,8 @@ fn os_1_lo_8_update_sub_group_keeps_the_attributes_that_it_does_not_name_and_set
     assert!(server.done("cluster export").contains("initialMs: 700"));
     server.exits(&update(r#"-p {"type":"LINEAR"}"#), 2, "EXPONENTIAL");
     server.exits(&update(r#"-p {"customizedRetryPolicy":{"next":[-1]}}"#), 2, "negative");
+    server.exits(&update(r#"-p {"exponentialRetryPolicy":{"initial":700}}"#), 2, "these waits need");
+    server.exits(&update(r#"-p {"type":"EXPONENTIAL","customizedRetryPolicy":{"next":[1]}}"#), 2, "these waits need");
 }
 
 #[tokio::test]
