@@ -395,6 +395,7 @@ async fn lo_5_6_a_broadcasting_group_has_no_lag_and_its_refusal_is_named() {
     assert!(!has_lag());
     assert_eq!(server.rows("group list", "{group} {lag}"), "g 0");
     assert!(server.run("group lag g --topic g").says("the group broadcasts"));
+    server.exits("group lag g --watch --exit-when-done --timeout 1s", 3, "group g broadcasts");
     server.done("group explain --check");
 
     server.done("group update g --broadcast false");

@@ -123,6 +123,7 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
                 Some(broker) => {
                     format!("broker {broker} is down, so the lag of group {} on it is unknown", args.group)
                 }
+                None if lag.is_broadcasting => format!("group {} broadcasts, so brokers know no lag", args.group),
                 None if lag.queues.is_empty() => format!("group {} has consumed nothing yet", args.group),
                 None => format!("group {} still has a lag of {}", args.group, count(total, "message")),
             });
