@@ -23,7 +23,7 @@ GROUPS += ["lite", "examples", "frameworks", "replace", "grpc-faults", "explain"
 # These follow the drivers, beside the other groups.
 AFTER_DRIVERS = ["grpc", "pop", "lite", "frameworks"]
 # These start many JVMs at once. On two slow cores, the clients of a group beside them would pass their timeouts.
-MANY_JVMS = ["across", "apache-broker", "migration", "security"]
+MANY_JVMS = ["across", "apache-broker", "migration", "security", "examples"]
 MEASURE_TIMES = ["replace", "grpc-faults", "explain", "failover"]
 # These come last, one after the other.
 ALONE = MANY_JVMS + MEASURE_TIMES

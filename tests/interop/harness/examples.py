@@ -23,6 +23,8 @@ CLIENT_VERSION = "5.3.2"
 PLACEHOLDER = "// The example goes here."
 # A producer may send its first heartbeat only after 30 s, and a back-check waits for it.
 DEADLINE_SECONDS = 60
+# A Java client loads classes within the 3 s of its first request, and fails to start if it gets too little CPU time.
+CHECKS_AT_ONCE = 3
 # The delay levels are the default ones, which the page counts on.
 SETTINGS = {
     "enablePropertyFilter": "true",
@@ -44,9 +46,9 @@ def run(report: Report, binary: Path, directory: Path) -> None:
         with ExitStack() as stack:
             check(Example(binary, classpath, directory / name, stack))
 
-    checks = {"delays": delays, "ordering": ordering, "transactions": transactions, "sql": by_sql, "tags": by_tag}
-    checks |= {"tutorial": doc_33_tutorial, "in-order": doc_37_commands_work_in_order}
-    with ThreadPoolExecutor(len(checks)) as pool:
+    checks = {"tutorial": doc_33_tutorial, "in-order": doc_37_commands_work_in_order}
+    checks |= {"delays": delays, "ordering": ordering, "transactions": transactions, "sql": by_sql, "tags": by_tag}
+    with ThreadPoolExecutor(CHECKS_AT_ONCE) as pool:
         for name, check in checks.items():
             pool.submit(report.run, "metaq", NAME, name, partial(play, name, check))
 
