@@ -48,9 +48,9 @@ const STORE_VALUES: [&str; 13] = [
     "WINDOW_MS_MAX",
     "Epochs",
     "Lineage",
-    "Mark",
     "Pending",
     "PendingKind",
+    "TimerCheckpoint",
     "Unit",
     "UnitLog",
     "UnitPosition",
@@ -308,7 +308,7 @@ fn each_way_to_leave_the_plan_is_seen() {
         assert!(matches!(&findings[..], [one] if one.contains(what)), "{files:?}: {findings:?}");
     };
     seen(
-        &[("broker/a.rs", "use crate::store::{\n    timer::{Unit, Mark as M},\n    Store,\n};")],
+        &[("broker/a.rs", "use crate::store::{\n    timer::{Unit, Pending as P},\n    Store,\n};")],
         "`store::Store`: rules do no I/O",
     );
     seen(&[("ha/a.rs", "fn f(disk: &dyn crate::env::Disk) {}")], "rules do no I/O");

@@ -398,7 +398,7 @@ fn send(header: header::SendHeader<'_>) -> Needs<'_> {
     needs
 }
 
-/// The right to store a mark is the right for its change.
+/// The right to store a pending change is the right to make it.
 fn missed_change<'a>(change: MissedChange) -> Needs<'a> {
     let need = |(row, edit): (Row, Edit)| {
         let actions = if edit.deletes() { Actions::DELETE } else { Actions::CREATE | Actions::UPDATE };

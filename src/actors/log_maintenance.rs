@@ -23,7 +23,7 @@ use crate::store::{Dispatched, Dispatcher, Store, Trouble};
 const GATHER: Duration = Duration::from_millis(50);
 /// When what still waits to be written is looked at again.
 const SETTLE: Duration = Duration::from_millis(1_100);
-/// Bytes of the log that are looked through for damage with each look at the disk: 8 GiB a day.
+/// Bytes of the log that are looked through for damage with each scan of the disk: 8 GiB a day.
 const SCRUBBED_BYTES: u64 = 1 << 20;
 /// Steps of indexing before other messages get their turn.
 const STEPS_MAX: usize = 256;
@@ -216,7 +216,7 @@ impl State {
     /// However long sends go on, one `Dispatch` and one `Settle` are on their way at most.
     fn dispatch(&mut self, myself: &ActorRef<MaintenanceMessage>) -> Result<(), ActorProcessingErr> {
         let MaintenanceArguments { env, dispatcher, .. } = &mut self.arguments;
-        // Before the look at the log: what comes after it is signalled.
+        // Before the scan of the log: what comes after it is signalled.
         self.queued.swap(false, Ordering::AcqRel);
         let mut steps = std::iter::repeat_with(|| dispatcher.dispatch_some(env.clock.now())).take(STEPS_MAX);
         let dispatched = steps.find(|step| !matches!(step, Ok(Dispatched::More))).unwrap_or(Ok(Dispatched::More));

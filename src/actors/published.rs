@@ -135,10 +135,10 @@ impl<T> Subscriber<T> {
         }
     }
 
-    /// The first result that `look` gives for the present value or a later one.
-    pub(crate) async fn wait_for<R>(&mut self, mut look: impl FnMut(&T) -> Option<R>) -> R {
+    /// The first result that `inspect` gives for the present value or a later one.
+    pub(crate) async fn wait_for<R>(&mut self, mut inspect: impl FnMut(&T) -> Option<R>) -> R {
         loop {
-            let found = look(&self.borrow_and_update());
+            let found = inspect(&self.borrow_and_update());
             if let Some(result) = found {
                 return result;
             }

@@ -1,7 +1,8 @@
 //! A result is about every replica group, and a change reaches every one, or the command fails.
 //!
-//! A change goes to the masters that run. For each other group the controllers store a mark, and that group copies the row when
-//! it returns. A group that still has a mark of the row is not written to, but marked again.
+//! A change goes to the masters that run. For each other group the controllers store a pending change, and that group
+//! copies the row when it returns. A group that still has a pending change of the row is not written to, but gets a new
+//! one.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,7 +14,7 @@ use super::moving::named;
 use super::{note, Cluster, Failure};
 use crate::client::{Error, KnownGroups};
 use crate::proto::body::BrokerData;
-use crate::proto::marks::{Edit, MissedChange, Row, MARKS_MAX};
+use crate::proto::marks::{Edit, MissedChange, Row, PENDING_CHANGES_MAX};
 use crate::proto::remoting::response;
 use crate::proto::roster::Listed;
 
@@ -37,7 +38,9 @@ impl Needs {
         match self {
             _ if listed.routed.is_none() => Some("is down"),
             Needs::Master if listed.routed_master().is_none() => Some("has no master"),
-            Needs::Tables | Needs::Master if !listed.marks().is_empty() => Some("has not caught up on all changes"),
+            Needs::Tables | Needs::Master if !listed.pending_changes().is_empty() => {
+                Some("has not caught up on all changes")
+            }
             _ => None,
         }
     }
@@ -66,7 +69,7 @@ impl Cluster {
     /// Fails if one of these replica groups has missed a change.
     pub async fn caught_up(&self, names: &[&String]) -> Result<()> {
         let known = self.once_caught_up(|name| names.contains(&name)).await?;
-        match names.iter().find(|name| known.roster.get(**name).is_some_and(|it| !it.marks().is_empty())) {
+        match names.iter().find(|name| known.roster.get(**name).is_some_and(|it| !it.pending_changes().is_empty())) {
             Some(name) => Err(self
                 .with_groups_hint(Failure::unreachable(format!("{name} has not caught up on all changes")))
                 .into()),
@@ -74,13 +77,13 @@ impl Cluster {
         }
     }
 
-    /// Gives the groups that matter and have a master a moment for their marks.
+    /// Gives the groups that matter and have a master a moment for their pending changes.
     async fn once_caught_up(&self, matters: impl Fn(&String) -> bool) -> Result<KnownGroups> {
         let deadline = self.env.clock.monotonic() + PATIENCE;
         loop {
             let known = self.admin.known_groups().await?;
             let catches_up = |(name, it): (&String, &Listed)| {
-                matters(name) && it.routed_master().is_some() && !it.marks().is_empty()
+                matters(name) && it.routed_master().is_some() && !it.pending_changes().is_empty()
             };
             if !known.roster.iter().any(catches_up) || self.env.clock.monotonic() >= deadline {
                 return Ok(known);
@@ -121,7 +124,7 @@ impl Cluster {
         self.change_every_group_as(self, edits, change).await
     }
 
-    /// The same for a change of the caller's own secret: `afterwards` stores the marks.
+    /// The same for a change of the caller's own secret: `afterwards` stores the pending changes.
     pub async fn change_every_group_as(
         &self,
         afterwards: &Cluster,
@@ -145,7 +148,7 @@ impl Cluster {
         }
         if missed.edits.iter().any(|(_, edit)| edit.deletes()) {
             // What is deleted at some groups comes back with the others, and cannot be deleted again by its name meanwhile.
-            self.refuse_unmarkable(&known, &missed)?;
+            self.refuse_undeferrable(&known, &missed)?;
         }
         let mut first_error = None;
         for (broker, master) in reached {
@@ -164,7 +167,7 @@ impl Cluster {
             None if missed.holders.is_empty() && !missed.lacking.is_empty() => {
                 return Err(self.nobody_to_change(&known).await)
             }
-            _ if !missed.lacking.is_empty() => afterwards.mark(known, missed.clone()).await?,
+            _ if !missed.lacking.is_empty() => afterwards.defer_change(known, missed.clone()).await?,
             _ => {}
         }
         Ok(missed.holders)
@@ -179,14 +182,14 @@ impl Cluster {
         }
     }
 
-    fn refuse_unmarkable(&self, known: &KnownGroups, missed: &MissedChange) -> Result<(), Failure> {
-        let is_markable = |listed: &Listed| {
+    fn refuse_undeferrable(&self, known: &KnownGroups, missed: &MissedChange) -> Result<(), Failure> {
+        let is_deferrable = |listed: &Listed| {
             let added = missed.edits.iter().filter(|(row, _)| !listed.lacks(row)).count();
-            let has_room = added == 0 || listed.marks().len() + added <= MARKS_MAX;
+            let has_room = added == 0 || listed.pending_changes().len() + added <= PENDING_CHANGES_MAX;
             listed.managed.is_some() && known.leader().is_some() && has_room
         };
-        let unmarkable = missed.lacking.iter().find(|name| !is_markable(&known.roster[*name]));
-        match unmarkable.filter(|_| !self.accepts_partial()) {
+        let undeferrable = missed.lacking.iter().find(|name| !is_deferrable(&known.roster[*name]));
+        match undeferrable.filter(|_| !self.accepts_partial()) {
             Some(name) => {
                 Err(self
                     .incomplete(format!("nothing was changed: {name} has no master, and would keep what is deleted")))
@@ -195,15 +198,16 @@ impl Cluster {
         }
     }
 
-    async fn mark(&self, known: KnownGroups, mut missed: MissedChange) -> Result<()> {
+    async fn defer_change(&self, known: KnownGroups, mut missed: MissedChange) -> Result<()> {
         let has_source =
             |listed: &Listed| missed.holders.iter().any(|name| known.roster[name].cluster == listed.cluster);
-        let is_markable = |name: &String| known.roster[name].managed.is_some() && has_source(&known.roster[name]);
-        let (markable, mut left): (BTreeSet<_>, BTreeSet<_>) = missed.lacking.iter().cloned().partition(is_markable);
+        let is_deferrable = |name: &String| known.roster[name].managed.is_some() && has_source(&known.roster[name]);
+        let (deferrable, mut left): (BTreeSet<_>, BTreeSet<_>) =
+            missed.lacking.iter().cloned().partition(is_deferrable);
         let mut why = "only a replica group with automatic failover catches up by itself".to_owned();
-        missed.lacking = markable;
+        missed.lacking = deferrable;
         if !missed.lacking.is_empty() {
-            match self.store_marks(known, &missed).await {
+            match self.store_pending_changes(known, &missed).await {
                 Ok(()) => note!(self, "note: {} gets the change when it returns", named(&missed.lacking)),
                 Err(error) => {
                     why = format!("the controllers cannot note that: {}", story(&error));
@@ -229,12 +233,12 @@ impl Cluster {
         Err(self.incomplete(what).hint(repeat).into())
     }
 
-    /// A request whose outcome is unknown is repeated. That marks the groups again, which does no harm.
-    async fn store_marks(&self, mut known: KnownGroups, missed: &MissedChange) -> Result<()> {
+    /// A request whose outcome is unknown is repeated. That stores the pending changes again, which does no harm.
+    async fn store_pending_changes(&self, mut known: KnownGroups, missed: &MissedChange) -> Result<()> {
         let deadline = self.env.clock.monotonic() + PATIENCE;
         loop {
             let outcome = match known.leader() {
-                Some(leader) => self.admin.mark(leader, missed).await.map_err(anyhow::Error::from),
+                Some(leader) => self.admin.defer_change(leader, missed).await.map_err(anyhow::Error::from),
                 None => Err(Failure::unreachable("none leads a majority").into()),
             };
             match outcome {

@@ -149,14 +149,14 @@ fn next(bytes: &[u8]) -> Result<(Block, &[u8]), SnapshotError> {
 
 /// The time of a monotonic clock's 0 by a wall clock that shows whole milliseconds only.
 ///
-/// Each look says that it lies within a millisecond; many looks at different moments leave a few microseconds of it. So
+/// Each reading says that it lies within a millisecond; many readings at different moments leave a few microseconds of it. So
 /// histories of one machine fit together as closely as its processes can see.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Zero {
     least_us: Option<i64>,
 }
 
-/// A look that says something else by more than this means that the wall clock was set.
+/// A reading that says something else by more than this means that the wall clock was set.
 const SET_US: i64 = 2_000;
 
 impl Zero {
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn many_looks_at_a_coarse_clock_make_a_fine_one() {
+    fn many_readings_of_a_coarse_clock_make_a_fine_one() {
         let mut zero = Zero::default();
         let real_us = 1_700_000_000_123_456_i64;
         for at in (0..2_000_000_u64).step_by(617) {

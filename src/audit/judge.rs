@@ -136,7 +136,7 @@ struct Case<'a> {
     began: BTreeMap<(Arc<str>, Queue), First>,
 }
 
-/// A group's first look at a queue.
+/// A group's first offset in a queue.
 struct First {
     offset: u64,
     /// The group was never there before, and begins with the queue's first message.
@@ -164,7 +164,7 @@ impl<'a> Case<'a> {
                 .map(|producer| Duration::from_micros(producer.timeout_us))
                 .max()
                 .unwrap_or_default(),
-            began: if terms.may_lose { BTreeMap::new() } else { first_looks(merged, &events) },
+            began: if terms.may_lose { BTreeMap::new() } else { first_offsets(merged, &events) },
             timed,
             events,
         }
@@ -282,22 +282,22 @@ fn untimed(events: &[Timed]) -> Vec<Event> {
     events.iter().map(|(_, event)| event.clone()).collect()
 }
 
-fn first_looks(merged: &Merged, events: &[Event]) -> BTreeMap<(Arc<str>, Queue), First> {
+fn first_offsets(merged: &Merged, events: &[Event]) -> BTreeMap<(Arc<str>, Queue), First> {
     let from_first: BTreeSet<&str> =
         merged.consumers.iter().filter(|consumer| consumer.from_first).map(|consumer| &*consumer.group).collect();
     let mut told: BTreeSet<(&Arc<str>, &Queue)> = BTreeSet::new();
-    let mut looks = BTreeMap::new();
+    let mut offsets = BTreeMap::new();
     for event in events {
         match event {
             Event::Offset(group, queue, Some(_)) => drop(told.insert((group, queue))),
             Event::Began(group, (queue, offset)) => {
                 let fresh = from_first.contains(&**group) && !told.contains(&(group, queue));
-                looks.entry((group.clone(), queue.clone())).or_insert(First { offset: *offset, fresh });
+                offsets.entry((group.clone(), queue.clone())).or_insert(First { offset: *offset, fresh });
             }
             _ => {}
         }
     }
-    looks
+    offsets
 }
 
 #[cfg(test)]

@@ -8,19 +8,22 @@ pub const PROPERTY: &str = "metaqAudit";
 /// A message of nobody who records: only its place tells it from others.
 pub const FOREIGN: Message = 0;
 
-/// The mark of a message: who sent it, its number there, and the CRC-32 of its body.
+/// The fingerprint of a message: who sent it, its number there, and the CRC-32 of its body.
 ///
 /// ```text
 /// recorder 8 | number 8 | CRC-32 8        hexadecimal digits
 /// ```
 /// The unique key would tell messages apart too, but it says neither whose history has to know it nor what the body was.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Mark {
+pub struct Fingerprint {
     /// Which message: its recorder above its number, as [`number`] has it.
     pub message: Message,
     /// Of the body as its sender gave it.
     pub checksum: u32,
 }
+
+/// The released name of [`Fingerprint`].
+pub type Mark = Fingerprint;
 
 /// The number of the `count`-th message of a recorder.
 pub fn number(recorder: u32, count: u32) -> Message {
@@ -32,10 +35,10 @@ pub fn parts(message: Message) -> (u32, u32) {
     ((message >> 32) as u32, message as u32)
 }
 
-impl Mark {
-    /// The mark of a message.
-    pub fn new(message: Message, body: &[u8]) -> Mark {
-        Mark { message, checksum: crc32fast::hash(body) }
+impl Fingerprint {
+    /// The fingerprint of a message.
+    pub fn new(message: Message, body: &[u8]) -> Fingerprint {
+        Fingerprint { message, checksum: crc32fast::hash(body) }
     }
 
     /// As the property's value.
@@ -44,14 +47,14 @@ impl Mark {
     }
 
     /// Reads a property's value; `None` if it is none of ours.
-    pub fn decode(value: &str) -> Option<Mark> {
+    pub fn decode(value: &str) -> Option<Fingerprint> {
         // A sign would pass as a digit.
         if value.len() != 24 || !value.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return None;
         }
         let (message, checksum) = value.split_at_checked(16)?;
         let message = u64::from_str_radix(message, 16).ok()?;
-        Some(Mark { message, checksum: u32::from_str_radix(checksum, 16).ok()? })
+        Some(Fingerprint { message, checksum: u32::from_str_radix(checksum, 16).ok()? })
     }
 
     /// Whether this is the body that was sent.
@@ -67,18 +70,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mark_says_which_message_it_is_and_whether_it_is_whole() {
-        let mark = Mark::new(number(0xabcd, 17), b"a book");
-        assert_eq!(Mark::decode(&mark.encode()), Some(mark));
-        assert_eq!(parts(mark.message), (0xabcd, 17));
-        assert!(mark.fits(b"a book") && !mark.fits(b"a nook"));
+    fn a_fingerprint_says_which_message_it_is_and_whether_it_is_whole() {
+        let fingerprint = Fingerprint::new(number(0xabcd, 17), b"a book");
+        assert_eq!(Fingerprint::decode(&fingerprint.encode()), Some(fingerprint));
+        assert_eq!(parts(fingerprint.message), (0xabcd, 17));
+        assert!(fingerprint.fits(b"a book") && !fingerprint.fits(b"a nook"));
     }
 
     proptest! {
         #[test]
-        fn any_text_is_a_mark_or_none(text: String) {
-            if let Some(mark) = Mark::decode(&text) {
-                prop_assert_eq!(mark.encode(), text.to_ascii_lowercase());
+        fn any_text_is_a_fingerprint_or_none(text: String) {
+            if let Some(fingerprint) = Fingerprint::decode(&text) {
+                prop_assert_eq!(fingerprint.encode(), text.to_ascii_lowercase());
             }
         }
     }

@@ -9,7 +9,7 @@ use super::error::Error;
 use super::instance::Shared;
 use super::message::Received;
 use super::remote::ANSWER_LIMIT;
-use super::rules::seats::{Seat, Seats};
+use super::rules::memberships::{Membership, Memberships};
 use crate::env::{spawn, BoxFuture};
 use crate::proto::body::{
     to_vec, ConsumeMessageDirectlyResult, ConsumerData, HeartbeatData, MessageQueue, ProducerData,
@@ -20,9 +20,9 @@ use crate::proto::remoting::{request, response, Command};
 /// The groups of one client.
 #[derive(Default)]
 pub(super) struct Members {
-    pub producers: Seats<Option<Checker>>,
-    pub consumers: Seats<Arc<dyn GroupMember>>,
-    /// Addresses of all masters, while a producer answers questions about transactions: any of them may have one.
+    pub producers: Memberships<Option<Checker>>,
+    pub consumers: Memberships<Arc<dyn GroupMember>>,
+    /// Addresses of all masters, while a producer answers back-checks: any of them may have one.
     pub askers: BTreeSet<String>,
     /// The last heartbeats were refused, and the log says so.
     is_denied: bool,
@@ -50,27 +50,27 @@ pub(super) trait GroupMember: Send + Sync {
 }
 
 impl Shared {
-    /// Adds a producer group, with who answers questions about its transactions.
-    pub fn join_producers(&self, group: &str, checker: Option<Checker>) -> Result<Seat, Error> {
-        let seat = self.members().producers.take(group, checker);
-        seat.ok_or_else(|| Error::Invalid(format!("this client already has a producer of the group `{group}`")))
+    /// Adds a producer group, with who answers its back-checks.
+    pub fn join_producers(&self, group: &str, checker: Option<Checker>) -> Result<Membership, Error> {
+        let membership = self.members().producers.take(group, checker);
+        membership.ok_or_else(|| Error::Invalid(format!("this client already has a producer of the group `{group}`")))
     }
 
-    /// Who answers questions about transactions of a producer group.
+    /// Who answers back-checks of a producer group.
     pub fn checker(&self, group: &str) -> Option<Checker> {
         self.members().producers.get(group).cloned().flatten()
     }
 
     /// Adds a consumer group. A consumer that is ending is waited for: what it still commits and gives back would be the
     /// new one's, for brokers know both by the client's id.
-    pub async fn join_consumers(&self, group: &str, member: Arc<dyn GroupMember>) -> Result<Seat, Error> {
+    pub async fn join_consumers(&self, group: &str, member: Arc<dyn GroupMember>) -> Result<Membership, Error> {
         loop {
             // From here on no goodbye is missed.
             let left = self.consumer_left.notified();
             {
                 let mut members = self.members();
-                if let Some(seat) = members.consumers.take(group, Arc::clone(&member)) {
-                    return Ok(seat);
+                if let Some(membership) = members.consumers.take(group, Arc::clone(&member)) {
+                    return Ok(membership);
                 }
                 if members.consumers.get(group).is_some_and(|other| !other.is_ending()) {
                     let what = format!("this client already has a consumer of the group `{group}`");
@@ -87,23 +87,23 @@ impl Shared {
     }
 
     /// Leaves a producer group and tells the brokers.
-    pub async fn leave_producers(&self, group: &str, seat: Seat) {
-        if self.members().producers.free(group, seat) {
+    pub async fn leave_producers(&self, group: &str, membership: Membership) {
+        if self.members().producers.free(group, membership) {
             self.say_goodbye(Some(group), None).await;
         }
     }
 
     /// Leaves a consumer group and tells the brokers.
-    pub async fn leave_consumers(&self, group: &str, seat: Seat) {
-        if self.members().consumers.vacate(group, seat) {
+    pub async fn leave_consumers(&self, group: &str, membership: Membership) {
+        if self.members().consumers.vacate(group, membership) {
             self.say_goodbye(None, Some(group)).await;
         }
-        self.forget_consumer(group, seat);
+        self.forget_consumer(group, membership);
     }
 
     /// Leaves a consumer group that no broker has heard of, or whose brokers were told.
-    pub fn forget_consumer(&self, group: &str, seat: Seat) {
-        self.members().consumers.free(group, seat);
+    pub fn forget_consumer(&self, group: &str, membership: Membership) {
+        self.members().consumers.free(group, membership);
         self.consumer_left.notify_waiters();
     }
 

@@ -13,7 +13,7 @@ use super::producer::{Durability, SendError, Sent};
 use super::{Client, MessageQueue};
 use crate::audit::file::{encode, Block, Consumer, Entry, Zero, FILE_LEN_MAX};
 use crate::audit::history::{Event, Place, Queue};
-use crate::audit::mark::{number, Mark, FOREIGN, PROPERTY};
+use crate::audit::mark::{number, Fingerprint, FOREIGN, PROPERTY};
 use crate::env::{spawn, Env, File, OpenMode};
 use crate::proto::message::{delay_levels, properties, DelayLevels};
 
@@ -186,8 +186,8 @@ impl Recorder {
         let mut under_way = Vec::with_capacity(messages.len());
         for (message, count) in messages.iter_mut().zip(0..) {
             let number = number(self.inner.id, first.wrapping_add(count));
-            let mark = Mark::new(number, &message.body).encode();
-            message.properties.insert(PROPERTY.to_owned(), mark);
+            let fingerprint = Fingerprint::new(number, &message.body).encode();
+            message.properties.insert(PROPERTY.to_owned(), fingerprint);
             under_way.push((number, Promise::of(message)));
         }
         self.add_all(under_way.iter().map(|(number, _)| Event::Sending(*number)));
@@ -382,12 +382,12 @@ fn place_of(message: &Received) -> Place {
     (queue_of(&message.queue), message.offset.max(0) as u64)
 }
 
-fn mark_of(message: &Received) -> Option<Mark> {
-    message.property(PROPERTY).and_then(Mark::decode)
+fn fingerprint_of(message: &Received) -> Option<Fingerprint> {
+    message.property(PROPERTY).and_then(Fingerprint::decode)
 }
 
 fn number_of(message: &Received) -> u64 {
-    mark_of(message).map_or(FOREIGN, |mark| mark.message)
+    fingerprint_of(message).map_or(FOREIGN, |fingerprint| fingerprint.message)
 }
 
 /// What is wrong with a message's body, if anything is and it can be told.
@@ -395,6 +395,6 @@ fn damage(message: &Received) -> Option<String> {
     if let Some(error) = &message.body_error {
         return Some(format!("the body at {} cannot be decompressed: {error}", message.offset));
     }
-    let whole = mark_of(message).is_none_or(|mark| mark.fits(&message.body));
+    let whole = fingerprint_of(message).is_none_or(|fingerprint| fingerprint.fits(&message.body));
     (!whole).then(|| format!("the body at {} is not the one that was sent", message.offset))
 }

@@ -49,9 +49,9 @@ impl Scope {
         route.broker_datas.retain(|data| self.holds(data));
         let names: BTreeSet<&str> = route.broker_datas.iter().map(|data| data.broker_name.as_str()).collect();
         route.queue_datas.retain(|queues| names.contains(queues.broker_name.as_str()));
-        if let Some(fixed) = &mut route.order_topic_conf {
+        if let Some(key_queues) = &mut route.order_topic_conf {
             let is_held = |entry: &&str| entry.split_once(':').is_some_and(|(broker, _)| names.contains(broker));
-            *fixed = fixed.split(';').filter(is_held).collect::<Vec<_>>().join(";");
+            *key_queues = key_queues.split(';').filter(is_held).collect::<Vec<_>>().join(";");
         }
         (!route.queue_datas.is_empty()).then_some(route)
     }

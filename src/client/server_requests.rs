@@ -23,11 +23,11 @@ use crate::proto::remoting::{encode_response, request, response, Head, RawFrame,
 /// Serves the requests of all connections of one client.
 pub(super) struct ServerRequests {
     client: Weak<Shared>,
-    /// Questions about transactions that may be open at once.
+    /// Back-checks that may be open at once.
     checks: Arc<Semaphore>,
 }
 
-/// Questions about transactions that wait for their answers at once. The broker asks again for those beyond.
+/// Back-checks that wait for their answers at once. The broker asks again for those beyond.
 const CHECKS_MAX: usize = 256;
 
 /// An answer at hand, or one on its way.
@@ -140,7 +140,7 @@ impl Service for ServerRequests {
 }
 
 impl ServerRequests {
-    /// Has the question answered by the producer of the message's group: over the connection on which it came, once it
+    /// Has the back-check answered by the producer of the message's group: over the connection on which it came, once it
     /// is known.
     fn check(&self, connection: &ConnectionHandle, head: &Head<'_>, body: &[u8]) -> Result<(), String> {
         let header = CheckTransactionState::decode(&head.ext).map_err(|error| error.to_string())?;

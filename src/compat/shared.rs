@@ -71,7 +71,7 @@ pub struct Shared {
     pub metadata_changed: Arc<Notify>,
     /// The master of this slave tells where the log ended when it deleted topics.
     pub knows_deletions: Arc<AtomicBool>,
-    /// Names this life of the broker's process.
+    /// Names this incarnation of the broker's process.
     pub incarnation: u64,
     /// When the broker started.
     pub started: Millis,
@@ -253,7 +253,7 @@ impl Shared {
 
     /// The master that is not to be followed at present.
     pub fn shunned(&self) -> Option<Master> {
-        self.owner.leadership().shunned(self.now()).cloned()
+        self.owner.leadership().excluded(self.now()).cloned()
     }
 
     /// Fences this master; `true` if it took messages until now.

@@ -76,7 +76,7 @@ impl Ballot<'_> {
             .or_else(|| newest(&mut ready()))
     }
 
-    /// Fitness counts first, and then an operator's wish. Then the last master comes last, because its promotion may have failed.
+    /// Fitness counts first, and then an operator's choice. Then the last master comes last, because its promotion may have failed.
     /// Then a log that begins earlier wins: the other member may have deleted unread messages. Then a member that can deliver
     /// timed messages at once, and then the host with fewer masters.
     fn best_of(&self, ids: impl Iterator<Item = u64>, load: &Load<'_>) -> Option<u64> {

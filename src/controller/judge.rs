@@ -11,14 +11,14 @@ use crate::env::{Canaries, Canary, Millis};
 use crate::proto::controller::{
     Application, Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Wish, RETIRED,
 };
-use crate::proto::marks::MARKS_MAX;
+use crate::proto::marks::PENDING_CHANGES_MAX;
 
 /// How often [`Judge::on_tick`] is to be called, in ms.
 pub(crate) const TICK_MS: u64 = 125;
 /// A master that lives is replaced for being stuck no sooner than this after its election, in ms.
 const STUCK_ELECTION_EVERY_MS: u64 = 10_000;
 /// How long a master is asked to hand over, in ms.
-const HAND_OVER_WISH_MS: i64 = 3_000;
+const HAND_OVER_REQUEST_MS: i64 = 3_000;
 /// A start that conflicts with a living one is refused after so many time-outs: the other may just have died.
 const CONFLICT_TIMEOUTS: u64 = 3;
 
@@ -51,7 +51,7 @@ struct Watch {
     /// Promotions in a row that an election has cut short. Each doubles the time that the next one gets.
     cut_short: u32,
     /// Whom an operator wants as the master, and until when the master is told so.
-    wish: Option<(u64, Millis)>,
+    hand_over: Option<(u64, Millis)>,
     /// Since when the group has been whole, in this epoch.
     whole_since: Option<Millis>,
 }
@@ -120,7 +120,7 @@ impl Judge {
                 epoch_since: now,
                 promoting,
                 cut_short,
-                wish: None,
+                hand_over: None,
                 whole_since: None,
             };
             match self.watches.get_mut(name) {
@@ -135,9 +135,9 @@ impl Judge {
     }
 
     /// At the leader, after a tick: asks one master to hand over, because its host is vacated or has too many. Returns its
-    /// broker name and the successor. The next one is asked when that wish has run out.
+    /// broker name and the successor. The next one is asked when that request has run out.
     pub(crate) fn move_master(&mut self, groups: &Groups, now: Millis) -> Option<(String, u64)> {
-        let is_waiting = |watch: &Watch| watch.wish.is_some_and(|(_, until)| now < until);
+        let is_waiting = |watch: &Watch| watch.hand_over.is_some_and(|(_, until)| now < until);
         if !self.has_listened(now) || self.watches.values().any(is_waiting) {
             return None;
         }
@@ -149,7 +149,7 @@ impl Judge {
             Some((name, ballot.relief(&load).or_else(|| ballot.lighter_member(&load).filter(|_| may_spread))?))
         })?;
         let watch = self.watches.get_mut(name)?;
-        watch.wish = Some((id, now.plus(HAND_OVER_WISH_MS)));
+        watch.hand_over = Some((id, now.plus(HAND_OVER_REQUEST_MS)));
         watch.whole_since = None;
         Some((name.to_owned(), id))
     }
@@ -282,7 +282,8 @@ impl Judge {
         let group = groups.managed(name);
         answer.apply = group.is_none_or(|group| group.members.values().all(|it| it.start != heartbeat.start));
         let watch = self.watches.get(name);
-        answer.hand_over = watch.and_then(|it| it.wish.filter(|(_, until)| now < *until).map(|(id, _)| (it.epoch, id)));
+        answer.hand_over =
+            watch.and_then(|it| it.hand_over.filter(|(_, until)| now < *until).map(|(id, _)| (it.epoch, id)));
         answer.fitness = group.map(|group| self.ballot(name, group, now).fitness()).unwrap_or_default();
         let Some(application) = heartbeat.application.as_ref().filter(|_| answer.apply) else { return answer };
         let since = self.contacts.get(name, heartbeat.start).map_or(now, |contact| contact.since);
@@ -321,7 +322,7 @@ impl Judge {
         let step = match wish {
             Wish::Probe => return Ok(None),
             Wish::Alter(alter) => Step::Alter { epoch: *epoch, alter: alter.clone() },
-            Wish::Served(served) if served.len() > MARKS_MAX => return because("too many marks"),
+            Wish::Served(served) if served.len() > PENDING_CHANGES_MAX => return because("too many marks"),
             Wish::Served(served) => Step::Served { epoch: *epoch, served: served.clone() },
             Wish::HandOver(to) => {
                 let id = successor(&self.ballot(name, group, now), *to, &self.load(groups))?;
@@ -376,7 +377,7 @@ impl Judge {
                 Ok(id) if master_lives && !force => {
                     check_stays(&ballot, id)?;
                     if let Some(watch) = self.watches.get_mut(name) {
-                        watch.wish = Some((id, now.plus(HAND_OVER_WISH_MS)));
+                        watch.hand_over = Some((id, now.plus(HAND_OVER_REQUEST_MS)));
                     }
                     return Ok(Ordered::Await { epoch: group.epoch });
                 }

@@ -1,12 +1,12 @@
-//! How marks come and go (INV-CL-1). Each replica group holds its own, so heartbeat responses bring them.
+//! How pending changes come and go (INV-CL-1). Each replica group holds its own, so heartbeat responses bring them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::groups::{because, Refusal};
 use crate::proto::controller::Group;
-use crate::proto::marks::{Edit, Mark, MissedChange, Row, Served, MARKS_MAX};
+use crate::proto::marks::{Edit, MissedChange, PendingChange, Row, Served, PENDING_CHANGES_MAX};
 
-/// Holders that a mark names. Any one of them is enough.
+/// Holders that a pending change names. Any one of them is enough.
 const HOLDERS_MAX: usize = 8;
 const NAME_BYTES_MAX: usize = 300;
 
@@ -17,7 +17,7 @@ pub(crate) fn check_size(change: &MissedChange) -> Result<(), Refusal> {
         Row::AllUsers => None,
     });
     let mut names = rows.chain(&change.holders).chain(&change.lacking);
-    let fits = (1..=MARKS_MAX).contains(&change.edits.len())
+    let fits = (1..=PENDING_CHANGES_MAX).contains(&change.edits.len())
         && change.holders.len() + change.lacking.len() <= super::groups::GROUPS_MAX
         && names.all(|name| (1..=NAME_BYTES_MAX).contains(&name.len()))
         && change.edits.iter().all(|(row, edit)| !row.is_about_users() || *edit == Edit::Replace);
@@ -27,7 +27,7 @@ pub(crate) fn check_size(change: &MissedChange) -> Result<(), Refusal> {
     }
 }
 
-/// Marks the groups that lack a change: all of them, or none.
+/// Adds a pending change to the groups that lack it: all of them, or none.
 pub(super) fn add(groups: &mut BTreeMap<String, Group>, change: &MissedChange) -> Result<(), Refusal> {
     if let Some(name) = change.lacking.iter().find(|name| !groups.get(*name).is_some_and(is_managed)) {
         return because(format!("{name} has no automatic failover"));
@@ -36,7 +36,7 @@ pub(super) fn add(groups: &mut BTreeMap<String, Group>, change: &MissedChange) -
     for (row, edit) in &change.edits {
         // A group that lacks an earlier change of the row cannot have all of this one.
         let lacks = |name: &str, group: &Group| {
-            change.lacking.contains(name) || group.marks.iter().any(|mark| mark.row.covers(row))
+            change.lacking.contains(name) || group.marks.iter().any(|pending| pending.row.covers(row))
         };
         let lacking: BTreeMap<_, _> = groups.iter().filter(|(name, it)| is_managed(it) && lacks(name, it)).collect();
         let holders = change.holders.iter().filter(|name| !lacking.contains_key(name));
@@ -47,17 +47,17 @@ pub(super) fn add(groups: &mut BTreeMap<String, Group>, change: &MissedChange) -
         for (name, group) in lacking {
             let group = marked.entry(name.clone()).or_insert_with(|| next_version(group));
             put(group, row, *edit, &holders);
-            if group.marks.len() <= MARKS_MAX {
+            if group.marks.len() <= PENDING_CHANGES_MAX {
                 continue;
             }
-            // A revocation must not fail for lack of room, so one more mark stands for all users.
+            // A revocation must not fail for lack of room, so one more pending change stands for all users.
             let has_all_users = |name: &&String| groups.get(*name).is_none_or(has_users);
             let holders: BTreeSet<String> = holders.iter().filter(has_all_users).cloned().collect();
             if row.is_about_users() && !holders.is_empty() {
-                group.marks.retain(|mark| !mark.row.is_about_users());
+                group.marks.retain(|pending| !pending.row.is_about_users());
                 put(group, &Row::AllUsers, Edit::Replace, &holders);
             } else {
-                return because(format!("{name} has missed {MARKS_MAX} changes already, which is the limit"));
+                return because(format!("{name} has missed {PENDING_CHANGES_MAX} changes already, which is the limit"));
             }
         }
     }
@@ -70,32 +70,32 @@ fn is_managed(group: &Group) -> bool {
 }
 
 fn has_users(group: &Group) -> bool {
-    group.marks.iter().all(|mark| !mark.row.is_about_users())
+    group.marks.iter().all(|pending| !pending.row.is_about_users())
 }
 
 fn next_version(group: &Group) -> Group {
     Group { version: group.version.saturating_add(1), ..group.clone() }
 }
 
-/// A deletion stays in the mark when the row is created again, since the old messages and offsets still have to go.
+/// A deletion stays in the pending change when the row is created again, since the old messages and offsets still have to go.
 fn put(group: &mut Group, row: &Row, edit: Edit, holders: &BTreeSet<String>) {
-    let earlier = group.marks.iter().position(|mark| mark.row == *row).map(|at| group.marks.remove(at));
-    let earlier_deletion = earlier.as_ref().and_then(|mark| mark.deletion);
+    let earlier = group.marks.iter().position(|pending| pending.row == *row).map(|at| group.marks.remove(at));
+    let earlier_deletion = earlier.as_ref().and_then(|pending| pending.deletion);
     let (deletion, creates, overwrites) = match edit {
         Edit::Delete => (Some(edit), false, false),
         Edit::DeleteSettings => (earlier_deletion.or(Some(edit)), false, false),
         Edit::Add => (earlier_deletion, true, earlier.is_some()),
-        Edit::Update => (earlier_deletion, earlier.is_some_and(|mark| mark.creates), true),
+        Edit::Update => (earlier_deletion, earlier.is_some_and(|pending| pending.creates), true),
         Edit::Replace => (earlier_deletion, true, true),
     };
     let holders = holders.clone();
-    group.marks.push(Mark { row: row.clone(), number: group.version, holders, deletion, creates, overwrites });
+    group.marks.push(PendingChange { row: row.clone(), number: group.version, holders, deletion, creates, overwrites });
 }
 
-/// Takes off what the master has done. A mark that has changed since stays whole.
+/// Takes off what the master has done. A pending change that has changed since stays whole.
 pub(super) fn clear(group: &mut Group, served: &[Served]) {
     for step in served {
-        let Some(at) = group.marks.iter().position(|mark| Served::next_step_of(mark) == *step) else { continue };
+        let Some(at) = group.marks.iter().position(|pending| Served::next_step_of(pending) == *step) else { continue };
         if group.marks[at].deletion.take().is_none() || !group.marks[at].copies() {
             group.marks.remove(at);
         }
@@ -104,31 +104,33 @@ pub(super) fn clear(group: &mut Group, served: &[Served]) {
 
 /// A group and a row that it can get only from `leaving`.
 pub(super) fn stranded<'a>(groups: &'a BTreeMap<String, Group>, leaving: &str) -> Option<(&'a str, &'a Row)> {
-    let mut marks = groups.iter().flat_map(|(name, group)| group.marks.iter().map(move |mark| (name, mark)));
-    let stranded = marks.find(|(_, mark)| mark.copies() && mark.holders.iter().eq([leaving]));
-    stranded.map(|(name, mark)| (name.as_str(), &mark.row))
+    let mut pending_changes =
+        groups.iter().flat_map(|(name, group)| group.marks.iter().map(move |pending| (name, pending)));
+    let stranded = pending_changes.find(|(_, pending)| pending.copies() && pending.holders.iter().eq([leaving]));
+    stranded.map(|(name, pending)| (name.as_str(), &pending.row))
 }
 
 /// Nobody copies from `leaving` any more. What only that group had is given up.
 pub(super) fn drop_holder(groups: &mut BTreeMap<String, Group>, leaving: &str) {
-    for group in groups.values_mut().filter(|group| group.marks.iter().any(|mark| mark.holders.contains(leaving))) {
+    for group in groups.values_mut().filter(|group| group.marks.iter().any(|pending| pending.holders.contains(leaving)))
+    {
         group.version = group.version.saturating_add(1);
-        group.marks.retain_mut(|mark| {
-            if mark.holders.remove(leaving) && mark.holders.is_empty() {
-                mark.creates = false;
-                mark.overwrites = false;
+        group.marks.retain_mut(|pending| {
+            if pending.holders.remove(leaving) && pending.holders.is_empty() {
+                pending.creates = false;
+                pending.overwrites = false;
             }
-            mark.copies() || mark.deletion.is_some()
+            pending.copies() || pending.deletion.is_some()
         });
     }
 }
 
-/// The mark of a group that returns from retirement. Nobody has noted which secrets were revoked meanwhile.
-pub(super) fn of_returning(groups: &BTreeMap<String, Group>, returning: &Group) -> Option<Mark> {
+/// The pending change of a group that returns from retirement. Nobody has noted which secrets were revoked meanwhile.
+pub(super) fn of_returning(groups: &BTreeMap<String, Group>, returning: &Group) -> Option<PendingChange> {
     let others = groups.iter().filter(|(_, it)| is_managed(it) && it.cluster == returning.cluster && has_users(it));
     let holders: BTreeSet<String> = others.take(HOLDERS_MAX).map(|(name, _)| name.clone()).collect();
     let number = returning.version;
-    (!holders.is_empty()).then_some(Mark {
+    (!holders.is_empty()).then_some(PendingChange {
         row: Row::AllUsers,
         number,
         holders,
@@ -171,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_clears_only_the_mark_that_it_has_served() {
+    fn a_group_clears_only_the_pending_change_that_it_has_served() {
         let mut groups = groups();
         add(&mut groups, &change("T", Edit::Update, "ac", "b")).unwrap();
         let first = Served::next_step_of(&groups["b"].marks[0]);
@@ -194,9 +196,9 @@ mod tests {
     }
 
     #[test]
-    fn marks_are_bounded() {
+    fn pending_changes_are_bounded() {
         let mut groups = groups();
-        for topic in 0..MARKS_MAX {
+        for topic in 0..PENDING_CHANGES_MAX {
             add(&mut groups, &change(&topic.to_string(), Edit::Add, "a", "b")).unwrap();
         }
         assert!(add(&mut groups, &change("more", Edit::Add, "a", "bc")).is_err());
@@ -205,7 +207,10 @@ mod tests {
         for user in ["one", "two"] {
             let edits = vec![(Row::User(user.into()), Edit::Replace)];
             add(&mut groups, &MissedChange { edits, ..change("", Edit::Replace, "a", "b") }).unwrap();
-            assert_eq!(Vec::from_iter(groups["b"].marks[MARKS_MAX..].iter().map(|it| &it.row)), [&Row::AllUsers]);
+            assert_eq!(
+                Vec::from_iter(groups["b"].marks[PENDING_CHANGES_MAX..].iter().map(|it| &it.row)),
+                [&Row::AllUsers]
+            );
         }
     }
 }

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use super::file_cache::{FileCache, FileKey};
-use super::{SeatBounds, Seats};
+use super::{ConnectionSlots, SlotBounds};
 
 /// For standard streams, the runtime, and a NameServer's listener and files.
 const PROCESS_RESERVE: usize = 32;
@@ -26,7 +26,7 @@ const SYNCS_MAX: usize = 32;
 /// Replication connections for each store. Slaves are few, and other peers are closed within seconds.
 const REPLICATION_MAX: usize = 256;
 /// Connections that wait in the reserve for their first request, under any limit.
-const GUESTS_MAX: usize = 64;
+const PROVISIONAL_MAX: usize = 64;
 
 /// The file descriptors of one process.
 pub(crate) struct Descriptors {
@@ -39,9 +39,9 @@ pub(crate) struct Descriptors {
     replication: Arc<AtomicUsize>,
     /// The connections among `clients` that this process has opened to other brokers.
     pub(crate) forwarding: Arc<AtomicUsize>,
-    /// Their number among the servers of `seats`.
+    /// Their number among the servers of `slots`.
     forwarding_server: OnceLock<usize>,
-    pub(crate) seats: Arc<Seats>,
+    pub(crate) slots: Arc<ConnectionSlots>,
 }
 
 /// An open store.
@@ -77,7 +77,7 @@ impl Descriptors {
             replication: Arc::default(),
             forwarding: Arc::default(),
             forwarding_server: OnceLock::new(),
-            seats: Arc::default(),
+            slots: Arc::default(),
         })
     }
 
@@ -125,16 +125,16 @@ impl Descriptors {
         limit.saturating_sub(others).max(limit / 4)
     }
 
-    /// The clients' share without the guests, and as many that are still closing.
-    pub(crate) fn seat_bounds(&self, server: usize) -> SeatBounds {
+    /// The clients' share without the provisional connections, and as many that are still closing.
+    pub(crate) fn slot_bounds(&self, server: usize) -> SlotBounds {
         let share = self.sockets_max(SocketUse::Client);
-        let guests = (share / 16).clamp(2, GUESTS_MAX);
-        SeatBounds { server, of_process: share.saturating_sub(2 * guests), guests }
+        let provisional = (share / 16).clamp(2, PROVISIONAL_MAX);
+        SlotBounds { server, of_process: share.saturating_sub(2 * provisional), provisional }
     }
 
     /// The same for [`Descriptors::forwarding`], which has no bound of its own.
-    pub(crate) fn forwarding_bounds(&self) -> SeatBounds {
-        self.seat_bounds(*self.forwarding_server.get_or_init(|| self.seats.add_server(usize::MAX)))
+    pub(crate) fn forwarding_bounds(&self) -> SlotBounds {
+        self.slot_bounds(*self.forwarding_server.get_or_init(|| self.slots.add_server(usize::MAX)))
     }
 
     fn divide(&self, stores: &[Member]) {

@@ -177,7 +177,7 @@ pub enum Canary {
     RepeatedDecisionUnsafe,
     /// A transaction whose producer was asked often enough goes nowhere.
     NoGivenUpTopic,
-    /// A question that nobody was there to hear counts as one.
+    /// A back-check that nobody was there to hear counts as one.
     UnaskedCounts,
     /// What waited for its time is delivered although its topic was deleted meanwhile.
     DueIntoDeletedTopic,

@@ -13,7 +13,7 @@ const KINDS_MAX: usize = 1024;
 #[derive(Debug)]
 pub struct LogLimit<K> {
     period_ms: u64,
-    kinds: BTreeMap<K, Said>,
+    kinds: BTreeMap<K, LastLogged>,
 }
 
 /// A line that may be written.
@@ -24,7 +24,7 @@ pub struct Pass {
 }
 
 #[derive(Debug)]
-struct Said {
+struct LastLogged {
     at: Millis,
     held_back: u64,
 }
@@ -49,14 +49,14 @@ impl<K: Ord + Clone> LogLimit<K> {
         if self.kinds.len() >= KINDS_MAX {
             return None;
         }
-        self.kinds.insert(kind, Said { at: now, held_back: 0 });
+        self.kinds.insert(kind, LastLogged { at: now, held_back: 0 });
         Some(Pass { held_back: None })
     }
 
     /// The kinds whose period is over, with how many lines of each were held back since: nothing of them came after it
     /// that would tell. They are forgotten.
     pub fn on_tick(&mut self, now: Millis) -> Vec<(K, u64)> {
-        let over = |said: &Said| now.since(said.at) >= self.period_ms;
+        let over = |said: &LastLogged| now.since(said.at) >= self.period_ms;
         let over: Vec<K> = self.kinds.iter().filter(|(_, said)| over(said)).map(|(kind, _)| kind.clone()).collect();
         self.take(over)
     }

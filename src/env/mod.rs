@@ -23,7 +23,7 @@ mod points;
 #[cfg(feature = "client")]
 pub mod real;
 mod rng;
-mod seats;
+mod connection_slots;
 mod task;
 
 use std::sync::Arc;
@@ -34,6 +34,7 @@ pub use bucket::{Bucket, BucketCall, BucketError, Listed};
 pub(crate) use bucket::{Bucket, BucketCall, BucketError, Listed};
 pub(crate) use checked_clock::{CheckedClock, Doubt, SKEW_MS_MAX};
 pub use clock::{Clock, Millis};
+pub(crate) use connection_slots::{ConnectionSlot, ConnectionSlots, Party, SlotBounds};
 pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
 pub(crate) use disk::{offload, offload_if_many, MANY_ROWS};
 pub use disk::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
@@ -56,7 +57,6 @@ pub use points::Point;
 #[cfg(not(feature = "sim"))]
 pub(crate) use points::Point;
 pub use rng::Rng;
-pub(crate) use seats::{Party, Seat, SeatBounds, Seats};
 pub(crate) use task::spawn;
 
 /// All doors of one node, cheap to clone.

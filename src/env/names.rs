@@ -18,7 +18,7 @@ const LOOK_UP_LIMIT: Duration = Duration::from_secs(30);
 /// For this long after a look-up began, its answer is used without another one.
 const FRESH_FOR: Duration = Duration::from_secs(1);
 /// For this long after a look-up began, callers wait for it although there is an earlier answer.
-const PATIENCE: Duration = Duration::from_millis(200);
+const USE_STALE_AFTER: Duration = Duration::from_millis(200);
 /// Names that are kept, at most.
 const NAMES_MAX: usize = 1024;
 
@@ -75,11 +75,12 @@ impl Env {
                 }
                 match &kept {
                     None => look_up.await,
-                    Some(kept) => match select(look_up, self.clock.sleep((began + PATIENCE).saturating_sub(now))).await
-                    {
-                        Either::Left((outcome, _)) => outcome,
-                        Either::Right(_) => Ok(kept.clone()),
-                    },
+                    Some(kept) => {
+                        match select(look_up, self.clock.sleep((began + USE_STALE_AFTER).saturating_sub(now))).await {
+                            Either::Left((outcome, _)) => outcome,
+                            Either::Right(_) => Ok(kept.clone()),
+                        }
+                    }
                 }
             }
         };

@@ -77,7 +77,7 @@ pub trait Stream: Send + Unpin + 'static {
 
     /// Of a client's connection, as its listener has accepted it.
     #[doc(hidden)]
-    fn seat(&self) -> Option<super::Seat> {
+    fn seat(&self) -> Option<super::ConnectionSlot> {
         None
     }
 

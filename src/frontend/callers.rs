@@ -9,7 +9,7 @@ use smallvec::SmallVec;
 use crate::access::{Caller, Meter, Presence};
 use crate::actors::state::Node;
 use crate::broker::BrokerError;
-use crate::env::{Canary, ConnectionId, Party, Seat};
+use crate::env::{Canary, ConnectionId, ConnectionSlot, Party};
 
 /// How long a send that wants a response waits for its user's rate. Clients give up after 3 s.
 pub(super) const SEND_PATIENCE: Duration = Duration::from_secs(2);
@@ -24,14 +24,14 @@ pub(super) fn one_way_patience(caller: Option<&Caller>) -> Duration {
 pub(super) struct Callers {
     connection: ConnectionId,
     /// Until it is claimed.
-    seat: Option<Seat>,
+    slot: Option<ConnectionSlot>,
     /// A proxy can have several users on one connection.
     present: SmallVec<[(Party, Presence); 1]>,
 }
 
 impl Callers {
-    pub(super) fn new(connection: ConnectionId, seat: Option<Seat>) -> Callers {
-        Callers { connection, seat, present: SmallVec::new() }
+    pub(super) fn new(connection: ConnectionId, slot: Option<ConnectionSlot>) -> Callers {
+        Callers { connection, slot, present: SmallVec::new() }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -65,11 +65,11 @@ impl Callers {
             true => (Party::Cluster, true),
             false => (party.clone(), caller.name().is_some() && caller.is_super()),
         };
-        if self.seat.as_ref().is_some_and(|seat| !seat.claim(holder, has_priority)) {
+        if self.slot.as_ref().is_some_and(|slot| !slot.claim(holder, has_priority)) {
             presence.meter.refusals.fetch_add(1, Relaxed);
             return Err(BrokerError::NoSeat { party: party.to_string() });
         }
-        self.seat = None;
+        self.slot = None;
         let meter = Arc::clone(&presence.meter);
         self.present.push((party, presence));
         Ok(meter)

@@ -263,7 +263,7 @@ impl InSyncSet {
     }
 
     /// The change that the controllers are to be asked for, until a higher version comes. It counts from this call on.
-    pub(crate) fn wish(&mut self, own: MasterLog, now: Millis) -> Option<&Alter> {
+    pub(crate) fn desired_change(&mut self, own: MasterLog, now: Millis) -> Option<&Alter> {
         if self.asked.is_none() && !self.group.manual {
             self.asked = self.next_change(own, now);
             self.check_shrink();
@@ -353,9 +353,9 @@ mod tests {
         set.on_tables_saved(id, 10 * id, 5, set.stamp());
     }
 
-    fn wished(set: &mut InSyncSet, now: i64) -> Option<Vec<u64>> {
+    fn desired_set(set: &mut InSyncSet, now: i64) -> Option<Vec<u64>> {
         set.on_tick(LOG, Millis(now));
-        set.wish(LOG, Millis(now)).map(|alter| alter.set.iter().copied().collect())
+        set.desired_change(LOG, Millis(now)).map(|alter| alter.set.iter().copied().collect())
     }
 
     #[test]
@@ -371,7 +371,7 @@ mod tests {
     #[test]
     fn a_set_below_min_in_sync_confirms_nothing() {
         let mut set = master_of(&[1]);
-        assert_eq!((set.replicated(100), wished(&mut set, 0)), (0, None));
+        assert_eq!((set.replicated(100), desired_set(&mut set, 0)), (0, None));
         assert_eq!(set.stuck_ms(Millis(700)), 700);
     }
 
@@ -380,9 +380,9 @@ mod tests {
         let mut set = master_of(&[1, 2]);
         report(&mut set, 2, 100);
         report(&mut set, 3, 99);
-        assert_eq!(wished(&mut set, 0), None);
+        assert_eq!(desired_set(&mut set, 0), None);
         report(&mut set, 3, 100);
-        assert_eq!(wished(&mut set, 0), Some(vec![1, 2, 3]));
+        assert_eq!(desired_set(&mut set, 0), Some(vec![1, 2, 3]));
         report(&mut set, 2, 200);
         assert_eq!(set.replicated(200), 100, "the controllers may have committed member 3 already");
     }
@@ -395,7 +395,7 @@ mod tests {
             report(&mut set, 2, 100);
             set.on_acked(&hello, 3, 100);
             set.on_tables_saved(3, 30, 5, 1);
-            assert_eq!(wished(&mut set, 0), None, "{hello:?}");
+            assert_eq!(desired_set(&mut set, 0), None, "{hello:?}");
         }
     }
 
@@ -404,8 +404,8 @@ mod tests {
         let mut set = master_of(&[1, 2, 3]);
         report(&mut set, 2, 100);
         report(&mut set, 3, 60);
-        assert_eq!([0, LAG_MS_MAX - 1].map(|now| wished(&mut set, now)), [None, None]);
-        assert_eq!((wished(&mut set, LAG_MS_MAX), set.replicated(100)), (Some(vec![1, 2]), 60));
+        assert_eq!([0, LAG_MS_MAX - 1].map(|now| desired_set(&mut set, now)), [None, None]);
+        assert_eq!((desired_set(&mut set, LAG_MS_MAX), set.replicated(100)), (Some(vec![1, 2]), 60));
         set.on_group(Arc::new(group(2, &[1, 2])));
         assert_eq!(set.replicated(100), 100);
     }
@@ -417,7 +417,7 @@ mod tests {
             report(&mut set, id, 100);
             set.on_closed(id);
         }
-        assert_eq!(wished(&mut set, 0), Some(vec![1, 3]));
+        assert_eq!(desired_set(&mut set, 0), Some(vec![1, 3]));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::proto::body::{from_slice, to_vec_pretty, JsonError};
 
-/// The namespace of ordered topics: topic → `broker-a:8;broker-b:8`, the fixed list of its write queues.
+/// The namespace of ordered topics: topic → `broker-a:8;broker-b:8`, its key queues.
 pub const ORDER_TOPIC_CONFIG: &str = crate::proto::message::system::ORDER_TOPIC_CONFIG;
 
 /// Longest namespace, key or value in bytes.

@@ -149,8 +149,8 @@ impl NameServer {
                 return Ok(Response::error(response::TOPIC_NOT_EXIST, remark));
             }
         }
-        let pinned = self.kv.get(ORDER_TOPIC_CONFIG, &topic).filter(|_| settings.order_message_enable);
-        route.order_topic_conf = pinned.or_else(|| self.routes.key_queues(&topic)).map(str::to_owned);
+        let configured = self.kv.get(ORDER_TOPIC_CONFIG, &topic).filter(|_| settings.order_message_enable);
+        route.order_topic_conf = configured.or_else(|| self.routes.key_queues(&topic)).map(str::to_owned);
         if ext.bool(body::route::MEMBER_ADDRESSES) != Some(true) {
             self.routes.show_service_addresses(&mut route);
         }

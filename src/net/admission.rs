@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use super::Budget;
-use crate::env::{BoxFuture, Env, Listener, LogLimit, Party, Pass, Seat, SocketUse, Stream};
+use crate::env::{BoxFuture, ConnectionSlot, Env, Listener, LogLimit, Party, Pass, SocketUse, Stream};
 
 /// Connections that a listener gets even if the other listeners of the process have used up the share.
 const GUARANTEED: usize = 4;
@@ -21,29 +21,29 @@ pub(crate) fn for_replication(env: &Env, listener: Box<dyn Listener>) -> Box<dyn
     Admission::boxed(env, listener, SocketUse::Replication, None)
 }
 
-/// The same for clients, each of whose connections gets a [`Seat`]. The listeners of one `budget` have `max` together.
+/// The same for clients, each of whose connections gets a [`ConnectionSlot`]. The listeners of one `budget` have `max` together.
 pub(crate) fn for_clients(env: &Env, listener: Box<dyn Listener>, budget: &Budget, max: usize) -> Box<dyn Listener> {
-    let server = *budget.server.get_or_init(|| env.descriptors().seats.add_server(max));
+    let server = *budget.server.get_or_init(|| env.descriptors().slots.add_server(max));
     Admission::boxed(env, listener, SocketUse::Client, Some(server))
 }
 
-/// Opens a connection to another broker for a client of `party`, with `connect`. It takes a seat like the client's own.
+/// Opens a connection to another broker for a client of `party`, with `connect`. It takes a slot like the client's own.
 ///
 /// # Errors
-/// `QuotaExceeded` if there is no seat for it.
+/// `QuotaExceeded` if there is no slot for it.
 pub(crate) async fn forwarding(
     env: &Env,
     party: Party,
     connect: impl Future<Output = io::Result<Box<dyn Stream>>>,
 ) -> io::Result<Box<dyn Stream>> {
     let descriptors = env.descriptors();
-    let Some(seat) = descriptors.seats.take(party, descriptors.forwarding_bounds()) else {
+    let Some(slot) = descriptors.slots.take(party, descriptors.forwarding_bounds()) else {
         let why = "client connections have used up their share of the open files (ulimit -n)";
         return Err(io::Error::new(io::ErrorKind::QuotaExceeded, why));
     };
     let counts = [Arc::clone(descriptors.sockets(SocketUse::Client)), Arc::clone(&descriptors.forwarding)];
     counts.iter().for_each(|count| _ = count.fetch_add(1, Ordering::Relaxed));
-    let place = Place { counts, seat: Some(seat) };
+    let place = Place { counts, slot: Some(slot) };
     Ok(Box::new(Counted { stream: connect.await?, place }))
 }
 
@@ -63,24 +63,24 @@ impl Admission {
         Box::new(Admission { env: env.clone(), listener, usage, server, own: Arc::default(), logged })
     }
 
-    /// Also says whether it is a guest.
-    fn seat(&mut self, server: usize, peer: SocketAddr) -> (Seat, bool) {
+    /// Also says whether it is provisional.
+    fn slot(&mut self, server: usize, peer: SocketAddr) -> (ConnectionSlot, bool) {
         let descriptors = self.env.descriptors();
-        let bounds = descriptors.seat_bounds(server);
-        let (seat, is_guest) = descriptors.seats.enter(peer.ip().to_canonical(), bounds);
-        if is_guest && self.logged.pass((), self.env.clock.monotonic_ms()).is_some() {
-            if let Some(crowd) = descriptors.seats.crowd(bounds.of_process, 100) {
-                tracing::warn!("{crowd}; others get in by closing one of those");
+        let bounds = descriptors.slot_bounds(server);
+        let (slot, is_provisional) = descriptors.slots.enter(peer.ip().to_canonical(), bounds);
+        if is_provisional && self.logged.pass((), self.env.clock.monotonic_ms()).is_some() {
+            if let Some(occupancy) = descriptors.slots.occupancy(bounds.of_process, 100) {
+                tracing::warn!("{occupancy}; others get in by closing one of those");
             }
         }
-        (seat, is_guest)
+        (slot, is_provisional)
     }
 
     fn admit(&mut self, stream: Box<dyn Stream>, peer: SocketAddr) -> Option<Counted> {
         let descriptors = self.env.descriptors();
         let counts = [Arc::clone(descriptors.sockets(self.usage)), Arc::clone(&self.own)];
         let [connections, own] = counts.each_ref().map(|count| count.fetch_add(1, Ordering::Relaxed));
-        let counted = Counted { stream, place: Place { counts, seat: None } };
+        let counted = Counted { stream, place: Place { counts, slot: None } };
         if own < GUARANTEED || connections < descriptors.sockets_max(self.usage) {
             return Some(counted);
         }
@@ -111,10 +111,10 @@ impl Listener for Admission {
             loop {
                 let (stream, peer) = self.listener.accept().await?;
                 let Some(mut counted) = self.admit(stream, peer) else { continue };
-                let (seat, is_guest) = self.server.map(|server| self.seat(server, peer)).unzip();
-                counted.place.seat = seat;
-                if is_guest == Some(true) {
-                    // The guest that has made room closes meanwhile.
+                let (slot, is_provisional) = self.server.map(|server| self.slot(server, peer)).unzip();
+                counted.place.slot = slot;
+                if is_provisional == Some(true) {
+                    // The provisional connection that has made room closes meanwhile.
                     self.env.clock.yield_now().await;
                 }
                 return Ok((Box::new(counted) as _, peer));
@@ -131,18 +131,18 @@ struct Counted {
 
 struct Place {
     counts: [Arc<AtomicUsize>; 2],
-    seat: Option<Seat>,
+    slot: Option<ConnectionSlot>,
 }
 
 impl Counted {
-    /// Makes a read or a write fail once the seat has gone to somebody else.
+    /// Makes a read or a write fail once the slot has gone to somebody else.
     #[inline]
-    fn unless_ejected(&self, cx: &Context<'_>, poll: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
-        let Some(seat) = &self.place.seat else { return poll };
+    fn unless_evicted(&self, cx: &Context<'_>, poll: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
+        let Some(slot) = &self.place.slot else { return poll };
         if poll.is_pending() {
-            seat.watch(cx.waker());
+            slot.watch(cx.waker());
         }
-        match seat.is_ejected() {
+        match slot.is_evicted() {
             true => Poll::Ready(Err(io::Error::other("another connection needed its place"))),
             false => poll,
         }
@@ -158,8 +158,8 @@ impl Stream for Counted {
         self.stream.local_addr()
     }
 
-    fn seat(&self) -> Option<Seat> {
-        self.place.seat.clone()
+    fn seat(&self) -> Option<ConnectionSlot> {
+        self.place.slot.clone()
     }
 
     fn adopt(&mut self) -> io::Result<()> {
@@ -168,12 +168,12 @@ impl Stream for Counted {
 
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
         let read = self.stream.poll_read(cx, into);
-        self.unless_ejected(cx, read)
+        self.unless_evicted(cx, read)
     }
 
     fn poll_write(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let written = self.stream.poll_write(cx, bytes);
-        self.unless_ejected(cx, written)
+        self.unless_evicted(cx, written)
     }
 
     fn poll_shutdown(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -183,7 +183,7 @@ impl Stream for Counted {
 
 impl Drop for Place {
     fn drop(&mut self) {
-        self.seat.iter().for_each(Seat::leave);
+        self.slot.iter().for_each(ConnectionSlot::leave);
         for count in &self.counts {
             count.fetch_sub(1, Ordering::Relaxed);
         }

@@ -57,7 +57,7 @@ pub struct Budget {
     unwritten: Arc<Gauge>,
     room: Room,
     sessions: AtomicUsize,
-    /// Its number among the process's [`Seats`](crate::env::Seats).
+    /// Its number among the process's [`ConnectionSlots`](crate::env::ConnectionSlots).
     pub(super) server: OnceLock<usize>,
     stall_period: Option<Duration>,
     clock: Arc<dyn Clock>,

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
 use super::calls::Call;
-use crate::env::{Clock, ConnectionId, Identity, Seat};
+use crate::env::{Clock, ConnectionId, ConnectionSlot, Identity};
 use crate::proto::remoting::Command;
 
 /// Requests to the peer that wait to be written; above this they are refused.
@@ -94,14 +94,14 @@ pub struct ConnectionHandle {
     outbound: mpsc::Sender<Outbound>,
     closed: Arc<AtomicBool>,
     /// Of an accepted connection.
-    pub(crate) seat: Option<Arc<Seat>>,
+    pub(crate) slot: Option<Arc<ConnectionSlot>>,
 }
 
 impl ConnectionHandle {
     /// A handle and what the session needs to serve it.
     pub(super) fn new(id: ConnectionId) -> (Self, mpsc::Receiver<Outbound>) {
         let (outbound, receiver) = mpsc::channel(QUEUED_MAX);
-        (ConnectionHandle { id, outbound, closed: Arc::default(), seat: None }, receiver)
+        (ConnectionHandle { id, outbound, closed: Arc::default(), slot: None }, receiver)
     }
 
     /// The connection's name.

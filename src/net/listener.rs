@@ -243,7 +243,7 @@ impl<S: Service> State<S> {
         }
         let id = next_connection_id();
         let (mut handle, outbound) = ConnectionHandle::new(id);
-        handle.seat = stream.seat().map(Arc::new);
+        handle.slot = stream.seat().map(Arc::new);
         let last_active = Arc::new(AtomicU64::new(self.env.clock.monotonic().as_millis() as u64));
         let mut session = Session {
             stream,

@@ -218,7 +218,7 @@ impl<S: Service> Running<S> {
                     self.active = true;
                     break;
                 }
-            } else if self.is_ejected(cx) {
+            } else if self.is_evicted(cx) {
                 return Poll::Ready(End::Requested);
             }
             if !progress {
@@ -239,10 +239,10 @@ impl<S: Service> Running<S> {
     }
 
     /// Whether its place has gone to another connection. A read would notice that too.
-    fn is_ejected(&self, cx: &Context<'_>) -> bool {
-        self.session.handle.seat.as_ref().is_some_and(|seat| {
-            seat.watch(cx.waker());
-            seat.is_ejected()
+    fn is_evicted(&self, cx: &Context<'_>) -> bool {
+        self.session.handle.slot.as_ref().is_some_and(|slot| {
+            slot.watch(cx.waker());
+            slot.is_evicted()
         })
     }
 

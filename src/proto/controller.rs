@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::marks::{Mark, Served};
+use super::marks::{PendingChange, Served};
 
 /// Begins the refusal of a member whose group was retired.
 pub(crate) const RETIRED: &str = "its group was retired";
@@ -52,7 +52,7 @@ pub struct Group {
     pub retired: bool,
     /// The changes that it has missed.
     #[serde(skip_serializing_if = "is_default")]
-    pub marks: Vec<Mark>,
+    pub marks: Vec<PendingChange>,
     /// The last stores that were forgotten. They cannot join again.
     #[serde(skip_serializing_if = "is_default")]
     pub forgotten: Vec<u64>,
@@ -335,7 +335,7 @@ pub enum Wish {
     HandOver(Option<u64>),
     /// Nothing but the group, read after a majority of controllers has confirmed the leader.
     Probe,
-    /// It has caught up on these marks.
+    /// It has caught up on these pending changes.
     Served(Vec<Served>),
 }
 

@@ -1,13 +1,13 @@
-//! Marks: the controllers' notes of changes that a replica group has missed. A mark names a row of the brokers' tables, and
-//! holds none of its content.
+//! Pending changes: the controllers' notes of changes that a replica group has missed. A pending change names a row of
+//! the brokers' tables, and holds none of its content.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Marks of one replica group. Each save rewrites the controller's whole state.
-pub(crate) const MARKS_MAX: usize = 256;
+/// Pending changes of one replica group. Each save rewrites the controller's whole state.
+pub(crate) const PENDING_CHANGES_MAX: usize = 256;
 
 /// A topic, a consumer group or a user.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -87,7 +87,7 @@ pub struct MissedChange {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
-pub struct Mark {
+pub struct PendingChange {
     /// The row.
     pub row: Row,
     /// The version of the group that brought it. A later change of the row raises it.
@@ -102,28 +102,31 @@ pub struct Mark {
     pub overwrites: bool,
 }
 
-impl Mark {
+/// The released name of [`PendingChange`].
+pub type Mark = PendingChange;
+
+impl PendingChange {
     /// Whether it needs one of its holders.
     pub(crate) fn copies(&self) -> bool {
         self.creates || self.overwrites
     }
 }
 
-/// A master has done the next step of a mark, and its in-sync set has saved that.
+/// A master has done the next step of a pending change, and its in-sync set has saved that.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Served {
-    /// See [`Mark::row`].
+    /// See [`PendingChange::row`].
     pub row: Row,
-    /// See [`Mark::number`].
+    /// See [`PendingChange::number`].
     pub number: u64,
     /// The step was the deletion, not the copy.
     pub was_deletion: bool,
 }
 
 impl Served {
-    pub(crate) fn next_step_of(mark: &Mark) -> Served {
-        Served { row: mark.row.clone(), number: mark.number, was_deletion: mark.deletion.is_some() }
+    pub(crate) fn next_step_of(pending: &PendingChange) -> Served {
+        Served { row: pending.row.clone(), number: pending.number, was_deletion: pending.deletion.is_some() }
     }
 }

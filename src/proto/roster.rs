@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::body::{BrokerData, ClusterInfo};
 use super::controller::{Group, Overview};
-use super::marks::{Mark, Row};
+use super::marks::{PendingChange, Row};
 
 /// The namespace that maps each broker name without failover to its cluster.
 pub(crate) const KNOWN_NAMES: &str = "METAQ_BROKER_NAMES";
@@ -29,12 +29,12 @@ impl Listed {
     }
 
     /// The changes that it has missed.
-    pub(crate) fn marks(&self) -> &[Mark] {
+    pub(crate) fn pending_changes(&self) -> &[PendingChange] {
         self.managed.as_ref().map_or(&[], |group| &group.marks)
     }
 
     pub(crate) fn lacks(&self, row: &Row) -> bool {
-        self.marks().iter().any(|mark| mark.row.covers(row))
+        self.pending_changes().iter().any(|pending| pending.row.covers(row))
     }
 }
 

@@ -179,7 +179,7 @@ impl Store {
         };
         let (files_gone, noted) = join(remove, note).await;
         for names in lite_names {
-            self.release_lives(names).await;
+            self.release_incarnations(names).await;
         }
         noted.map_err(StoreError::io("record the topic's deletion"))?;
         files_gone.map_err(StoreError::io("delete the topic's queues"))

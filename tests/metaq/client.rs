@@ -5,7 +5,7 @@ mod allocations;
 mod compressing;
 mod consuming;
 mod filtering;
-mod fixed_queues;
+mod key_queues;
 mod hanging;
 mod living;
 mod options;

@@ -220,7 +220,7 @@ impl Operator {
         self.set(broker, "namesrvAddr", all[..listed].join(";")).await
     }
 
-    /// A topic with a fixed queue list at a NameServer is marked as ordered at the broker's next registration.
+    /// A topic with key queues at a NameServer is marked as ordered at the broker's next registration.
     async fn order_a_topic(&mut self, is_returned: bool) -> Verdict {
         let put = Command::request(request::PUT_KV_CONFIG).with("namespace", ORDER_TOPIC_CONFIG).with("key", "ordered");
         let mut remote =

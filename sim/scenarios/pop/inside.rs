@@ -62,7 +62,7 @@ pub(super) fn is_bounded(snapshot: &PopSnapshot, segment_bytes: u64, is_ordered:
     let PopSnapshot { ledgers, open, replayed_records, size, .. } = *snapshot;
     let states = (ledgers * 64 + open * 20) as u64;
     let records_max = ((segment_bytes / 4).max(2 * states) + states) / RECORD_BYTES_MIN + 2;
-    let size_max = 500 + ledgers * if is_ordered { 5_000 } else { 600 } + open * 200;
+    let size_max = 535 + ledgers * if is_ordered { 5_000 } else { 600 } + open * 200;
     if replayed_records <= records_max && size <= size_max {
         return Ok(());
     }

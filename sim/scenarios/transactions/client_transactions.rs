@@ -12,7 +12,7 @@ use crate::kit::transactions::sellers::{Seller, COMMIT, PRODUCERS, ROLLBACK};
 use crate::random::Stream;
 
 impl Seller {
-    /// Sends its messages, several at a time, and answers questions for ever.
+    /// Sends its messages, several at a time, and answers back-checks for ever.
     pub(crate) async fn sell_by_library(self) {
         let env = self.world.env(self.node);
         let client = Client::new(&env, &self.nameservers).expect("the addresses are fine");

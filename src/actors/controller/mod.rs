@@ -166,8 +166,8 @@ impl ControllerHandle {
         })
     }
 
-    /// Stores the marks of a change that some groups have missed.
-    async fn mark(&self, missed: MissedChange) -> Result<(), Declined> {
+    /// Stores a change as pending for the groups that have missed it.
+    async fn defer_change(&self, missed: MissedChange) -> Result<(), Declined> {
         check_size(&missed)?;
         if !self.has_inner_credentials && missed.edits.iter().any(|(row, _)| row.is_about_users()) {
             return Err(Refusal::Because("brokers copy users only with inner credentials".to_owned()).into());

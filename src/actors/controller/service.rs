@@ -52,7 +52,7 @@ impl ControllerHandle {
             CONTROLLER_HEARTBEAT => json(&self.heartbeat(connection, parse(body)?).await?),
             CHANGE_GROUP => json(&self.change_group(parse(body)?).await?),
             ORDER_GROUP => json(&self.order(parse(body)?).await?),
-            MARK_CHANGE => self.mark(parse(body)?).await.map(|()| Response::success())?,
+            MARK_CHANGE => self.defer_change(parse(body)?).await.map(|()| Response::success())?,
             GET_CONTROLLERS => json(&self.overview().await?),
             CHANGE_CONTROLLERS => {
                 self.consensus.change_controllers(&parse(body)?).await.map(|()| Response::success())?

@@ -26,7 +26,7 @@ pub(crate) const REFUSED: &str = "the controllers refuse this broker";
 /// How long the controllers get to confirm a probe: clients wait a second for their locks.
 const PROBE_LIMIT: Duration = Duration::from_millis(700);
 
-/// How long they get to take marks off.
+/// How long they get to clear pending changes.
 const SERVED_LIMIT: Duration = Duration::from_secs(3);
 
 /// What all runs of a broker share. Cheap to clone.
@@ -146,7 +146,7 @@ impl Failover {
         self.links.view.borrow().leader.as_ref().map(|(_, answer)| answer.controllers.clone()).unwrap_or_default()
     }
 
-    /// Tells the controllers that this master has caught up on marks.
+    /// Tells the controllers that this master has caught up on pending changes.
     pub(crate) async fn report_served(&self, served: Vec<Served>) -> Result<(), String> {
         let request = self.request(Wish::Served(served)).ok_or("this broker is no longer the master")?;
         self.links.ask_leader(&request, SERVED_LIMIT).await.map(drop)

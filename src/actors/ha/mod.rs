@@ -12,7 +12,7 @@ mod damage;
 mod lost;
 mod master;
 mod master_link;
-mod meeting;
+mod reconcile;
 mod member;
 mod authentication;
 mod replica;

@@ -31,7 +31,7 @@ const MEMBER_RETRY_AFTER: Duration = Duration::from_millis(20);
 /// Pause before a master is looked at again that this log does not fit to.
 const REFUSED_AGAIN_AFTER: Duration = Duration::from_secs(10);
 /// How soon a task that rests notices that it is to stop.
-const STOP_LOOK: Duration = Duration::from_millis(100);
+const STOP_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A store that has no id yet names a drawn one from here on to its master, which tells slaves apart by their ids.
 const DRAWN_IDS_FROM: u64 = 1 << 30;
 
@@ -291,7 +291,7 @@ impl Following {
         let clock = &self.ha.env().clock;
         let until = clock.monotonic() + pause;
         while !self.is_stopped() && clock.monotonic() < until {
-            clock.sleep(STOP_LOOK.min(pause)).await;
+            clock.sleep(STOP_POLL_INTERVAL.min(pause)).await;
         }
     }
 
@@ -332,14 +332,14 @@ impl Following {
         match protocol {
             Protocol::Switch => {
                 let handshake = link.handshake().await?;
-                self.meet(&handshake).await?;
+                self.reconcile(&handshake).await?;
                 self.complete_epochs(&handshake).await?;
                 if self.lost_before.load(Ordering::Relaxed) > 0 {
                     self.fetch_lost(link).await?;
                     return Err(End::Closed);
                 }
             }
-            Protocol::Plain => may_be_silent = self.meet_plainly().await?,
+            Protocol::Plain => may_be_silent = self.reconcile_with_apache().await?,
         }
         link.follow(may_be_silent).await
     }

@@ -46,7 +46,7 @@ pub enum Change {
 }
 
 /// A change and who waits for it.
-pub(super) struct Surgery {
+pub(super) struct PendingLogChange {
     pub change: Change,
     pub reply: oneshot::Sender<Result<(), StoreError>>,
 }
@@ -99,21 +99,21 @@ impl State {
         if following {
             self.waiting.finish();
         } else {
-            self.surgery = None;
+            self.pending_log_change = None;
             self.replicated();
         }
     }
 
     /// Changes the log once no work of the writer is under way.
-    pub(super) async fn operate_if_idle(&mut self) {
+    pub(super) async fn change_log_if_idle(&mut self) {
         if self.jobs > 0 || self.writer.as_ref().is_some_and(LogWriter::is_syncing) {
             return;
         }
-        let Some(Surgery { change, reply }) = self.surgery.take() else { return };
+        let Some(PendingLogChange { change, reply }) = self.pending_log_change.take() else { return };
         let Some(writer) = &mut self.writer else { return };
         let result = match change {
             Change::BeginAnew(base) => writer.begin_anew(base).await,
-            Change::Truncate(end) => writer.cut(end, self.quorum.parks()).await,
+            Change::Truncate(end) => writer.cut(end, self.quorum.quarantines_tail()).await,
             Change::TakeDamaged { at, bytes } => writer.take_damaged(at, &bytes).await,
         };
         let _ = reply.send(result);

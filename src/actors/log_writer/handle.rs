@@ -18,7 +18,7 @@ use crate::proto::PhysicalOffset;
 use crate::store::{AppendBatch, AppendResult, Deduplication, LogWriter, Refusal, StoreError};
 
 /// A batch that waits to be written.
-pub(super) struct Gathered {
+pub(super) struct PendingBatch {
     pub batch: AppendBatch,
     /// Room for the results.
     pub results: Vec<AppendResult>,
@@ -29,10 +29,10 @@ pub(super) struct Gathered {
     pub reply: Reply,
 }
 
-impl Gathered {
+impl PendingBatch {
     /// Answers that none of it is stored.
     pub(super) fn refuse(self, error: &StoreError) {
-        let Gathered { batch, mut results, reply, .. } = self;
+        let PendingBatch { batch, mut results, reply, .. } = self;
         results.resize_with(batch.items.len(), || Err(error.clone()));
         reply.send(Appended { batch, results, durability: Durability::AsPromised });
     }
@@ -42,7 +42,7 @@ impl Gathered {
 #[derive(Clone)]
 pub struct LogWriterHandle {
     actor: ActorRef<LogMessage>,
-    gathered: Arc<Mutex<Vec<Gathered>>>,
+    pending: Arc<Mutex<Vec<PendingBatch>>>,
     timing: Arc<Timing>,
     faults: Canaries,
 }
@@ -60,17 +60,17 @@ impl LogWriterHandle {
         (quorum, signal): (Quorum, LogSignal),
         supervisor: &ActorRef<M>,
     ) -> anyhow::Result<Self> {
-        let gathered = Arc::default();
+        let pending = Arc::default();
         let faults = env.canaries();
         let env = env.clone();
-        let row = Arc::clone(&gathered);
+        let row = Arc::clone(&pending);
         let flush = options.flush;
         let timing = Arc::<Timing>::default();
         timing.set(&options);
         let arguments =
-            Arguments { env, writer, gathered: row, flush, timing: Arc::clone(&timing), dispatch, quorum, signal };
+            Arguments { env, writer, pending: row, flush, timing: Arc::clone(&timing), dispatch, quorum, signal };
         let (actor, _) = Actor::spawn_linked(None, LogWriterActor, arguments, supervisor.get_cell()).await?;
-        Ok(LogWriterHandle { actor, gathered, timing, faults })
+        Ok(LogWriterHandle { actor, pending, timing, faults })
     }
 
     /// The writer goes by the durations of `options` from now on. Its flush mode stays.
@@ -87,7 +87,7 @@ impl LogWriterHandle {
     /// written. The receiver fails if the writer has stopped: then nothing is known about the batch.
     pub fn append(&self, batch: AppendBatch, wait: bool) -> oneshot::Receiver<Appended> {
         let (reply, appended) = oneshot::channel();
-        self.gather(Gathered { batch, results: Vec::new(), wait, needs_slaves: true, reply: Reply::Once(reply) });
+        self.enqueue(PendingBatch { batch, results: Vec::new(), wait, needs_slaves: true, reply: Reply::Once(reply) });
         appended
     }
 
@@ -103,11 +103,11 @@ impl LogWriterHandle {
 
     fn append_own(&self, point: Point, batch: AppendBatch, needs_slaves: bool) -> oneshot::Receiver<Appended> {
         let (reply, appended) = oneshot::channel();
-        let batch = Gathered { batch, results: Vec::new(), wait: true, needs_slaves, reply: Reply::Once(reply) };
+        let batch = PendingBatch { batch, results: Vec::new(), wait: true, needs_slaves, reply: Reply::Once(reply) };
         if self.faults.refuses(point) {
             batch.refuse(&StoreError::Refused { refusal: Refusal::NoSegment, reason: "an injected refusal".into() });
         } else {
-            self.gather(batch);
+            self.enqueue(batch);
         }
         appended
     }
@@ -122,17 +122,17 @@ impl LogWriterHandle {
         results: Vec<AppendResult>,
         wait: bool,
     ) {
-        self.gather(Gathered { batch, results, wait, needs_slaves: true, reply: Reply::to_inbox(inbox, ticket) });
+        self.enqueue(PendingBatch { batch, results, wait, needs_slaves: true, reply: Reply::to_inbox(inbox, ticket) });
     }
 
-    fn gather(&self, batch: Gathered) {
-        let mut gathered = lock(&self.gathered);
-        gathered.push(batch);
-        let first = gathered.len() == 1;
-        drop(gathered);
+    fn enqueue(&self, batch: PendingBatch) {
+        let mut pending = lock(&self.pending);
+        pending.push(batch);
+        let first = pending.len() == 1;
+        drop(pending);
         if first && self.actor.cast(LogMessage::Write).is_err() {
             // The writer is gone: dropping the replies says so.
-            lock(&self.gathered).clear();
+            lock(&self.pending).clear();
         }
     }
 

@@ -25,10 +25,10 @@ use crate::store::{
     SyncDone,
 };
 
-use following::Surgery;
+use following::PendingLogChange;
 pub use following::{Change, Replicate, Replicated};
-use handle::Gathered;
 pub use handle::LogWriterHandle;
+use handle::PendingBatch;
 pub(crate) use quorum::NotConfirmed;
 pub use quorum::{Quorum, QuorumLimits};
 use reply::Reply;
@@ -107,7 +107,7 @@ struct LogWriterActor;
 struct Arguments {
     env: Env,
     writer: LogWriter,
-    gathered: Arc<Mutex<Vec<Gathered>>>,
+    pending: Arc<Mutex<Vec<PendingBatch>>>,
     flush: FlushMode,
     timing: Arc<Timing>,
     dispatch: DispatchSignal,
@@ -126,9 +126,9 @@ struct State {
     timing: Arc<Timing>,
     dispatch: DispatchSignal,
     /// Shared with the handles: batches in the order they came.
-    gathered: Arc<Mutex<Vec<Gathered>>>,
+    pending: Arc<Mutex<Vec<PendingBatch>>>,
     /// Room for those that are being written.
-    writing: Vec<Gathered>,
+    writing: Vec<PendingBatch>,
     /// Several batches as one, while they are written.
     joined: AppendBatch,
     /// Something was written that the flush mode promises to sync.
@@ -138,7 +138,7 @@ struct State {
     /// Tells slaves' sessions, and the one that follows a master.
     signal: LogSignal,
     /// What is to be done to the log once no sync and no job is under way.
-    surgery: Option<Surgery>,
+    pending_log_change: Option<PendingLogChange>,
     commit_queued: bool,
     /// When the next `Deadline` comes; others that are on their way do not count.
     deadline: Option<Millis>,
@@ -151,7 +151,7 @@ struct State {
 impl Drop for State {
     /// Nobody will write what has gathered: dropping the replies says so.
     fn drop(&mut self) {
-        lock(&self.gathered).clear();
+        lock(&self.pending).clear();
     }
 }
 
@@ -165,7 +165,7 @@ impl Actor for LogWriterActor {
         myself: ActorRef<Self::Msg>,
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        let Arguments { env, writer, gathered, flush, timing, dispatch, quorum, signal } = arguments;
+        let Arguments { env, writer, pending, flush, timing, dispatch, quorum, signal } = arguments;
         quorum.set_writer(myself.clone());
         // The first segment is prepared before the first send comes.
         myself.cast(LogMessage::Maintain)?;
@@ -175,14 +175,14 @@ impl Actor for LogWriterActor {
             flush,
             timing,
             dispatch,
-            gathered,
+            pending,
             writing: Vec::new(),
             joined: AppendBatch::default(),
             must_sync: false,
             waiting: Waiting::default(),
             quorum,
             signal,
-            surgery: None,
+            pending_log_change: None,
             commit_queued: false,
             deadline: None,
             upkeep_armed: true,
@@ -210,7 +210,7 @@ impl Actor for LogWriterActor {
             LogMessage::Replicate(part) => state.replicate(&myself, part).await?,
             // A log that follows nobody is a master's, and nobody takes any of it back: dropping the reply says so.
             LogMessage::Operate { change, reply } if state.is_following() => {
-                state.surgery = Some(Surgery { change, reply });
+                state.pending_log_change = Some(PendingLogChange { change, reply });
             }
             LogMessage::Operate { .. } => {}
             LogMessage::NumberOn(expired) => state.number_on(&expired),
@@ -238,7 +238,7 @@ impl Actor for LogWriterActor {
             }
             LogMessage::Close { reply } => state.closing = Some(reply),
         }
-        state.operate_if_idle().await;
+        state.change_log_if_idle().await;
         state.close_if_idle().await;
         state.arm_upkeep(&myself);
         Ok(())
@@ -249,7 +249,7 @@ impl State {
     /// Writes what has gathered.
     async fn write(&mut self, myself: &ActorRef<LogMessage>) -> Result<(), ActorProcessingErr> {
         let mut writing = std::mem::take(&mut self.writing);
-        std::mem::swap(&mut writing, &mut *lock(&self.gathered));
+        std::mem::swap(&mut writing, &mut *lock(&self.pending));
         if let Some(refusal) = self.quorum.refusal() {
             writing.extract_if(.., |batch| batch.needs_slaves).for_each(|batch| batch.refuse(&refusal));
         }
@@ -257,7 +257,7 @@ impl State {
         let mut rest = writing.drain(..).peekable();
         while let Some(first) = rest.next() {
             // Through the mapping one write is as good as another.
-            let joins = |bytes: usize, next: &Gathered| {
+            let joins = |bytes: usize, next: &PendingBatch| {
                 self.flush == FlushMode::Sync && bytes + next.batch.bytes.len() <= JOINED_BYTES_MAX
             };
             if !rest.peek().is_some_and(|next| joins(first.batch.bytes.len(), next)) {
@@ -279,7 +279,7 @@ impl State {
         if let Some(writer) = self.writer.as_mut().filter(|writer| is_lone && writer.wants_pages()) {
             // The session writes its response meanwhile.
             self.env.clock.yield_now().await;
-            if lock(&self.gathered).is_empty() {
+            if lock(&self.pending).is_empty() {
                 writer.make_pages_ahead();
             }
         }
@@ -287,21 +287,21 @@ impl State {
     }
 
     /// Writes a batch by itself.
-    async fn write_one(&mut self, myself: &ActorRef<LogMessage>, gathered: Gathered) {
+    async fn write_one(&mut self, myself: &ActorRef<LogMessage>, part: PendingBatch) {
         // A closed store answers by dropping the reply: nothing was stored.
         let Some(writer) = &mut self.writer else { return };
-        let Gathered { mut batch, mut results, wait, reply, .. } = gathered;
+        let PendingBatch { mut batch, mut results, wait, reply, .. } = part;
         append(writer, &mut batch, &mut results).await;
         self.appended(myself, Appended { batch, results, durability: Durability::AsPromised }, wait, reply);
     }
 
     /// Writes the batches that have been joined.
-    async fn write_joined(&mut self, myself: &ActorRef<LogMessage>, parts: Vec<Gathered>) {
+    async fn write_joined(&mut self, myself: &ActorRef<LogMessage>, parts: Vec<PendingBatch>) {
         let Some(writer) = &mut self.writer else { return };
         let mut all = Vec::with_capacity(self.joined.items.len());
         append(writer, &mut self.joined, &mut all).await;
         let mut all = all.into_iter();
-        for Gathered { batch, mut results, wait, reply, .. } in parts {
+        for PendingBatch { batch, mut results, wait, reply, .. } in parts {
             results.extend(all.by_ref().take(batch.items.len()));
             self.appended(myself, Appended { batch, results, durability: Durability::AsPromised }, wait, reply);
         }
@@ -347,7 +347,7 @@ impl State {
 
     /// Starts a sync unless one is under way; the end of that one starts the next.
     fn start_sync(&mut self, myself: &ActorRef<LogMessage>) {
-        if self.surgery.is_some() {
+        if self.pending_log_change.is_some() {
             return;
         }
         if let Some(sync) = self.writer.as_mut().and_then(LogWriter::start_sync) {
@@ -393,7 +393,7 @@ impl State {
 
     /// Has the writer's work that may wait for the device done beside it.
     fn start_jobs(&mut self, myself: &ActorRef<LogMessage>) {
-        let Some(writer) = self.writer.as_mut().filter(|_| self.surgery.is_none()) else { return };
+        let Some(writer) = self.writer.as_mut().filter(|_| self.pending_log_change.is_none()) else { return };
         for job in writer.maintain(self.env.clock.monotonic_ms()) {
             self.jobs += 1;
             let myself = myself.clone();
@@ -414,9 +414,8 @@ impl State {
 
     /// Closes the store once it was asked for and no work of the writer is under way.
     async fn close_if_idle(&mut self) {
-        let busy = !lock(&self.gathered).is_empty()
-            || self.jobs > 0
-            || self.writer.as_ref().is_some_and(LogWriter::is_syncing);
+        let busy =
+            !lock(&self.pending).is_empty() || self.jobs > 0 || self.writer.as_ref().is_some_and(LogWriter::is_syncing);
         if busy || self.closing.is_none() {
             return;
         }
@@ -456,6 +455,6 @@ fn join(joined: &mut AppendBatch, batch: &AppendBatch) {
 }
 
 /// The row of batches, whatever became of a thread that held it.
-fn lock(gathered: &Mutex<Vec<Gathered>>) -> MutexGuard<'_, Vec<Gathered>> {
-    gathered.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock(pending: &Mutex<Vec<PendingBatch>>) -> MutexGuard<'_, Vec<PendingBatch>> {
+    pending.lock().unwrap_or_else(PoisonError::into_inner)
 }

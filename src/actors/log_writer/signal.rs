@@ -20,7 +20,7 @@ impl LogSignal {
     /// Something is new: more is in the log, on disk or confirmed.
     pub fn notify(&self) {
         self.0.changes.fetch_add(1, Ordering::Release);
-        // Here the change comes before the look for waiters, there the waiter before the look for changes.
+        // Here the change comes before the check for waiters, there the waiter before the check for changes.
         fence(Ordering::SeqCst);
         if self.0.any.load(Ordering::Relaxed) && self.0.any.swap(false, Ordering::AcqRel) {
             let waiting = std::mem::take(&mut *self.0.waiting.lock().unwrap_or_else(PoisonError::into_inner));
@@ -30,7 +30,7 @@ impl LogSignal {
 
     /// Ready if there was something new since `seen`, which it updates; else the task is woken when there is.
     pub fn poll_changed(&self, seen: &mut u64, cx: &mut Context<'_>) -> Poll<()> {
-        if self.look(seen) {
+        if self.take_change(seen) {
             return Poll::Ready(());
         }
         let mut waiting = self.0.waiting.lock().unwrap_or_else(PoisonError::into_inner);
@@ -40,13 +40,13 @@ impl LogSignal {
         drop(waiting);
         self.0.any.store(true, Ordering::Release);
         fence(Ordering::SeqCst);
-        match self.look(seen) {
+        match self.take_change(seen) {
             true => Poll::Ready(()),
             false => Poll::Pending,
         }
     }
 
-    fn look(&self, seen: &mut u64) -> bool {
+    fn take_change(&self, seen: &mut u64) -> bool {
         let changes = self.0.changes.load(Ordering::Acquire);
         std::mem::replace(seen, changes) != changes
     }

@@ -39,10 +39,10 @@ pub(super) enum Verdict {
     Serve,
     Refuse(Response),
     /// A user signed it: go on with [`Guard::ask_brokers`].
-    AskBrokers(Question),
+    AskBrokers(AccessCheck),
 }
 
-pub(super) struct Question {
+pub(super) struct AccessCheck {
     source: Source,
     user: String,
     code: i32,
@@ -89,7 +89,7 @@ impl Guard {
                 &Denied::Signature(signed.user.to_string()),
             ));
         }
-        Verdict::AskBrokers(Question { source, user: signed.user.into_owned(), code, what, frame: bytes })
+        Verdict::AskBrokers(AccessCheck { source, user: signed.user.into_owned(), code, what, frame: bytes })
     }
 
     /// Whether the inner credentials have signed a request.
@@ -104,11 +104,11 @@ impl Guard {
     /// If none of them can tell, the brokers that wait to join are asked about an order: it may be what lets them join.
     pub(super) async fn ask_brokers(
         &self,
-        question: Question,
+        access_check: AccessCheck,
         clusters: &Response,
         controller: Option<ControllerHandle>,
     ) -> Result<(), Response> {
-        let Question { source, user, code, what, frame } = question;
+        let AccessCheck { source, user, code, what, frame } = access_check;
         let busy = |_| Response::error(response::SYSTEM_BUSY, "too many signatures are being checked; try again later");
         let _permit = self.checks.try_acquire().map_err(busy)?;
         let header = CheckAccess { peer: source.peer.to_string().into() };

@@ -16,7 +16,7 @@ use crate::actors::controller::apache;
 use crate::actors::controller::{service as controller_service, ControllerHandle};
 use crate::actors::security::Security;
 use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
-use crate::env::{BoxFuture, ConnectionId, Party, Seat, Stream};
+use crate::env::{BoxFuture, ConnectionId, ConnectionSlot, Party, Stream};
 use crate::nameserver::{Freshness, GROUP_ID};
 use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
 use crate::proto::remoting::{
@@ -51,7 +51,7 @@ pub(super) struct NameServerConnection {
     flow: SessionFlow,
     sends_heartbeats: bool,
     /// Until a server of the cluster has shown that it is its own. A NameServer knows no users, so others count for their address.
-    seat: Option<Arc<Seat>>,
+    slot: Option<Arc<ConnectionSlot>>,
     is_new: bool,
 }
 
@@ -108,17 +108,17 @@ impl NameServerService {
         Ok(())
     }
 
-    /// A guest that gets no seat is served too, until newer ones push it out: it may be an administrator's command.
-    fn claim_seat(&self, connection: &mut NameServerConnection, head: &Head<'_>, body: &[u8]) {
-        let Some(seat) = &connection.seat else { return };
+    /// A provisional connection that gets no slot is served too, until newer ones push it out: it may be an administrator's command.
+    fn claim_slot(&self, connection: &mut NameServerConnection, head: &Head<'_>, body: &[u8]) {
+        let Some(slot) = &connection.slot else { return };
         let is_new = std::mem::take(&mut connection.is_new);
         let may_be_server = is_new || matches!(head.code, request::REGISTER_BROKER | own_request::CONTROLLER_HEARTBEAT);
         let is_server = || self.guard.as_ref().map_or_else(|| is_between_servers(head), |it| it.is_member(head, body));
         if may_be_server && is_server() {
-            seat.claim(Party::Cluster, true);
-            connection.seat = None;
+            slot.claim(Party::Cluster, true);
+            connection.slot = None;
         } else if is_new {
-            seat.claim(Party::Address(connection.peer.ip().to_canonical()), false);
+            slot.claim(Party::Address(connection.peer.ip().to_canonical()), false);
         }
     }
 
@@ -153,11 +153,11 @@ impl Service for NameServerService {
 
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> NameServerConnection {
         let id = handle.id();
-        let seat = handle.seat.clone();
+        let slot = handle.slot.clone();
         self.shedder.iter().for_each(|shedder| shedder.connected(&handle));
         let _ = self.actor.cast(NameServerMessage::Connected { handle });
         let flow = SessionFlow::new(REQUEST_BYTES_PER_CONNECTION_MAX, self.flow.clone());
-        NameServerConnection { id, peer, is_local: false, flow, sends_heartbeats: false, seat, is_new: true }
+        NameServerConnection { id, peer, is_local: false, flow, sends_heartbeats: false, slot, is_new: true }
     }
 
     fn inspect_stream(&self, connection: &mut NameServerConnection, stream: &dyn Stream) {
@@ -173,7 +173,7 @@ impl Service for NameServerService {
         frame: &RawFrame<'_>,
         output: &mut Output,
     ) -> Result<(), String> {
-        self.claim_seat(connection, head, frame.body);
+        self.claim_slot(connection, head, frame.body);
         let serialization = frame.serialization;
         let opaque = head.opaque;
         let oneway = head.is_oneway();
@@ -199,12 +199,16 @@ impl Service for NameServerService {
             let check = match verdict {
                 None | Some((_, Verdict::Serve)) => None,
                 Some((_, Verdict::Refuse(response))) => return Err(response),
-                Some((guard, Verdict::AskBrokers(question))) => {
+                Some((guard, Verdict::AskBrokers(access_check))) => {
                     let code = request::GET_BROKER_CLUSTER_INFO;
                     let header = format!(r#"{{"code":{}}}"#, request::GET_BROKER_CLUSTER_INFO);
                     let lookup =
                         RawFrame { serialization: Serialization::Json, header: header.as_bytes(), body: &[], len: 0 };
-                    Some((Arc::clone(guard), question, self.prepare(connection.id, code, &lookup, acquire(frame.len)?)))
+                    Some((
+                        Arc::clone(guard),
+                        access_check,
+                        self.prepare(connection.id, code, &lookup, acquire(frame.len)?),
+                    ))
                 }
             };
             if let Some(request) = apache::Request::decode(head.code, &head.ext, frame.body) {
@@ -236,12 +240,12 @@ impl Service for NameServerService {
                 let response = job.start(&self.actor);
                 output.later(Box::pin(async move { write(response.await?) }));
             }
-            Ok((Some((guard, question, (lookup, clusters))), job)) => {
+            Ok((Some((guard, access_check, (lookup, clusters))), job)) => {
                 let actor = self.actor.clone();
                 let controller = self.controller.clone();
                 let _ = actor.cast(lookup);
                 output.later(Box::pin(async move {
-                    if let Err(refusal) = guard.ask_brokers(question, &clusters.await?.0, controller).await {
+                    if let Err(refusal) = guard.ask_brokers(access_check, &clusters.await?.0, controller).await {
                         return write(refusal);
                     }
                     write(job.start(&actor).await?)

@@ -51,7 +51,7 @@ impl Shedder {
         lock(&self.connections).remove(&connection);
     }
 
-    async fn look(&self, controller: Option<&ControllerHandle>) {
+    async fn scan(&self, controller: Option<&ControllerHandle>) {
         let overview = match controller {
             Some(controller) => controller.overview().await.ok(),
             None => None,
@@ -80,6 +80,6 @@ async fn tick(shedder: Weak<Shedder>, controller: Option<ControllerHandle>) {
     while let Some(pause) = shedder.upgrade().map(|shedder| shedder.env.clock.sleep(TICK)) {
         pause.await;
         let Some(shedder) = shedder.upgrade() else { return };
-        shedder.look(controller.as_ref()).await;
+        shedder.scan(controller.as_ref()).await;
     }
 }

@@ -11,7 +11,7 @@ use super::lock;
 use super::receive_lines::ReceiveLines;
 use crate::actors::address::{Address, Stopping};
 use crate::broker::lite::Subscriptions;
-use crate::broker::pop::{Book, Burial};
+use crate::broker::pop::{Book, DeadLettering};
 use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::proto::PhysicalOffset;
@@ -36,7 +36,7 @@ pub(crate) enum JournalMessage {
 
 /// The copy of a message for its group's dead-letter topic.
 pub(crate) struct DeadLetter {
-    pub burial: Burial,
+    pub dead_lettering: DeadLettering,
     pub record: Vec<u8>,
     pub queue: Arc<ConsumeQueue>,
     pub tags_code: TagsCode,
@@ -104,7 +104,7 @@ impl Ledgers {
         let book = guarded.book.as_mut().ok_or(BrokerError::PopOnSlave)?;
         let result = change(book);
         let woken = book.take_woken();
-        let woken_lives = book.take_woken_lives();
+        let woken_incarnations = book.take_woken_incarnations();
         let is_ahead = book.is_ahead();
         self.has_any.store(book.len() > 0, Ordering::Release);
         if announces && is_ahead {
@@ -112,7 +112,9 @@ impl Ledgers {
         }
         drop(guarded);
         woken.iter().for_each(|group| self.lines.wake(group));
-        woken_lives.iter().for_each(|life| self.wake_lite(&life.parent, Some(&life.group), &life.name));
+        woken_incarnations
+            .iter()
+            .for_each(|incarnation| self.wake_lite(&incarnation.parent, Some(&incarnation.group), &incarnation.name));
         Ok(result)
     }
 

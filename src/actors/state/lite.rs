@@ -9,13 +9,13 @@ use crate::broker::lite::{idle_ms_max, LiteGroup};
 use crate::env::Canary;
 use crate::proto::message::system::LITE_ENDS_TOPIC;
 use crate::proto::message::{encode_record, lite, NewRecord};
-use crate::store::lite::{Change, Ends, LifeView};
+use crate::store::lite::{Change, Ends, IncarnationView};
 use crate::store::{AppendBatch, StoreError, TagsCode};
 
-/// Lives that one record ends, if a segment has four times their bytes.
-const RECORD_LIVES_MAX: usize = 4096;
-/// Lives that one pass ends. The others wait for the next.
-const PASS_LIVES_MAX: usize = 100_000;
+/// Incarnations that one record ends, if a segment has four times their bytes.
+const RECORD_INCARNATIONS_MAX: usize = 4096;
+/// Incarnations that one pass ends. The others wait for the next.
+const PASS_INCARNATIONS_MAX: usize = 100_000;
 
 /// The lite groups that are bound to a topic. They have no offsets in its queues, by which other groups are found.
 pub(crate) fn groups_of(tables: &Tables, topic: &str) -> Vec<Arc<GroupView>> {
@@ -37,31 +37,32 @@ pub(crate) fn listen(log: &Log, tables: &Arc<Tables>) {
                 // Pulls of one name wait in a line of that name.
                 tables.ledgers.lines.wake(name);
             }
-            Change::Ended { lives, master } if tables.is_master() => {
-                // A promotion has dropped the groups' offsets in the lives that the old master ended.
+            Change::Ended { incarnations, master } if tables.is_master() => {
+                // A promotion has dropped the groups' offsets in the incarnations that the old master ended.
                 if *master == tables.node.advertised {
-                    tables.note_ended_lives(lives);
+                    tables.note_ended_incarnations(incarnations);
                 }
-                let ids = Vec::from_iter(lives.iter().map(|life| life.id));
-                drop(tables.ledgers.change(|book| book.end_lives(&ids)));
+                let ids = Vec::from_iter(incarnations.iter().map(|incarnation| incarnation.id));
+                drop(tables.ledgers.change(|book| book.end_incarnations(&ids)));
             }
             Change::Ended { .. } => {}
         }
     });
 }
 
-/// Ends the sets of silent clients and, at a master, the lives that are idle or have no message left. It walks all lives, so it
-/// belongs on a thread that may block.
+/// Ends the sets of silent clients and, at a master, the incarnations that are idle or have no message left. It walks
+/// all incarnations, so it belongs on a thread that may block.
 pub(crate) fn expire(log: &Log, tables: &Tables) -> Result<(), StoreError> {
     tables.ledgers.subscriptions().end_silent(log.node.now());
     if !log.store.lite.is_used() || !tables.is_master() {
         return Ok(());
     }
     let ended = over(log, tables);
-    let record_lives = RECORD_LIVES_MAX.min(log.store.options().segment_size as usize / 4 / Ends::LIFE_BYTES);
-    for lives in ended.chunks(record_lives) {
-        // If it is not stored, the next pass finds the same lives.
-        drop(log.writer.append(record_of(log, &Ends(lives.to_vec()))?, false));
+    let record_incarnations =
+        RECORD_INCARNATIONS_MAX.min(log.store.options().segment_size as usize / 4 / Ends::INCARNATION_BYTES);
+    for incarnations in ended.chunks(record_incarnations) {
+        // If it is not stored, the next pass finds the same incarnations.
+        drop(log.writer.append(record_of(log, &Ends(incarnations.to_vec()))?, false));
     }
     if !ended.is_empty() {
         tracing::info!(count = ended.len(), "ending lite topics that are idle or have no message left");
@@ -75,15 +76,18 @@ fn over(log: &Log, tables: &Tables) -> Vec<(u64, u64)> {
     let log_min = log.store.min().0;
     let at_least_ms = if env.canary(Canary::LiteEndsEarly) { 0 } else { log.node.settings().extra.min_lite_t_tl };
     let mut idle_ms = BTreeMap::new();
-    let mut is_over = |life: &&LifeView| {
-        let of_parent = || idle_ms_max(tables.topic_directory.get(&life.parent)?.config(), at_least_ms);
-        let idle_ms = *idle_ms.entry(Arc::clone(&life.parent)).or_insert_with(of_parent);
-        life.last.position < log_min || idle_ms.is_some_and(|idle_ms| now.since(life.last.stored) > idle_ms)
+    let mut is_over = |incarnation: &&IncarnationView| {
+        let of_parent = || idle_ms_max(tables.topic_directory.get(&incarnation.parent)?.config(), at_least_ms);
+        let idle_ms = *idle_ms.entry(Arc::clone(&incarnation.parent)).or_insert_with(of_parent);
+        incarnation.last.position < log_min
+            || idle_ms.is_some_and(|idle_ms| now.since(incarnation.last.stored) > idle_ms)
     };
     let mut over = Vec::new();
-    log.store.lite.each_piece(|lives| {
-        let room = PASS_LIVES_MAX - over.len();
-        over.extend(lives.iter().filter(&mut is_over).map(|life| (life.id, life.next)).take(room));
+    log.store.lite.each_piece(|incarnations| {
+        let room = PASS_INCARNATIONS_MAX - over.len();
+        over.extend(
+            incarnations.iter().filter(&mut is_over).map(|incarnation| (incarnation.id, incarnation.next)).take(room),
+        );
     });
     over
 }

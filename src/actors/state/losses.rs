@@ -35,7 +35,7 @@ impl Tables {
                 }
             }
         }
-        self.note_cut_lives(store);
+        self.note_cut_incarnations(store);
     }
 
     fn note_loss(&self, store: &Store, group: &Arc<str>, topic: &Arc<str>) -> i64 {

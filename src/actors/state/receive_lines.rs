@@ -24,8 +24,8 @@ const COUNTERS: usize = 256;
 const TURN_MS: i64 = 20;
 
 /// Topic and queue, where -1 stands for all, and whether the receives are FIFO.
-pub(crate) type Wish = (QueueKey, bool);
-type ByGroup = BTreeMap<Arc<str>, BTreeMap<Wish, Arc<Line>>>;
+pub(crate) type LineKey = (QueueKey, bool);
+type ByGroup = BTreeMap<Arc<str>, BTreeMap<LineKey, Arc<Line>>>;
 
 pub(crate) struct ReceiveLines {
     /// Its lock comes before that of a line.
@@ -33,9 +33,9 @@ pub(crate) struct ReceiveLines {
     wakes: [AtomicU64; COUNTERS],
 }
 
-/// What makes a look at the ledgers out of date. Each part also counts if it has happened already.
+/// What makes a scan of the ledgers out of date. Each part also counts if it has happened already.
 pub(crate) struct Watch {
-    /// [`ReceiveLines::wakes`] before the look.
+    /// [`ReceiveLines::wakes`] before the scan.
     pub wakes: u64,
     /// Queues, and the offsets of their next messages.
     pub queues: Vec<(Arc<ConsumeQueue>, u64)>,
@@ -89,7 +89,7 @@ impl ReceiveLines {
     /// How many receives wait for this queue.
     pub(crate) fn waiting(&self, group: &str, queue: &QueueKey) -> usize {
         let lines = lock(&self.lines);
-        let of_queue = lines.get(group).into_iter().flatten().filter(|((wished, _), _)| wished == queue);
+        let of_queue = lines.get(group).into_iter().flatten().filter(|((line_queue, _), _)| line_queue == queue);
         of_queue.map(|(_, line)| lock(&line.state).waiting.len()).sum()
     }
 
@@ -97,7 +97,7 @@ impl ReceiveLines {
     pub(crate) fn join(
         &self,
         node: &Arc<Node>,
-        (group, wish): (&Arc<str>, Wish),
+        (group, line_key): (&Arc<str>, LineKey),
         watch: Watch,
         turn: Option<Turn>,
     ) -> Waiting {
@@ -105,9 +105,9 @@ impl ReceiveLines {
             turn.0 = None;
         }
         let mut lines = lock(&self.lines);
-        let line = lines.entry(Arc::clone(group)).or_default().entry(wish).or_insert_with_key(|wish| {
+        let line = lines.entry(Arc::clone(group)).or_default().entry(line_key).or_insert_with_key(|line_key| {
             let line = Arc::<Line>::default();
-            let key = (Arc::clone(group), wish.clone());
+            let key = (Arc::clone(group), line_key.clone());
             spawn(Arc::clone(&line).attend(Arc::clone(node), Arc::clone(&self.lines), key));
             line
         });
@@ -154,10 +154,15 @@ impl Line {
     }
 
     /// Wakes receives at each alarm, until the line is empty. No receive can do that, because any may stop running.
-    async fn attend(self: Arc<Self>, node: Arc<Node>, lines: Arc<Mutex<ByGroup>>, (group, wish): (Arc<str>, Wish)) {
+    async fn attend(
+        self: Arc<Self>,
+        node: Arc<Node>,
+        lines: Arc<Mutex<ByGroup>>,
+        (group, line_key): (Arc<str>, LineKey),
+    ) {
         loop {
             let alarm = self.wake_due(node.now());
-            if self.end_if_empty(&mut lock(&lines), &group, &wish) {
+            if self.end_if_empty(&mut lock(&lines), &group, &line_key) {
                 return;
             }
             let changed = pin!(self.changed.notified());
@@ -185,11 +190,11 @@ impl Line {
         Some(now.plus(TURN_MS))
     }
 
-    fn end_if_empty(&self, lines: &mut ByGroup, group: &str, wish: &Wish) -> bool {
+    fn end_if_empty(&self, lines: &mut ByGroup, group: &str, line_key: &LineKey) -> bool {
         let mut state = lock(&self.state);
         let Some(of_group) = lines.get_mut(group).filter(|_| state.waiting.is_empty()) else { return false };
         state.unwatch();
-        of_group.remove(wish);
+        of_group.remove(line_key);
         if of_group.is_empty() {
             lines.remove(group);
         }

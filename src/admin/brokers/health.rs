@@ -24,7 +24,7 @@ pub(super) use self::differences::differing_users;
 use self::findings::Finding;
 pub use self::findings::State;
 use self::reach::Reach;
-use super::seats::find_cut_off;
+use super::memberships::find_cut_off;
 use super::{survey_of, Broker, Survey};
 use crate::admin::text::count;
 use crate::admin::{record, Cluster};
@@ -54,7 +54,7 @@ pub fn own_failure(runtime: BTreeMap<String, String>) -> Option<String> {
         address: Default::default(),
         state: Ok(runtime),
         replication: None,
-        seat: None,
+        membership: None,
     };
     let (state, what) = findings::of_registered(&broker, &[], None);
     (state == State::Failed).then_some(what)
@@ -223,7 +223,7 @@ async fn unrouted_rows(cluster: &Cluster, Survey { all, unlisted, controllers }:
     let probe = async |unrouted: UnroutedBroker| {
         let UnroutedBroker { address, broker_id: id, broker_name: name, cluster: of, lost } = unrouted;
         let state = cluster.admin.broker_state(&address).await;
-        let broker = Broker { cluster: of, name, id, address, state, replication: None, seat: None };
+        let broker = Broker { cluster: of, name, id, address, state, replication: None, membership: None };
         let finding = findings::of_unrouted(&broker, lost, all)?;
         Some(HealthCheck::new("broker", Some(&broker.name), &broker.address, finding))
     };

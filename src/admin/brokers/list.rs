@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 
-use super::seats::{find_cut_off, Seat, Unlisted};
+use super::memberships::{find_cut_off, Membership, Unlisted};
 use super::{survey, Broker, Survey, SyncState};
 use crate::admin::{record, Cluster, NoArgs};
 
@@ -53,12 +53,12 @@ pub async fn list(cluster: Cluster, _: NoArgs) -> Result<Vec<BrokerProcess>> {
     Ok(rows)
 }
 
-fn seated(seat: Option<&Seat>) -> BrokerProcess {
+fn with_membership(membership: Option<&Membership>) -> BrokerProcess {
     BrokerProcess {
-        member_id: seat.map(|seat| seat.id),
-        epoch: seat.map(|seat| seat.epoch),
-        in_set: seat.map(|seat| seat.in_set),
-        doubted: seat.map(|seat| seat.is_doubted),
+        member_id: membership.map(|membership| membership.id),
+        epoch: membership.map(|membership| membership.epoch),
+        in_set: membership.map(|membership| membership.in_set),
+        doubted: membership.map(|membership| membership.is_doubted),
         ..BrokerProcess::default()
     }
 }
@@ -82,22 +82,22 @@ fn registered(broker: &Broker, all: &[Broker]) -> BrokerProcess {
         in_per_second: broker.number("putTps"),
         out_per_second: broker.number("getTransferredTps"),
         state: if broker.state.is_ok() { "up" } else { broker.silence() },
-        ..seated(broker.seat.as_ref())
+        ..with_membership(broker.membership.as_ref())
     }
 }
 
-fn absent(Unlisted { cluster, name, address, seat, is_joining, is_cut_off }: Unlisted) -> BrokerProcess {
+fn absent(Unlisted { cluster, name, address, membership, is_joining, is_cut_off }: Unlisted) -> BrokerProcess {
     BrokerProcess {
         cluster,
         broker: name,
         address,
-        in_sync: Some(seat.as_ref().map_or("no", Seat::in_sync).to_owned()),
+        in_sync: Some(membership.as_ref().map_or("no", Membership::in_sync).to_owned()),
         is_in_sync: Some(false),
         state: match (is_joining, is_cut_off) {
             (true, _) => "joining",
             (false, true) => "cut off",
             (false, false) => "down",
         },
-        ..seated(seat.as_ref())
+        ..with_membership(membership.as_ref())
     }
 }

@@ -13,7 +13,7 @@ pub mod orders;
 pub mod promote;
 pub mod replica_groups;
 pub mod retire;
-mod seats;
+mod memberships;
 pub mod settings;
 pub mod spelling;
 pub mod stats;
@@ -30,7 +30,7 @@ use std::time::Duration;
 use anyhow::Result;
 use futures::future::{select, Either};
 
-use self::seats::{Seat, Unlisted};
+use self::memberships::{Membership, Unlisted};
 use crate::admin::text::{size, span};
 use crate::admin::Cluster;
 use crate::broker::admin::health::KNOWN_SLAVES;
@@ -52,7 +52,7 @@ struct Broker {
     /// How replication stands there, if it tells.
     replication: Option<HaRuntimeInfo>,
     /// In a group with automatic failover.
-    seat: Option<Seat>,
+    membership: Option<Membership>,
 }
 
 impl Broker {
@@ -92,8 +92,8 @@ impl Broker {
 
     /// Of a master: how many slaves are in sync, and how many there should be.
     fn slave_counts(&self, all: &[Broker]) -> Option<[i64; 2]> {
-        if let Some(seat) = &self.seat {
-            return (self.id == 0).then_some(seat.slaves);
+        if let Some(membership) = &self.membership {
+            return (self.id == 0).then_some(membership.slaves);
         }
         let state = self.replication.as_ref().filter(|_| self.id == 0)?;
         Some([i64::from(state.in_sync_slave_nums), self.slave_ids(all).len() as i64])
@@ -102,10 +102,11 @@ impl Broker {
     fn sync_state(&self, all: &[Broker]) -> SyncState {
         let counts = self.slave_counts(all);
         let at_master = self.at_master(all);
-        let is_in_sync = self.seat.as_ref().map_or(at_master.is_some_and(|slave| slave.in_sync), Seat::is_trusted);
-        let in_sync = match &self.seat {
+        let is_in_sync =
+            self.membership.as_ref().map_or(at_master.is_some_and(|slave| slave.in_sync), Membership::is_trusted);
+        let in_sync = match &self.membership {
             _ if self.id == 0 => counts.map(|[in_sync, slaves]| format!("{in_sync} of {slaves}")),
-            Some(seat) => Some(seat.in_sync().to_owned()),
+            Some(membership) => Some(membership.in_sync().to_owned()),
             None => Some(if is_in_sync { "yes" } else { "no" }.to_owned()),
         };
         let lag_bytes = at_master.map(|slave| slave.diff).filter(|bytes| *bytes >= 0);
@@ -156,7 +157,7 @@ async fn survey(cluster: &Cluster) -> Result<Survey> {
 
 async fn survey_of(cluster: &Cluster, table: BTreeMap<String, BrokerData>, controllers: Option<Controllers>) -> Survey {
     let mut all = ask_brokers(cluster, table).await;
-    let unlisted = controllers.as_ref().map_or_else(Vec::new, |controllers| seats::assign(controllers, &mut all));
+    let unlisted = controllers.as_ref().map_or_else(Vec::new, |controllers| memberships::assign(controllers, &mut all));
     Survey { all, unlisted, controllers }
 }
 
@@ -169,7 +170,7 @@ async fn ask_brokers(cluster: &Cluster, table: BTreeMap<String, BrokerData>) -> 
             let replication = cluster.admin.replication(&address).await.ok();
             let cluster = data.cluster.clone();
             let name = name.clone();
-            brokers.push(Broker { cluster, name, id, address, state, replication, seat: None });
+            brokers.push(Broker { cluster, name, id, address, state, replication, membership: None });
         }
     }
     brokers

@@ -58,7 +58,8 @@ pub(super) fn row(known: &KnownGroups, name: &str, listed: &Listed) -> ReplicaGr
         master: listed.routed_master().map(|address| host(address).to_owned()),
         hosts: hosts.into_iter().map(str::to_owned).collect(),
         vacated: vacated.map(|member| member.host().to_owned()).collect(),
-        lacking: Some(named(listed.marks().iter().map(|mark| mark.row.to_string()))).filter(|it| !it.is_empty()),
-        lacks: listed.marks().iter().map(|mark| mark.row.to_string()).collect(),
+        lacking: Some(named(listed.pending_changes().iter().map(|pending| pending.row.to_string())))
+            .filter(|it| !it.is_empty()),
+        lacks: listed.pending_changes().iter().map(|pending| pending.row.to_string()).collect(),
     }
 }

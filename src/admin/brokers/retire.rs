@@ -109,8 +109,8 @@ async fn finish(
         cluster.admin.delete_kv(KNOWN_NAMES, name).await?;
     }
     keyed.values_mut().for_each(|list| _ = list.remove(name));
-    let pins = cluster.admin.every_fixed_queues().await?;
-    for (topic, list) in keyed.iter().filter(|(topic, _)| pins.contains_key(*topic)) {
+    let at_nameservers = cluster.admin.key_queues_by_topic().await?;
+    for (topic, list) in keyed.iter().filter(|(topic, _)| at_nameservers.contains_key(*topic)) {
         match list.is_empty() {
             true => cluster.admin.unfix_queues(topic).await?,
             false => cluster.admin.fix_queues(topic, list).await?,
@@ -150,9 +150,9 @@ fn reinstate(cluster: Cluster, known: KnownGroups, name: String) -> Result<Plan<
     }))
 }
 
-/// The lists that name a broker, from the NameServers' pins and from the topics of the brokers that run.
+/// The lists that name a broker, from the NameServers and from the topics of the brokers that run.
 pub(super) async fn topics_with_keys_at(cluster: &Cluster, name: &str) -> Result<BTreeMap<String, KeyQueues>> {
-    let mut lists = cluster.admin.every_fixed_queues().await?;
+    let mut lists = cluster.admin.key_queues_by_topic().await?;
     for broker in cluster.admin.clusters().await?.broker_addr_table.into_values() {
         let topics = match cluster.admin.topics_on(&broker).await {
             Err(_) if broker.broker_name == name => continue,

@@ -42,7 +42,7 @@ impl State {
 
 /// The body of a message in the marks' topic.
 #[derive(Serialize, Deserialize)]
-struct Mark {
+struct StateChange {
     queue: i32,
     state: State,
     /// Each from its first offset to the one behind its last.
@@ -91,9 +91,10 @@ impl DeadQueue {
         let all = Range { from: cluster.admin.min_offset(&marks).await?, to: end, queue: marks };
         let mut merge = Merge::all(cluster, &marks_topic(group), vec![all]).await?;
         while let Some(message) = merge.next().await? {
-            let mark = serde_json::from_slice::<Mark>(&message.unpacked().body).ok();
-            let counts = |mark: &Mark| mark.queue == dead.queue.queue_id && Some(message.physical_offset) > first;
-            if let Some(Mark { state, offsets, .. }) = mark.filter(counts) {
+            let change = serde_json::from_slice::<StateChange>(&message.unpacked().body).ok();
+            let counts =
+                |change: &StateChange| change.queue == dead.queue.queue_id && Some(message.physical_offset) > first;
+            if let Some(StateChange { state, offsets, .. }) = change.filter(counts) {
                 offsets.into_iter().for_each(|(from, to)| set(from..to, state));
             }
         }
@@ -149,7 +150,7 @@ impl<'a> Marker<'a> {
     }
 
     async fn store(&self, queue: &MessageQueue, offsets: Vec<(i64, i64)>) -> Result<()> {
-        let body = serde_json::to_vec(&Mark { queue: queue.queue_id, state: self.state, offsets })?;
+        let body = serde_json::to_vec(&StateChange { queue: queue.queue_id, state: self.state, offsets })?;
         let stored = self.cluster.admin.append_beside(queue, &self.topic, body).await;
         stored.with_context(|| format!("cannot store a mark in {} at {}", self.topic, queue.broker_name))
     }

@@ -181,7 +181,7 @@ async fn plan(
     }
     let what = format!("{}{}", summary(&rows), cluster.place());
     let plan = Plan::new(what.clone(), rows.clone(), async move {
-        unpin(&cluster, &masters).await?;
+        free_key_queues(&cluster, &masters).await?;
         for master in &masters {
             prepare(&cluster, master, &keys, &mut secrets).await.with_context(|| master.unfinished())?;
         }
@@ -271,7 +271,7 @@ pub(super) fn note_keys(all: &mut BTreeMap<String, Wanted>, broker: &str, has: &
         let old = has.topics.get(name);
         let wanted = all.entry(name.clone()).or_default();
         wanted.add(broker, old, topic);
-        wanted.pins |= topic.order && old.is_none_or(|old| !old.order);
+        wanted.stores_at_nameservers |= topic.order && old.is_none_or(|old| !old.order);
     }
 }
 
@@ -302,8 +302,8 @@ async fn plan_keys(
     KeyPlan::of(cluster, wanted, args).await
 }
 
-/// It comes first, because brokers mark a pinned topic as ordered.
-async fn unpin(cluster: &Cluster, masters: &[Master]) -> Result<()> {
+/// It comes first, because brokers mark a topic as ordered if the NameServers have key queues for it.
+async fn free_key_queues(cluster: &Cluster, masters: &[Master]) -> Result<()> {
     let changed = || masters.iter().flat_map(|master| master.change.topics.iter().map(move |topic| (master, topic)));
     let was_ordered =
         |master: &Master, topic: &TopicConfig| master.has.topics.get(&topic.topic_name).is_some_and(|old| old.order);
@@ -311,7 +311,7 @@ async fn unpin(cluster: &Cluster, masters: &[Master]) -> Result<()> {
         changed().filter(|(master, new)| was_ordered(master, new)).map(|(_, new)| &new.topic_name).collect();
     changed().filter(|(_, new)| new.order).for_each(|(_, new)| _ = freed.remove(&new.topic_name));
     for topic in freed {
-        cluster.admin.drop_fixed_queues(topic).await?;
+        cluster.admin.drop_key_queues(topic).await?;
     }
     Ok(())
 }

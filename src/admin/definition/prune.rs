@@ -15,7 +15,7 @@ use crate::admin::text::count;
 use crate::admin::users::warn;
 use crate::admin::{groups, note, topics, Cluster, Failure};
 use crate::proto::body::access::UserInfo;
-use crate::proto::marks::MARKS_MAX;
+use crate::proto::marks::PENDING_CHANGES_MAX;
 use crate::proto::remoting::request;
 
 pub(super) fn unnamed(definition: &Definition, master: &Master) -> Vec<Difference> {
@@ -116,7 +116,7 @@ pub(super) async fn delete(cluster: &Cluster, masters: &[Master], rows: &[Differ
     let mut done = 0;
     for (kind, names) in doomed {
         // A replica group that fails meanwhile can catch up on one part.
-        for part in Vec::from_iter(names).chunks(MARKS_MAX) {
+        for part in Vec::from_iter(names).chunks(PENDING_CHANGES_MAX) {
             let outcome = match kind {
                 "topic" => topics::change::delete_everywhere(cluster, part, false).await,
                 "group" => groups::remove::delete_everywhere(cluster, part, true).await,

@@ -92,7 +92,7 @@ pub(super) fn is_brokers(name: &str) -> bool {
         p::PRODUCER_GROUP,
         p::INNER_MULTI_DISPATCH,
         p::INNER_MULTI_QUEUE_OFFSET,
-        lite::LIFE,
+        lite::INCARNATION,
     ];
     // A copy is not delayed or checked again, and recalls nothing.
     const OF_ITS_WAY: [&str; 13] = [

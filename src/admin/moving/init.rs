@@ -39,7 +39,7 @@ pub async fn init(
     if args.broker == args.from {
         return Err(Failure::usage("`--from` has to name another broker").into());
     }
-    // What the source has missed would be copied, and the new broker's own marks would overwrite the copy.
+    // What the source has missed would be copied, and the new broker's own pending changes would overwrite the copy.
     cluster.caught_up(&[&args.from, &args.broker]).await?;
     let old = Side::of(&cluster, &args.from).await?;
     let mut new = Side::of(&cluster, &args.broker).await?;
@@ -61,7 +61,7 @@ pub async fn init(
     note_keys(&mut ordered, &args.broker, &new.has, &wants);
     for wanted in ordered.values_mut() {
         wanted.was_ordered = wanted.is_ordered;
-        wanted.pins = false;
+        wanted.stores_at_nameservers = false;
     }
     let keys = KeyPlan::of(&cluster, ordered, &args.keys).await?;
     let rows: Vec<_> = change.rows.iter().cloned().chain(keys.moving().map(Difference::of_keys)).collect();

@@ -55,7 +55,7 @@ pub struct Journal {
     pub open_before: BTreeSet<String>,
     /// The permissions that the paused topics had.
     pub paused: PerBroker,
-    /// The pinned queues that topics had.
+    /// The key queues that the NameServers had.
     pub pins: PerBroker,
     /// The lists that ordered topics had, if their keys move.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

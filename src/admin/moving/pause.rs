@@ -128,14 +128,14 @@ async fn close(cluster: &Cluster, moves: &[&Move], topics: &[&String]) -> Result
         })
     };
     edit_topics(cluster, topics, close).await?;
-    // A group that was only marked may still take sends.
+    // A group whose change is only pending may still take sends.
     cluster.every_master().await?;
     store_lists(
         cluster,
         moves.iter().filter(|it| it.is_stored).map(|it| (it.topic.clone(), Some(it.to.clone()))).collect(),
     )
     .await?;
-    for it in moves.iter().filter(|it| it.is_pinned) {
+    for it in moves.iter().filter(|it| it.is_at_nameservers) {
         cluster.admin.fix_queues(&it.topic, &it.to).await?;
     }
     Ok(())

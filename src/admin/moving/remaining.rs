@@ -132,10 +132,10 @@ pub fn rest_after(time: Duration) -> Duration {
 
 /// One round.
 pub async fn remaining(cluster: &Cluster, args: &RemainingArgs) -> Result<Remaining> {
-    look(cluster, &Side::of(cluster, &args.broker).await?, &args.patience, args.since).await
+    scan(cluster, &Side::of(cluster, &args.broker).await?, &args.patience, args.since).await
 }
 
-pub(super) async fn look(
+pub(super) async fn scan(
     cluster: &Cluster,
     side: &Side,
     patience: &Patience,
@@ -179,19 +179,19 @@ impl Round<'_> {
         let mut sends = Vec::from_iter(
             side.is_writable().then(|| words!("it is not drained; see `metaq broker drain {} --dry-run`", side.name())),
         );
-        let mut pinned: Vec<_> = cluster
+        let mut key_queues: Vec<_> = cluster
             .admin
-            .every_fixed_queues()
+            .key_queues_by_topic()
             .await?
             .into_iter()
-            .filter(|(_, pins)| pins.contains_key(side.name()))
+            .filter(|(_, list)| list.contains_key(side.name()))
             .collect();
-        pinned.extend(side.has.key_queues.clone().into_iter().filter(|(_, list)| list.contains_key(side.name())));
-        let pinned = std::collections::BTreeMap::from_iter(pinned);
-        sends.extend((!pinned.is_empty()).then(|| {
+        key_queues.extend(side.has.key_queues.clone().into_iter().filter(|(_, list)| list.contains_key(side.name())));
+        let key_queues = std::collections::BTreeMap::from_iter(key_queues);
+        sends.extend((!key_queues.is_empty()).then(|| {
             format!(
                 "it has pinned queues of {}, which `metaq topic update TOPIC --ordered pause` moves",
-                named(pinned.keys())
+                named(key_queues.keys())
             )
         }));
         self.left.extend(sends.into_iter().map(|detail| Left {

@@ -226,7 +226,7 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
     let unknown = args.ordered_topic.iter().filter(|topic| !old.has.topics.contains_key(*topic));
     reasons.extend(unknown.map(|topic| format!("{} has no topic `{topic}`", args.broker)));
     let mut journal = Journal::new(&args.broker, &args.with, args.ordered);
-    journal.pins = cluster.admin.every_fixed_queues().await?;
+    journal.pins = cluster.admin.key_queues_by_topic().await?;
     let mut ordered: BTreeSet<_> = (old.has.application_topics().filter(|topic| is_writable(topic.perm)))
         .filter(|it| {
             is_ordered(it) || journal.pins.contains_key(&it.topic_name) || args.ordered_topic.contains(&it.topic_name)
@@ -252,7 +252,7 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
         ));
         return Err(reasons.into_iter().fold(failure, Failure::hint).into());
     }
-    journal.pins.retain(|topic, pins| ordered.contains(topic) || pins.contains_key(&args.broker));
+    journal.pins.retain(|topic, list| ordered.contains(topic) || list.contains_key(&args.broker));
     if args.ordered == Some(Ordered::Pause) {
         for broker in cluster.admin.brokers().await? {
             for (name, topic) in

@@ -108,13 +108,13 @@ pub fn paused_perms(journal: &Journal, before: &BTreeMap<String, i32>) -> BTreeM
     perms
 }
 
-/// Pinned queues with the new broker in place of the old one.
-pub fn repinned(journal: &Journal, before: &BTreeMap<String, i32>) -> BTreeMap<String, i32> {
-    let mut pins = before.clone();
-    if let Some(queues) = pins.remove(&journal.old) {
-        pins.entry(journal.new.clone()).or_insert(queues);
+/// Key queues with the new broker in place of the old one.
+pub fn moved_key_queues(journal: &Journal, before: &BTreeMap<String, i32>) -> BTreeMap<String, i32> {
+    let mut list = before.clone();
+    if let Some(queues) = list.remove(&journal.old) {
+        list.entry(journal.new.clone()).or_insert(queues);
     }
-    pins
+    list
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use super::copy::{copy, missing, with_perm};
 use super::journal::{Journal, Stage};
 use super::pause::{self, Progress};
 use super::remaining::{self, Patience, Since};
-use super::rules::{moved, paused_perms, repinned, to_open};
+use super::rules::{moved, moved_key_queues, paused_perms, to_open};
 use super::side::Side;
 use crate::admin::brokers::drain::set_broker_writable;
 use crate::admin::text::span;
@@ -124,9 +124,9 @@ impl Step<'_> {
     async fn pause(&mut self) -> Result<Option<String>> {
         let cluster = self.cluster;
         let sides = self.set_paused().await?;
-        // Producers use pinned queues whatever their permission.
+        // Producers use key queues whatever their permission.
         for topic in
-            cluster.admin.every_fixed_queues().await?.keys().filter(|topic| self.journal.paused.contains_key(*topic))
+            cluster.admin.key_queues_by_topic().await?.keys().filter(|topic| self.journal.paused.contains_key(*topic))
         {
             cluster.admin.unfix_queues(topic).await?;
         }
@@ -149,7 +149,7 @@ impl Step<'_> {
         let lists = self.journal.lists.iter().filter(|(topic, _)| is_due(topic));
         store_lists(
             self.cluster,
-            lists.map(|(topic, before)| (topic.clone(), Some(repinned(self.journal, before)))).collect(),
+            lists.map(|(topic, before)| (topic.clone(), Some(moved_key_queues(self.journal, before)))).collect(),
         )
         .await
     }
@@ -157,8 +157,8 @@ impl Step<'_> {
     /// A topic needs no list any more if one broker has all its keys, or if only `--ordered-topic` has named it.
     async fn drop_spare_lists(&self) -> Result<()> {
         let is_spare = |(topic, before): &(&String, &KeyQueues)| {
-            let is_shared =
-                repinned(self.journal, before).len() > 1 && self.new.has.topics.get(*topic).is_some_and(is_ordered);
+            let is_shared = moved_key_queues(self.journal, before).len() > 1
+                && self.new.has.topics.get(*topic).is_some_and(is_ordered);
             !is_shared && !self.journal.pins.contains_key(*topic)
         };
         store_lists(
@@ -181,15 +181,15 @@ impl Step<'_> {
     }
 
     async fn reopen(&mut self) -> Result<Option<String>> {
-        for (topic, pins) in self.cluster.admin.every_fixed_queues().await? {
-            if pins.contains_key(&self.journal.old) && !self.journal.pins.contains_key(&topic) {
+        for (topic, list) in self.cluster.admin.key_queues_by_topic().await? {
+            if list.contains_key(&self.journal.old) && !self.journal.pins.contains_key(&topic) {
                 note!(self.cluster, "warning: the queues of {topic} were pinned meanwhile, and move without a pause");
-                self.journal.pins.insert(topic, pins);
+                self.journal.pins.insert(topic, list);
             }
         }
-        // The pins come first: with them a producer sees all queues at once, however the brokers open them.
+        // The NameServers' key queues come first: with them a producer sees all queues at once, however the brokers open them.
         for (topic, before) in &self.journal.pins {
-            self.cluster.admin.fix_queues(topic, &repinned(self.journal, before)).await?;
+            self.cluster.admin.fix_queues(topic, &moved_key_queues(self.journal, before)).await?;
         }
         self.set_paused().await.map(|_| None)
     }
@@ -197,7 +197,7 @@ impl Step<'_> {
     async fn watch(&mut self) -> Result<Option<String>> {
         // A member that was down at the drain can be elected later.
         set_broker_writable(self.cluster, self.old.name(), false).await?;
-        let found = remaining::look(self.cluster, &self.old, self.patience, self.journal.since).await?;
+        let found = remaining::scan(self.cluster, &self.old, self.patience, self.journal.since).await?;
         self.journal.since = found.since.as_deref().and_then(|since| since.parse().ok());
         if found.is_done {
             self.drop_spare_lists().await?;

@@ -228,8 +228,12 @@ async fn wanted_by_create(cluster: &Cluster, config: &TopicConfig) -> Result<Wan
     let was_ordered =
         at_all_brokers(cluster, async |all| Ok(is_ordered_anywhere(all, &config.topic_name).await)).await?;
     let names_type = config.attributes.contains_key(ATTRIBUTE_MESSAGE_TYPE);
-    let mut wanted =
-        Wanted { was_ordered, is_ordered: was_ordered && !names_type, pins: config.order, ..Wanted::default() };
+    let mut wanted = Wanted {
+        was_ordered,
+        is_ordered: was_ordered && !names_type,
+        stores_at_nameservers: config.order,
+        ..Wanted::default()
+    };
     for (name, _) in cluster.admin.known_groups().await?.roster.iter().filter(|(_, it)| it.routed_master().is_some()) {
         wanted.add(name, None, config);
     }
@@ -382,8 +386,12 @@ record! {
     waiting: i64, "WAITING";
 }
 
-/// With `keeps_pins`, as RocketMQ's `deleteTopic`.
-pub(in crate::admin) async fn delete_everywhere(cluster: &Cluster, topics: &[String], keeps_pins: bool) -> Result<()> {
+/// With `keeps_key_queues`, as RocketMQ's `deleteTopic`.
+pub(in crate::admin) async fn delete_everywhere(
+    cluster: &Cluster,
+    topics: &[String],
+    keeps_key_queues: bool,
+) -> Result<()> {
     cluster.admin.refuse_deletion_at_one_broker()?;
     let delete =
         async |_: &BrokerData, master: &str| Ok(cluster.admin.delete_topics_on(master, topics).await.map(|()| true)?);
@@ -391,8 +399,8 @@ pub(in crate::admin) async fn delete_everywhere(cluster: &Cluster, topics: &[Str
     cluster.change_every_group(edits.collect(), delete).await?;
     for part in topics.chunks(ROUTE_CHANGES_AT_ONCE) {
         try_join_all(part.iter().map(|topic| cluster.admin.delete_routes(topic))).await?;
-        if !keeps_pins {
-            try_join_all(part.iter().map(|topic| cluster.admin.drop_fixed_queues(topic))).await?;
+        if !keeps_key_queues {
+            try_join_all(part.iter().map(|topic| cluster.admin.drop_key_queues(topic))).await?;
         }
     }
     Ok(())

@@ -35,8 +35,8 @@ pub struct OrderedArgs {
 pub struct Wanted {
     pub was_ordered: bool,
     pub is_ordered: bool,
-    /// The NameServers are to pin it too, as `--order` asks.
-    pub pins: bool,
+    /// The NameServers are to store its key queues too, as `--order` asks.
+    pub stores_at_nameservers: bool,
     /// The write queues at the brokers that the command is about.
     pub queues: KeyQueues,
     /// Those of them that are to take no sends.
@@ -93,7 +93,7 @@ pub struct Move {
     pub to: KeyQueues,
     pub wanted: Wanted,
     /// The NameServers pin it.
-    pub is_pinned: bool,
+    pub is_at_nameservers: bool,
     /// No broker takes its sends, as after a pause that was interrupted.
     is_closed: bool,
     /// Its brokers have the list, or need it.
@@ -190,11 +190,11 @@ impl KeyPlan {
         let removes = |it: &Move| it.from.iter().any(|(broker, queues)| it.to.get(broker) < Some(queues));
         let early = stored().filter(|it| adds_nothing(it) || removes(it)).map(list);
         store_lists(cluster, early.chain(self.freed.iter().map(|topic| (topic.clone(), None))).collect()).await?;
-        for it in self
-            .moves
-            .iter()
-            .filter(|it| !it.to.is_empty() && (it.wanted.pins && !it.is_pinned || it.is_pinned && it.from != it.to))
-        {
+        for it in self.moves.iter().filter(|it| {
+            !it.to.is_empty()
+                && (it.wanted.stores_at_nameservers && !it.is_at_nameservers
+                    || it.is_at_nameservers && it.from != it.to)
+        }) {
             cluster.admin.fix_queues(&it.topic, &it.to).await?;
             note!(
                 cluster,
@@ -222,7 +222,7 @@ pub(super) async fn at_all_brokers<T>(cluster: &Cluster, work: impl AsyncFnOnce(
 
 async fn moves_of(cluster: &Cluster, wanted: BTreeMap<String, Wanted>, args: &OrderedArgs) -> Result<Vec<Move>> {
     let known = cluster.admin.known_groups().await?;
-    let pins = cluster.admin.every_fixed_queues().await?;
+    let at_nameservers = cluster.admin.key_queues_by_topic().await?;
     let drained = drained(cluster, known.roster.keys()).await;
     let mut moves = Vec::new();
     for (topic, wanted) in wanted {
@@ -233,7 +233,7 @@ async fn moves_of(cluster: &Cluster, wanted: BTreeMap<String, Wanted>, args: &Or
         let (from, to) = wanted.lists(&route, args.ordered.is_some(), &drained);
         let needs_list = known.roster.len() > 1 || route.order_topic_conf.is_some() || wanted.list.is_some();
         moves.push(Move {
-            is_pinned: pins.contains_key(&topic),
+            is_at_nameservers: at_nameservers.contains_key(&topic),
             is_closed: !route.queue_datas.is_empty() && route.queue_datas.iter().all(|it| !is_writable(it.perm)),
             is_stored: needs_list && !is_in_other_clusters(cluster, &topic, &route).await,
             topic,

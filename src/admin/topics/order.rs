@@ -1,4 +1,4 @@
-//! The pinned queues of a topic, which stay in its route whatever becomes of their brokers.
+//! The key queues of a topic, which stay in its route whatever becomes of their brokers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -86,10 +86,10 @@ pub async fn is_ordered_anywhere(cluster: &Cluster, topic: &str) -> bool {
     false
 }
 
-/// Pins the queues at the NameServers and in the topic, and says if clients see neither.
+/// Stores the key queues at the NameServers and in the topic, and says if clients see neither.
 async fn fix(cluster: &Cluster, topic: &str, queues: KeyQueues) -> Result<()> {
     cluster.admin.fix_queues(topic, &queues).await?;
-    let all = cluster.admin.every_fixed_queues().await?.remove(topic).unwrap_or_else(|| queues.clone());
+    let all = cluster.admin.key_queues_by_topic().await?.remove(topic).unwrap_or_else(|| queues.clone());
     at_all_brokers(cluster, async |cluster| store_lists(cluster, [(topic.to_owned(), Some(all))].into()).await).await?;
     let seen = cluster.until(ROUTE_LIMIT, async || {
         cluster.admin.route(topic).await.is_ok_and(|route| route.order_topic_conf.is_some())

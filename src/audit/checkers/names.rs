@@ -45,7 +45,7 @@ pub fn members_true(history: &[Timed], limit: Duration) -> Result<(), Violation>
             Event::Left(group, client) => {
                 groups.entry(group).or_default().insert(client, (false, *at));
             }
-            // Clients are named after their machine and its life.
+            // Clients are named after their machine and its incarnation.
             Event::Down(machine) => {
                 let lived_there = |client: &str| client.rsplit_once('@').is_some_and(|(_, at)| at == &**machine);
                 for members in groups.values_mut() {

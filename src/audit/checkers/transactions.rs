@@ -14,7 +14,7 @@ const NAME: &str = "a transaction takes effect exactly as first decided";
 pub struct Promises {
     /// What is not synced may be lost: a decision, with its message, or a half message.
     pub may_lose: bool,
-    /// Everybody hears all questions in the end: nothing that was decided is given up.
+    /// Everybody hears all back-checks in the end: nothing that was decided is given up.
     pub all_heard: bool,
 }
 

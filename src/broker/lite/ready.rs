@@ -1,4 +1,4 @@
-//! The names that one reader should look at, now or later. A look at a name that has nothing does no harm.
+//! The names that one reader should look at, now or later. A scan of a name that has nothing does no harm.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -32,7 +32,7 @@ impl Ready {
         }
     }
 
-    /// Of two times for a name the earlier counts: the looks that gave them may have ended in any order. `true` if no other
+    /// Of two times for a name the earlier counts: the scans that gave them may have ended in any order. `true` if no other
     /// timer comes sooner.
     pub(super) fn push_at(&mut self, name: Arc<str>, at: Millis) -> bool {
         if self.timed.get(&name).is_some_and(|earlier| *earlier <= at) {

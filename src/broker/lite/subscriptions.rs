@@ -70,7 +70,7 @@ struct Member {
     ready: Ready,
     /// Monotonic.
     seen: Millis,
-    /// Of a wildcard group: it has yet to look at the lives from this id on.
+    /// Of a wildcard group: it has yet to look at the incarnations from this id on.
     unvisited: Option<u64>,
 }
 
@@ -200,7 +200,7 @@ impl Subscriptions {
         names.iter().filter(|name| group.rivals(reader, name).next().is_some()).cloned().collect()
     }
 
-    /// A receive begins. `false` for a member without a set. A wildcard group needs none, and begins to visit all lives.
+    /// A receive begins. `false` for a member without a set. A wildcard group needs none, and begins to visit all incarnations.
     pub(crate) fn on_receive(&mut self, reader: &Reader, now: Millis) -> bool {
         if reader.member.is_none() && self.member(reader).is_none() {
             let groups = self.groups.entry(Arc::clone(&reader.parent)).or_default();
@@ -225,7 +225,7 @@ impl Subscriptions {
         woken
     }
 
-    /// Where a wildcard group's visit of all lives goes on, if fewer than `enough` names are ready.
+    /// Where a wildcard group's visit of all incarnations goes on, if fewer than `enough` names are ready.
     pub(crate) fn unvisited(&self, reader: &Reader, enough: usize) -> Option<u64> {
         self.member(reader).filter(|member| member.ready.len() < enough)?.unvisited
     }

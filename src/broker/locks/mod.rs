@@ -7,7 +7,7 @@
 //! RocketMQ's broker forgets its locks when it ends, while their clients go on. Here a client is told of a new lock only
 //! once it is saved that it is the holder (`queueLocks.json`); renewals change nothing in the file, and neither do locks
 //! that end have to be saved at once. Whoever may trust a lock when a broker ends is therefore in its file, perhaps with
-//! some that gave theirs back: the next life holds all of them for [`LEASE_WITHOUT_CONNECTION_MS`], as long as any of their
+//! some that gave theirs back: the next incarnation holds all of them for [`LEASE_WITHOUT_CONNECTION_MS`], as long as any of their
 //! clients can rely on them, and a holder that comes back meanwhile goes on at once (REB-2).
 //!
 //! Where holders are not known, on a slave that becomes the master or without the file, nobody is given a lock for as long, and
@@ -69,7 +69,7 @@ pub struct QueueLocks {
 #[derive(Debug)]
 struct Lock {
     client: Arc<str>,
-    /// Over which it was granted last; none in this life of the broker.
+    /// Over which it was granted last; none in this incarnation of the broker.
     connection: Option<ConnectionId>,
     /// The newest connection over which this client was granted it.
     newest: Option<ConnectionId>,
@@ -107,7 +107,7 @@ pub struct Held {
 pub struct Holder {
     /// The client.
     pub client: Arc<str>,
-    /// Over which its lock was granted last, if that was in this life of the broker.
+    /// Over which its lock was granted last, if that was in this incarnation of the broker.
     pub connection: Option<ConnectionId>,
 }
 

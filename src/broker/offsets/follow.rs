@@ -40,7 +40,7 @@ pub enum Teller {
 pub(super) struct Following {
     /// The master tells its offsets at present.
     hears: bool,
-    /// It ever did, in this life of the slave's process.
+    /// It ever did, in this incarnation of the slave's process.
     heard: bool,
 }
 

@@ -11,7 +11,7 @@ const KEPT_MS: u64 = 86_400_000;
 /// Groups that a warning names.
 const NAMED_MAX: usize = 3;
 
-/// It has no more entries than the table of offsets, and one for each lite group and life. Times are monotonic.
+/// It has no more entries than the table of offsets, and one for each lite group and incarnation. Times are monotonic.
 #[derive(Debug, Default)]
 pub(crate) struct Losses {
     /// By group and topic.
@@ -29,8 +29,8 @@ struct Loss {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Sequence {
     Queue(i32),
-    /// One life of a lite topic.
-    Life(u64),
+    /// One incarnation of a lite topic.
+    Incarnation(u64),
 }
 
 impl Losses {
@@ -48,7 +48,7 @@ impl Losses {
         *counted_to = match sequence {
             Sequence::Queue(_) => unread.end,
             // A receive may come upon a part of what has been counted.
-            Sequence::Life(_) => unread.end.max(*counted_to),
+            Sequence::Incarnation(_) => unread.end.max(*counted_to),
         };
         if new > 0 {
             loss.messages = new + if loss.is_recent(now) { loss.messages } else { 0 };
@@ -57,15 +57,18 @@ impl Losses {
         new
     }
 
-    /// The offset behind the last message that a group is known to have lost in a life.
-    pub(crate) fn lost_below(&self, of: &(Arc<str>, Arc<str>), life: u64) -> u64 {
-        self.all.get(of).and_then(|loss| loss.counted_to.get(&Sequence::Life(life))).map_or(0, |end| *end as u64)
+    /// The offset behind the last message that a group is known to have lost in an incarnation.
+    pub(crate) fn lost_below(&self, of: &(Arc<str>, Arc<str>), incarnation: u64) -> u64 {
+        self.all
+            .get(of)
+            .and_then(|loss| loss.counted_to.get(&Sequence::Incarnation(incarnation)))
+            .map_or(0, |end| *end as u64)
     }
 
-    /// Forgets lives that have ended. Their messages stay in the count.
-    pub(crate) fn end_lives(&mut self, of: &(Arc<str>, Arc<str>), lives: impl Iterator<Item = u64>) {
+    /// Forgets incarnations that have ended. Their messages stay in the count.
+    pub(crate) fn end_incarnations(&mut self, of: &(Arc<str>, Arc<str>), incarnations: impl Iterator<Item = u64>) {
         if let Some(loss) = self.all.get_mut(of) {
-            lives.for_each(|life| _ = loss.counted_to.remove(&Sequence::Life(life)));
+            incarnations.for_each(|incarnation| _ = loss.counted_to.remove(&Sequence::Incarnation(incarnation)));
         }
     }
 

@@ -2,7 +2,7 @@
 
 mod holders;
 mod leases;
-mod lives;
+mod incarnations;
 mod snapshot;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 pub(crate) use holders::Holder;
 use holders::Holdings;
-pub(crate) use leases::{Burial, Handle, Pick, Terms, Validity};
-use lives::WokenLife;
+use incarnations::WokenIncarnation;
+pub(crate) use leases::{DeadLettering, Handle, Pick, Terms, Validity};
 pub use snapshot::PopSnapshot;
 
 use super::attempts::Attempt;
@@ -26,13 +26,13 @@ use crate::proto::PhysicalOffset;
 #[derive(Debug, Default)]
 struct Group {
     queues: BTreeMap<QueueKey, Number>,
-    /// The ledgers of lives, by their ids.
-    lives: BTreeMap<u64, Number>,
-    shelves: BTreeSet<Number>,
-    /// The shelf of each life that is on one. While a life also has a ledger, that counts.
-    shelved: BTreeMap<u64, Number>,
+    /// The ledgers of incarnations, by their ids.
+    incarnations: BTreeMap<u64, Number>,
+    compact_tables: BTreeSet<Number>,
+    /// The table of each incarnation that has a compact offset. While an incarnation also has a ledger, that counts.
+    compacted: BTreeMap<u64, Number>,
     open: usize,
-    /// Of the messages that it finishes in all lives.
+    /// Of the messages that it finishes in all incarnations.
     lite_pace: Option<Pace>,
 }
 
@@ -42,9 +42,9 @@ pub(crate) struct Book {
     groups: BTreeMap<Arc<str>, Group>,
     /// Open messages of all ledgers, and those of them whose dead letters are being stored.
     open: usize,
-    dying: usize,
-    /// Lives on all shelves.
-    shelved: usize,
+    dead_letterings: usize,
+    /// Compact offsets in all tables.
+    compacted: usize,
     pub(super) next_number: Number,
     epoch: i32,
     /// The latest `pop_time` so far, and the earliest from now on: a ledger's handles must not fit its successor.
@@ -60,7 +60,7 @@ pub(crate) struct Book {
     /// Groups whose waiting receives have to look again.
     woken: Vec<Arc<str>>,
     /// The same for lite topics.
-    woken_lives: Vec<WokenLife>,
+    woken_incarnations: Vec<WokenIncarnation>,
     canaries: Canaries,
 }
 
@@ -180,8 +180,8 @@ impl Book {
     pub(super) fn insert(&mut self, ledger: Ledger) {
         let replaced = match &ledger.scope {
             Scope::Queue => self.get(&ledger.group, &ledger.queue),
-            Scope::Life(life) => self.of_life(&ledger.group, life.id),
-            Scope::Shelf(_) => None,
+            Scope::Incarnation(incarnation) => self.of_incarnation(&ledger.group, incarnation.id),
+            Scope::CompactOffsets(_) => None,
         };
         if let Some(replaced) = replaced.map(|replaced| replaced.number) {
             self.remove(replaced);
@@ -190,11 +190,11 @@ impl Book {
         let group = self.groups.entry(Arc::clone(&ledger.group)).or_default();
         match &ledger.scope {
             Scope::Queue => drop(group.queues.insert(ledger.queue.clone(), ledger.number)),
-            Scope::Life(life) => drop(group.lives.insert(life.id, ledger.number)),
-            Scope::Shelf(offsets) => {
-                self.shelved += offsets.len();
-                group.shelves.insert(ledger.number);
-                group.shelved.extend(offsets.keys().map(|life| (*life, ledger.number)));
+            Scope::Incarnation(incarnation) => drop(group.incarnations.insert(incarnation.id, ledger.number)),
+            Scope::CompactOffsets(offsets) => {
+                self.compacted += offsets.len();
+                group.compact_tables.insert(ledger.number);
+                group.compacted.extend(offsets.keys().map(|incarnation| (*incarnation, ledger.number)));
             }
         }
         group.open += ledger.open();
@@ -209,15 +209,15 @@ impl Book {
         if let Some(group) = self.groups.get_mut(&ledger.group) {
             match &ledger.scope {
                 Scope::Queue => drop(group.queues.remove(&ledger.queue)),
-                Scope::Life(life) => drop(group.lives.remove(&life.id)),
-                Scope::Shelf(offsets) => {
-                    self.shelved -= offsets.len();
-                    group.shelves.remove(&number);
-                    offsets.keys().for_each(|life| _ = group.shelved.remove(life));
+                Scope::Incarnation(incarnation) => drop(group.incarnations.remove(&incarnation.id)),
+                Scope::CompactOffsets(offsets) => {
+                    self.compacted -= offsets.len();
+                    group.compact_tables.remove(&number);
+                    offsets.keys().for_each(|incarnation| _ = group.compacted.remove(incarnation));
                 }
             }
             group.open -= ledger.open();
-            if group.queues.is_empty() && group.lives.is_empty() && group.shelves.is_empty() {
+            if group.queues.is_empty() && group.incarnations.is_empty() && group.compact_tables.is_empty() {
                 self.groups.remove(&ledger.group);
             }
         }
@@ -245,8 +245,8 @@ impl Book {
     /// Makes a change, and queues it for the journal.
     fn record(&mut self, op: Op, moment: Moment) {
         self.with(op.number(), |ledger| ledger.apply(&op, moment));
-        if let (Op::Ack { number, .. } | Op::Bury { number, .. }, Moment::Live { now, .. }) = (&op, moment) {
-            self.note_finished_in_life(*number, now);
+        if let (Op::Ack { number, .. } | Op::DeadLetter { number, .. }, Moment::Live { now, .. }) = (&op, moment) {
+            self.note_finished_in_incarnation(*number, now);
         }
         if !self.checkpoints.unsaved.contains(&op.number()) {
             self.pending.push(op);
@@ -254,8 +254,8 @@ impl Book {
     }
 
     fn wake(&mut self, number: Number) {
-        if let Some(life) = self.numbered(number).and_then(WokenLife::of) {
-            return self.woken_lives.push(life);
+        if let Some(incarnation) = self.numbered(number).and_then(WokenIncarnation::of) {
+            return self.woken_incarnations.push(incarnation);
         }
         let group = self.ledgers.get(&number).map(|ledger| &ledger.group);
         if group != self.woken.last() {
@@ -292,7 +292,7 @@ impl Book {
     pub(crate) fn take_turn(&mut self, end: u64, unwanted: PhysicalOffset, now: Millis) -> Turn {
         let bytes_of = |number| state_bytes(1, self.ledgers.get(&number).map_or(0, Ledger::listed));
         let states =
-            self.checkpoints.take_due(unwanted, state_bytes(self.ledgers.len(), self.open + self.shelved), bytes_of);
+            self.checkpoints.take_due(unwanted, state_bytes(self.ledgers.len(), self.open + self.compacted), bytes_of);
         let mut ops = std::mem::take(&mut self.pending);
         states.iter().filter_map(|number| self.numbered(*number)).for_each(|ledger| ledger.state(now, &mut ops));
         let after = self.checkpoints.oldest_but(&states).map_or(end, |place| place.offset);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Life, Number, Token};
+use super::{Incarnation, Number, Token};
 
 const VERSION: u8 = 1;
 /// Of a record with an operation for lite topics, which earlier releases must not pass over.
@@ -55,7 +55,7 @@ pub(crate) enum Op {
         below: u64,
     },
     /// An ack that counts only if the next record in the commit log is a dead letter of so many bytes.
-    Bury {
+    DeadLetter {
         number: Number,
         offset: u64,
         bytes: u32,
@@ -63,26 +63,26 @@ pub(crate) enum Op {
     Drop {
         number: Number,
     },
-    /// [`Op::State`] for a life of a lite topic.
-    LifeState {
+    /// [`Op::State`] for an incarnation of a lite topic.
+    IncarnationState {
         number: Number,
         group: Arc<str>,
         parent: Arc<str>,
-        life: Life,
+        incarnation: Incarnation,
         next: u64,
         open: u64,
     },
-    /// The State of a shelf: lives with their next offsets.
-    Shelf {
+    /// The State of a table of compact offsets: incarnations with their next offsets.
+    CompactOffsets {
         number: Number,
         group: Arc<str>,
         parent: Arc<str>,
         offsets: Vec<(u64, u64)>,
     },
-    /// Everything of a life below `next` is done.
-    Shelve {
+    /// Everything of an incarnation below `next` is done.
+    SetCompactOffset {
         number: Number,
-        life: u64,
+        incarnation: u64,
         next: u64,
     },
 }
@@ -142,17 +142,17 @@ impl Op {
             | Op::Ack { number, .. }
             | Op::Change { number, .. }
             | Op::Expire { number, .. }
-            | Op::Bury { number, .. }
-            | Op::LifeState { number, .. }
-            | Op::Shelf { number, .. }
-            | Op::Shelve { number, .. }
+            | Op::DeadLetter { number, .. }
+            | Op::IncarnationState { number, .. }
+            | Op::CompactOffsets { number, .. }
+            | Op::SetCompactOffset { number, .. }
             | Op::Drop { number } => number,
         }
     }
 
     fn version(&self) -> u8 {
         match self {
-            Op::LifeState { .. } | Op::Shelf { .. } | Op::Shelve { .. } => LITE_VERSION,
+            Op::IncarnationState { .. } | Op::CompactOffsets { .. } | Op::SetCompactOffset { .. } => LITE_VERSION,
             _ => VERSION,
         }
     }
@@ -184,7 +184,7 @@ pub(crate) fn records(ops: &[Op], (before, after): (u64, u64), bytes_max: usize)
 }
 
 /// The body that goes right before a dead letter.
-pub(crate) fn bury_record(op: &Op, replay_from: u64) -> Vec<u8> {
+pub(crate) fn dead_letter_op_record(op: &Op, replay_from: u64) -> Vec<u8> {
     let mut bytes = body(VERSION, replay_from, &[]);
     put(&mut bytes, op);
     bytes

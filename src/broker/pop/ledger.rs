@@ -22,9 +22,9 @@ const FINISHERS_MAX: usize = 256;
 /// Names a ledger in the journal. A reset makes a ledger with a new number.
 pub(crate) type Number = u64;
 
-/// One life of a lite topic.
+/// One incarnation of a lite topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Life {
+pub(crate) struct Incarnation {
     /// The log position of its first message.
     pub id: u64,
     pub name: Arc<str>,
@@ -34,9 +34,9 @@ pub(crate) struct Life {
 #[derive(Debug)]
 pub(super) enum Scope {
     Queue,
-    Life(Life),
-    /// The next offsets of lives that have nothing open. The journal keeps it like a ledger, but it has no messages.
-    Shelf(BTreeMap<u64, u64>),
+    Incarnation(Incarnation),
+    /// The next offsets of incarnations that have nothing open. The journal keeps it like a ledger, but it has no messages.
+    CompactOffsets(BTreeMap<u64, u64>),
 }
 
 /// Tells one delivery of a message from all others.
@@ -82,7 +82,7 @@ pub(super) enum Stand {
     /// Acknowledged behind an open FIFO message.
     Acked,
     /// Its dead letter is being stored.
-    Dying,
+    DeadLettering,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -104,7 +104,7 @@ impl Open {
         match self.stand {
             Stand::Renewable(holder) => holder,
             Stand::Held(holder) => Some(holder),
-            Stand::Leased | Stand::Acked | Stand::Dying => None,
+            Stand::Leased | Stand::Acked | Stand::DeadLettering => None,
         }
     }
 
@@ -128,7 +128,7 @@ pub(crate) struct Delivery {
     pub attempt: u32,
     /// When it comes again, in monotonic time, if it has been handed back or its lease is over.
     pub returns_at: Option<Millis>,
-    pub is_dying: bool,
+    pub is_dead_lettering: bool,
 }
 
 /// The last message that a holder has acknowledged.
@@ -212,23 +212,23 @@ impl Ledger {
         matches!(self.scope, Scope::Queue)
     }
 
-    pub(crate) fn life(&self) -> Option<&Life> {
+    pub(crate) fn incarnation(&self) -> Option<&Incarnation> {
         match &self.scope {
-            Scope::Life(life) => Some(life),
-            Scope::Queue | Scope::Shelf(_) => None,
+            Scope::Incarnation(incarnation) => Some(incarnation),
+            Scope::Queue | Scope::CompactOffsets(_) => None,
         }
     }
 
-    pub(super) fn shelf(&self) -> Option<&BTreeMap<u64, u64>> {
+    pub(super) fn compact_offsets(&self) -> Option<&BTreeMap<u64, u64>> {
         match &self.scope {
-            Scope::Shelf(offsets) => Some(offsets),
-            Scope::Queue | Scope::Life(_) => None,
+            Scope::CompactOffsets(offsets) => Some(offsets),
+            Scope::Queue | Scope::Incarnation(_) => None,
         }
     }
 
     /// The open messages or the offsets that its State lists.
     pub(super) fn listed(&self) -> usize {
-        self.shelf().map_or(self.open(), BTreeMap::len)
+        self.compact_offsets().map_or(self.open(), BTreeMap::len)
     }
 
     /// The first offset that was never given out.
@@ -269,7 +269,7 @@ impl Ledger {
             is_retried: open.has_failed(now),
             attempt: open.attempts,
             returns_at: (open.is_returned || open.is_due(now)).then_some(open.deadline),
-            is_dying: open.stand == Stand::Dying,
+            is_dead_lettering: open.stand == Stand::DeadLettering,
         })
     }
 
@@ -326,7 +326,7 @@ impl Ledger {
             return Offer { exhausted: vec![oldest], ..Offer::default() };
         }
         let again = self.open.range(..oldest.saturating_add(SPAN_MAX)).take(BATCH_MAX);
-        let again = again.take_while(|(_, open)| open.stand != Stand::Dying);
+        let again = again.take_while(|(_, open)| open.stand != Stand::DeadLettering);
         let mut due = again.map(|(offset, _)| *offset).collect();
         Offer { is_alone: self.isolate_suspect(&mut due), due, ..Offer::default() }
     }
@@ -419,7 +419,7 @@ impl Ledger {
                     }
                 }
             }
-            Op::Ack { offset, .. } | Op::Bury { offset, .. } => {
+            Op::Ack { offset, .. } | Op::DeadLetter { offset, .. } => {
                 if let Moment::Live { now, .. } = moment {
                     self.note_finisher(offset, now);
                 }
@@ -436,12 +436,12 @@ impl Ledger {
                 self.remove_where(|offset| offset < below);
                 self.next = self.next.max(below);
             }
-            Op::Shelve { life, next, .. } => {
-                if let Scope::Shelf(offsets) = &mut self.scope {
-                    offsets.insert(life, next);
+            Op::SetCompactOffset { incarnation, next, .. } => {
+                if let Scope::CompactOffsets(offsets) = &mut self.scope {
+                    offsets.insert(incarnation, next);
                 }
             }
-            Op::State { .. } | Op::LifeState { .. } | Op::Shelf { .. } | Op::Drop { .. } => {}
+            Op::State { .. } | Op::IncarnationState { .. } | Op::CompactOffsets { .. } | Op::Drop { .. } => {}
         }
         debug_invariant!(self.deadlines.len() <= self.open.len(), "INV-POP-10: a deadline outlives its message");
         debug_invariant!(self.suspects.len() <= self.open.len(), "INV-POP-10: a suspect outlives its message");
@@ -543,9 +543,11 @@ impl Ledger {
         let open = self.open() as u64;
         out.push(match &self.scope {
             Scope::Queue => Op::State { number, group, topic, queue_id, next, is_ordered, open },
-            Scope::Life(life) => Op::LifeState { number, group, parent: topic, life: life.clone(), next, open },
-            Scope::Shelf(offsets) => {
-                Op::Shelf { number, group, parent: topic, offsets: offsets.clone().into_iter().collect() }
+            Scope::Incarnation(incarnation) => {
+                Op::IncarnationState { number, group, parent: topic, incarnation: incarnation.clone(), next, open }
+            }
+            Scope::CompactOffsets(offsets) => {
+                Op::CompactOffsets { number, group, parent: topic, offsets: offsets.clone().into_iter().collect() }
             }
         });
         let mut listed = self.open.iter().map(|(&offset, open)| {

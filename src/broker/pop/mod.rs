@@ -14,10 +14,10 @@ mod replay;
 mod tests;
 
 pub use book::PopSnapshot;
-pub(crate) use book::{Book, Burial, Handle, Holder, Pick, Terms, Validity};
+pub(crate) use book::{Book, DeadLettering, Handle, Holder, Pick, Terms, Validity};
 pub(crate) use checkpoints::{Place, Turn};
-pub(crate) use journal::{bury_record, decode, records, JournalError, Op};
-pub(crate) use ledger::{Batch, Hide, Ledger, Life, Number, Offer, Token, HELD_AFTER_LOSS_MS};
+pub(crate) use journal::{dead_letter_op_record, decode, records, JournalError, Op};
+pub(crate) use ledger::{Batch, Hide, Incarnation, Ledger, Number, Offer, Token, HELD_AFTER_LOSS_MS};
 pub(crate) use replay::{Replay, Stored};
 
 /// The most messages of one receive.

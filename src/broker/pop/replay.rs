@@ -38,7 +38,7 @@ impl Replay {
         Replay { book: Book::new(epoch, canaries.clone()), partial: None, now, is_promoted, canaries }
     }
 
-    /// Takes the next record. The caller leaves out an [`Op::Bury`] whose dead letter is not there.
+    /// Takes the next record. The caller leaves out an [`Op::DeadLetter`] whose dead letter is not there.
     pub(crate) fn on_record(&mut self, record: &Stored, ops: Vec<Op>) {
         let moment = Moment::Replayed { now: self.now, age_ms: record.age_ms, is_promoted: self.is_promoted };
         let place = Place { offset: record.offset, position: record.position, bytes: self.book.checkpoints.bytes };
@@ -49,17 +49,21 @@ impl Replay {
                     let ledger = Ledger::new(number, group, QueueKey::new(topic, queue_id), next, is_ordered);
                     self.partial = Some((ledger, open, place));
                 }
-                Op::LifeState { number, group, parent, life, next, open } => {
-                    self.partial = Some((Ledger::of_lite(number, group, parent, Scope::Life(life), next), open, place));
+                Op::IncarnationState { number, group, parent, incarnation, next, open } => {
+                    self.partial = Some((
+                        Ledger::of_lite(number, group, parent, Scope::Incarnation(incarnation), next),
+                        open,
+                        place,
+                    ));
                 }
-                Op::Shelf { .. } if self.canaries.has(Canary::LiteShelfNotReplayed) => {}
-                Op::Shelf { number, group, parent, offsets } => {
-                    let scope = Scope::Shelf(offsets.into_iter().collect());
+                Op::CompactOffsets { .. } if self.canaries.has(Canary::LiteShelfNotReplayed) => {}
+                Op::CompactOffsets { number, group, parent, offsets } => {
+                    let scope = Scope::CompactOffsets(offsets.into_iter().collect());
                     self.partial = Some((Ledger::of_lite(number, group, parent, scope, 0), 0, place));
                 }
-                Op::Shelve { number, life, .. } => {
-                    self.book.note_shelved(number, life);
-                    self.book.with(number, |shelf| shelf.apply(&op, moment));
+                Op::SetCompactOffset { number, incarnation, .. } => {
+                    self.book.note_compacted(number, incarnation);
+                    self.book.with(number, |table| table.apply(&op, moment));
                 }
                 Op::Open { number, .. } => {
                     if let Some((ledger, ..)) = self.partial.as_mut().filter(|(ledger, ..)| ledger.number == number) {

@@ -46,7 +46,7 @@ impl World {
         pick.due
             .iter()
             .chain(&pick.new)
-            .map(|&offset| Handle { queue: self.queue.clone(), life: None, offset, token })
+            .map(|&offset| Handle { queue: self.queue.clone(), incarnation: None, offset, token })
             .collect()
     }
 

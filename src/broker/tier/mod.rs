@@ -1,17 +1,17 @@
 //! Object storage: which range to cut, what to drop, and what to delete. See docs/internals/tiering.md.
 
-mod charter;
+mod retention_policy;
 mod expiry;
 mod readers;
 mod turns;
 
 use std::ops::Range;
 
-pub(crate) use charter::Wishes;
-#[cfg(feature = "operations")]
-pub(crate) use charter::SHORTENING_DELAY_MS;
 pub(crate) use expiry::{deleted_queues, Expiry, RangeContent};
 pub(crate) use readers::Readers;
+pub(crate) use retention_policy::DesiredPolicy;
+#[cfg(feature = "operations")]
+pub(crate) use retention_policy::SHORTENING_DELAY_MS;
 pub(crate) use turns::{pause_ms, Turns, Work};
 
 use crate::env::{debug_invariant, Millis};

@@ -8,7 +8,7 @@ pub(crate) enum Work {
     Backup,
     Expire,
     Delete,
-    /// Only the look at the charter with which every job begins.
+    /// Only the read of the retention policy with which every job begins.
     Consult,
 }
 

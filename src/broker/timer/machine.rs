@@ -19,7 +19,7 @@ use super::wheel::Wheel;
 use crate::broker::delay::Now;
 use crate::env::{debug_invariant, Canaries, Canary, Millis};
 use crate::proto::{PhysicalOffset, QueueOffset};
-use crate::store::timer::{Mark, Pending, PendingKind, Unit, UnitLog, UnitPosition};
+use crate::store::timer::{Pending, PendingKind, TimerCheckpoint, Unit, UnitLog, UnitPosition};
 
 /// Units in memory, of all seconds together.
 const LOADED_MAX: usize = 4 * LOAD_MAX;
@@ -414,7 +414,7 @@ impl<L: UnitLog> Timer<L> {
         let scan_from = drains.chain(trim).chain(found).fold(log_end, PhysicalOffset::min);
         let grown = scan_from.0.saturating_sub(self.wheel.mark.scan_from.0);
         if grown > 0 && something_done || self.is_used() && grown > SCAN_BYTES_MAX {
-            self.add(&Unit::Mark(Mark { scan_from, next: self.wheel.mark.next }));
+            self.add(&Unit::Mark(TimerCheckpoint { scan_from, next: self.wheel.mark.next }));
         }
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::store::timer::{Mark, Pending, PendingKind, Unit, UnitPosition};
+use crate::store::timer::{Pending, PendingKind, TimerCheckpoint, Unit, UnitPosition};
 
 /// The chain of one second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub(super) struct Wheel {
     pub slots: BTreeMap<i64, Slot>,
     /// Units below are done with.
     pub floor: UnitPosition,
-    pub mark: Mark,
+    pub mark: TimerCheckpoint,
 }
 
 impl Wheel {

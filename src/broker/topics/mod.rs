@@ -347,7 +347,7 @@ impl TopicTable {
         Ok(())
     }
 
-    /// The NameServers have a fixed list of queues for these topics: their order counts more than their availability here,
+    /// The NameServers have key queues for these topics: their order counts more than their availability here,
     /// too. As in RocketMQ, a topic that is in no list stays what it was made.
     pub fn set_ordered<'a>(&mut self, topics: impl IntoIterator<Item = &'a str>, wall: Millis, out: &mut Vec<Effect>) {
         let unordered: Vec<TopicConfig> = topics

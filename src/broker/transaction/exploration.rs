@@ -24,7 +24,7 @@ enum Event {
         decision: Decision,
         newest: bool,
     },
-    /// A round of questions; somebody of the group is there or not. The message may be sent while it is under way.
+    /// A round of back-checks; somebody of the group is there or not. The message may be sent while it is under way.
     Round {
         heard: bool,
         sent: bool,
@@ -126,7 +126,7 @@ impl World {
     }
 
     /// Writes the ops that are owed.
-    fn pay(&mut self) {
+    fn store_missing_ops(&mut self) {
         let named = self.ledger.owed();
         let number = self.next_op();
         if !named.is_empty() && self.write(vec![Record::Op { offset: number, named: named.clone() }]) {
@@ -214,7 +214,7 @@ impl World {
 
     fn round(&mut self, heard: bool, sent: bool) {
         self.follow();
-        self.pay();
+        self.store_missing_ops();
         if sent {
             self.send();
         }
@@ -266,7 +266,7 @@ impl World {
         }
         self.ledger = ledger;
         self.follow();
-        self.pay();
+        self.store_missing_ops();
         Some(())
     }
 

@@ -56,7 +56,7 @@ pub struct End {
     pub id: TransactionId,
     /// That half message.
     pub offset: QueueOffset,
-    /// The answer to a question, or what the producer says by itself.
+    /// The answer to a back-check, or what the producer says by itself.
     pub from_check: bool,
 }
 
@@ -198,7 +198,7 @@ impl HalfLedger {
             Open { id, first, halves: Vec::new(), immunity_ms, checks, since }
         });
         open.checks = open.checks.max(checks);
-        self.stand(open, place);
+        self.set_current_half(open, place);
     }
 
     /// Whether the decision about a transaction that has ended lately lies below `confirmed` in the log.
@@ -255,7 +255,7 @@ impl HalfLedger {
         self.ahead.insert(place.offset);
         let Some(mut open) = self.open.remove(&half) else { return };
         open.checks = open.checks.saturating_add(u32::from(asked));
-        self.stand(open, place);
+        self.set_current_half(open, place);
     }
 
     /// The producer could not be asked after all: that does not count.
@@ -351,7 +351,7 @@ impl HalfLedger {
     }
 
     /// The half that stands for the open transaction to which `half` belongs.
-    pub(crate) fn standing_for(&self, half: QueueOffset) -> Option<Place> {
+    pub(crate) fn current_half(&self, half: QueueOffset) -> Option<Place> {
         // After a start, only the newer halves are known if retention has deleted the first.
         let by_first = || self.open.range(half..).find(|(_, open)| open.first == half).map(|(offset, _)| offset);
         let offset = *self.halves.get(&half).or_else(by_first)?;
@@ -376,7 +376,7 @@ impl HalfLedger {
 
     /// The half at `place` stands for a transaction from now on, unless a newer one does: it was put again before this one
     /// was read.
-    fn stand(&mut self, mut open: Open, place: Place) {
+    fn set_current_half(&mut self, mut open: Open, place: Place) {
         if open.halves.len() >= HALVES_NAMED_MAX {
             // A reader of the queue finds the others to be halves of the same transaction.
             self.halves.remove(&open.halves.remove(0).offset);

@@ -82,7 +82,7 @@ fn txn_3_progress_of_the_op_queue_counts_ops() {
     assert_eq!(ledger.progress().op, QueueOffset(1));
 }
 
-/// TXN-4: the answer to a question said rollback, the slow local transaction commit: the message was delivered.
+/// TXN-4: the answer to a back-check said rollback, the slow local transaction commit: the message was delivered.
 #[test]
 fn txn_4_the_first_decision_stands_and_later_ones_are_told_which() {
     let mut ledger = ledger();
@@ -126,9 +126,9 @@ fn a_producer_that_wants_time_is_not_asked_before_and_decides_alone_only_in_it()
     assert_eq!(ledger.on_end(&answer, Millis(20_001)), Verdict::Decide(QueueOffset(0)));
 }
 
-/// Race T13: a long immunity time used up the questions. TXN-6: one that nobody heard counted.
+/// Race T13: a long immunity time used up the back-checks. TXN-6: one that nobody heard counted.
 #[test]
-fn only_questions_that_were_asked_count() {
+fn only_back_checks_that_were_sent_count() {
     let mut ledger = ledger();
     ledger.on_half(half("a", 0, 0));
     for offset in 1..=15 {

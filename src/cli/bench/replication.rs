@@ -25,7 +25,7 @@ use crate::proto::remoting::{request, Command};
 /// How long a slave may take to have everything.
 const LIMIT: Duration = Duration::from_secs(600);
 /// How often it is asked how far it is.
-const LOOK: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// Of a round of sends.
 const EXTENT: Extent =
     Extent { warmup: Duration::from_millis(300), span: Duration::from_millis(1_500), messages: None };
@@ -195,7 +195,7 @@ impl Run<'_> {
             if clock.monotonic() > end || process::interrupted() {
                 bail!("{what}");
             }
-            poller.wait(Some(LOOK), &mut Vec::new())?;
+            poller.wait(Some(POLL_INTERVAL), &mut Vec::new())?;
         }
         Ok(())
     }

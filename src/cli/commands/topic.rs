@@ -60,7 +60,7 @@ pub fn run(args: TopicArgs) -> Result<ExitCode> {
         TopicCommand::Update(it) => it.run(change::update),
         TopicCommand::Delete(it) => it.run(change::delete),
         TopicCommand::Order(it) => it.run_with(async |cluster, args, list| {
-            order::order(cluster, args).await?.map_or(Ok(()), |pinned| list.print(pinned))
+            order::order(cluster, args).await?.map_or(Ok(()), |key_queues| list.print(key_queues))
         }),
         TopicCommand::Stats(it) => it.run(topics::stats),
         TopicCommand::Brokers(it) => it.run(topics::brokers),

@@ -1,4 +1,4 @@
-//! Topics whose queues are fixed: RocketMQ's order configuration, kept by the NameServers.
+//! Topics with key queues: RocketMQ's order configuration, kept by the NameServers.
 
 use std::collections::BTreeMap;
 
@@ -8,36 +8,36 @@ use crate::proto::key_queues::{parse, print};
 use crate::proto::remoting::requests::{DeleteKvConfig, GetKvConfig, PutKvConfig};
 use crate::proto::remoting::{request, response, Command};
 
-/// The namespace of the NameServers' key-value table that holds the fixed queues of topics.
+/// The namespace of the NameServers' key-value table that holds the key queues of topics.
 const NAMESPACE: &str = "ORDER_TOPIC_CONFIG";
 
 impl Admin {
-    /// The number of fixed queues of a topic on each broker; `None` if its queues are not fixed.
+    /// The number of key queues of a topic on each broker; `None` if it has none.
     ///
     /// # Errors
     /// [`Error::NoNameServer`].
     pub async fn fixed_queues(&self, topic: &str) -> Result<Option<BTreeMap<String, i32>>, Error> {
-        let mut fixed = self.all_fixed_queues(topic).await?;
+        let mut key_queues = self.unscoped_key_queues(topic).await?;
         if !self.client.scope.is_all() {
             let ours = self.clusters().await?.broker_addr_table;
-            fixed.iter_mut().for_each(|fixed| fixed.retain(|broker, _| ours.contains_key(broker)));
-            fixed = fixed.filter(|fixed| !fixed.is_empty());
+            key_queues.iter_mut().for_each(|key_queues| key_queues.retain(|broker, _| ours.contains_key(broker)));
+            key_queues = key_queues.filter(|key_queues| !key_queues.is_empty());
         }
-        Ok(fixed)
+        Ok(key_queues)
     }
 
     /// The entries of brokers outside the client's scope. NameServers keep one value a topic for all clusters.
-    async fn fixed_elsewhere(&self, topic: &str) -> Result<BTreeMap<String, i32>, Error> {
+    async fn key_queues_elsewhere(&self, topic: &str) -> Result<BTreeMap<String, i32>, Error> {
         if self.client.scope.is_all() {
             return Ok(BTreeMap::new());
         }
         let ours = self.clusters().await?.broker_addr_table;
-        let mut fixed = self.all_fixed_queues(topic).await?.unwrap_or_default();
-        fixed.retain(|broker, _| !ours.contains_key(broker));
-        Ok(fixed)
+        let mut key_queues = self.unscoped_key_queues(topic).await?.unwrap_or_default();
+        key_queues.retain(|broker, _| !ours.contains_key(broker));
+        Ok(key_queues)
     }
 
-    async fn all_fixed_queues(&self, topic: &str) -> Result<Option<BTreeMap<String, i32>>, Error> {
+    async fn unscoped_key_queues(&self, topic: &str) -> Result<Option<BTreeMap<String, i32>>, Error> {
         let header = GetKvConfig { namespace: NAMESPACE.into(), key: topic.into() };
         let command = Command::request(request::GET_KV_CONFIG).with_ext(&header);
         match self.client.ask_nameservers(command).await {
@@ -47,7 +47,7 @@ impl Admin {
         }
     }
 
-    /// Fixes a topic's queues on all NameServers. With `orderMessageEnable`, routes then list exactly these queues,
+    /// Sets a topic's key queues on all NameServers. With `orderMessageEnable`, routes then list exactly these queues,
     /// even while one of their brokers is down.
     ///
     /// # Errors
@@ -59,7 +59,7 @@ impl Admin {
                 return Err(Error::Invalid(format!("broker `{other}` is not among the selected brokers")));
             }
         }
-        let mut all = self.fixed_elsewhere(topic).await?;
+        let mut all = self.key_queues_elsewhere(topic).await?;
         all.extend(queues.clone());
         let value = print(&all);
         let header =
@@ -72,7 +72,7 @@ impl Admin {
     /// # Errors
     /// As [`Admin::fix_queues`].
     pub async fn unfix_queues(&self, topic: &str) -> Result<(), Error> {
-        if !self.fixed_elsewhere(topic).await?.is_empty() {
+        if !self.key_queues_elsewhere(topic).await?.is_empty() {
             return self.fix_queues(topic, &BTreeMap::new()).await;
         }
         let header = DeleteKvConfig { namespace: NAMESPACE.into(), key: topic.into() };
@@ -102,8 +102,8 @@ impl Admin {
         }
     }
 
-    /// The fixed queues of all topics, also at brokers outside the client's scope.
-    pub(crate) async fn every_fixed_queues(&self) -> Result<BTreeMap<String, BTreeMap<String, i32>>, Error> {
+    /// The key queues of all topics, also at brokers outside the client's scope.
+    pub(crate) async fn key_queues_by_topic(&self) -> Result<BTreeMap<String, BTreeMap<String, i32>>, Error> {
         Ok(self.kv_pairs(NAMESPACE).await?.into_iter().map(|(topic, queues)| (topic, parse(&queues))).collect())
     }
 }

@@ -135,7 +135,7 @@ impl Admin {
     }
 
     /// Has the leader note that replica groups lack a change.
-    pub(crate) async fn mark(&self, leader: &str, change: &MissedChange) -> Result<(), Error> {
+    pub(crate) async fn defer_change(&self, leader: &str, change: &MissedChange) -> Result<(), Error> {
         self.tell(leader, request(own_request::MARK_CHANGE, change)).await
     }
 }

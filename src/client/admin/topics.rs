@@ -111,18 +111,18 @@ impl Admin {
         }
     }
 
-    /// Deletes a topic and its messages on every broker, its routes and its fixed queues.
+    /// Deletes a topic and its messages on every broker, its routes and its key queues.
     ///
     /// # Errors
     /// [`Error::Refused`] for a system topic; [`Error::NoBroker`] if one of its brokers has no master, because that
     /// master would bring the topic back.
     pub async fn delete_topic(&self, topic: &str) -> Result<(), Error> {
         self.delete_topic_and_routes(topic).await?;
-        self.drop_fixed_queues(topic).await
+        self.drop_key_queues(topic).await
     }
 
     /// A topic of that name that is made later begins without them.
-    pub(crate) async fn drop_fixed_queues(&self, topic: &str) -> Result<(), Error> {
+    pub(crate) async fn drop_key_queues(&self, topic: &str) -> Result<(), Error> {
         match self.fixed_queues(topic).await? {
             Some(_) => self.unfix_queues(topic).await,
             None => Ok(()),

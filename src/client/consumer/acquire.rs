@@ -99,7 +99,7 @@ impl State {
     pub async fn release(&mut self, queues: Vec<(Arc<OwnedQueue>, Option<i64>)>) {
         let mut leaving = Vec::new();
         for (owned, offset) in queues {
-            if owned.take_away() {
+            if owned.revoke() {
                 let mut table = self.core.owned();
                 if table.get(&owned.queue).is_some_and(|current| Arc::ptr_eq(current, &owned)) {
                     table.remove(&owned.queue);
@@ -125,7 +125,7 @@ impl State {
                 limit => within(&*core.client.env.clock, limit, leaving.owned.busy.lock()).await.is_some(),
             };
             if idle {
-                core.part_with(&leaving).await;
+                core.commit_on_release(&leaving).await;
             }
             (leaving, idle)
         });
@@ -147,25 +147,25 @@ impl State {
     /// gives the locks back and leaves the group (OFF-10, REB-4).
     pub async fn stop(&mut self, grace: Duration) {
         let core = Arc::clone(&self.core);
-        core.life.stop();
-        if within(&*core.client.env.clock, grace, core.life.idle()).await.is_none() {
+        core.listener_calls.stop();
+        if within(&*core.client.env.clock, grace, core.listener_calls.idle()).await.is_none() {
             tracing::warn!(
                 group = core.group,
                 "cancelled listeners that were still running; their messages will be redelivered"
             );
             // A broker frees the locks of a member that leaves: nothing may run on.
-            core.life.end_calls();
+            core.listener_calls.end_calls();
         }
         let owned: Vec<_> = core.owned().values().cloned().collect();
         self.release(owned.into_iter().map(|owned| (owned, None)).collect()).await;
         let leaving = std::mem::take(&mut *self.core.leaving()).into_values().collect();
         self.part(leaving, LISTENER_LIMIT).await;
-        core.life.end_calls();
+        core.listener_calls.end_calls();
         if let Err(error) = core.offsets.save().await {
             tracing::error!(%error, "cannot save offsets");
         }
-        if let Some(seat) = core.seat.get() {
-            core.client.leave_consumers(&core.group, *seat).await;
+        if let Some(membership) = core.membership.get() {
+            core.client.leave_consumers(&core.group, *membership).await;
         }
     }
 }
@@ -176,7 +176,7 @@ impl Core {
         !self.needs_locks() || owned.is_locked(self.now())
     }
 
-    async fn part_with(&self, leaving: &Leaving) {
+    async fn commit_on_release(&self, leaving: &Leaving) {
         if self.may_act(&leaving.owned) && self.commits() && !self.client.env.canary(Canary::ClientPartsWithoutCommit) {
             let to = leaving.offset.filter(|_| !self.client.env.canary(Canary::ClientSeeksAlone));
             if let Err(error) = self.commit_last(&leaving.owned, to).await {

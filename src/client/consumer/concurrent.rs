@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use super::core::{Core, Handler};
 use super::hand_back;
-use super::life::Running;
 use super::listener::Verdict;
+use super::listener_calls::Running;
 use super::owned::OwnedQueue;
 use crate::client::message::Received;
 use crate::client::timing::within;
@@ -78,7 +78,7 @@ async fn work(core: Arc<Core>) {
         }
         let mut packed =
             if messages.iter().any(|message| message.is_deferred()) { messages.clone() } else { Vec::new() };
-        let room = core.life.unpacked.unpack(&mut messages).await;
+        let room = core.listener_calls.unpacked.unpack(&mut messages).await;
         if messages.len() < packed.len() {
             let rest = Batch { owned: Arc::clone(&owned), messages: packed.split_off(messages.len()) };
             change(&core, |row| row.waiting.push_front(rest));
@@ -102,7 +102,7 @@ async fn work(core: Arc<Core>) {
         calls += 1;
         if calls % CALLS_IN_A_ROW == 0 || took > LONG_CALL {
             drop((running, messages, room));
-            let_others().await;
+            yield_to_other_tasks().await;
         }
     }
 }
@@ -117,7 +117,7 @@ fn next(core: &Arc<Core>) -> Option<Batch> {
 }
 
 /// Lets tasks that are ready run.
-async fn let_others() {
+async fn yield_to_other_tasks() {
     let mut again = false;
     poll_fn(|cx| {
         if std::mem::replace(&mut again, true) {
@@ -139,7 +139,7 @@ struct Called<'a> {
 /// Calls the listener; `None` if what it says does not count.
 async fn call<'a>(core: &'a Core, owned: &OwnedQueue, batch: &[Arc<Received>]) -> Option<Called<'a>> {
     let Handler::Concurrent(listener) = &core.handler else { return None };
-    let running = core.life.begin();
+    let running = core.listener_calls.begin();
     if owned.is_dropped() || core.is_stopping() {
         return None;
     }
@@ -149,7 +149,7 @@ async fn call<'a>(core: &'a Core, owned: &OwnedQueue, batch: &[Arc<Received>]) -
     // A call that takes too long is dropped at its next await, so its messages are never in two hands (RTY-4). Only the
     // call itself counts, not the wait for its turn (RTY-5).
     let call = within(clock, core.settings.consume_timeout, listener(batch.to_vec()));
-    let verdict = core.life.unless_ended(call).await?;
+    let verdict = core.listener_calls.unless_ended(call).await?;
     let took = core.now().saturating_sub(began);
     if let Some(traced) = traced {
         core.client.trace_consumed(traced, ConsumeCode::of(verdict), took);

@@ -11,8 +11,8 @@ use tokio::sync::Notify;
 use super::acquire::Leaving;
 use super::concurrent::Row;
 use super::info::Counters;
-use super::life::Life;
 use super::listener::Listener;
+use super::listener_calls::ListenerCalls;
 use super::offsets::Offsets;
 use super::orderly::{SUSPEND_MAX, SUSPEND_MIN};
 use super::owned::OwnedQueue;
@@ -23,9 +23,9 @@ use crate::client::error::Error;
 use crate::client::instance::Shared;
 use crate::client::recorder::Recorder;
 use crate::client::rules::allocation::Allocation;
+use crate::client::rules::memberships::Membership;
 use crate::client::rules::process_queue::Limits;
 use crate::client::rules::ranges::in_range;
-use crate::client::rules::seats::Seat;
 use crate::client::rules::start::ConsumeFrom;
 use crate::client::MessageQueue;
 use crate::env::{debug_invariant, spawn, Canary, Millis};
@@ -125,12 +125,12 @@ pub(super) struct Core {
     pub owned: Mutex<BTreeMap<MessageQueue, Arc<OwnedQueue>>>,
     /// Queues that were taken away while their listener still runs.
     pub leaving: Mutex<BTreeMap<MessageQueue, Leaving>>,
-    pub life: Life,
+    pub listener_calls: ListenerCalls,
     /// What waits for a concurrent listener.
     pub row: Row,
     pub actor: OnceLock<ActorRef<RebalanceMessage>>,
     /// Its place in the group; none for one that reads queues whatever the members read.
-    pub seat: OnceLock<Seat>,
+    pub membership: OnceLock<Membership>,
     /// Nothing more is pulled of any queue.
     pub paused: AtomicBool,
     /// See [`super::PullConsumer::take_refusal`].
@@ -200,7 +200,7 @@ impl Core {
     }
 
     pub fn is_stopping(&self) -> bool {
-        self.life.is_stopping()
+        self.listener_calls.is_stopping()
     }
 
     /// Tells the rebalance actor; after its end, nobody.

@@ -28,8 +28,8 @@ pub(super) async fn hand_back(core: &Core, message: &Received, level: i32) -> Re
     let Some(recorder) = core.recorder() else { return give_back(core, message, level).await };
     recorder.handing_back(&core.group, message);
     give_back(core, message, level).await?;
-    let hopeless = level < 0 || message.reconsume_times >= core.max_reconsume_times();
-    recorder.handed_back(&core.group, message, hopeless);
+    let is_exhausted = level < 0 || message.reconsume_times >= core.max_reconsume_times();
+    recorder.handed_back(&core.group, message, is_exhausted);
     Ok(())
 }
 
@@ -46,16 +46,16 @@ async fn give_back(core: &Core, message: &Received, level: i32) -> Result<(), Er
     let command = Command::request(request::CONSUMER_SEND_MSG_BACK).with_ext(&header);
     let Err(error) = core.client.ask_master(&message.queue, command).await else { return Ok(()) };
     tracing::debug!(message = message.message_id(), %error, "send-back failed; sending to the retry topic instead");
-    let hopeless = level < 0;
-    send_to_retry(core, message, hopeless, (level > 0).then_some(level)).await
+    let is_exhausted = level < 0;
+    send_to_retry(core, message, is_exhausted, (level > 0).then_some(level)).await
 }
 
-/// Sends a copy of a message to its group's retry topic. A hopeless one, or one that failed too often, is moved to the dead
+/// Sends a copy of a message to its group's retry topic. An exhausted one, or one that failed too often, is moved to the dead
 /// letters by the broker.
 pub(super) async fn send_to_retry(
     core: &Core,
     message: &Received,
-    hopeless: bool,
+    is_exhausted: bool,
     level: Option<i32>,
 ) -> Result<(), Error> {
     let topic = core.retry_topic();
@@ -71,7 +71,7 @@ pub(super) async fn send_to_retry(
 
     let times = message.reconsume_times.saturating_add(1);
     let most = core.max_reconsume_times();
-    let (times, most) = if hopeless { (times, times - 1) } else { (times, most) };
+    let (times, most) = if is_exhausted { (times, times - 1) } else { (times, most) };
     let level = level.unwrap_or(FIRST_LEVEL.saturating_add(message.reconsume_times)).to_string();
     let origin = message.offset_message_id();
     let times_text = times.to_string();

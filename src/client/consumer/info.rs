@@ -94,7 +94,7 @@ impl GroupMember for Member {
                 }
             };
             let mut batch = vec![Arc::new(message)];
-            let _room = core.life.unpacked.unpack(&mut batch).await;
+            let _room = core.listener_calls.unpacked.unpack(&mut batch).await;
             let verdict = listener(batch).await;
             ConsumeMessageDirectlyResult {
                 auto_commit: true,

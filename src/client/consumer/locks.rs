@@ -28,7 +28,7 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(1);
 pub(super) async fn keep(core: Weak<Core>, clock: Arc<dyn Clock>) {
     loop {
         clock.sleep(RENEWAL).await;
-        let Some(core) = core.upgrade().filter(|core| !core.life.has_ended()) else { return };
+        let Some(core) = core.upgrade().filter(|core| !core.listener_calls.has_ended()) else { return };
         let owned: Vec<_> = core.owned().values().cloned().collect();
         let leaving: Vec<_> = core.leaving().values().map(|leaving| Arc::clone(&leaving.owned)).collect();
         core.renew(owned.into_iter().chain(leaving).collect()).await;

@@ -16,7 +16,7 @@ mod concurrent;
 mod core;
 mod hand_back;
 mod info;
-mod life;
+mod listener_calls;
 mod listener;
 mod locks;
 mod offsets;

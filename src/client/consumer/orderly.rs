@@ -45,7 +45,7 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
         match turn(&core, &owned).await {
             Turn::Next => {}
             Turn::Pause(pause) => {
-                within(&*core.client.env.clock, pause, taken_away(&owned)).await;
+                within(&*core.client.env.clock, pause, revoked(&owned)).await;
             }
             Turn::Lost => return core.tell(RebalanceMessage::LockLost { owned }),
             Turn::End => return,
@@ -53,7 +53,7 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
     }
 }
 
-async fn taken_away(owned: &OwnedQueue) {
+async fn revoked(owned: &OwnedQueue) {
     while !owned.is_dropped() {
         owned.arrived.notified().await;
     }
@@ -62,12 +62,12 @@ async fn taken_away(owned: &OwnedQueue) {
 /// Consumes the next batch.
 async fn turn(core: &Core, owned: &OwnedQueue) -> Turn {
     let Handler::Orderly(listener) = &core.handler else { return Turn::End };
-    let Some(_permit) = core.life.turn().await else { return Turn::End };
-    let taken = owned.take_unpacked(core.settings.consume_batch.max(1), &core.life.unpacked);
-    let Some((batch, _room)) = core.life.unless_ended(taken).await else { return Turn::End };
+    let Some(_permit) = core.listener_calls.turn().await else { return Turn::End };
+    let taken = owned.take_unpacked(core.settings.consume_batch.max(1), &core.listener_calls.unpacked);
+    let Some((batch, _room)) = core.listener_calls.unless_ended(taken).await else { return Turn::End };
     // Whoever takes the queue away waits for this, then commits what is done.
     let _busy = owned.busy.lock().await;
-    let _running = core.life.begin();
+    let _running = core.listener_calls.begin();
     if owned.is_dropped() || core.is_stopping() {
         return Turn::End;
     }
@@ -77,7 +77,7 @@ async fn turn(core: &Core, owned: &OwnedQueue) -> Turn {
     }
     let Some(first) = batch.first() else { return Turn::Next };
     let traced = core.client.trace_consuming(&core.group, &batch);
-    let verdict = match while_locked(core, owned, core.life.unless_ended(listener(batch.clone()))).await {
+    let verdict = match while_locked(core, owned, core.listener_calls.unless_ended(listener(batch.clone()))).await {
         Some(Some(verdict)) => verdict,
         Some(None) => return Turn::End,
         None => return Turn::Lost,

@@ -57,7 +57,7 @@ impl OwnedQueue {
     }
 
     /// Takes the queue away; true if it was there until now.
-    pub fn take_away(&self) -> bool {
+    pub fn revoke(&self) -> bool {
         let first = !self.dropped.swap(true, Ordering::AcqRel);
         self.room.notify_one();
         self.arrived.notify_one();

@@ -24,7 +24,7 @@ use crate::client::unpacking::unpack_batch;
 use crate::client::{Client, MessageQueue};
 use crate::proto::filter::ExpressionType;
 
-/// How long a stream waits between looks whether its consumer still lives.
+/// How long a stream waits between checks whether its consumer still lives.
 const STREAM_POLL: Duration = Duration::from_secs(30);
 
 /// A consumer that the application polls, like Kafka's. Created by

@@ -84,7 +84,7 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
                 pause
             }
         };
-        within(&*core.client.env.clock, pause, taken_away(&owned)).await;
+        within(&*core.client.env.clock, pause, revoked(&owned)).await;
     }
 }
 
@@ -97,7 +97,7 @@ async fn wait_for_room(core: &Core, owned: &OwnedQueue) {
 }
 
 /// Completes once the queue is taken away. Wake-ups for room are passed over: whoever waits for room looks first.
-pub(super) async fn taken_away(owned: &OwnedQueue) {
+pub(super) async fn revoked(owned: &OwnedQueue) {
     while !owned.is_dropped() {
         owned.room.notified().await;
     }

@@ -14,7 +14,7 @@ use tracing::Instrument;
 
 use super::core::Core;
 use super::owned::OwnedQueue;
-use super::seek::Sought;
+use super::seek::SeekTarget;
 use crate::client::error::Error;
 use crate::client::error::ANY_BROKER;
 use crate::client::nameservers::read_body;
@@ -66,7 +66,7 @@ pub(super) struct State {
     /// The last rebalance left nothing to try again.
     complete: bool,
     /// Where queues that were taken away go on, for as long as they are this consumer's.
-    pub seeks: BTreeMap<MessageQueue, Sought>,
+    pub seeks: BTreeMap<MessageQueue, SeekTarget>,
 }
 
 impl Actor for RebalanceActor {
@@ -98,20 +98,20 @@ impl Actor for RebalanceActor {
                 tracing::info!(queue = ?owned.queue, next, "the broker moved the consumer offset");
                 // Who commits finds the new place as its committed offset.
                 if !state.core.commits() && !owned.is_dropped() {
-                    state.seeks.insert(owned.queue.clone(), Sought { offset: next, paused: owned.is_paused() });
+                    state.seeks.insert(owned.queue.clone(), SeekTarget { offset: next, paused: owned.is_paused() });
                 }
                 state.release(vec![(owned, Some(next))]).await;
                 state.rebalance().await;
             }
             RebalanceMessage::Reset { offsets } => {
-                state.go_on_at(offsets).await;
+                state.resume_at(offsets).await;
             }
             RebalanceMessage::LockLost { owned } => {
                 state.release(vec![(owned, None)]).await;
                 state.core.rebalance_after(AGAIN_AFTER);
             }
             RebalanceMessage::Seek { queue, offset, done } => {
-                let here = state.go_on_at([(queue, offset)].into()).await;
+                let here = state.resume_at([(queue, offset)].into()).await;
                 let _ = done.send(here);
             }
             RebalanceMessage::Assign { done } => {
@@ -135,10 +135,10 @@ impl State {
     /// Computes the share of each topic and makes it so.
     pub async fn rebalance(&mut self) {
         let span = tracing::debug_span!("rebalance", group = self.core.group);
-        self.share_anew().instrument(span).await;
+        self.reallocate().instrument(span).await;
     }
 
-    async fn share_anew(&mut self) {
+    async fn reallocate(&mut self) {
         if self.core.is_stopping() || self.core.client.is_closed() {
             return;
         }

@@ -13,7 +13,7 @@ use crate::proto::remoting::requests::PullHeader;
 use crate::proto::remoting::{request, response, Command};
 
 /// How long a pull is repeated, which outlasts an election.
-const PATIENCE: Duration = Duration::from_secs(30);
+const RETRY_LIMIT: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Reads the messages of one topic that match an expression.
@@ -42,7 +42,7 @@ impl Scanner {
         bytes_max: usize,
     ) -> Result<Option<(Vec<Arc<Received>>, i64)>, Error> {
         let clock = &self.client.env.clock;
-        let deadline = clock.monotonic() + PATIENCE;
+        let deadline = clock.monotonic() + RETRY_LIMIT;
         loop {
             match self.pull_once(queue, &offsets, bytes_max).await {
                 Ok(Pulled::Messages { mut messages, next, .. }) if next > offsets.start => {
@@ -86,7 +86,7 @@ impl Scanner {
         };
         let command = Command::request(request::PULL_MESSAGE).with_ext(&header);
         let address = self.client.broker_of(queue).await?;
-        let answer = self.client.connections.call(&address, command, PATIENCE).await?;
+        let answer = self.client.connections.call(&address, command, RETRY_LIMIT).await?;
         read_answer(&self.client, queue, &self.subscription, &address, answer)
     }
 }

@@ -8,7 +8,7 @@ use super::core::{Core, Handler};
 use super::listener::guarded;
 use super::owned::OwnedQueue;
 use super::poll::PullConsumerBuilder;
-use super::pull::{after_error, pull, taken_away, Pulled};
+use super::pull::{after_error, pull, revoked, Pulled};
 use super::rebalance::RebalanceMessage;
 use super::seek::Position;
 use super::stop::Held;
@@ -137,7 +137,7 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
             Err(Stop::Failed(Error::Closed)) => return,
             Err(Stop::Failed(error)) => after_error(&core, &owned, &error),
         };
-        within(&*core.client.env.clock, pause, taken_away(&owned)).await;
+        within(&*core.client.env.clock, pause, revoked(&owned)).await;
     }
 }
 
@@ -172,16 +172,16 @@ async fn fetch(core: &Arc<Core>, owned: &OwnedQueue, broker_id: &mut i64) -> Res
 /// stops.
 async fn turn(core: &Core, owned: &OwnedQueue) -> Option<Duration> {
     let Handler::Scheduled(task) = &core.handler else { return None };
-    let _permit = core.life.turn().await?;
-    let taken = owned.take_unpacked(core.settings.pull_batch as usize, &core.life.unpacked);
-    let (messages, _room) = core.life.unless_ended(taken).await?;
+    let _permit = core.listener_calls.turn().await?;
+    let taken = owned.take_unpacked(core.settings.pull_batch as usize, &core.listener_calls.unpacked);
+    let (messages, _room) = core.listener_calls.unless_ended(taken).await?;
     // Whoever takes the queue away waits for this, then commits what is done.
     let _busy = owned.busy.lock().await;
-    let _running = core.life.begin();
+    let _running = core.listener_calls.begin();
     if owned.is_dropped() || core.is_stopping() {
         return None;
     }
-    let next = core.life.unless_ended(task(owned.queue.clone(), messages.clone())).await?;
+    let next = core.listener_calls.unless_ended(task(owned.queue.clone(), messages.clone())).await?;
     match next {
         NextPull::After(pause) => {
             if let Some(recorder) = core.recorder().filter(|_| !messages.is_empty()) {

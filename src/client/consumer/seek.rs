@@ -49,7 +49,7 @@ pub enum Position {
 
 /// Where a queue goes on once it is taken again.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Sought {
+pub(super) struct SeekTarget {
     pub offset: i64,
     /// Whether the application has paused it.
     pub paused: bool,
@@ -59,13 +59,13 @@ impl Core {
     /// Goes on at another place of a queue that this consumer has.
     pub async fn seek(&self, queue: &MessageQueue, to: Position) -> Result<(), Error> {
         if !self.has(queue) {
-            return Err(not_here(queue));
+            return Err(not_assigned(queue));
         }
         let offset = self.find(queue, to).await?;
         let (done, sought) = oneshot::channel();
         self.tell(RebalanceMessage::Seek { queue: queue.clone(), offset, done });
         let here = sought.await.map_err(|_| Error::Closed)?;
-        here.then_some(()).ok_or_else(|| not_here(queue))
+        here.then_some(()).ok_or_else(|| not_assigned(queue))
     }
 
     /// Whether a queue is with this consumer, if only for a call of its listener that still runs.
@@ -92,13 +92,13 @@ impl Core {
     }
 }
 
-fn not_here(queue: &MessageQueue) -> Error {
+fn not_assigned(queue: &MessageQueue) -> Error {
     Error::Invalid(format!("the queue {queue:?} is not assigned to this consumer"))
 }
 
 impl State {
     /// Has queues go on at these offsets; false if none of them is with this consumer.
-    pub async fn go_on_at(&mut self, offsets: BTreeMap<MessageQueue, i64>) -> bool {
+    pub async fn resume_at(&mut self, offsets: BTreeMap<MessageQueue, i64>) -> bool {
         self.core.record_setup(true, true);
         let mut taken = Vec::new();
         let mut any = false;
@@ -114,7 +114,7 @@ impl State {
                 (None, None) => continue,
             };
             any = true;
-            self.seeks.insert(queue, Sought { offset, paused });
+            self.seeks.insert(queue, SeekTarget { offset, paused });
             taken.extend(owned.map(|owned| (owned, Some(offset))));
         }
         self.release(taken).await;

@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 use super::concurrent::Row;
 use super::core::{Core, Handler, Settings};
 use super::info::{Counters, Member};
-use super::life::Life;
+use super::listener_calls::ListenerCalls;
 use super::locks;
 use super::offsets::{LocalOffsets, Offsets};
 use super::rebalance::{RebalanceActor, RebalanceMessage};
@@ -94,10 +94,10 @@ impl Setup {
             assigned: Mutex::new(self.assigned),
             owned: Mutex::default(),
             leaving: Mutex::default(),
-            life: Life::new(settings.concurrency),
+            listener_calls: ListenerCalls::new(settings.concurrency),
             row: Row::default(),
             actor: OnceLock::new(),
-            seat: OnceLock::new(),
+            membership: OnceLock::new(),
             paused: AtomicBool::new(false),
             refusal: std::sync::Mutex::default(),
             rebalance_pending: AtomicBool::new(false),
@@ -109,8 +109,8 @@ impl Setup {
         // From here on whoever gives the start up ends the consumer.
         let held = Held(core);
         if member {
-            let seat = shared.join_consumers(&held.group, Arc::new(Member(Arc::downgrade(&held.0)))).await?;
-            let _ = held.seat.set(seat);
+            let membership = shared.join_consumers(&held.group, Arc::new(Member(Arc::downgrade(&held.0)))).await?;
+            let _ = held.membership.set(membership);
         }
         held.begin(topics, member).await?;
         Ok(held)

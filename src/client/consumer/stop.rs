@@ -39,13 +39,13 @@ impl Core {
 
     /// The same, without waiting for it.
     fn abandon(&self) {
-        self.life.stop();
+        self.listener_calls.stop();
         if self.actor.get().is_some() {
             let (done, _) = oneshot::channel();
             self.tell(RebalanceMessage::Stop { grace: Duration::ZERO, done });
-        } else if let Some(seat) = self.seat.get() {
+        } else if let Some(membership) = self.membership.get() {
             // Its start was given up before it had begun.
-            self.client.forget_consumer(&self.group, *seat);
+            self.client.forget_consumer(&self.group, *membership);
         }
     }
 }

@@ -116,7 +116,7 @@ impl Inner {
             if awaits_master {
                 within(clock, deadline.left(clock), self.client.fresh_route(&packet.topic)).await;
             } else {
-                within(clock, deadline.left(clock), self.look_again(&packet.topic, &error)).await;
+                within(clock, deadline.left(clock), self.refresh_route_after(&packet.topic, &error)).await;
             }
             tracing::debug!(topic = packet.topic, broker = queue.broker_name, %error, "a send attempt failed");
             let took = now.saturating_sub(began);
@@ -235,7 +235,7 @@ impl Inner {
     }
 
     /// After an error that may come of an old route, fetches it anew: at once where the next attempt needs it.
-    async fn look_again(&self, topic: &str, error: &Error) {
+    async fn refresh_route_after(&self, topic: &str, error: &Error) {
         match error {
             Error::NoBroker { .. } | Error::Refused { code: response::TOPIC_NOT_EXIST, .. } => {
                 let _ = self.client.fresh_route(topic).await;

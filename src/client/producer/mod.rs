@@ -23,7 +23,7 @@ use super::instance::Shared;
 use super::recorder::Sending;
 use super::rules::choice::{by_key, RoundRobin};
 use super::rules::latency::LatencyTable;
-use super::rules::seats::Seat;
+use super::rules::memberships::Membership;
 use super::timing::Deadline;
 use super::{Message, MessageQueue};
 pub use options::{AutoBatch, ProducerBuilder};
@@ -69,7 +69,7 @@ struct Inner {
     client: Arc<Shared>,
     group: String,
     /// Its place in the group; none for what the library sends itself.
-    seat: Option<Seat>,
+    membership: Option<Membership>,
     settings: Settings,
     choices: Mutex<Choices>,
     gathering: Mutex<Gathering>,
@@ -204,8 +204,8 @@ impl Producer {
 
     /// Leaves the group. Sends in flight continue, and the client's connections stay open.
     pub async fn close(&self) {
-        if let Some(seat) = self.inner.seat {
-            self.inner.client.leave_producers(&self.inner.group, seat).await;
+        if let Some(membership) = self.inner.membership {
+            self.inner.client.leave_producers(&self.inner.group, membership).await;
         }
     }
 }
@@ -270,8 +270,8 @@ impl Inner {
 impl Drop for Inner {
     fn drop(&mut self) {
         // Whoever wants the brokers told at once calls `close`.
-        if let Some(seat) = self.seat {
-            self.client.members().producers.free(&self.group, seat);
+        if let Some(membership) = self.membership {
+            self.client.members().producers.free(&self.group, membership);
         }
     }
 }

@@ -9,8 +9,8 @@ use super::gather::Gathering;
 use super::{Choices, Inner, Producer, SendError, Target};
 use crate::audit::{self, file::Entry};
 use crate::client::members::Checker;
+use crate::client::rules::memberships::Membership;
 use crate::client::rules::ranges::in_range;
-use crate::client::rules::seats::Seat;
 use crate::client::{Client, CompressionType, Error, Message};
 use crate::proto::message::names::validate_group;
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
@@ -182,12 +182,12 @@ impl ProducerBuilder {
         validate_group(&self.group).map_err(|error| Error::Invalid(error.to_string()))?;
         self.settings.check()?;
         let client = Arc::clone(&self.client.shared);
-        let seat = client.join_producers(&self.group, checker)?;
+        let membership = client.join_producers(&self.group, checker)?;
         if let Some(recorder) = client.recorder.get() {
             let timeout_us = self.settings.timeout.as_micros() as u64;
             recorder.tell(Entry::Producer(audit::file::Producer { retries: self.settings.retries, timeout_us }));
         }
-        Ok(self.build(Some(seat)))
+        Ok(self.build(Some(membership)))
     }
 
     /// Sends a message of the library's own in the name of a group that nobody joins: no recorder and no trace is told.
@@ -196,13 +196,13 @@ impl ProducerBuilder {
         producer.inner.send_unnoticed(message, Target::Any).await.map(drop)
     }
 
-    fn build(self, seat: Option<Seat>) -> Producer {
+    fn build(self, membership: Option<Membership>) -> Producer {
         let gathering = Gathering::new(self.settings.auto_batch.unwrap_or_default().bytes.min(self.settings.body_max));
         Producer {
             inner: Arc::new(Inner {
                 client: self.client.shared,
                 group: self.group,
-                seat,
+                membership,
                 choices: Mutex::new(Choices::default()),
                 gathering: Mutex::new(gathering),
                 messages: Semaphore::new(self.settings.in_flight_max),

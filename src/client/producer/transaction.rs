@@ -199,7 +199,7 @@ pub(in crate::client) struct Named<'a> {
 }
 
 impl Named<'_> {
-    /// END_TRANSACTION with a decision; `asked`: as the answer to a question.
+    /// END_TRANSACTION with a decision; `asked`: as the answer to a back-check.
     pub fn end(&self, decision: i32, asked: bool) -> Command {
         let header = EndTransaction {
             topic: self.topic.map(Into::into),

@@ -10,5 +10,5 @@ pub mod process_queue;
 pub mod ranges;
 pub mod retry;
 pub mod route;
-pub mod seats;
+pub mod memberships;
 pub mod start;

@@ -53,7 +53,7 @@ impl Route {
     }
 }
 
-/// The queues a producer may choose from. A topic with fixed queues lists those whether or not their broker is there:
+/// The queues a producer may choose from. A topic with key queues lists those whether or not their broker is there:
 /// sends to it fail, and its keys stay where they are.
 fn writable(topic: &str, data: &TopicRouteData) -> Vec<MessageQueue> {
     if let Some(order) = data.order_topic_conf.as_deref().filter(|order| !order.is_empty()) {

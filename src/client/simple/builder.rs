@@ -107,12 +107,12 @@ impl SimpleConsumerBuilder {
             changed: Notify::new(),
             has_ended: AtomicBool::new(false),
         });
-        let seat = core.client.join_consumers(&core.group, Arc::new(Member(Arc::downgrade(&core)))).await?;
+        let membership = core.client.join_consumers(&core.group, Arc::new(Member(Arc::downgrade(&core)))).await?;
         let (alive, dropped) = oneshot::channel();
-        let consumer = SimpleConsumer { core: Arc::clone(&core), seat, _alive: alive };
+        let consumer = SimpleConsumer { core: Arc::clone(&core), membership, _alive: alive };
         spawn(async move {
             let _ = dropped.await;
-            core.client.leave_consumers(&core.group, seat).await;
+            core.client.leave_consumers(&core.group, membership).await;
         });
         let denial = consumer.core.client.heartbeat_all().await;
         denial.map_or(Ok(consumer), Err)

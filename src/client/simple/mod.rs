@@ -27,8 +27,8 @@ use self::builder::{Settings, INVISIBLE_MAX};
 use self::sources::Sources;
 use super::error::Error;
 use super::instance::Shared;
+use super::rules::memberships::Membership;
 use super::rules::ranges::in_range;
-use super::rules::seats::Seat;
 use crate::env::Millis;
 use crate::proto::filter::SubscriptionData;
 
@@ -64,7 +64,7 @@ const STORE_LIMIT: Duration = Duration::from_secs(8);
 /// ```
 pub struct SimpleConsumer {
     core: Arc<Core>,
-    seat: Seat,
+    membership: Membership,
     /// Dropping it makes a task leave the group.
     _alive: oneshot::Sender<()>,
 }
@@ -135,7 +135,7 @@ impl SimpleConsumer {
     /// Leaves the group. Messages that were not acknowledged come back when their invisible time ends.
     pub async fn close(self) {
         self.core.has_ended.store(true, Ordering::Release);
-        self.core.client.leave_consumers(&self.core.group, self.seat).await;
+        self.core.client.leave_consumers(&self.core.group, self.membership).await;
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use tokio::sync::oneshot;
 
-use super::sources::{Source, LOOK_EVERY};
+use super::sources::{Source, LOOKUP_INTERVAL};
 use super::{Core, Leased, STORE_LIMIT};
 use crate::client::consumer::wants;
 use crate::client::instance::refusal;
@@ -51,7 +51,7 @@ impl Core {
                 if refused.is_some() || left.is_zero() {
                     return refused.or_else(|| self.sources().failure()).map_or(Ok(Vec::new()), Err);
                 }
-                within(clock, left.min(LOOK_EVERY), changed).await;
+                within(clock, left.min(LOOKUP_INTERVAL), changed).await;
                 continue;
             };
             let hold = (count == 1).then(|| left.min(HOLD));
@@ -77,7 +77,7 @@ impl Core {
             missing.extend((current.len() == before).then_some(topic));
         }
         let mut sources = self.sources();
-        if !missing.is_empty() && sources.may_look(self.client.env.clock.monotonic()) {
+        if !missing.is_empty() && sources.may_look_up(self.client.env.clock.monotonic()) {
             missing.into_iter().for_each(|topic| self.client.refresh_soon(topic));
         }
         sources.set(current);

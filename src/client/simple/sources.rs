@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::client::Error;
 
 /// How often a topic without a route is looked for.
-pub(super) const LOOK_EVERY: Duration = Duration::from_secs(1);
+pub(super) const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// One topic on one broker.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,7 +31,7 @@ pub(super) struct State {
 pub(super) struct Sources {
     states: BTreeMap<Source, State>,
     last: Option<Source>,
-    looked_at: Option<Duration>,
+    looked_up_at: Option<Duration>,
 }
 
 impl Sources {
@@ -67,10 +67,10 @@ impl Sources {
     }
 
     /// Whether it is time to look for missing routes again.
-    pub(super) fn may_look(&mut self, now: Duration) -> bool {
-        let is_time = self.looked_at.is_none_or(|at| now >= at + LOOK_EVERY);
+    pub(super) fn may_look_up(&mut self, now: Duration) -> bool {
+        let is_time = self.looked_up_at.is_none_or(|at| now >= at + LOOKUP_INTERVAL);
         if is_time {
-            self.looked_at = Some(now);
+            self.looked_up_at = Some(now);
         }
         is_time
     }

@@ -123,7 +123,7 @@ type Http2 = h2::server::Connection<Http2Io, Bytes>;
 /// Serves an accepted connection until it ends.
 pub(super) async fn serve(backend: &Arc<Backend>, budget: &Budget, stream: Box<dyn Stream>, stop: &Stop) -> End {
     let node = &backend.node;
-    let seat = stream.seat();
+    let slot = stream.seat();
     let stopping = pin!(stop.reached(Phase::Draining));
     let cut_off = pin!(until_cut_off(node));
     let mut draining = pin!(select(stopping, cut_off).map(drop));
@@ -142,7 +142,7 @@ pub(super) async fn serve(backend: &Arc<Backend>, budget: &Budget, stream: Box<d
         responses: Responses::new(budget.unwritten()),
         sending: Mutex::new(Sending::new(node)),
         seen: node.access.is_on().then(|| Mutex::new(node.access.snapshot())),
-        callers: Mutex::new(Callers::new(next_connection_id(), seat)),
+        callers: Mutex::new(Callers::new(next_connection_id(), slot)),
         is_turned_away: AtomicBool::new(false),
         clients: Mutex::default(),
         is_multiplexed: AtomicBool::new(false),

@@ -6,7 +6,7 @@ use crate::proto::grpc::inbound::queue_of_group;
 
 /// The broker name and the queue of the message group with this hash; `None` if the topic has no queue to write.
 pub(super) fn queue_of(route: &TopicRouteData, group_hash: i32) -> Option<(&str, i32)> {
-    let all = pinned(route).unwrap_or_else(|| routed(route));
+    let all = key_queues(route).unwrap_or_else(|| routed(route));
     let count: usize = all.iter().map(|(_, queues)| queues).sum();
     let mut index = queue_of_group(group_hash, count);
     all.into_iter().find_map(|(broker_name, queues)| match index.checked_sub(queues) {
@@ -19,7 +19,7 @@ pub(super) fn queue_of(route: &TopicRouteData, group_hash: i32) -> Option<(&str,
 }
 
 /// In the order of the list, as remoting clients take it.
-fn pinned(route: &TopicRouteData) -> Option<Vec<(&str, usize)>> {
+fn key_queues(route: &TopicRouteData) -> Option<Vec<(&str, usize)>> {
     let entries = route.order_topic_conf.as_deref()?.split(';').filter_map(|entry| entry.split_once(':'));
     let counted =
         entries.filter_map(|(broker_name, count)| Some((broker_name, count.trim().parse::<u16>().ok()?.into())));
@@ -71,10 +71,11 @@ mod tests {
     }
 
     #[test]
-    fn gr_2_pinned_queues_hold_whoever_is_in_the_route() {
-        let pinned = |brokers| TopicRouteData { order_topic_conf: Some("a:4;b:4".to_owned()), ..route(brokers) };
+    fn gr_2_key_queues_hold_whoever_is_in_the_route() {
+        let with_key_queues =
+            |brokers| TopicRouteData { order_topic_conf: Some("a:4;b:4".to_owned()), ..route(brokers) };
         let whole = route(&[("a", 0, 6), ("b", 0, 6)]);
-        assert_eq!(queues(&pinned(&[("a", 0, 6)])), queues(&whole));
-        assert_eq!(queues(&pinned(&[("a", 0, 6), ("b", 0, 6), ("c", 0, 6)])), queues(&whole));
+        assert_eq!(queues(&with_key_queues(&[("a", 0, 6)])), queues(&whole));
+        assert_eq!(queues(&with_key_queues(&[("a", 0, 6), ("b", 0, 6), ("c", 0, 6)])), queues(&whole));
     }
 }

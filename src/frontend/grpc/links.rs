@@ -2,7 +2,7 @@
 //!
 //! Each client has its own, so that the master sees one member for it and sends its back-checks there. A request is signed
 //! with the client's credentials, never with the broker's: the master checks it as if the client had sent it. Each takes a
-//! seat among the process's client connections.
+//! slot among the process's client connections.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -32,7 +32,7 @@ const FACT_MS: u64 = 5_000;
 const FACTS_MAX: usize = 10_000;
 
 /// How often a call that waits for the master of this broker's group looks for one.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How often a call that waits for another group's master looks whether the routes still name it.
 const ROUTES_EVERY: Duration = Duration::from_secs(1);
 
@@ -200,7 +200,7 @@ pub(super) async fn route_to_send(
         if !waits || clock.monotonic() >= *until.get_or_insert_with(|| clock.monotonic() + HOLD) {
             return Ok(route);
         }
-        clock.sleep(LOOK_EVERY).await;
+        clock.sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -227,7 +227,7 @@ pub(super) async fn place(backend: &Backend, topic: &str, broker_name: &str) -> 
     let node = &backend.node;
     let began = backend.node.env.clock.monotonic();
     while handling(node, broker_name) == Some(Handling::Hold) && node.env.clock.monotonic() < began + HOLD {
-        node.env.clock.sleep(LOOK_EVERY).await;
+        node.env.clock.sleep(POLL_INTERVAL).await;
     }
     let route = route(backend, topic).await?;
     let holder = holders(&route).into_iter().find(|holder| holder.queues.broker_name == broker_name);

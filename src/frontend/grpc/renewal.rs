@@ -22,7 +22,7 @@ use crate::proto::grpc::code;
 use crate::proto::message::receipt::{epoch_of, Origin, Receipt};
 use crate::proto::remoting::requests::{ATTEMPT_ID, LEASE_HOLDER};
 
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+const SCAN_INTERVAL: Duration = Duration::from_secs(2);
 /// Most messages are acknowledged before. From then on the lease outlives this broker.
 const FIRST_AFTER_MS: i64 = 2_000;
 /// A third of the lease, so that it survives a master's restart.
@@ -123,7 +123,7 @@ pub(super) async fn renew(client: &Arc<Client>) {
         if lock(held).is_empty() {
             added.notified().await;
         }
-        node.env.clock.sleep(LOOK_EVERY).await;
+        node.env.clock.sleep(SCAN_INTERVAL).await;
         let now = node.now();
         lock(held).retain(|_, held| now.since(held.received) < held.due.map_or(HELD_AFTER_LOSS_MS, |_| HELD_MS_MAX));
         let due: Vec<Key> = lock(held)

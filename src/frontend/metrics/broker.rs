@@ -159,7 +159,7 @@ fn budgets(report: &mut Report, backend: &Backend) {
     budgets.push(("offsets", backend.tables.offsets().len(), config.offsets_max));
     let descriptors = node.env.descriptors();
     let forwarding = descriptors.forwarding.load(Ordering::Relaxed);
-    budgets.push(("forwarding_connections", forwarding, descriptors.seat_bounds(0).of_process));
+    budgets.push(("forwarding_connections", forwarding, descriptors.slot_bounds(0).of_process));
     if let Some(shared) = backend.budget.get() {
         budgets.extend([
             ("connections", shared.sessions(), config.sessions_max),

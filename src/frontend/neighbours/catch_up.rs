@@ -1,6 +1,6 @@
-//! Makes the changes that this replica group has missed, and has the controllers take their marks off (INV-CL-1).
+//! Makes the changes that this replica group has missed, and has the controllers clear them (INV-CL-1).
 //!
-//! No command writes to a row while it has a mark here, so a copy overwrites nothing newer.
+//! No command writes to a row while it has a pending change here, so a copy overwrites nothing newer.
 
 use std::collections::BTreeSet;
 
@@ -22,30 +22,30 @@ use crate::proto::body::{
     permission, SubscriptionGroupConfig, SubscriptionGroupWrapper, TopicConfig, TopicConfigSerializeWrapper,
 };
 use crate::proto::key_queues;
-use crate::proto::marks::{Edit, Mark, Row, Served};
+use crate::proto::marks::{Edit, PendingChange, Row, Served};
 use crate::proto::remoting::request;
 
-/// The marks of this broker's group.
-fn marks(node: &Node) -> Vec<Mark> {
+/// The pending changes of this broker's group.
+fn pending_changes(node: &Node) -> Vec<PendingChange> {
     node.member().and_then(|member| member.group()).map(|group| group.marks.clone()).unwrap_or_default()
 }
 
 #[derive(Default)]
 pub(super) struct CatchUp {
-    /// Steps that are done and that the marks still ask for. None is repeated: the controllers may have taken its mark off
-    /// without a response, and a command may have changed the row since.
+    /// Steps that are done and that the pending changes still ask for. None is repeated: the controllers may have
+    /// cleared its pending change without a response, and a command may have changed the row since.
     done: Vec<Served>,
 }
 
 impl CatchUp {
     pub(super) async fn round(&mut self, parts: &Parts, surveyor: &mut Surveyor) -> Result<()> {
-        let marks = marks(&parts.node);
-        self.done.retain(|step| marks.iter().any(|mark| Served::next_step_of(mark) == *step));
-        let open = marks.into_iter().filter(|mark| !self.done.contains(&Served::next_step_of(mark)));
-        let (deletions, copies): (Vec<_>, Vec<_>) = open.partition(|mark| mark.deletion.is_some());
+        let pending_changes = pending_changes(&parts.node);
+        self.done.retain(|step| pending_changes.iter().any(|pending| Served::next_step_of(pending) == *step));
+        let open = pending_changes.into_iter().filter(|pending| !self.done.contains(&Served::next_step_of(pending)));
+        let (deletions, copies): (Vec<_>, Vec<_>) = open.partition(|pending| pending.deletion.is_some());
         let mut outcome = Ok(());
-        for mark in &deletions {
-            outcome = outcome.and(self.note(mark, delete(parts, mark).await));
+        for pending in &deletions {
+            outcome = outcome.and(self.note(pending, delete(parts, pending).await));
         }
         if !copies.is_empty() {
             outcome = outcome.and(self.copy_all(parts, surveyor, copies).await);
@@ -56,48 +56,50 @@ impl CatchUp {
         outcome
     }
 
-    /// Tries each holder for the marks that are left.
-    async fn copy_all(&mut self, parts: &Parts, surveyor: &mut Surveyor, mut open: Vec<Mark>) -> Result<()> {
+    /// Tries each holder for the pending changes that are left.
+    async fn copy_all(&mut self, parts: &Parts, surveyor: &mut Surveyor, mut open: Vec<PendingChange>) -> Result<()> {
         // Topics come last: their routes bring consumers, which would create their groups with the defaults.
         open.sort_by(|one, other| other.row.cmp(&one.row));
         let mut last_error = None;
         for (name, listed) in &surveyor.others(parts).await? {
             let mut source = Source::default();
-            for mark in open.iter().filter(|mark| mark.holders.contains(name) && !listed.lacks(&mark.row)) {
-                let copied = async { source.copy(parts, master_of(listed)?, mark).await }.await;
-                if let Err(error) = self.note(mark, copied.with_context(|| format!("from {name}"))) {
+            for pending in open.iter().filter(|pending| pending.holders.contains(name) && !listed.lacks(&pending.row)) {
+                let copied = async { source.copy(parts, master_of(listed)?, pending).await }.await;
+                if let Err(error) = self.note(pending, copied.with_context(|| format!("from {name}"))) {
                     last_error = Some(error);
                     if source.has_failed {
                         break;
                     }
                 }
             }
-            open.retain(|mark| !self.done.contains(&Served::next_step_of(mark)));
+            open.retain(|pending| !self.done.contains(&Served::next_step_of(pending)));
         }
         match open.first() {
-            Some(mark) => Err(last_error.unwrap_or_else(|| anyhow!("no replica group that runs has {}", mark.row))),
+            Some(pending) => {
+                Err(last_error.unwrap_or_else(|| anyhow!("no replica group that runs has {}", pending.row)))
+            }
             None => Ok(()),
         }
     }
 
-    fn note(&mut self, mark: &Mark, outcome: Result<()>) -> Result<()> {
-        outcome.with_context(|| format!("the missed change of {}", mark.row))?;
+    fn note(&mut self, pending: &PendingChange, outcome: Result<()>) -> Result<()> {
+        outcome.with_context(|| format!("the missed change of {}", pending.row))?;
         crate::sometimes!("a replica group caught up on a change");
-        tracing::info!(deleted = mark.deletion.is_some(), "caught up on a change of {}", mark.row);
-        self.done.push(Served::next_step_of(mark));
+        tracing::info!(deleted = pending.deletion.is_some(), "caught up on a change of {}", pending.row);
+        self.done.push(Served::next_step_of(pending));
         Ok(())
     }
 }
 
-async fn delete(Parts { node, tables, .. }: &Parts, mark: &Mark) -> Result<()> {
-    match &mark.row {
+async fn delete(Parts { node, tables, .. }: &Parts, pending: &PendingChange) -> Result<()> {
+    match &pending.row {
         Row::Topic(topic) if tables.topics().is_system(topic) => {}
         Row::Topic(topic) => {
-            // The agent hides it when it sees the mark. Until then a send could create it again.
+            // The agent hides it when it sees the pending change. Until then a send could create it again.
             anyhow::ensure!(tables.topics().is_doomed(topic), "the topic is not hidden yet");
             delete_topics(node, tables, &[topic]).await?;
         }
-        Row::Group(group) => delete_groups(node, tables, &[group], mark.deletion == Some(Edit::Delete)).await?,
+        Row::Group(group) => delete_groups(node, tables, &[group], pending.deletion == Some(Edit::Delete)).await?,
         Row::User(_) | Row::AllUsers => {}
     }
     Ok(())
@@ -114,14 +116,16 @@ struct Source {
 }
 
 impl Source {
-    async fn copy(&mut self, parts: &Parts, master: &str, mark: &Mark) -> Result<()> {
-        self.read(&parts.node, master, &mark.row).await.inspect_err(|_| self.has_failed = true)?;
-        match (&mark.row, &self.topics, &self.groups, &self.users) {
+    async fn copy(&mut self, parts: &Parts, master: &str, pending: &PendingChange) -> Result<()> {
+        self.read(&parts.node, master, &pending.row).await.inspect_err(|_| self.has_failed = true)?;
+        match (&pending.row, &self.topics, &self.groups, &self.users) {
             (Row::Topic(name), Some(topics), ..) => match topics.topic_config_table.get(name) {
-                Some(theirs) if !parts.node.env.canary(Canary::MarkNotCopied) => copy_topic(parts, mark, theirs).await,
+                Some(theirs) if !parts.node.env.canary(Canary::MarkNotCopied) => {
+                    copy_topic(parts, pending, theirs).await
+                }
                 _ => Ok(()),
             },
-            (Row::Group(name), _, Some((groups, modes)), _) => copy_group(parts, mark, name, groups, modes).await,
+            (Row::Group(name), _, Some((groups, modes)), _) => copy_group(parts, pending, name, groups, modes).await,
             (row, .., Some(users)) => copy_users(parts, row.clone(), users.clone()).await,
             _ => unreachable!("the row's table was read"),
         }
@@ -144,10 +148,14 @@ impl Source {
 }
 
 /// Queues that hold messages stay readable, and those that keys use stay writable.
-async fn copy_topic(Parts { node, log, tables, .. }: &Parts, mark: &Mark, theirs: &TopicConfig) -> Result<()> {
+async fn copy_topic(
+    Parts { node, log, tables, .. }: &Parts,
+    pending: &PendingChange,
+    theirs: &TopicConfig,
+) -> Result<()> {
     let name = &theirs.topic_name;
     let own = tables.topics().get(name).map(|topic| topic.config().clone());
-    if !(if own.is_some() { mark.overwrites } else { mark.creates }) {
+    if !(if own.is_some() { pending.overwrites } else { pending.creates }) {
         // An earlier try may have made the change without saving it.
         return Ok(save_topics(node, tables, None, Vec::new()).await?);
     }
@@ -177,13 +185,13 @@ async fn copy_topic(Parts { node, log, tables, .. }: &Parts, mark: &Mark, theirs
 
 async fn copy_group(
     Parts { node, tables, .. }: &Parts,
-    mark: &Mark,
+    pending: &PendingChange,
     name: &str,
     groups: &SubscriptionGroupWrapper,
     modes: &RequestModes,
 ) -> Result<()> {
     let own = tables.group_directory.get(name);
-    let Some(theirs) = groups.subscription_group_table.get(name).filter(|_| own.is_some() || mark.creates) else {
+    let Some(theirs) = groups.subscription_group_table.get(name).filter(|_| own.is_some() || pending.creates) else {
         return Ok(());
     };
     let attributes = attributes::changes(own.as_ref().map(|own| &own.config().attributes), &theirs.attributes);

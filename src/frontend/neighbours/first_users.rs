@@ -43,7 +43,7 @@ pub(super) async fn settle(Parts { node, replication, registrar, .. }: &Parts, o
 
 /// `None` if that group has none to give.
 async fn users_of(node: &Node, name: &str, listed: &Listed) -> Result<Option<Table>> {
-    if listed.marks().iter().any(|mark| mark.row.is_about_users()) {
+    if listed.pending_changes().iter().any(|pending| pending.row.is_about_users()) {
         return Err(anyhow!("it has missed a change of them"));
     }
     match fetch_from(node, master_of(listed)?).await {

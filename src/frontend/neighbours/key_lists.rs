@@ -18,18 +18,18 @@ use crate::proto::message::names::is_retry_topic;
 use crate::proto::message::system::ORDER_TOPIC_CONFIG;
 
 /// A route counts once it is the same after so many ms: tools create a topic at one broker after the other.
-const LOOK_EVERY_MS: i64 = 10_000;
+const SCAN_INTERVAL_MS: i64 = 10_000;
 /// Topics whose routes are asked for in one round.
 const TOPICS_MAX: usize = 200;
 
 #[derive(Default)]
 pub(super) struct KeyLists {
-    next_look: Millis,
+    next_scan: Millis,
     /// The ordered topics without a list, after so many changes of the table.
     listless: (Option<u64>, BTreeSet<Arc<str>>),
-    /// What their routes were at the last look.
+    /// What their routes were at the last scan.
     seen: BTreeMap<Arc<str>, KeyQueues>,
-    /// Where the next look begins among them, once `seen` is empty.
+    /// Where the next scan begins among them, once `seen` is empty.
     cursor: usize,
     routes: RouteLookup,
 }
@@ -43,25 +43,28 @@ fn is_listless(topic: &TopicView) -> bool {
 impl KeyLists {
     pub(super) async fn round(&mut self, parts: &Parts, surveyor: &mut Surveyor) -> Result<()> {
         let Parts { node, tables, .. } = parts;
-        if node.now() < self.next_look {
+        if node.now() < self.next_scan {
             return Ok(());
         }
-        self.next_look = node.now().plus(LOOK_EVERY_MS);
+        self.next_scan = node.now().plus(SCAN_INTERVAL_MS);
         self.find_listless(parts);
         let before = std::mem::take(&mut self.seen);
         if self.listless.1.is_empty() {
             return Ok(());
         }
         let Ok(others) = surveyor.others(parts).await else { return Ok(()) };
-        if others.is_empty() || others.values().any(|it| it.routed_master().is_none() || !it.marks().is_empty()) {
+        if others.is_empty()
+            || others.values().any(|it| it.routed_master().is_none() || !it.pending_changes().is_empty())
+        {
             return Ok(());
         }
-        let pinned = surveyor.pairs(node, ORDER_TOPIC_CONFIG).await?;
+        let at_nameservers = surveyor.pairs(node, ORDER_TOPIC_CONFIG).await?;
         let mut settled = Vec::new();
         for topic in self.next_topics(&before) {
             let has_type =
                 tables.topic_directory.get(&topic).is_some_and(|it| key_queues::has_ordered_type(it.config()));
-            let Some(list) = self.shared_list(parts, &topic).await.filter(|_| has_type || pinned.contains_key(&*topic))
+            let Some(list) =
+                self.shared_list(parts, &topic).await.filter(|_| has_type || at_nameservers.contains_key(&*topic))
             else {
                 continue;
             };

@@ -135,7 +135,8 @@ impl LateQueues {
 async fn consumers_at(node: &Node, listed: &Listed) -> Result<Vec<(String, String)>> {
     let table: ConsumerOffsetSerializeWrapper =
         table_at(node, master_of(listed)?, request::GET_ALL_CONSUMER_OFFSET).await?;
-    let is_deleted = |row: Row| listed.marks().iter().any(|mark| mark.row == row && mark.deletion.is_some());
+    let is_deleted =
+        |row: Row| listed.pending_changes().iter().any(|pending| pending.row == row && pending.deletion.is_some());
     let consumed = table.offset_table.iter().filter(|(_, queues)| queues.values().any(|offset| *offset >= 0));
     let pairs = consumed.filter_map(|(key, _)| key.split_once('@')).filter(|(topic, group)| {
         // A third part marks the offsets of broadcasting.

@@ -106,9 +106,9 @@ impl Rounds {
     /// A job that fails does not hold up the next.
     async fn round(&mut self) -> Result<()> {
         let users = self.settle_users().await;
-        let marks = self.catch_up.round(&self.parts, &mut self.surveyor).await;
+        let pending_changes = self.catch_up.round(&self.parts, &mut self.surveyor).await;
         self.late_queues.round(&self.parts, &mut self.surveyor).await;
         let lists = self.key_lists.round(&self.parts, &mut self.surveyor).await;
-        users.and(marks).and(lists)
+        users.and(pending_changes).and(lists)
     }
 }

@@ -92,7 +92,7 @@ const CACHED_BYTES_ALWAYS: usize = 4 << 10;
 const REFUSAL_DELAY: Duration = Duration::from_secs(1);
 
 pub(super) fn callers_of(handle: &ConnectionHandle) -> Callers {
-    Callers::new(handle.id(), handle.seat.as_deref().cloned())
+    Callers::new(handle.id(), handle.slot.as_deref().cloned())
 }
 
 fn is_send(code: i32) -> bool {

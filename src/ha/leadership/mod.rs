@@ -13,9 +13,9 @@ use crate::env::Millis;
 use crate::nameserver::Master;
 
 /// How long a slave avoids a master that another slave is to replace, in ms. If that promotion fails, it follows again.
-const SHUN_MS: i64 = 60_000;
+const EXCLUDE_MS: i64 = 60_000;
 /// How often an avoided master is asked at most whether it was promoted anew, in ms.
-const ASK_SHUNNED_EVERY_MS: i64 = 500;
+const PROBE_EXCLUDED_EVERY_MS: i64 = 500;
 
 /// What one NameServer last said.
 #[derive(Clone, Debug)]
@@ -34,11 +34,11 @@ pub(crate) enum Event {
     /// A NameServer accepted this broker's role in a registration that began at this time.
     RoleAccepted { since: Millis },
     /// The pause of [`Command::LookForMasterLater`] is over.
-    LookDue,
+    MasterLookupDue,
     /// Another slave is being promoted to replace the master of this state version.
     LeaveRequested { state_version: i64 },
     /// The avoided broker says that it is the master, with this state version.
-    ShunnedIsMaster { master: Master, state_version: i64 },
+    ExcludedIsMaster { master: Master, state_version: i64 },
     /// A NameServer or another member reports that the broker at `by` was promoted.
     Superseded { by: String },
     /// The broker at `by` says that it was promoted. These are its state version and this broker's.
@@ -64,12 +64,12 @@ pub(crate) enum Command {
     Leave { master: Option<Master> },
     /// Whether any NameServer names a master has changed.
     MasterRegistered(bool),
-    /// Report [`Event::LookDue`] after a pause: the master may be about to come.
+    /// Report [`Event::MasterLookupDue`] after a pause: the master may be about to come.
     LookForMasterLater,
     /// Register now, which names the master.
     LookForMaster,
-    /// Ask this broker for its role, and report [`Event::ShunnedIsMaster`] if it is the master.
-    AskShunned(Master),
+    /// Ask this broker for its role, and report [`Event::ExcludedIsMaster`] if it is the master.
+    ProbeExcluded(Master),
     /// No other master was registered at this time.
     RenewLease { since: Millis },
     /// This master was fenced because of the broker at `by`. Remove the record of its own promotion.
@@ -91,19 +91,19 @@ pub(crate) struct Leadership {
     followed: Option<Master>,
     /// `false` once copying has stopped, until the next [`Command::Follow`].
     is_following: bool,
-    shunned: Option<Shunned>,
+    excluded: Option<ExcludedMaster>,
     nameservers: Vec<NameServerView>,
     /// The promotion under way, and whether it goes on despite doubts.
     promotion: Option<(Promotion, bool)>,
-    /// A [`Event::LookDue`] is coming.
-    look_armed: bool,
-    ask_shunned_at: Millis,
+    /// A [`Event::MasterLookupDue`] is coming.
+    lookup_armed: bool,
+    probe_excluded_at: Millis,
     /// The controllers name the master, not the NameServers.
     is_member: bool,
 }
 
 /// The master that this slave has left.
-struct Shunned {
+struct ExcludedMaster {
     master: Master,
     until: Millis,
     state_version: i64,
@@ -116,11 +116,11 @@ impl Leadership {
             role,
             followed: None,
             is_following: false,
-            shunned: None,
+            excluded: None,
             nameservers: Vec::new(),
             promotion: None,
-            look_armed: false,
-            ask_shunned_at: Millis(i64::MIN),
+            lookup_armed: false,
+            probe_excluded_at: Millis(i64::MIN),
             is_member: false,
         }
     }
@@ -135,19 +135,19 @@ impl Leadership {
             Event::Registered(nameservers) => {
                 self.nameservers = nameservers;
                 self.follow(now, out);
-                self.ask_shunned(now, out);
-                self.look_later(out);
+                self.probe_excluded(now, out);
+                self.arm_lookup(out);
             }
             Event::RoleAccepted { since } => out.push(Command::RenewLease { since }),
-            Event::LookDue => {
-                self.look_armed = false;
+            Event::MasterLookupDue => {
+                self.lookup_armed = false;
                 out.push(Command::LookForMaster);
             }
             Event::LeaveRequested { state_version } => self.leave(state_version, now, out),
-            Event::ShunnedIsMaster { master, state_version } => {
-                let is_newer = |left: &&mut Shunned| left.master == master && state_version > left.state_version;
-                if let Some(shunned) = self.shunned.as_mut().filter(is_newer) {
-                    shunned.until = Millis(i64::MIN);
+            Event::ExcludedIsMaster { master, state_version } => {
+                let is_newer = |left: &&mut ExcludedMaster| left.master == master && state_version > left.state_version;
+                if let Some(excluded) = self.excluded.as_mut().filter(is_newer) {
+                    excluded.until = Millis(i64::MIN);
                     self.follow_again(now, out);
                 }
             }
@@ -173,12 +173,12 @@ impl Leadership {
 
     /// The master that this slave follows, or has left.
     pub(crate) fn last_master(&self) -> Option<&Master> {
-        self.followed.as_ref().or(self.shunned.as_ref().map(|shunned| &shunned.master))
+        self.followed.as_ref().or(self.excluded.as_ref().map(|excluded| &excluded.master))
     }
 
     /// The master that is not to be followed at present, even if NameServers still name it.
-    pub(crate) fn shunned(&self, now: Millis) -> Option<&Master> {
-        self.shunned.as_ref().filter(|shunned| now < shunned.until).map(|shunned| &shunned.master)
+    pub(crate) fn excluded(&self, now: Millis) -> Option<&Master> {
+        self.excluded.as_ref().filter(|excluded| now < excluded.until).map(|excluded| &excluded.master)
     }
 
     /// A slave keeps its master as long as one NameServer names it, and also while none names another.
@@ -193,12 +193,12 @@ impl Leadership {
         if self.role.set_master_registered(!named.is_empty()) {
             out.push(Command::MasterRegistered(!named.is_empty()));
         }
-        named.retain(|master| !self.is_member && Some(*master) != self.shunned(now));
+        named.retain(|master| !self.is_member && Some(*master) != self.excluded(now));
         if self.is_following && named.iter().any(|master| Some(*master) == self.followed.as_ref()) {
             return;
         }
         let Some(master) = named.first().map(|master| (*master).clone()) else { return };
-        let replaced = self.shunned.as_ref().is_some_and(|left| left.master.address != master.address);
+        let replaced = self.excluded.as_ref().is_some_and(|left| left.master.address != master.address);
         self.followed = Some(master.clone());
         self.is_following = true;
         out.push(Command::Follow { master, replaced });
@@ -211,18 +211,18 @@ impl Leadership {
 
     /// The avoided master may have come back as a slave and been promoted again. NameServers name only addresses, so the broker
     /// is asked for its state version.
-    fn ask_shunned(&mut self, now: Millis, out: &mut Vec<Command>) {
+    fn probe_excluded(&mut self, now: Millis, out: &mut Vec<Command>) {
         let is_named = |master: &&Master| self.nameservers.iter().any(|it| it.master.as_ref() == Some(*master));
-        if let Some(master) = self.shunned(now).filter(is_named).filter(|_| now >= self.ask_shunned_at).cloned() {
-            self.ask_shunned_at = now.plus(ASK_SHUNNED_EVERY_MS);
-            out.push(Command::AskShunned(master));
+        if let Some(master) = self.excluded(now).filter(is_named).filter(|_| now >= self.probe_excluded_at).cloned() {
+            self.probe_excluded_at = now.plus(PROBE_EXCLUDED_EVERY_MS);
+            out.push(Command::ProbeExcluded(master));
         }
     }
 
-    fn look_later(&mut self, out: &mut Vec<Command>) {
+    fn arm_lookup(&mut self, out: &mut Vec<Command>) {
         let has_master = self.is_following && self.role.master_is_registered();
         let is_alone = self.role.is_slave() && !self.role.is_fenced() && !has_master && !self.is_member;
-        if is_alone && !std::mem::replace(&mut self.look_armed, true) {
+        if is_alone && !std::mem::replace(&mut self.lookup_armed, true) {
             out.push(Command::LookForMasterLater);
         }
     }
@@ -233,7 +233,7 @@ impl Leadership {
         }
         let master = self.followed.take();
         if let Some(master) = master.clone() {
-            self.shunned = Some(Shunned { master, until: now.plus(SHUN_MS), state_version });
+            self.excluded = Some(ExcludedMaster { master, until: now.plus(EXCLUDE_MS), state_version });
         }
         self.is_following = false;
         out.push(Command::Leave { master });

@@ -51,7 +51,7 @@ fn a_slave_without_a_master_keeps_asking_with_one_timer() {
     assert_eq!(on(&mut slave, gone(), 0), [Command::MasterRegistered(false), Command::LookForMasterLater]);
     assert!(!role.master_is_registered());
     assert_eq!(on(&mut slave, gone(), 0), []);
-    assert_eq!(on(&mut slave, Event::LookDue, 0), [Command::LookForMaster]);
+    assert_eq!(on(&mut slave, Event::MasterLookupDue, 0), [Command::LookForMaster]);
     assert_eq!(on(&mut slave, gone(), 0), [Command::LookForMasterLater]);
 }
 
@@ -63,9 +63,9 @@ fn a_master_that_was_left_is_avoided_for_a_minute() {
         on(&mut slave, Event::LeaveRequested { state_version: 3 }, 0),
         [Command::Leave { master: Some(master("a")) }]
     );
-    assert_eq!(on(&mut slave, named(), 1), [Command::AskShunned(master("a")), Command::LookForMasterLater]);
-    assert_eq!(on(&mut slave, named(), ASK_SHUNNED_EVERY_MS), [], "it was asked a moment ago");
-    assert_eq!(on(&mut slave, named(), SHUN_MS), [follow("a", false)]);
+    assert_eq!(on(&mut slave, named(), 1), [Command::ProbeExcluded(master("a")), Command::LookForMasterLater]);
+    assert_eq!(on(&mut slave, named(), PROBE_EXCLUDED_EVERY_MS), [], "it was asked a moment ago");
+    assert_eq!(on(&mut slave, named(), EXCLUDE_MS), [follow("a", false)]);
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn a_slave_follows_a_successor_at_once_even_at_the_old_address() {
 
     let (mut stays, _) = slave();
     on(&mut stays, Event::LeaveRequested { state_version: 3 }, 0);
-    let says = |state_version| Event::ShunnedIsMaster { master: master("a"), state_version };
+    let says = |state_version| Event::ExcludedIsMaster { master: master("a"), state_version };
     assert_eq!(on(&mut stays, says(3), 1), []);
     assert_eq!(on(&mut stays, says(4), 1), [follow("a", false)]);
 }

@@ -22,7 +22,7 @@ const RESPONSE_BYTES_MAX: usize = 64 << 10;
 /// Less than a request to the bucket may take. A command is killed before.
 const ISSUE_LIMIT: Duration = Duration::from_secs(8);
 const COMMAND_LIMIT: Duration = Duration::from_secs(7);
-/// A key is renewed after half of its life, and after an hour at most.
+/// A key is renewed after half of its lifetime, and after an hour at most.
 const RENEW_MS_MAX: u64 = 3_600_000;
 /// While a renewal fails and the old key is still valid.
 const RETRY_MS: i64 = 10_000;
@@ -156,12 +156,13 @@ impl Temporary {
 impl Issued {
     fn of(key: Key, env: &Env) -> Issued {
         let expiration = key.expiration.and_then(|text| time::OffsetDateTime::parse(&text, &Rfc3339).ok());
-        let life = expiration.map_or(2 * RENEW_MS_MAX, |at| Millis(at.unix_timestamp() * 1_000).since(env.clock.now()));
+        let lifetime_ms =
+            expiration.map_or(2 * RENEW_MS_MAX, |at| Millis(at.unix_timestamp() * 1_000).since(env.clock.now()));
         let now = env.clock.monotonic_ms();
         Issued {
             credentials: Credentials::new(key.access_key_id, key.secret_access_key, key.session_token, None, "role"),
-            renew_at: now.plus((life / 2).clamp(1_000, RENEW_MS_MAX) as i64),
-            expires_at: now.plus(life as i64),
+            renew_at: now.plus((lifetime_ms / 2).clamp(1_000, RENEW_MS_MAX) as i64),
+            expires_at: now.plus(lifetime_ms as i64),
         }
     }
 }

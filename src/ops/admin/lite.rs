@@ -1,4 +1,4 @@
-//! What lite groups have yet to finish. These walk all lives, so they belong on a thread that may block.
+//! What lite groups have yet to finish. These walk all incarnations, so they belong on a thread that may block.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use crate::broker::lite::LiteGroup;
 use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::proto::body::lite::{LiteGroupReport, LiteReport, LiteRow, ROWS_MAX};
-use crate::store::lite::LifeView;
+use crate::store::lite::IncarnationView;
 use crate::store::Store;
 
 /// Of one name in one group.
@@ -24,7 +24,7 @@ pub(super) struct Backlog {
     pub stored_by: Option<Millis>,
 }
 
-/// A group in one life.
+/// A group in one incarnation.
 #[derive(Clone, Copy)]
 struct Standing {
     backlog: Backlog,
@@ -48,11 +48,11 @@ pub(super) fn backlog_by_queue(
     lite: LiteGroup<'_>,
 ) -> BTreeMap<i32, Backlog> {
     let mut sums = BTreeMap::<i32, Backlog>::new();
-    store.lite.each_piece(|lives| {
-        let lives = of_parent(lives, lite.parent);
-        for (life, standing) in lives.iter().zip(standings(tables, &lives, group, lite)) {
+    store.lite.each_piece(|incarnations| {
+        let incarnations = of_parent(incarnations, lite.parent);
+        for (incarnation, standing) in incarnations.iter().zip(standings(tables, &incarnations, group, lite)) {
             let Standing { backlog, consumes: true, .. } = standing else { continue };
-            let sum = sums.entry(life.last.queue_id).or_default();
+            let sum = sums.entry(incarnation.last.queue_id).or_default();
             sum.unread += backlog.unread;
             sum.open += backlog.open;
             sum.stored_by = sum.stored_by.into_iter().chain(backlog.stored_by).min();
@@ -68,19 +68,19 @@ pub(super) fn without_subscriber(tables: &Tables, store: &Store, group: &str, pa
     let groups = Vec::from_iter(views.iter().filter_map(|view| Some((&**view.name(), LiteGroup::of(view.config())?))));
     let Some((_, lite)) = groups.iter().find(|(name, lite)| *name == group && !lite.is_wildcard) else { return 0 };
     let mut messages = 0;
-    store.lite.each_piece(|lives| {
-        let lives = of_parent(lives, parent);
+    store.lite.each_piece(|incarnations| {
+        let incarnations = of_parent(incarnations, parent);
         let mut unclaimed = Vec::new();
-        for (life, standing) in lives.iter().zip(standings(tables, &lives, group, *lite)) {
+        for (incarnation, standing) in incarnations.iter().zip(standings(tables, &incarnations, group, *lite)) {
             match standing {
                 Standing { consumes: true, .. } => {}
                 Standing { has_offset: true, backlog, .. } => messages += backlog.unread + backlog.open,
-                Standing { backlog, .. } => unclaimed.push((*life, backlog.unread)),
+                Standing { backlog, .. } => unclaimed.push((*incarnation, backlog.unread)),
             }
         }
         for (other, lite) in groups.iter().filter(|(name, lite)| *name != group && !lite.is_wildcard) {
-            let lives = Vec::from_iter(unclaimed.iter().map(|(life, _)| *life));
-            let mut theirs = standings(tables, &lives, other, *lite).into_iter();
+            let incarnations = Vec::from_iter(unclaimed.iter().map(|(incarnation, _)| *incarnation));
+            let mut theirs = standings(tables, &incarnations, other, *lite).into_iter();
             unclaimed.retain(|_| theirs.next().is_some_and(|it| !it.consumes && !it.has_offset));
         }
         messages += unclaimed.iter().map(|(_, unread)| unread).sum::<i64>();
@@ -88,29 +88,30 @@ pub(super) fn without_subscriber(tables: &Tables, store: &Store, group: &str, pa
     messages
 }
 
-fn of_parent<'a>(lives: &'a [LifeView], parent: &str) -> Vec<&'a LifeView> {
-    lives.iter().filter(|life| *life.parent == *parent).collect()
+fn of_parent<'a>(incarnations: &'a [IncarnationView], parent: &str) -> Vec<&'a IncarnationView> {
+    incarnations.iter().filter(|incarnation| *incarnation.parent == *parent).collect()
 }
 
-/// One for each life.
-fn standings(tables: &Tables, lives: &[&LifeView], group: &str, lite: LiteGroup<'_>) -> Vec<Standing> {
+/// One for each incarnation.
+fn standings(tables: &Tables, incarnations: &[&IncarnationView], group: &str, lite: LiteGroup<'_>) -> Vec<Standing> {
     let subscriptions = tables.ledgers.subscriptions();
-    let subscribed =
-        Vec::from_iter(lives.iter().map(|life| subscriptions.is_subscribed(lite.parent, group, &life.name)));
+    let subscribed = Vec::from_iter(
+        incarnations.iter().map(|incarnation| subscriptions.is_subscribed(lite.parent, group, &incarnation.name)),
+    );
     drop(subscriptions);
-    let lost_below = tables.lost_below(group, lite.parent, lives);
+    let lost_below = tables.lost_below(group, lite.parent, incarnations);
     let standings = tables.ledgers.read(|book| {
-        let standing = |((life, is_subscribed), lost_below): ((&LifeView, Option<bool>), u64)| {
-            let next = book.next_in(group, life.id);
+        let standing = |((incarnation, is_subscribed), lost_below): ((&IncarnationView, Option<bool>), u64)| {
+            let next = book.next_in(group, incarnation.id);
             let unread_from = next.unwrap_or(0).max(lost_below);
-            let unread = life.next.saturating_sub(unread_from) as i64;
-            let open = book.of_life(group, life.id).map_or(0, |ledger| ledger.open() as u64);
+            let unread = incarnation.next.saturating_sub(unread_from) as i64;
+            let open = book.of_incarnation(group, incarnation.id).map_or(0, |ledger| ledger.open() as u64);
             let open = open.min(unread_from - lost_below) as i64;
-            let backlog = Backlog { unread, open, stored_by: (unread + open > 0).then_some(life.last.stored) };
+            let backlog = Backlog { unread, open, stored_by: (unread + open > 0).then_some(incarnation.last.stored) };
             let has_offset = next.is_some();
             Standing { backlog, has_offset, consumes: lite.is_wildcard || is_subscribed.unwrap_or(has_offset) }
         };
-        lives.iter().copied().zip(subscribed).zip(lost_below).map(standing).collect()
+        incarnations.iter().copied().zip(subscribed).zip(lost_below).map(standing).collect()
     });
     standings.unwrap_or_default()
 }
@@ -139,9 +140,11 @@ pub(crate) fn lite_report(
 
     let sums = groups.iter().map(|(group, _)| LiteGroupReport { group: (*group).to_owned(), ..Default::default() });
     let mut report = LiteReport { groups: sums.collect(), ..LiteReport::default() };
-    let mut add = |lives: &[LifeView]| add_lives(&mut report, tables, &of_parent(lives, parent), &groups, question);
+    let mut add = |incarnations: &[IncarnationView]| {
+        add_incarnations(&mut report, tables, &of_parent(incarnations, parent), &groups, question)
+    };
     match &question.name {
-        Some(name) => add(store.lite.life(parent, name).as_slice()),
+        Some(name) => add(store.lite.incarnation(parent, name).as_slice()),
         None => store.lite.each_piece(add),
     }
     let subscriptions = tables.ledgers.subscriptions();
@@ -153,23 +156,25 @@ pub(crate) fn lite_report(
     Ok(report)
 }
 
-fn add_lives(
+fn add_incarnations(
     report: &mut LiteReport,
     tables: &Tables,
-    lives: &[&LifeView],
+    incarnations: &[&IncarnationView],
     groups: &[(&str, LiteGroup<'_>)],
     question: &Question,
 ) {
     let lists_all_groups = question.name.is_some() && !groups.is_empty();
-    let row = |life: &LifeView| LiteRow {
-        name: life.name.to_string(),
-        end: life.next,
-        last_stored: life.last.stored.0,
+    let row = |incarnation: &IncarnationView| LiteRow {
+        name: incarnation.name.to_string(),
+        end: incarnation.next,
+        last_stored: incarnation.last.stored.0,
         ..LiteRow::default()
     };
-    let mut is_consumed = vec![false; lives.len()];
+    let mut is_consumed = vec![false; incarnations.len()];
     for ((group, lite), sum) in groups.iter().zip(&mut report.groups) {
-        for (at, Standing { backlog, consumes, .. }) in standings(tables, lives, group, *lite).into_iter().enumerate() {
+        for (at, Standing { backlog, consumes, .. }) in
+            standings(tables, incarnations, group, *lite).into_iter().enumerate()
+        {
             let open = backlog.open as u64;
             let lag = backlog.unread as u64 + open;
             if consumes {
@@ -179,18 +184,19 @@ fn add_lives(
                 sum.open += open;
             }
             if consumes || lists_all_groups {
-                report.rows.push(LiteRow { group: Some((*group).to_owned()), lag, open, ..row(lives[at]) });
+                report.rows.push(LiteRow { group: Some((*group).to_owned()), lag, open, ..row(incarnations[at]) });
             }
         }
         keep_first(&mut report.rows);
     }
-    for (life, is_consumed) in lives.iter().zip(is_consumed) {
+    for (incarnation, is_consumed) in incarnations.iter().zip(is_consumed) {
         report.names += 1;
         if !is_consumed {
-            let furthest =
-                tables.ledgers.read(|book| groups.iter().filter_map(|(group, _)| book.oldest_in(group, life.id)).max());
-            report.unsubscribed += life.next.saturating_sub(furthest.flatten().unwrap_or(0));
-            report.rows.extend((!lists_all_groups).then(|| row(life)));
+            let furthest = tables
+                .ledgers
+                .read(|book| groups.iter().filter_map(|(group, _)| book.oldest_in(group, incarnation.id)).max());
+            report.unsubscribed += incarnation.next.saturating_sub(furthest.flatten().unwrap_or(0));
+            report.rows.extend((!lists_all_groups).then(|| row(incarnation)));
         }
     }
     keep_first(&mut report.rows);

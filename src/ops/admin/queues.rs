@@ -80,7 +80,7 @@ pub(crate) fn entries(
     let mut nothing = Vec::new();
     while found.len() < count && next < max {
         // A filter sees every entry; one that chooses none reads no record.
-        let mut look = |entry: &EntryForFilter| {
+        let mut inspect = |entry: &EntryForFilter| {
             found.push(EntryData {
                 eval: chosen.as_ref().is_some_and(|filter| filter.matches(entry.tags_code)),
                 physic_offset: entry.physical.0 as i64,
@@ -90,7 +90,7 @@ pub(crate) fn entries(
             false
         };
         let limits = ReadLimits::new(1, 1);
-        let seen = store.read(&queue, next, &limits, &mut look, &mut nothing).map_err(unreadable)?;
+        let seen = store.read(&queue, next, &limits, &mut inspect, &mut nothing).map_err(unreadable)?;
         if seen.next <= next {
             break;
         }

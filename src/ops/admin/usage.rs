@@ -62,8 +62,8 @@ pub(super) fn warnings(node: &Node, tables: &Tables) -> Vec<String> {
         Vec::from_iter(near.map(|(what, used, max)| format!("it has {used} of {max} {what} ({what}Max)")));
 
     let descriptors = node.env.descriptors();
-    let crowd = descriptors.seats.crowd(descriptors.seat_bounds(0).of_process, NEARLY_FULL_PERCENT);
-    warnings.extend(crowd.map(|crowd| crowd.to_string()));
+    let occupancy = descriptors.slots.occupancy(descriptors.slot_bounds(0).of_process, NEARLY_FULL_PERCENT);
+    warnings.extend(occupancy.map(|occupancy| occupancy.to_string()));
     if node.role.takes_writes() && node.access.table().users.values().any(|user| !user.limits.is_empty()) {
         let all = of_all(node, tables);
         warnings.extend(all.iter().flat_map(limits_near).take(USERS_NAMED_MAX));

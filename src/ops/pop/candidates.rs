@@ -8,7 +8,7 @@ use crate::broker::pop::{Batch, Book, Offer, Terms, Token};
 use crate::env::{Millis, Rng};
 
 /// How soon a receive looks again for what nothing signals: room below `popOpenMax`, or the right to FIFO leases.
-pub(super) const LOOK_AGAIN_MS: i64 = 100;
+pub(super) const RESCAN_MS: i64 = 100;
 
 /// What the ledgers have for a receive at one moment.
 #[derive(Default)]
@@ -33,7 +33,7 @@ impl Candidates {
         let mut repeated = Vec::new();
         for (index, source) in sources.queues.iter().enumerate() {
             let Some(ledger) = book.get(group, &source.key) else {
-                candidates.again_at(now.plus(LOOK_AGAIN_MS));
+                candidates.again_at(now.plus(RESCAN_MS));
                 continue;
             };
             let candidate =
@@ -53,7 +53,7 @@ impl Candidates {
             offer.changes_at.into_iter().for_each(|at| candidates.again_at(at));
             match (offer.takes_new, candidates.room) {
                 (true, 1..) => candidates.watched.push((index, ledger.next())),
-                (true, 0) => candidates.again_at(now.plus(LOOK_AGAIN_MS)),
+                (true, 0) => candidates.again_at(now.plus(RESCAN_MS)),
                 (false, _) => {}
             }
             let new_from = (offer.takes_new && unread > 0 && candidates.room > 0).then_some(ledger.next());

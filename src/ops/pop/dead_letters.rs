@@ -11,7 +11,7 @@ use super::PopContext;
 use crate::actors::address::Stopping;
 use crate::actors::state::{store_failure, DeadLetter, Lane, Log, Node, Tables};
 use crate::broker::groups::GroupView;
-use crate::broker::pop::{Burial, Handle, Number, Validity};
+use crate::broker::pop::{DeadLettering, Handle, Number, Validity};
 use crate::broker::send_back::dead_letter;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
 use crate::env::{pause_point, spawn, Canary};
@@ -32,8 +32,8 @@ pub(crate) async fn give_up(
     pop_context.check_journal()?;
     let ledgers = &pop_context.tables.ledgers;
     match ledgers.change(|book| book.give_up(group, handle, pop_context.node.now()))? {
-        Ok(Some(burial)) => {
-            let done = Mover::new(pop_context, lane, group.into()).spawn(vec![(handle.queue.clone(), burial)]);
+        Ok(Some(dead_lettering)) => {
+            let done = Mover::new(pop_context, lane, group.into()).spawn(vec![(handle.queue.clone(), dead_lettering)]);
             done.await.map_err(|_| Stopping)?.map(|()| Validity::Valid)
         }
         Ok(None) => Err(BrokerError::Overload),
@@ -50,7 +50,7 @@ pub(super) struct Exhausted {
 }
 
 /// Begins to move such messages (INV-POP-5).
-pub(super) fn bury_exhausted(
+pub(super) fn dead_letter_exhausted(
     pop_context: PopContext<'_>,
     lane: &Lane,
     group: &GroupView,
@@ -58,11 +58,11 @@ pub(super) fn bury_exhausted(
     attempts_max: u32,
 ) -> Result<(), BrokerError> {
     let now = pop_context.node.now();
-    let burials: Vec<_> = pop_context.tables.ledgers.change(|book| {
+    let dead_letterings: Vec<_> = pop_context.tables.ledgers.change(|book| {
         exhausted.filter_map(|it| Some((it.queue, book.exhaust(it.ledger, it.offset, attempts_max, now)?))).collect()
     })?;
-    if !burials.is_empty() {
-        drop(Mover::new(pop_context, lane, Arc::clone(group.name())).spawn(burials));
+    if !dead_letterings.is_empty() {
+        drop(Mover::new(pop_context, lane, Arc::clone(group.name())).spawn(dead_letterings));
     }
     Ok(())
 }
@@ -90,39 +90,39 @@ impl Mover {
     }
 
     /// One message at a time, so that one is in memory. The result is that of the last.
-    fn spawn(self, burials: Vec<(QueueKey, Burial)>) -> oneshot::Receiver<Result<(), BrokerError>> {
+    fn spawn(self, dead_letterings: Vec<(QueueKey, DeadLettering)>) -> oneshot::Receiver<Result<(), BrokerError>> {
         let (done, result) = oneshot::channel();
         spawn(async move {
             let mut last = Ok(());
-            for (queue, burial) in burials {
-                last = self.bury(&queue, burial).await;
+            for (queue, dead_lettering) in dead_letterings {
+                last = self.move_one(&queue, dead_lettering).await;
             }
             let _ = done.send(last);
         });
         result
     }
 
-    async fn bury(&self, queue: &QueueKey, burial: Burial) -> Result<(), BrokerError> {
+    async fn move_one(&self, queue: &QueueKey, dead_lettering: DeadLettering) -> Result<(), BrokerError> {
         let Mover { node, tables, group, .. } = self;
         let (saved, result) = oneshot::channel();
-        match self.copy(queue, burial, saved).await {
+        match self.copy(queue, dead_lettering, saved).await {
             Ok(Copied::Letter(letter)) => tables.ledgers.gather(|gathered| gathered.dead_letters.push(letter)),
             Ok(Copied::NotYet) => {
                 crate::sometimes!("a dead letter waited for its message to be confirmed");
-                tables.ledgers.change(|book| book.end_burial(&burial, false, node.now()))?;
+                tables.ledgers.change(|book| book.end_dead_lettering(&dead_lettering, false, node.now()))?;
                 return Err(BrokerError::Overload);
             }
             Ok(Copied::Never) => {
                 tables.ledgers.change(|book| {
-                    book.end_burial(&burial, false, node.now());
-                    book.finish(burial.number, burial.offset, node.now());
+                    book.end_dead_lettering(&dead_lettering, false, node.now());
+                    book.finish(dead_lettering.number, dead_lettering.offset, node.now());
                 })?;
                 let lost = Report::OpenMessagesLost { group: Arc::clone(group), queue: queue.clone(), count: 1 };
                 tables.submit(vec![Effect::Report(lost)]);
                 return tables.ledgers.saved().await;
             }
             Err(error) => {
-                tables.ledgers.change(|book| book.end_burial(&burial, false, node.now()))?;
+                tables.ledgers.change(|book| book.end_dead_lettering(&dead_lettering, false, node.now()))?;
                 tables.submit(vec![Effect::Report(Report::NoDeadLetter {
                     group: Arc::clone(group),
                     why: error.to_string(),
@@ -138,13 +138,14 @@ impl Mover {
     async fn read(
         &self,
         from: &QueueKey,
-        Burial { number, offset, .. }: Burial,
+        DeadLettering { number, offset, .. }: DeadLettering,
     ) -> Result<(Presence, Vec<u8>), StoreError> {
         let Mover { log, tables, lane, .. } = self;
         let store = Arc::clone(&log.store);
-        // A message whose ledger has ended meanwhile is not dying any more, and gets no dead letter.
-        if let Some(life) = tables.ledgers.read(|book| Some(book.numbered(number)?.life()?.id)).flatten() {
-            let wanted = Wanted { life, from: offset, to: offset + 1, messages_max: 1, bytes_max: 0 };
+        // A message whose ledger has ended meanwhile is not being dead-lettered any more, and gets no dead letter.
+        if let Some(incarnation) = tables.ledgers.read(|book| Some(book.numbered(number)?.incarnation()?.id)).flatten()
+        {
+            let wanted = Wanted { incarnation, from: offset, to: offset + 1, messages_max: 1, bytes_max: 0 };
             let read = lane.run(move || store.read_lite(Wait::ForDevice, wanted)).await?;
             let presence = match read.offsets[..] {
                 [_, ..] => Presence::Found,
@@ -165,18 +166,18 @@ impl Mover {
     async fn copy(
         &self,
         from: &QueueKey,
-        burial: Burial,
+        dead_lettering: DeadLettering,
         saved: oneshot::Sender<Result<(), BrokerError>>,
     ) -> Result<Copied, BrokerError> {
         let Mover { node, log, tables, group, .. } = self;
-        let bytes = match self.read(from, burial).await.map_err(|error| store_failure(&error))? {
+        let bytes = match self.read(from, dead_lettering).await.map_err(|error| store_failure(&error))? {
             (Presence::Found, bytes) => bytes,
             (Presence::Unconfirmed, _) if !node.env.canary(Canary::PopUnconfirmedIsLost) => return Ok(Copied::NotYet),
             (Presence::Unconfirmed | Presence::Gone, _) => return Ok(Copied::Never),
         };
         let Ok(Parsed::Record(view)) = parse(&bytes, BodyCrc::Verify) else { return Ok(Copied::Never) };
         let id = ids::offset_message_id(view.store_host(), view.physical_offset());
-        let reconsume_times = view.reconsume_times().saturating_add(burial.attempts as i32);
+        let reconsume_times = view.reconsume_times().saturating_add(dead_lettering.attempts as i32);
         let plan = dead_letter(group, &view, (Origin::consumed(group, &from.topic), &id), reconsume_times);
 
         let mut effects = Vec::new();
@@ -194,6 +195,6 @@ impl Mover {
         };
         let mut record = Vec::new();
         encode_record(&mut record, &copy).map_err(|_| node.settings().send.illegal())?;
-        Ok(Copied::Letter(DeadLetter { burial, record, queue, tags_code: tags_code(plan.entry_code), saved }))
+        Ok(Copied::Letter(DeadLetter { dead_lettering, record, queue, tags_code: tags_code(plan.entry_code), saved }))
     }
 }

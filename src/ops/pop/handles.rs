@@ -13,8 +13,8 @@ use crate::store::epoch::Epochs;
 /// How soon the messages of a consumer that terminates become visible.
 pub(crate) const HIDDEN_AFTER_TERMINATION_MS: u64 = 1_000;
 
-/// The life of a name that has ended. No ledger has it, so each handle is stale.
-const NO_LIFE: u64 = u64::MAX;
+/// The incarnation of a name that has ended. No ledger has it, so each handle is stale.
+const NO_INCARNATION: u64 = u64::MAX;
 
 /// How a message is hidden.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -33,10 +33,12 @@ pub(super) fn attempt_of(attempt_id: Option<&str>) -> Option<u64> {
 
 /// The delivery that a receipt names, for a group that consumes `topic`.
 pub(crate) fn handle_of(pop_context: PopContext<'_>, group: &str, topic: &str, receipt: &Receipt) -> Handle {
-    let life = |name: &str| pop_context.log.store.lite.life(topic, name).map_or(NO_LIFE, |life| life.id);
+    let incarnation = |name: &str| {
+        pop_context.log.store.lite.incarnation(topic, name).map_or(NO_INCARNATION, |incarnation| incarnation.id)
+    };
     Handle {
         queue: QueueKey::new(receipt.origin.topic(group, topic), receipt.queue_id),
-        life: receipt.lite_topic.as_deref().map(life),
+        incarnation: receipt.lite_topic.as_deref().map(incarnation),
         offset: receipt.offset,
         token: Token { pop_time: receipt.pop_time, epoch: epoch_of(receipt.revive_queue) },
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::candidates::{Candidates, LOOK_AGAIN_MS};
+use super::candidates::{Candidates, RESCAN_MS};
 use super::dead_letters::Exhausted;
 use super::delivery::Lease;
 use super::handles::attempt_of;
@@ -129,11 +129,17 @@ impl<'a> Receive<'a> {
             let exhausted = candidates.queues.iter().flat_map(|Candidate { source, number, offer, .. }| {
                 offer.exhausted.iter().map(|&offset| Exhausted { queue: source.key.clone(), ledger: *number, offset })
             });
-            dead_letters::bury_exhausted(self.pop_context, self.lane, &sources.group, exhausted, terms.attempts_max)?;
-            candidates.again_at(now.plus(LOOK_AGAIN_MS));
+            dead_letters::dead_letter_exhausted(
+                self.pop_context,
+                self.lane,
+                &sources.group,
+                exhausted,
+                terms.attempts_max,
+            )?;
+            candidates.again_at(now.plus(RESCAN_MS));
         }
         if terms.is_ordered && candidates.has_messages() && !may_lease_in_order(self.pop_context).await {
-            return Ok(Candidates { changes_at: Some(node.now().plus(10 * LOOK_AGAIN_MS)), ..Candidates::default() });
+            return Ok(Candidates { changes_at: Some(node.now().plus(10 * RESCAN_MS)), ..Candidates::default() });
         }
         Ok(candidates)
     }
@@ -249,7 +255,7 @@ pub(crate) async fn receive(
                 continue;
             }
             // What was offered cannot be read yet.
-            candidates = Candidates { changes_at: Some(node.now().plus(LOOK_AGAIN_MS)), ..Candidates::default() };
+            candidates = Candidates { changes_at: Some(node.now().plus(RESCAN_MS)), ..Candidates::default() };
         }
         if !wait::for_change(pop_context, (wanted, sources, candidates), &mut turn, receive.deadline).await? {
             return Ok(Delivery::default());

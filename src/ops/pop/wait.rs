@@ -9,7 +9,7 @@ use futures::future::{select, Either};
 use super::candidates::Candidates;
 use super::sources::Sources;
 use super::{PopContext, ReceiveRequest};
-use crate::actors::state::receive_lines::{Turn, Watch, Wish};
+use crate::actors::state::receive_lines::{LineKey, Turn, Watch};
 use crate::actors::state::LongPolls;
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::Millis;
@@ -27,14 +27,14 @@ pub(super) async fn for_change(
     let Sources { group, topic, queues, wakes, pulled_retries } = sources;
     let watched = candidates.watched.into_iter().map(move |(index, next)| (Arc::clone(&queues[index].queue), next));
     let watch = Watch { wakes, queues: watched.chain(pulled_retries).collect(), changes_at: candidates.changes_at };
-    let wish = (QueueKey::new(Arc::clone(topic.name()), wanted.queue_id.unwrap_or(-1)), wanted.is_ordered);
-    in_line(pop_context, (group.name(), wish), watch, turn, deadline).await
+    let line_key = (QueueKey::new(Arc::clone(topic.name()), wanted.queue_id.unwrap_or(-1)), wanted.is_ordered);
+    in_line(pop_context, (group.name(), line_key), watch, turn, deadline).await
 }
 
 /// The same in any line.
 pub(super) async fn in_line(
     PopContext { node, tables, long_polls, .. }: PopContext<'_>,
-    line: (&Arc<str>, Wish),
+    line: (&Arc<str>, LineKey),
     watch: Watch,
     turn: &mut Option<Turn>,
     deadline: Millis,

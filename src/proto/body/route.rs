@@ -12,7 +12,7 @@ pub struct TopicRouteData {
     pub broker_datas: Vec<BrokerData>,
     /// Filter servers of a broker, by its address; empty today.
     pub filter_server_table: BTreeMap<String, Vec<String>>,
-    /// `broker-a:8;broker-b:8` for a topic whose queues are fixed so that its order is kept.
+    /// `broker-a:8;broker-b:8` for a topic with key queues, so that its order is kept.
     pub order_topic_conf: Option<String>,
     /// The queues, one entry per broker name.
     pub queue_datas: Vec<QueueData>,

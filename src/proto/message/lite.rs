@@ -1,7 +1,7 @@
 //! What a record says about its lite topic: a named queue within its topic, the *parent*.
 //!
 //! A lite record's properties end with three of the broker's: the name, the message's offset within the name, and the name's
-//! *life*. The two numbers have 19 digits, so that the log writer can fill them in place. No client can forge that ending,
+//! *incarnation*. The two numbers have 19 digits, so that the log writer can fill them in place. No client can forge that ending,
 //! because the broker appends to the properties of every send.
 
 use super::names::LMQ_PREFIX;
@@ -12,10 +12,10 @@ pub(crate) const NAME_BYTES_MAX: usize = 64;
 /// For the refusal of a name.
 pub(crate) const NAME_RULE: &str = "the name of a lite topic has 1 to 64 letters, digits, `_` or `-`";
 /// The property with the log position of the name's first message. A name that has expired comes back with another.
-pub(crate) const LIFE: &str = "LITE_LIFE";
+pub(crate) const INCARNATION: &str = "LITE_LIFE";
 /// The properties that only the broker sets.
-pub(crate) const OWN_PROPERTIES: [&str; 3] = [INNER_MULTI_DISPATCH, INNER_MULTI_QUEUE_OFFSET, LIFE];
-/// How the properties of a lite record end before the writer has filled them. A record that ends lives has only this.
+pub(crate) const OWN_PROPERTIES: [&str; 3] = [INNER_MULTI_DISPATCH, INNER_MULTI_QUEUE_OFFSET, INCARNATION];
+/// How the properties of a lite record end before the writer has filled them. A record that ends incarnations has only this.
 pub(crate) const MARK: &str = "LITE_LIFE\u{1}0000000000000000000\u{2}";
 const ZEROS: &str = "0000000000000000000";
 const DIGITS: usize = ZEROS.len();
@@ -24,7 +24,7 @@ const DIGITS: usize = ZEROS.len();
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LitePlace<'a> {
     pub name: &'a str,
-    pub life: u64,
+    pub incarnation: u64,
     pub offset: u64,
 }
 
@@ -56,18 +56,18 @@ pub(crate) fn ending(parent: &str, name: &str) -> String {
 /// `false` for nearly every record that has nothing to do with lite topics. It looks at a few bytes.
 #[inline]
 pub(crate) fn is_marked(record: &[u8]) -> bool {
-    record.last_chunk::<{ MARK.len() }>().is_some_and(|end| end.starts_with(&MARK.as_bytes()[..=LIFE.len()]))
+    record.last_chunk::<{ MARK.len() }>().is_some_and(|end| end.starts_with(&MARK.as_bytes()[..=INCARNATION.len()]))
 }
 
 /// `None` also for a copy in another topic, such as a dead letter.
 pub(crate) fn place_of<'a>(record: &RecordView<'a>) -> Option<LitePlace<'a>> {
-    let (rest, life) = last_number(record.properties_bytes(), LIFE)?;
+    let (rest, incarnation) = last_number(record.properties_bytes(), INCARNATION)?;
     let (rest, offset) = last_number(rest, INNER_MULTI_QUEUE_OFFSET)?;
     let rest = rest.strip_suffix(b"\x02")?;
     let (rest, name) = rest.split_at(rest.iter().rposition(|byte| *byte == b'$')? + 1);
     let before = [b"$", record.topic_bytes(), b"$", LMQ_PREFIX.as_bytes(), b"\x01", INNER_MULTI_DISPATCH.as_bytes()];
     before.into_iter().try_fold(rest, |rest, part: &[u8]| rest.strip_suffix(part))?;
-    Some(LitePlace { name: std::str::from_utf8(name).ok()?, life, offset })
+    Some(LitePlace { name: std::str::from_utf8(name).ok()?, incarnation, offset })
 }
 
 /// The value of the last property, if that is `name` with [`DIGITS`] digits, and the properties before it.
@@ -79,10 +79,10 @@ fn last_number<'a>(properties: &'a [u8], name: &str) -> Option<(&'a [u8], u64)> 
 }
 
 /// Fills the numbers of a record that has an [`ending`].
-pub(crate) fn fill(record: &mut [u8], life: u64, offset: u64) {
-    let life_end = record.len() - 1;
-    let offset_end = life_end - MARK.len();
-    for (end, number) in [(life_end, life), (offset_end, offset)] {
+pub(crate) fn fill(record: &mut [u8], incarnation: u64, offset: u64) {
+    let incarnation_end = record.len() - 1;
+    let offset_end = incarnation_end - MARK.len();
+    for (end, number) in [(incarnation_end, incarnation), (offset_end, offset)] {
         let mut buffer = itoa::Buffer::new();
         let digits = buffer.format(number).as_bytes();
         record[end - DIGITS..end].fill(b'0');
@@ -125,9 +125,9 @@ mod tests {
     #[test]
     fn the_numbers_are_filled_in_place() {
         let mut bytes = record("Chat", &[Edit::Append(&ending("Chat", "room"))]);
-        for (life, offset) in [(i64::MAX as u64, 12_345), (7, 0)] {
-            fill(&mut bytes, life, offset);
-            assert_eq!(place(&bytes), Some(LitePlace { name: "room", life, offset }));
+        for (incarnation, offset) in [(i64::MAX as u64, 12_345), (7, 0)] {
+            fill(&mut bytes, incarnation, offset);
+            assert_eq!(place(&bytes), Some(LitePlace { name: "room", incarnation, offset }));
         }
     }
 

@@ -35,11 +35,11 @@ impl<'a> Text<'a> {
         }
     }
 
-    /// What `look` makes of the text. Quicker than [`Text::str`], whose result goes through memory.
+    /// What `inspect` makes of the text. Quicker than [`Text::str`], whose result goes through memory.
     #[inline(always)]
-    pub(super) fn with<T>(self, look: impl FnOnce(&str) -> T) -> T {
+    pub(super) fn with<T>(self, inspect: impl FnOnce(&str) -> T) -> T {
         let owned;
-        look(if self.escapes == 0 {
+        inspect(if self.escapes == 0 {
             self.raw
         } else {
             owned = unescaped(self.raw);

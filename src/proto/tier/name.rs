@@ -26,8 +26,8 @@ pub(crate) enum Name {
         to: u64,
         run: u64,
     },
-    /// No catalog names one.
-    Charter {
+    /// Stored under `charter/`. No catalog names one.
+    RetentionPolicy {
         serial: u64,
         run: u64,
     },
@@ -52,7 +52,7 @@ impl Name {
                 Name::Pack { from: from.parse().ok()?, run: hex(run)?, number: number.parse().ok()? }
             }
             ("tail", [from, to, run]) => Name::Tail { from: from.parse().ok()?, to: to.parse().ok()?, run: hex(run)? },
-            ("charter", [serial, run]) => Name::Charter { serial: serial.parse().ok()?, run: hex(run)? },
+            ("charter", [serial, run]) => Name::RetentionPolicy { serial: serial.parse().ok()?, run: hex(run)? },
             _ => return None,
         };
         (name.to_string() == text).then_some(name)
@@ -74,7 +74,7 @@ impl fmt::Display for Name {
             Name::Index { from, run } => write!(f, "index/{from:020}-{run:016x}"),
             Name::Pack { from, run, number } => write!(f, "pack/{from:020}-{run:016x}-{number}"),
             Name::Tail { from, to, run } => write!(f, "tail/{from:020}-{to:020}-{run:016x}"),
-            Name::Charter { serial, run } => write!(f, "charter/{serial:010}-{run:016x}"),
+            Name::RetentionPolicy { serial, run } => write!(f, "charter/{serial:010}-{run:016x}"),
         }
     }
 }

@@ -387,7 +387,7 @@ impl IndexService {
         let Some(last) = state.finished.last() else { return Ok(false) };
         let path = self.options.directory.join(&last.name);
         let mut found = false;
-        let mut look = || {
+        let mut scan = || {
             let file = self.disk.open(&path, OpenMode::Read)?;
             let newest = newest_entry(&*file, self.options.geometry, &last.header, key_hash)?;
             walk_chain(&*file, self.options.geometry, newest, |_, entry| {
@@ -399,7 +399,7 @@ impl IndexService {
                 }
             })
         };
-        look().map_err(failed)?;
+        scan().map_err(failed)?;
         Ok(found)
     }
 }

@@ -1,4 +1,4 @@
-//! The body of a record of the topic `rmq_sys_lite`: a [`snapshot`] of the lives that end.
+//! The body of a record of the topic `rmq_sys_lite`: a [`snapshot`] of the incarnations that end.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,13 +6,13 @@ use crate::store::snapshot::{self, Kind};
 
 const KIND: Kind = Kind { magic: *b"metaqLTE", version: 1 };
 
-/// Lives, each with its next offset when it was found idle. One that has got a message since then goes on (INV-LITE-4).
+/// Incarnations, each with its next offset when it was found idle. One that has got a message since then goes on (INV-LITE-4).
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Ends(pub Vec<(u64, u64)>);
 
 impl Ends {
-    /// Bytes for each life.
-    pub(crate) const LIFE_BYTES: usize = 16;
+    /// Bytes for each incarnation.
+    pub(crate) const INCARNATION_BYTES: usize = 16;
 
     pub(crate) fn encode(&self) -> Vec<u8> {
         snapshot::encode(KIND, self).expect("a record has far fewer lives than a snapshot can hold")

@@ -113,9 +113,11 @@ impl Store {
             let mut table = self.lite.table();
             match part {
                 Part::Runs(runs) => table.runs.extend(runs.into_iter().map(|run| (run.start, run))),
-                Part::Lives(lives) => {
-                    let kept = lives.into_iter().filter(|life| life.id >= deleted.of(&life.parent));
-                    kept.for_each(|life| table.insert(life, 0));
+                Part::Incarnations(incarnations) => {
+                    let kept = incarnations
+                        .into_iter()
+                        .filter(|incarnation| incarnation.id >= deleted.of(&incarnation.parent));
+                    kept.for_each(|incarnation| table.insert(incarnation, 0));
                 }
                 Part::At { .. } => {}
             }

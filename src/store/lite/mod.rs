@@ -1,4 +1,4 @@
-//! The index of lite topics: for each name its life and its next offset, and for each message its place in the log.
+//! The index of lite topics: for each name its incarnation and its next offset, and for each message its place in the log.
 //!
 //! All of it derives from the log. The log writer enters each lite record into the [`table`], which holds the newest entries
 //! itself. Those that are confirmed go into immutable [runs](run), and the table is [saved](table_file) as of a run's end.
@@ -21,14 +21,14 @@ pub(super) use load::forget_table;
 pub(crate) use read::{LiteRead, Wanted};
 pub(super) use save::check;
 use table::Table;
-pub(crate) use table::{Change, LifeView};
+pub(crate) use table::{Change, IncarnationView};
 
 use super::handle::Store;
 use crate::proto::message::lite::{self, LitePlace};
 use crate::proto::message::system::LITE_ENDS_TOPIC;
 use crate::proto::message::{parse, BodyCrc, Parsed, RecordView};
 
-/// Lives that are looked at or changed under one hold of the lock.
+/// Incarnations that are looked at or changed under one hold of the lock.
 pub(crate) const PIECE: usize = 1024;
 /// The entries of one run, at most. Small segments have fewer.
 const RUN_ENTRIES_MAX: u64 = 1 << 19;
@@ -66,28 +66,28 @@ impl Lite {
         self.listener.get().inspect(|listener| listener(change));
     }
 
-    /// The present life of a name.
-    pub(crate) fn life(&self, parent: &str, name: &str) -> Option<LifeView> {
-        self.table().life(parent, name)
+    /// The present incarnation of a name.
+    pub(crate) fn incarnation(&self, parent: &str, name: &str) -> Option<IncarnationView> {
+        self.table().incarnation(parent, name)
     }
 
-    /// The next [`PIECE`] lives that have not ended, by their ids from `from` on.
-    pub(crate) fn lives_from(&self, from: u64) -> Vec<LifeView> {
-        self.table().lives_from(from).take(PIECE).collect()
+    /// The next [`PIECE`] incarnations that have not ended, by their ids from `from` on.
+    pub(crate) fn incarnations_from(&self, from: u64) -> Vec<IncarnationView> {
+        self.table().incarnations_from(from).take(PIECE).collect()
     }
 
-    /// Calls `visit` with all lives that have not ended, a [`PIECE`] at a time and without the lock.
-    pub(crate) fn each_piece(&self, mut visit: impl FnMut(&[LifeView])) {
-        let mut piece = self.lives_from(0);
+    /// Calls `visit` with all incarnations that have not ended, a [`PIECE`] at a time and without the lock.
+    pub(crate) fn each_piece(&self, mut visit: impl FnMut(&[IncarnationView])) {
+        let mut piece = self.incarnations_from(0);
         while let Some(last) = piece.last() {
             visit(&piece);
-            piece = self.lives_from(last.id + 1);
+            piece = self.incarnations_from(last.id + 1);
         }
     }
 
-    /// `None` if the life has ended.
-    pub(crate) fn next_offset(&self, life: u64) -> Option<u64> {
-        self.table().next_offset(life)
+    /// `None` if the incarnation has ended.
+    pub(crate) fn next_offset(&self, incarnation: u64) -> Option<u64> {
+        self.table().next_offset(incarnation)
     }
 
     pub(super) fn is_parent(&self, topic: &str) -> bool {
@@ -97,7 +97,7 @@ impl Lite {
     /// Whether the name exists, or fewer than `names_max` do.
     pub(crate) fn has_room_for(&self, parent: &str, name: &str, names_max: usize) -> bool {
         let table = self.table();
-        table.names() < names_max || table.life(parent, name).is_some()
+        table.names() < names_max || table.incarnation(parent, name).is_some()
     }
 
     /// Whether so many entries wait for the disk that no more should come.
@@ -105,7 +105,7 @@ impl Lite {
         self.table().is_behind()
     }
 
-    /// Ends the lives that a topic had below `position`. [`Store::release_lives`] frees their memory.
+    /// Ends the incarnations that a topic had below `position`. [`Store::release_incarnations`] frees their memory.
     pub(super) fn delete_parent(&self, topic: &str, position: u64) -> BTreeMap<Arc<str>, u64> {
         match self.is_used() {
             true => self.table().take_names(topic, position),
@@ -135,9 +135,11 @@ impl Store {
         let Some(LitePlace { name, .. }) = lite::place_of(&record) else { return self.enter_lite(&record) };
         let position = record.physical_offset().0;
         let mut table = self.lite.table_for(position);
-        let (life, offset) = table.life(&record.topic(), name).map_or((position, 0), |life| (life.id, life.next));
-        let change = table.enter(&record, LitePlace { name, life, offset });
-        lite::fill(bytes, life, offset);
+        let (incarnation, offset) = table
+            .incarnation(&record.topic(), name)
+            .map_or((position, 0), |incarnation| (incarnation.id, incarnation.next));
+        let change = table.enter(&record, LitePlace { name, incarnation, offset });
+        lite::fill(bytes, incarnation, offset);
         Some(change)
     }
 
@@ -154,7 +156,7 @@ impl Store {
     }
 
     /// Frees what [`Lite::delete_parent`] has taken out, without holding up the thread.
-    pub(super) async fn release_lives(&self, mut names: BTreeMap<Arc<str>, u64>) {
+    pub(super) async fn release_incarnations(&self, mut names: BTreeMap<Arc<str>, u64>) {
         while !names.is_empty() {
             self.lite.table().remove(std::iter::from_fn(|| Some(names.pop_first()?.1)).take(PIECE));
             self.env.clock.yield_now().await;

@@ -1,4 +1,4 @@
-//! Reading the messages of one life.
+//! Reading the messages of one incarnation.
 
 use std::io;
 
@@ -10,10 +10,10 @@ use crate::proto::PhysicalOffset;
 use crate::store::error::{is_out_of_descriptors, StoreError};
 use crate::store::{Store, Wait};
 
-/// Which messages of a life a reader wants.
+/// Which messages of an incarnation a reader wants.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wanted {
-    pub life: u64,
+    pub incarnation: u64,
     pub from: u64,
     /// No offset from here on.
     pub to: u64,
@@ -63,10 +63,10 @@ impl Store {
         Ok(read)
     }
 
-    /// The first offset of a life from `from` on that retention has not deleted. It may read runs.
-    pub(crate) fn first_lite_offset(&self, life: u64, mut from: u64) -> io::Result<u64> {
+    /// The first offset of an incarnation from `from` on that retention has not deleted. It may read runs.
+    pub(crate) fn first_lite_offset(&self, incarnation: u64, mut from: u64) -> io::Result<u64> {
         loop {
-            let wanted = Wanted { life, from, to: u64::MAX, messages_max: 1, bytes_max: 0 };
+            let wanted = Wanted { incarnation, from, to: u64::MAX, messages_max: 1, bytes_max: 0 };
             let (entries, end) = self.lite_entries(Wait::ForDevice, wanted)?;
             match entries.first() {
                 Some(entry) if entry.position < self.log.min() => from = entry.offset + 1,
@@ -76,27 +76,27 @@ impl Store {
         }
     }
 
-    /// The offset behind a life's last confirmed message.
-    pub(crate) fn confirmed_lite_end(&self, life: &super::LifeView) -> u64 {
+    /// The offset behind an incarnation's last confirmed message.
+    pub(crate) fn confirmed_lite_end(&self, incarnation: &super::IncarnationView) -> u64 {
         let confirmed = self.log.confirmed();
         let table = self.lite.table();
-        let unconfirmed = table.in_memory(life.id, 0).rev().take_while(|entry| entry.position >= confirmed);
-        unconfirmed.last().map_or(life.next, |first| first.offset.min(life.next))
+        let unconfirmed = table.in_memory(incarnation.id, 0).rev().take_while(|entry| entry.position >= confirmed);
+        unconfirmed.last().map_or(incarnation.next, |first| first.offset.min(incarnation.next))
     }
 
     /// The first entries from `wanted.from` on that are left, and the offset behind those that have been in runs.
     fn lite_entries(&self, wait: Wait, wanted: Wanted) -> io::Result<(Vec<Entry>, u64)> {
-        let Wanted { life, from, messages_max, .. } = wanted;
+        let Wanted { incarnation, from, messages_max, .. } = wanted;
         let (mut oldest, in_runs) = {
             let table = self.lite.table();
             if table.is_loading {
                 return Err(io::Error::other("it is being rebuilt; try again"));
             }
-            (Vec::from_iter(table.in_memory(life, from).take(messages_max)), table.in_runs(life))
+            (Vec::from_iter(table.in_memory(incarnation, from).take(messages_max)), table.in_runs(incarnation))
         };
         let mut below = if from < in_runs.next { in_runs.below } else { 0 };
         while oldest.first().is_none_or(|first| first.offset > from) {
-            let Some(run) = self.newest_run(&self.lite.table(), life, below) else { break };
+            let Some(run) = self.newest_run(&self.lite.table(), incarnation, below) else { break };
             wait.check()?;
             let found = self.find_in(run, wanted)?;
             below = found.first().map_or(run.start, |first| first.earlier_below.min(run.start));
@@ -107,14 +107,14 @@ impl Store {
         Ok((oldest, in_runs.next))
     }
 
-    fn newest_run(&self, table: &Table, life: u64, below: u64) -> Option<Run> {
+    fn newest_run(&self, table: &Table, incarnation: u64, below: u64) -> Option<Run> {
         let (_, run) = table.runs.range(..below).next_back()?;
-        Some(*run).filter(|run| run.end > life && run.start >= self.log.min())
+        Some(*run).filter(|run| run.end > incarnation && run.start >= self.log.min())
     }
 
-    fn find_in(&self, run: Run, Wanted { life, from, messages_max, .. }: Wanted) -> io::Result<Vec<Entry>> {
+    fn find_in(&self, run: Run, Wanted { incarnation, from, messages_max, .. }: Wanted) -> io::Result<Vec<Entry>> {
         let folder = self.lite_folder();
-        match run.open(&*self.env.disk, &folder).and_then(|file| file.find(life, from, messages_max)) {
+        match run.open(&*self.env.disk, &folder).and_then(|file| file.find(incarnation, from, messages_max)) {
             Err(_) if run.start < self.log.min() || self.env.canary(Canary::LiteCorruptRunSkipped) => Ok(Vec::new()),
             Err(error) if !is_out_of_descriptors(&error) => {
                 if self.lite.table().damaged.insert(run.start) {
@@ -138,7 +138,7 @@ impl Store {
             Ok(Parsed::Record(record)) => lite::place_of(&record),
             _ => None,
         };
-        if place.is_some_and(|place| (place.life, place.offset) == (entry.life, entry.offset)) {
+        if place.is_some_and(|place| (place.incarnation, place.offset) == (entry.incarnation, entry.offset)) {
             return Ok(true);
         }
         out.truncate(start);

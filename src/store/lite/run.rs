@@ -1,8 +1,8 @@
-//! A run: the entries of a part of the log, sorted by life and offset, in the file `lite/POSITION`.
+//! A run: the entries of a part of the log, sorted by incarnation and offset, in the file `lite/POSITION`.
 //!
 //! ```text
 //! page:  | up to 112 entries | CRC-32 of the run's position, the page's number and the entries 4 |
-//! entry: | life 8 | offset 8 | position 8 | earlier runs begin below 8 | size 4 |            big-endian
+//! entry: | incarnation 8 | offset 8 | position 8 | earlier runs begin below 8 | size 4 |            big-endian
 //! ```
 
 use std::io;
@@ -18,14 +18,14 @@ const ENTRY_BYTES: usize = 36;
 const PAGE_ENTRIES: usize = 112;
 const PAGE_BYTES: usize = PAGE_ENTRIES * ENTRY_BYTES + size_of::<u32>();
 
-/// Where a message of a life lies in the log.
+/// Where a message of an incarnation lies in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Entry {
-    pub life: u64,
+    pub incarnation: u64,
     pub offset: u64,
     pub position: u64,
     pub size: u32,
-    /// The life's earlier runs begin below this position, so a reader passes over those in between.
+    /// The incarnation's earlier runs begin below this position, so a reader passes over those in between.
     pub earlier_below: u64,
 }
 
@@ -53,8 +53,10 @@ impl Run {
         let mut bytes = Vec::with_capacity(entries.len().div_ceil(PAGE_ENTRIES) * PAGE_BYTES);
         for (number, page) in (0..).zip(entries.chunks(PAGE_ENTRIES)) {
             let start = bytes.len();
-            for Entry { life, offset, position, size, earlier_below } in page {
-                [life, offset, position, earlier_below].iter().for_each(|field| bytes.extend(field.to_be_bytes()));
+            for Entry { incarnation, offset, position, size, earlier_below } in page {
+                [incarnation, offset, position, earlier_below]
+                    .iter()
+                    .for_each(|field| bytes.extend(field.to_be_bytes()));
                 bytes.extend(size.to_be_bytes());
             }
             bytes.extend(self.checksum(number, &bytes[start..]));
@@ -76,9 +78,9 @@ impl Run {
 }
 
 impl RunFile {
-    /// Up to `count` entries of a life, from the offset `from` on.
-    pub(super) fn find(&self, life: u64, from: u64, count: usize) -> io::Result<Vec<Entry>> {
-        let is_before = |entry: &Entry| (entry.life, entry.offset) < (life, from);
+    /// Up to `count` entries of an incarnation, from the offset `from` on.
+    pub(super) fn find(&self, incarnation: u64, from: u64, count: usize) -> io::Result<Vec<Entry>> {
+        let is_before = |entry: &Entry| (entry.incarnation, entry.offset) < (incarnation, from);
         let mut pages = 0..self.pages();
         while !pages.is_empty() {
             let middle = pages.start.midpoint(pages.end);
@@ -90,7 +92,7 @@ impl RunFile {
         let mut found = Vec::new();
         for number in pages.start..self.pages() {
             for entry in self.page(number)?.into_iter().skip_while(is_before) {
-                if entry.life != life || found.len() == count {
+                if entry.incarnation != incarnation || found.len() == count {
                     return Ok(found);
                 }
                 found.push(entry);
@@ -123,8 +125,8 @@ impl RunFile {
 impl Entry {
     fn decode(bytes: &[u8; ENTRY_BYTES]) -> Entry {
         let (words, _) = bytes.as_chunks::<8>();
-        let [life, offset, position, earlier_below] = std::array::from_fn(|at| u64::from_be_bytes(words[at]));
+        let [incarnation, offset, position, earlier_below] = std::array::from_fn(|at| u64::from_be_bytes(words[at]));
         let size = bytes.last_chunk().copied().map_or(0, u32::from_be_bytes);
-        Entry { life, offset, position, size, earlier_below }
+        Entry { incarnation, offset, position, size, earlier_below }
     }
 }

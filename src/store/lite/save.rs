@@ -61,8 +61,8 @@ impl Store {
 
     async fn write_run(&self, tail: &Tail) -> io::Result<()> {
         let all = tail.entries.iter();
-        let mut entries = Vec::from_iter(all.map(|(&(life, offset), &(position, size))| Entry {
-            life,
+        let mut entries = Vec::from_iter(all.map(|(&(incarnation, offset), &(position, size))| Entry {
+            incarnation,
             offset,
             position,
             size,
@@ -70,7 +70,7 @@ impl Store {
         }));
         for piece in entries.chunks_mut(PIECE) {
             let table = self.lite.table();
-            piece.iter_mut().for_each(|entry| entry.earlier_below = table.in_runs(entry.life).below);
+            piece.iter_mut().for_each(|entry| entry.earlier_below = table.in_runs(entry.incarnation).below);
         }
         let run = Run { start: tail.log.start, end: tail.log.end, entries: entries.len() as u64 };
         run.write(&*self.env.disk, &self.lite_folder(), &entries).await?;
@@ -110,15 +110,15 @@ impl Store {
         let mut entries = Vec::new();
         self.each_marked_record(run.start..run.end, |record| {
             entries.extend(lite::place_of(record).map(|place| Entry {
-                life: place.life,
+                incarnation: place.incarnation,
                 offset: place.offset,
                 position: record.physical_offset().0,
                 size: record.total_size(),
-                // The log does not say which of the earlier runs have the life.
+                // The log does not say which of the earlier runs have the incarnation.
                 earlier_below: run.start,
             }));
         })?;
-        entries.sort_unstable_by_key(|entry| (entry.life, entry.offset));
+        entries.sort_unstable_by_key(|entry| (entry.incarnation, entry.offset));
         let run = Run { entries: entries.len() as u64, ..run };
         self.make_lite_folder().await?;
         run.write(&*self.env.disk, &self.lite_folder(), &entries).await.map(|()| run)

@@ -1,4 +1,4 @@
-//! The lives of all names, the newest entries, and the list of runs. It does no I/O.
+//! The incarnations of all names, the newest entries, and the list of runs. It does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
@@ -25,14 +25,14 @@ pub(crate) enum Change {
     },
     /// `master` is the broker that wrote the record.
     Ended {
-        lives: Vec<LifeView>,
+        incarnations: Vec<IncarnationView>,
         master: SocketAddr,
     },
 }
 
-/// A life at one moment. Unconfirmed messages count.
+/// An incarnation at one moment. Unconfirmed messages count.
 #[derive(Clone, Debug)]
-pub(crate) struct LifeView {
+pub(crate) struct IncarnationView {
     /// The log position of its first message.
     pub id: u64,
     pub parent: Arc<str>,
@@ -41,7 +41,7 @@ pub(crate) struct LifeView {
     pub last: Last,
 }
 
-/// The newest message of a life.
+/// The newest message of an incarnation.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Last {
     pub position: u64,
@@ -49,7 +49,7 @@ pub(crate) struct Last {
     pub queue_id: i32,
 }
 
-/// How much of a life is in runs.
+/// How much of an incarnation is in runs.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct InRuns {
     /// The offset behind the last one there.
@@ -58,9 +58,9 @@ pub(super) struct InRuns {
     pub below: u64,
 }
 
-/// A life as of a run's end. `last` may be of a later message, which can only delay its end.
+/// An incarnation as of a run's end. `last` may be of a later message, which can only delay its end.
 #[derive(Serialize, Deserialize)]
-pub(super) struct SavedLife {
+pub(super) struct SavedIncarnation {
     pub id: u64,
     pub parent: Arc<str>,
     name: Arc<str>,
@@ -68,7 +68,7 @@ pub(super) struct SavedLife {
     in_runs: InRuns,
 }
 
-struct Life {
+struct Incarnation {
     parent: Arc<str>,
     name: Arc<str>,
     next: u64,
@@ -82,19 +82,19 @@ struct Life {
 #[derive(Default)]
 pub(super) struct Tail {
     pub log: Range<u64>,
-    /// Position and size by life and offset.
+    /// Position and size by incarnation and offset.
     pub entries: BTreeMap<(u64, u64), (u64, u32)>,
-    /// Its entries and the lives that it has ended.
+    /// Its entries and the incarnations that it has ended.
     changes: usize,
 }
 
 pub(super) struct Table {
     segment_size: u64,
     changes_max: usize,
-    /// By parent and name: the life that has not ended.
+    /// By parent and name: the incarnation that has not ended.
     names: BTreeMap<Arc<str>, BTreeMap<Arc<str>, u64>>,
     name_count: usize,
-    lives: BTreeMap<u64, Life>,
+    incarnations: BTreeMap<u64, Incarnation>,
     tail: Tail,
     /// Earlier tails, the oldest first. Each becomes a run once it is confirmed and synced.
     closed: VecDeque<Arc<Tail>>,
@@ -117,7 +117,7 @@ impl Table {
             changes_max,
             names: BTreeMap::new(),
             name_count: 0,
-            lives: BTreeMap::new(),
+            incarnations: BTreeMap::new(),
             tail: Tail::default(),
             closed: VecDeque::new(),
             runs: BTreeMap::new(),
@@ -162,76 +162,99 @@ impl Table {
         self.closed.iter().map(|tail| tail.changes).sum::<usize>() >= CLOSED_MAX * self.changes_max
     }
 
-    pub(super) fn life(&self, parent: &str, name: &str) -> Option<LifeView> {
+    pub(super) fn incarnation(&self, parent: &str, name: &str) -> Option<IncarnationView> {
         let id = *self.names.get(parent)?.get(name)?;
-        Some(self.lives.get(&id)?.view(id))
+        Some(self.incarnations.get(&id)?.view(id))
     }
 
     pub(super) fn next_offset(&self, id: u64) -> Option<u64> {
-        self.lives.get(&id).filter(|life| life.ended_at.is_none()).map(|life| life.next)
+        self.incarnations
+            .get(&id)
+            .filter(|incarnation| incarnation.ended_at.is_none())
+            .map(|incarnation| incarnation.next)
     }
 
-    pub(super) fn lives_from(&self, from: u64) -> impl Iterator<Item = LifeView> + '_ {
-        self.lives.range(from..).filter(|(_, life)| life.ended_at.is_none()).map(|(id, life)| life.view(*id))
+    pub(super) fn incarnations_from(&self, from: u64) -> impl Iterator<Item = IncarnationView> + '_ {
+        self.incarnations
+            .range(from..)
+            .filter(|(_, incarnation)| incarnation.ended_at.is_none())
+            .map(|(id, incarnation)| incarnation.view(*id))
     }
 
-    /// A life that it does not know begins here, also with a later offset: this log may lack its first messages.
+    /// An incarnation that it does not know begins here, also with a later offset: this log may lack its first messages.
     pub(super) fn enter(&mut self, record: &RecordView<'_>, place: LitePlace<'_>) -> Change {
         let position = record.physical_offset().0;
         self.make_room(record);
-        self.tail.entries.insert((place.life, place.offset), (position, record.total_size()));
+        self.tail.entries.insert((place.incarnation, place.offset), (position, record.total_size()));
         self.tail.changes += 1;
         let last = Last { position, stored: record.store_timestamp(), queue_id: record.queue_id() };
-        if self.next_offset(place.life).is_none() {
+        if self.next_offset(place.incarnation).is_none() {
             let parent = record.topic().into();
             let name = place.name.into();
-            self.insert(SavedLife { id: place.life, parent, name, last, in_runs: InRuns::default() }, position);
+            self.insert(
+                SavedIncarnation { id: place.incarnation, parent, name, last, in_runs: InRuns::default() },
+                position,
+            );
         }
-        let life = self.lives.get_mut(&place.life).expect("it was there, or has been inserted");
-        life.next = place.offset.saturating_add(1);
-        life.last = last;
-        Change::Message { parent: Arc::clone(&life.parent), name: Arc::clone(&life.name) }
+        let incarnation = self.incarnations.get_mut(&place.incarnation).expect("it was there, or has been inserted");
+        incarnation.next = place.offset.saturating_add(1);
+        incarnation.last = last;
+        Change::Message { parent: Arc::clone(&incarnation.parent), name: Arc::clone(&incarnation.name) }
     }
 
-    /// It takes the place of an earlier life of its name, which ends at `position`.
-    pub(super) fn insert(&mut self, SavedLife { id, parent, name, last, in_runs }: SavedLife, position: u64) {
+    /// It takes the place of an earlier incarnation of its name, which ends at `position`.
+    pub(super) fn insert(
+        &mut self,
+        SavedIncarnation { id, parent, name, last, in_runs }: SavedIncarnation,
+        position: u64,
+    ) {
         let parent = self.names.get_key_value(&parent).map_or(parent, |(known, _)| Arc::clone(known));
         match self.names.entry(Arc::clone(&parent)).or_default().insert(Arc::clone(&name), id) {
-            Some(earlier) => drop(self.lives.entry(earlier).and_modify(|life| life.ended_at = Some(position))),
+            Some(earlier) => {
+                drop(self.incarnations.entry(earlier).and_modify(|incarnation| incarnation.ended_at = Some(position)))
+            }
             None => self.name_count += 1,
         }
-        self.lives.insert(id, Life { parent, name, next: in_runs.next, last, in_runs, ended_at: None });
+        self.incarnations.insert(id, Incarnation { parent, name, next: in_runs.next, last, in_runs, ended_at: None });
     }
 
     pub(super) fn end(&mut self, record: &RecordView<'_>, Ends(ends): &Ends) -> Change {
         self.make_room(record);
-        let mut lives = Vec::new();
+        let mut incarnations = Vec::new();
         for &(id, next) in ends {
-            let Some(life) = self.lives.get_mut(&id).filter(|life| life.ended_at.is_none() && life.next == next) else {
-                continue;
-            };
-            life.ended_at = Some(record.physical_offset().0);
-            lives.push(life.view(id));
-            let Some(names) = self.names.get_mut(&life.parent).filter(|names| names.get(&life.name) == Some(&id))
+            let Some(incarnation) = self
+                .incarnations
+                .get_mut(&id)
+                .filter(|incarnation| incarnation.ended_at.is_none() && incarnation.next == next)
             else {
                 continue;
             };
-            names.remove(&life.name);
+            incarnation.ended_at = Some(record.physical_offset().0);
+            incarnations.push(incarnation.view(id));
+            let Some(names) =
+                self.names.get_mut(&incarnation.parent).filter(|names| names.get(&incarnation.name) == Some(&id))
+            else {
+                continue;
+            };
+            names.remove(&incarnation.name);
             self.name_count -= 1;
             if names.is_empty() {
-                self.names.remove(&life.parent);
+                self.names.remove(&incarnation.parent);
             }
         }
-        self.tail.changes += lives.len();
-        Change::Ended { lives, master: record.store_host() }
+        self.tail.changes += incarnations.len();
+        Change::Ended { incarnations, master: record.store_host() }
     }
 
-    /// Takes out the names of a topic whose lives began below `position`.
+    /// Takes out the names of a topic whose incarnations began below `position`.
     pub(super) fn take_names(&mut self, parent: &str, position: u64) -> BTreeMap<Arc<str>, u64> {
         let Some((parent, mut names)) = self.names.remove_entry(parent) else { return BTreeMap::new() };
         // At a slave, a later topic of that name may be here already.
-        let later = self.lives.range(position..).filter(|(_, life)| life.ended_at.is_none() && life.parent == parent);
-        let kept: BTreeMap<_, _> = later.filter_map(|(_, life)| names.remove_entry(&life.name)).collect();
+        let later = self
+            .incarnations
+            .range(position..)
+            .filter(|(_, incarnation)| incarnation.ended_at.is_none() && incarnation.parent == parent);
+        let kept: BTreeMap<_, _> = later.filter_map(|(_, incarnation)| names.remove_entry(&incarnation.name)).collect();
         if !kept.is_empty() {
             self.names.insert(parent, kept);
         }
@@ -239,8 +262,8 @@ impl Table {
         names
     }
 
-    pub(super) fn remove(&mut self, lives: impl Iterator<Item = u64>) {
-        lives.for_each(|id| drop(self.lives.remove(&id)));
+    pub(super) fn remove(&mut self, incarnations: impl Iterator<Item = u64>) {
+        incarnations.for_each(|id| drop(self.incarnations.remove(&id)));
     }
 
     fn make_room(&mut self, record: &RecordView<'_>) {
@@ -270,15 +293,15 @@ impl Table {
         self.closed.front().filter(|tail| tail.log.end <= safe && self.closed.len() > spared).cloned()
     }
 
-    pub(super) fn in_runs(&self, life: u64) -> InRuns {
-        self.lives.get(&life).map(|life| life.in_runs).unwrap_or_default()
+    pub(super) fn in_runs(&self, incarnation: u64) -> InRuns {
+        self.incarnations.get(&incarnation).map(|incarnation| incarnation.in_runs).unwrap_or_default()
     }
 
     /// These entries, in their order, are in the run that begins at `run`.
     pub(super) fn on_written(&mut self, run: u64, entries: &[Entry]) {
         for entry in entries {
             let in_runs = InRuns { next: entry.offset.saturating_add(1), below: run + 1 };
-            self.lives.entry(entry.life).and_modify(|life| life.in_runs = in_runs);
+            self.incarnations.entry(entry.incarnation).and_modify(|incarnation| incarnation.in_runs = in_runs);
         }
     }
 
@@ -288,35 +311,41 @@ impl Table {
         self.is_unsaved = true;
     }
 
-    /// What to save of `count` lives from the id `from` on, and where to go on. It drops those that have ended for good.
-    pub(super) fn piece_to_save(&mut self, from: u64, count: usize) -> (Vec<SavedLife>, Option<u64>) {
+    /// What to save of `count` incarnations from the id `from` on, and where to go on. It drops those that have ended for good.
+    pub(super) fn piece_to_save(&mut self, from: u64, count: usize) -> (Vec<SavedIncarnation>, Option<u64>) {
         let mut saved = Vec::new();
         let mut ended = Vec::new();
-        let mut lives = self.lives.range(from..);
-        for (&id, Life { parent, name, last, in_runs, ended_at, .. }) in lives.by_ref().take(count) {
+        let mut incarnations = self.incarnations.range(from..);
+        for (&id, Incarnation { parent, name, last, in_runs, ended_at, .. }) in incarnations.by_ref().take(count) {
             if ended_at.is_some_and(|at| at < self.sealed_to) {
                 ended.push(id);
             } else if in_runs.below > 0 {
                 let parent = Arc::clone(parent);
-                saved.push(SavedLife { id, parent, name: Arc::clone(name), last: *last, in_runs: *in_runs });
+                saved.push(SavedIncarnation { id, parent, name: Arc::clone(name), last: *last, in_runs: *in_runs });
             }
         }
-        let next = lives.next().map(|(id, _)| *id);
+        let next = incarnations.next().map(|(id, _)| *id);
         self.remove(ended.into_iter());
         (saved, next)
     }
 
-    /// A life's entries in memory from `from` on, in order.
-    pub(super) fn in_memory(&self, life: u64, from: u64) -> impl DoubleEndedIterator<Item = Entry> + '_ {
+    /// An incarnation's entries in memory from `from` on, in order.
+    pub(super) fn in_memory(&self, incarnation: u64, from: u64) -> impl DoubleEndedIterator<Item = Entry> + '_ {
         let tails = self.closed.iter().map(|tail| &**tail).chain([&self.tail]);
-        let entries = tails.flat_map(move |tail| tail.entries.range((life, from)..=(life, u64::MAX)));
-        entries.map(|(&(life, offset), &(position, size))| Entry { life, offset, position, size, earlier_below: 0 })
+        let entries = tails.flat_map(move |tail| tail.entries.range((incarnation, from)..=(incarnation, u64::MAX)));
+        entries.map(|(&(incarnation, offset), &(position, size))| Entry {
+            incarnation,
+            offset,
+            position,
+            size,
+            earlier_below: 0,
+        })
     }
 }
 
-impl Life {
-    fn view(&self, id: u64) -> LifeView {
-        LifeView {
+impl Incarnation {
+    fn view(&self, id: u64) -> IncarnationView {
+        IncarnationView {
             id,
             parent: Arc::clone(&self.parent),
             name: Arc::clone(&self.name),
@@ -331,9 +360,9 @@ mod tests {
     use super::*;
     use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed};
 
-    /// The writer can store a message between the look for idle lives and the record that ends them.
+    /// The writer can store a message between the scan for idle incarnations and the record that ends them.
     #[test]
-    fn a_life_that_has_got_a_message_since_it_was_found_idle_goes_on() {
+    fn an_incarnation_that_has_got_a_message_since_it_was_found_idle_goes_on() {
         let host = "127.0.0.1:1".parse().unwrap();
         let new = NewRecord {
             topic: "Chat",
@@ -353,10 +382,10 @@ mod tests {
         encode_record(&mut bytes, &new).unwrap();
         let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Verify) else { panic!("it is no record") };
         let mut table = Table::new(1 << 20, 100);
-        for (name, life, offset) in [("idle", 1, 0), ("busy", 2, 0), ("busy", 2, 1)] {
-            table.enter(&record, LitePlace { name, life, offset });
+        for (name, incarnation, offset) in [("idle", 1, 0), ("busy", 2, 0), ("busy", 2, 1)] {
+            table.enter(&record, LitePlace { name, incarnation, offset });
         }
         table.end(&record, &Ends(vec![(1, 1), (2, 1)]));
-        assert_eq!([1, 2].map(|life| table.next_offset(life)), [None, Some(2)]);
+        assert_eq!([1, 2].map(|incarnation| table.next_offset(incarnation)), [None, Some(2)]);
     }
 }

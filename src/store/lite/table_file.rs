@@ -1,4 +1,4 @@
-//! `lite/table`: the lives as of one position of the log, and the runs below it. It is a row of [`snapshot`]s.
+//! `lite/table`: the incarnations as of one position of the log, and the runs below it. It is a row of [`snapshot`]s.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::run::Run;
-use super::table::SavedLife;
+use super::table::SavedIncarnation;
 use super::{Lite, PIECE};
 use crate::env::{Disk, OpenMode};
 use crate::store::snapshot::{self, Kind};
@@ -18,7 +18,7 @@ const READ_BYTES: usize = 1 << 20;
 #[derive(Serialize, Deserialize)]
 pub(super) enum Part {
     Runs(Vec<Run>),
-    Lives(Vec<SavedLife>),
+    Incarnations(Vec<SavedIncarnation>),
     /// The last part.
     At {
         position: u64,
@@ -44,9 +44,9 @@ pub(super) async fn save(disk: &dyn Disk, folder: &Path, lite: &Lite) -> io::Res
     runs.chunks(PIECE).try_for_each(|runs| write(Part::Runs(runs.to_vec())))?;
     let mut next = Some(0);
     while let Some(from) = next {
-        let lives;
-        (lives, next) = lite.table().piece_to_save(from, PIECE);
-        write(Part::Lives(lives))?;
+        let incarnations;
+        (incarnations, next) = lite.table().piece_to_save(from, PIECE);
+        write(Part::Incarnations(incarnations))?;
     }
     let position = lite.table().sealed_to;
     write(Part::At { position })?;

@@ -37,7 +37,7 @@ pub(super) fn check(disk: &Arc<dyn Disk>, options: &StoreOptions, owner: LogOwne
     let log_limit = segments::survey(&**disk, options)?.last().map(|base| base + options.segment_size);
     let is_ours = last_used_by_metaq(&**disk, root).is_some();
     let is_closed = !disk.exists(&paths::abort(root));
-    // With a table the usual start needs no look at each queue.
+    // With a table the usual start needs no scan of each queue.
     let has_table = disk.exists(&paths::queue_table(root));
     let queues_max = if has_table && log_limit.is_some() { 1 } else { usize::MAX };
     let queues_end = queues_end(&**disk, options, queues_max)?;

@@ -6,7 +6,7 @@
 mod backup;
 mod block;
 mod cache;
-mod charter;
+mod retention_policy;
 mod folder;
 mod follow;
 #[cfg(any(test, fuzzing))]
@@ -103,8 +103,8 @@ impl Tiering {
     }
 
     /// Looks at the catalog under its lock; `None` if there is none.
-    pub(crate) fn catalog<T>(&self, look: impl FnOnce(&Catalog) -> T) -> Option<T> {
-        self.view.read().unwrap_or_else(PoisonError::into_inner).catalog.as_ref().map(look)
+    pub(crate) fn catalog<T>(&self, inspect: impl FnOnce(&Catalog) -> T) -> Option<T> {
+        self.view.read().unwrap_or_else(PoisonError::into_inner).catalog.as_ref().map(inspect)
     }
 
     pub(crate) fn cache(&self) -> MutexGuard<'_, Cache> {

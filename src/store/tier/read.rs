@@ -131,12 +131,12 @@ impl Store {
     /// Looks at the catalog, unless it may lack messages that have left the local log.
     pub(crate) fn whole_catalog<T>(
         &self,
-        look: impl FnOnce(&crate::proto::tier::Catalog) -> Option<T>,
+        inspect: impl FnOnce(&crate::proto::tier::Catalog) -> Option<T>,
     ) -> Result<Option<T>, StoreError> {
         let log_min = self.log.min();
         let view = self.tier.view.read().unwrap_or_else(PoisonError::into_inner);
         match &view.catalog {
-            Some(catalog) if catalog.to >= log_min => Ok(look(catalog)),
+            Some(catalog) if catalog.to >= log_min => Ok(inspect(catalog)),
             None if view.has_none => Ok(None),
             _ => Err(StoreError::Bucket { what: "this broker does not know its catalog at present".into() }),
         }

@@ -12,7 +12,7 @@ use std::io;
 
 pub use files::{TimerLog, FILE_SIZE};
 pub use scan::LogScan;
-pub use unit::{Mark, Pending, PendingKind, Unit, UnitPosition, UNIT_SIZE};
+pub use unit::{Mark, Pending, PendingKind, TimerCheckpoint, Unit, UnitPosition, UNIT_SIZE};
 
 /// A row of units that only grows at its end and is only cut at its beginning, whole files at a time.
 pub trait UnitLog {

@@ -26,17 +26,17 @@ pub enum Unit {
         /// The last unit that is done with.
         through: UnitPosition,
         /// As of then.
-        mark: Mark,
+        mark: TimerCheckpoint,
     },
     /// All units below `below` are done with.
     Trimmed {
         /// The first unit that may not be.
         below: UnitPosition,
         /// As of then.
-        mark: Mark,
+        mark: TimerCheckpoint,
     },
     /// Nothing but a mark.
-    Mark(Mark),
+    Mark(TimerCheckpoint),
 }
 
 /// A record that waits.
@@ -69,12 +69,15 @@ pub enum PendingKind {
 
 /// How far the timer was when a unit was written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Mark {
+pub struct TimerCheckpoint {
     /// The commit log holds no copy below this of a record that the units so far do not say is done with.
     pub scan_from: PhysicalOffset,
     /// Records of the timer topic's queue below this have units, or were left out.
     pub next: QueueOffset,
 }
+
+/// The released name of [`TimerCheckpoint`].
+pub type Mark = TimerCheckpoint;
 
 impl Unit {
     /// Whether it tells of more than a commit log that ends at `end`, with `next` records in the timer topic.
@@ -89,8 +92,9 @@ impl Unit {
 
     /// Its bytes.
     pub fn encode(&self) -> [u8; UNIT_SIZE] {
-        let marked =
-            |link: UnitPosition, second, kind, mark: &Mark| (link.0, second, kind, mark.scan_from, 0, mark.next);
+        let marked = |link: UnitPosition, second, kind, mark: &TimerCheckpoint| {
+            (link.0, second, kind, mark.scan_from, 0, mark.next)
+        };
         let (link, second, kind, position, size, number) = match self {
             Unit::Pending(pending) => {
                 let kind = match pending.kind {
@@ -131,7 +135,7 @@ impl Unit {
         let position = PhysicalOffset(long(20)?);
         let size = word(28)?;
         let number = QueueOffset(long(32)?);
-        let mark = Mark { scan_from: position, next: number };
+        let mark = TimerCheckpoint { scan_from: position, next: number };
         let pending = |kind| {
             let previous = (link != NO_LINK).then_some(UnitPosition(link));
             Unit::Pending(Pending { kind, second, previous, record: position, size, number })
@@ -154,7 +158,7 @@ mod tests {
 
     #[test]
     fn units_come_back_and_damaged_ones_do_not() {
-        let mark = Mark { scan_from: PhysicalOffset(1 << 40), next: QueueOffset(9) };
+        let mark = TimerCheckpoint { scan_from: PhysicalOffset(1 << 40), next: QueueOffset(9) };
         let pending = Pending {
             kind: PendingKind::Deliver,
             second: 1_700_000_090,

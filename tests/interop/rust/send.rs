@@ -25,15 +25,15 @@ pub const CHECKS: [Check; 11] = [
     ("request", |scene| Box::pin(request(scene))),
 ];
 
-/// Local transactions that end at once, and some that only a question brings to light.
+/// Local transactions that end at once, and some that only a back-check brings to light.
 async fn transactions(scene: Arc<Scene>) {
     let topic = scene.topic().await;
     let client = scene.client();
     let asked: Arc<Mutex<Vec<Received>>> = Arc::default();
-    let questions = Arc::clone(&asked);
-    let check = move |question: Received| {
-        let commits = question.body == b"asked-commit";
-        questions.lock().unwrap().push(question);
+    let back_checks = Arc::clone(&asked);
+    let check = move |back_check: Received| {
+        let commits = back_check.body == b"asked-commit";
+        back_checks.lock().unwrap().push(back_check);
         async move {
             if commits {
                 LocalTransaction::Commit

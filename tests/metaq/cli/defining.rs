@@ -82,13 +82,14 @@ fn mv_2_import_reads_what_export_writes() {
 }
 
 #[test]
-fn an_ordered_topic_is_pinned_follows_its_queues_and_is_freed() {
+fn key_queues_are_set_follow_the_topic_and_are_freed() {
     let server = Server::start();
-    for (entry, pinned) in [("queues: 2, ordered: true", "2\n"), ("queues: 3, ordered: true", "3\n"), ("queues: 3", "")]
+    for (entry, key_queues) in
+        [("queues: 2, ordered: true", "2\n"), ("queues: 3, ordered: true", "3\n"), ("queues: 3", "")]
     {
         let file = format!("topics: [{{name: T, {entry}}}]");
         assert_eq!(server.run_with("cluster apply - --yes", &file).code, Some(0));
-        assert_eq!(server.run("topic order T --format {queues}").out, pinned);
+        assert_eq!(server.run("topic order T --format {queues}").out, key_queues);
         assert!(server.run_with("cluster apply -", &file).says("nothing to change"));
     }
 }

@@ -111,30 +111,30 @@ async fn the_local_transaction_does_not_run_for_a_message_in_doubt() {
     assert_eq!(sent.ext("f"), Some("4"), "marked as prepared");
 }
 
-/// TXN-8: a header that one client could not read was never answered. Questions come over the connection of the client, and
+/// TXN-8: a header that one client could not read was never answered. Back-checks come over the connection of the client, and
 /// the answers go back on it.
 #[tokio::test]
-async fn txn_8_questions_are_answered_whatever_fields_they_have() {
+async fn txn_8_back_checks_are_answered_whatever_fields_they_have() {
     let full = [("topic", "H"), ("msgId", "K"), ("transactionId", "K"), ("offsetMsgId", "O"), ("bname", "broker-a")];
     let largest = i64::MAX.to_string();
-    let question = |fields: &[(&str, &str)], body: Vec<u8>| {
+    let back_check = |fields: &[(&str, &str)], body: Vec<u8>| {
         let fields = fields.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
         Command { ext: fields, ..Command::request(request::CHECK_TRANSACTION_STATE).with_body(body) }
     };
     let place = [("tranStateTableOffset", "3"), ("commitLogOffset", "4096")];
     let far = [("tranStateTableOffset", largest.as_str()), ("commitLogOffset", largest.as_str())];
-    let questions = [
-        question(
+    let back_checks = [
+        back_check(
             &[&place[..], &full].concat(),
             stored_record(b"a", "PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}"),
         ),
-        question(&place, stored_record(b"a", "PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
-        question(&far, stored_record(b"a", "PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
-        question(&place[..1], stored_record(b"a", "PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
-        question(&place, stored_record(b"a", "PGROUP\u{1}other\u{2}UNIQ_KEY\u{1}K\u{2}")),
-        question(&place, b"no record".to_vec()),
+        back_check(&place, stored_record(b"a", "PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
+        back_check(&far, stored_record(b"a", "PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
+        back_check(&place[..1], stored_record(b"a", "PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
+        back_check(&place, stored_record(b"a", "PGROUP\u{1}other\u{2}UNIQ_KEY\u{1}K\u{2}")),
+        back_check(&place, b"no record".to_vec()),
     ];
-    let (asking, mut answers) = asking(questions.to_vec()).await;
+    let (asking, mut answers) = asking(back_checks.to_vec()).await;
     let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &asking)]).await;
     let client = metaq::client::Client::new(&metaq::env::real::env(), &nameserver.address).unwrap();
     let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Commit }).unwrap();
@@ -144,7 +144,7 @@ async fn txn_8_questions_are_answered_whatever_fields_they_have() {
     });
     let mut ended = Vec::new();
     let mut codes = std::collections::BTreeMap::new();
-    while ended.len() < 3 || codes.len() < questions.len() {
+    while ended.len() < 3 || codes.len() < back_checks.len() {
         let command = tokio::time::timeout(LIMIT, answers.recv()).await.unwrap().unwrap();
         if command.code == request::END_TRANSACTION {
             let said = |name: &str| command.ext(name).unwrap_or_default().to_owned();
@@ -160,15 +160,15 @@ async fn txn_8_questions_are_answered_whatever_fields_they_have() {
     sending.abort();
 }
 
-/// A server that asks all these questions as soon as somebody sends something, and what it gets to hear then.
-async fn asking(questions: Vec<Command>) -> (String, UnboundedReceiver<Command>) {
+/// A server that asks all these back-checks as soon as somebody sends something, and what it gets to hear then.
+async fn asking(back_checks: Vec<Command>) -> (String, UnboundedReceiver<Command>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (hear, heard) = unbounded_channel();
     tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
         let mut received = Vec::new();
-        let mut questions = Some(questions);
+        let mut back_checks = Some(back_checks);
         while stream.read_buf(&mut received).await.is_ok_and(|read| read > 0) {
             while let Some(frame) = frame::next(&received).unwrap() {
                 let command = Command::decode(&frame).unwrap();
@@ -181,10 +181,10 @@ async fn asking(questions: Vec<Command>) -> (String, UnboundedReceiver<Command>)
                 if command.code != request::SEND_MESSAGE_V2 {
                     continue;
                 }
-                for (opaque, mut question) in (1_000..).zip(questions.take().unwrap_or_default()) {
+                for (opaque, mut back_check) in (1_000..).zip(back_checks.take().unwrap_or_default()) {
                     let mut out = Vec::new();
-                    question.opaque = opaque;
-                    question.encode(Serialization::Json, &mut out).unwrap();
+                    back_check.opaque = opaque;
+                    back_check.encode(Serialization::Json, &mut out).unwrap();
                     stream.write_all(&out).await.unwrap();
                 }
             }

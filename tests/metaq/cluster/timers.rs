@@ -4,7 +4,7 @@ use metaq::env::{real, Env};
 use metaq::proto::remoting::requests::RecallMessage;
 use metaq::proto::remoting::{request, response, Command};
 use metaq::proto::PhysicalOffset;
-use metaq::store::timer::{Mark, TimerLog, Unit, UnitLog, FILE_SIZE, UNIT_SIZE};
+use metaq::store::timer::{TimerCheckpoint, TimerLog, Unit, UnitLog, FILE_SIZE, UNIT_SIZE};
 
 use crate::support::{bodies, eventually, send_command, update_settings, Broker};
 
@@ -165,7 +165,7 @@ async fn seconds_that_are_overdue_come_at_once_though_each_has_a_recall() {
 async fn a_timer_file_that_cannot_be_made_at_first_moves_no_unit() {
     let root = tempfile::tempdir().unwrap();
     let mut log = TimerLog::open(real::env().disk, root.path()).await.unwrap();
-    let unit = |number| Unit::Mark(Mark { scan_from: PhysicalOffset(number), ..Mark::default() });
+    let unit = |number| Unit::Mark(TimerCheckpoint { scan_from: PhysicalOffset(number), ..TimerCheckpoint::default() });
     let in_a_file = FILE_SIZE / UNIT_SIZE as u64;
     (0..in_a_file).for_each(|number| _ = log.append(&unit(number)));
     let last = log.append(&unit(in_a_file));

@@ -1,4 +1,4 @@
-//! Transactions over real TCP: half messages, decisions, questions, and what nobody decides. TXN and T name cases of field
+//! Transactions over real TCP: half messages, decisions, back-checks, and what nobody decides. TXN and T name cases of field
 //! faults and races.
 
 use std::time::Duration;
@@ -53,8 +53,8 @@ async fn all(client: &Client, topic: &str) -> Vec<Message> {
     messages(&client.pull("cg", topic, 0, Duration::ZERO).await.body)
 }
 
-/// Waits for question number `count`: the half that it is about, and the message it brings.
-async fn question(client: &Client, count: usize) -> ((i64, i64), Message) {
+/// Waits for back-check number `count`: the half that it is about, and the message it brings.
+async fn back_check(client: &Client, count: usize) -> ((i64, i64), Message) {
     let command = eventually(async || client.asked(request::CHECK_TRANSACTION_STATE).into_iter().nth(count - 1)).await;
     assert_ne!(command.flag & 2, 0, "one-way: clients do not answer it as a request");
     let ext = command.ext_fields().unwrap();
@@ -177,10 +177,10 @@ async fn a_producer_that_does_not_decide_is_asked_and_its_answer_counts() {
     let producer = broker.client().await;
     producer.produce_as("p", "pg").await;
     send_half(&client, "a", "K1").await;
-    let ((first, _), message) = question(&producer, 1).await;
+    let ((first, _), message) = back_check(&producer, 1).await;
     assert_eq!((message.topic.as_str(), message.body.as_str()), ("Orders", "a"));
     assert_eq!(message.property("TRANSACTION_CHECK_TIMES"), Some("1"));
-    let (place, message) = question(&producer, 2).await;
+    let (place, message) = back_check(&producer, 2).await;
     assert_eq!(message.property("TRANSACTION_CHECK_TIMES"), Some("2"));
     assert!(place.0 > first, "each question is about a half message of its own");
     assert_eq!(producer.ask(end_command(place, COMMIT, "pg", None)).await.code, 0);
@@ -189,12 +189,12 @@ async fn a_producer_that_does_not_decide_is_asked_and_its_answer_counts() {
 
 /// T1: the producer decides about its half message while it is asked about a later one; then the answer comes too.
 #[tokio::test]
-async fn a_decision_that_crosses_a_question_counts_and_the_answer_does_not() {
+async fn a_decision_that_crosses_a_back_check_counts_and_the_answer_does_not() {
     let broker = Broker::start(EAGER).await;
     let client = broker.client().await;
     client.produce_as("p", "pg").await;
     let half = send_half(&client, "a", "K1").await;
-    let (asked, _) = question(&client, 1).await;
+    let (asked, _) = back_check(&client, 1).await;
     assert_ne!(asked.0, half.queue_offset);
     assert_eq!(end(&client, &half, COMMIT).await.0, 0);
     assert_eq!(client.ask(end_command(asked, COMMIT, "pg", None)).await.code, 0);
@@ -224,7 +224,7 @@ async fn what_is_asked_about_too_often_is_kept_for_the_operator() {
     };
     client.get(resume(given_up[0].position)).await;
     assert_eq!(client.ask(resume(position(&half))).await.code, 1, "it was not given up there");
-    let (place, message) = question(&client, 3).await;
+    let (place, message) = back_check(&client, 3).await;
     assert_eq!(message.property("TRANSACTION_CHECK_TIMES"), Some("1"));
     assert_eq!(client.ask(end_command(place, COMMIT, "pg", None)).await.code, 0);
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["a"]);
@@ -235,7 +235,7 @@ async fn what_is_asked_about_too_often_is_kept_for_the_operator() {
     assert_eq!(broker.client().await.ask(again).await.code, 604);
 }
 
-/// TXN-6, T10: a group that nobody of is there uses up no questions, and is asked when it is back.
+/// TXN-6, T10: a group that nobody of is there uses up no back-checks, and is asked when it is back.
 #[tokio::test]
 async fn a_group_that_comes_back_is_asked() {
     let broker = Broker::start(&format!("{EAGER}transactionCheckMax=1\n")).await;
@@ -244,7 +244,7 @@ async fn a_group_that_comes_back_is_asked() {
     broker.env.clock.sleep(Duration::from_millis(350)).await;
     assert_eq!(client.pull("cg", GIVEN_UP, 0, Duration::ZERO).await.code, 17, "nothing was given up");
     client.produce_as("p", "pg").await;
-    let (place, _) = question(&client, 1).await;
+    let (place, _) = back_check(&client, 1).await;
     assert_eq!(client.ask(end_command(place, ROLLBACK, "pg", None)).await.code, 0);
     assert_eq!(all(&client, "Orders").await, []);
 }
@@ -326,7 +326,7 @@ async fn one_id_in_two_topics_is_two_transactions() {
 
 /// As one that was given up and is sent again with all its properties.
 #[tokio::test]
-async fn questions_are_counted_by_the_broker_alone() {
+async fn back_checks_are_counted_by_the_broker_alone() {
     let broker = Broker::start(EAGER).await;
     let client = broker.client().await;
     client.produce_as("p1", "pg").await;

@@ -61,14 +61,14 @@ async fn sends_take_the_queues_in_turn_and_a_message_group_keeps_one() {
 }
 
 #[tokio::test]
-async fn gr_2_message_groups_keep_to_the_pinned_queues() {
+async fn gr_2_message_groups_keep_to_the_key_queues() {
     let scene = Scene::start(Topics::Both, "").await;
     let nameserver = Client::connect(scene.cluster.nameserver()).await;
     nameserver.get(Command::request(request::UPDATE_NAMESRV_CONFIG).with_body("orderMessageEnable=true")).await;
     let grouped = |topic, group: String| to(topic, message("x", |system| system.message_group = Some(group)));
-    for (topic, pins) in [("Pinned", "broker-b:2"), ("Away", "broker-c:2")] {
+    for (topic, list) in [("Pinned", "broker-b:2"), ("Away", "broker-c:2")] {
         let pin = Command::request(request::PUT_KV_CONFIG).with("namespace", "ORDER_TOPIC_CONFIG").with("key", topic);
-        nameserver.get(pin.with("value", pins)).await;
+        nameserver.get(pin.with("value", list)).await;
         scene.topic(topic, 4, "").await;
     }
     for key in 0..16 {

@@ -108,7 +108,7 @@ async fn a_store_and_a_bucket_of_version_6_open_whole() {
 }
 
 #[tokio::test]
-async fn a_store_and_a_bucket_of_version_7_open_whole_and_the_charter_holds() {
+async fn a_store_and_a_bucket_of_version_7_open_whole_and_the_retention_policy_holds() {
     opens_whole(Site::around(unpack("7/tier.tar.gz"))).await;
     let site = Site::around(unpack("7/tier.tar.gz"));
     let server = site.start(&["fileReservedTime=876000", "tieredStoreFileReservedTime=1"]);

@@ -161,7 +161,7 @@ impl Seller {
         self.brokers.lock().expect("no holder panics")[broker].clone()
     }
 
-    /// Starts its process: it answers questions, and sends `count` messages.
+    /// Starts its process: it answers back-checks, and sends `count` messages.
     pub fn run(&self, count: u64) {
         self.left.store(count, Ordering::Relaxed);
         self.start();
@@ -334,17 +334,17 @@ impl Connection {
     }
 }
 
-/// Answers the questions of one connection.
+/// Answers the back-checks of one connection.
 struct Answers {
     seller: Seller,
 }
 
 impl Answers {
     /// The back-checks that the library's producer gets are not compared with what was sent.
-    fn answer(&self, question: &Command) -> Option<Command> {
-        let ext = question.ext_fields().ok()?;
+    fn answer(&self, back_check: &Command) -> Option<Command> {
+        let ext = back_check.ext_fields().ok()?;
         let header = CheckTransactionState::decode(&ext).ok()?;
-        let half = iterate(&question.body, BodyCrc::Verify).next()?.ok()?;
+        let half = iterate(&back_check.body, BodyCrc::Verify).next()?.ok()?;
         let message = message_of(&half).ok()?;
         let topic = half.topic();
         let ids = [header.msg_id.as_deref(), header.transaction_id.as_deref()];
@@ -374,8 +374,8 @@ impl Service for Answers {
         _: &mut Output,
     ) -> Result<(), String> {
         if head.code == request::CHECK_TRANSACTION_STATE {
-            let question = Command::decode(frame).map_err(|error| error.to_string())?;
-            if let Some(answer) = self.answer(&question) {
+            let back_check = Command::decode(frame).map_err(|error| error.to_string())?;
+            if let Some(answer) = self.answer(&back_check) {
                 // The broker asks again if it does not arrive.
                 let _ = connection.send_one_way(answer.oneway());
             }

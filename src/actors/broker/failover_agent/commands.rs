@@ -58,7 +58,7 @@ impl Agent {
             }
             Command::Promote { epoch } => self.begin_promotion(epoch),
             Command::UpdateInSyncSet(group) => replication.ha.quorum().on_group(&group),
-            Command::ReviewInSyncSet => return replication.ha.quorum().wish().map(Event::AlterWanted),
+            Command::ReviewInSyncSet => return replication.ha.quorum().desired_change().map(Event::AlterWanted),
             Command::RequestAlter(alter) => self.begin_alter(alter),
             Command::HoldRetention { successor } => {
                 log.store.await_successor(successor.filter(|_| !node.env.canary(Canary::CleansBeforeHandOver)));

@@ -19,10 +19,10 @@ pub(super) async fn watch(parts: Parts) {
     let mut standing = parts.failover.watch();
     let start = parts.failover.standing().start;
     let has_ended = |it: &Standing| (it.start != start || it.phase == Phase::Reopening).then_some(());
-    select(pin!(standing.wait_for(has_ended)), pin!(look_for_ever(&parts))).await;
+    select(pin!(standing.wait_for(has_ended)), pin!(monitor(&parts))).await;
 }
 
-async fn look_for_ever(parts: &Parts) {
+async fn monitor(parts: &Parts) {
     let Parts { failover, node, .. } = parts;
     let began = node.now();
     let timeout = node.settings().extra.controller_heart_beat_timeout_mills;

@@ -11,7 +11,7 @@ use crate::proto::controller::Wish;
 
 /// How long what is under way gets to be confirmed. What is not by then fails, and is sent again.
 const DRAIN_LIMIT: Duration = Duration::from_secs(1);
-const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// How long the controllers get to elect. Sessions hold sends for 2.5 s.
 const ELECTION_LIMIT: Duration = Duration::from_secs(1);
 
@@ -27,7 +27,7 @@ pub(super) async fn run(parts: Parts, agent: AgentHandle, to: Option<u64>) {
 
 async fn drain(Parts { node, log, tables, replication, .. }: &Parts) {
     loop {
-        node.env.clock.sleep(LOOK_AGAIN_AFTER).await;
+        node.env.clock.sleep(POLL_INTERVAL).await;
         if log.store.confirmed() >= log.store.end() && node.flow.used() == 0 {
             break;
         }

@@ -3,7 +3,7 @@
 mod commands;
 mod cut_off;
 mod hand_over;
-mod marks;
+mod pending_changes;
 pub(crate) mod member_file;
 mod waiting;
 
@@ -87,8 +87,8 @@ pub(crate) struct Agent {
     wait_log: WaitLog,
     /// The last `ControllerView::returns`.
     returns: u64,
-    /// The version of the group whose marks are in force.
-    marks_version: Option<u64>,
+    /// The version of the group whose pending changes are in force.
+    pending_changes_version: Option<u64>,
     /// Callers of [`AgentHandle::hand_over`].
     stop_waiters: Vec<oneshot::Sender<()>>,
 }
@@ -115,7 +115,7 @@ impl Actor for FailoverAgent {
             file,
             wait_log,
             returns: 0,
-            marks_version: None,
+            pending_changes_version: None,
             stop_waiters: Vec::new(),
         }))
     }
@@ -167,9 +167,9 @@ async fn wake(parts: Parts, agent: AgentHandle) {
     let tick = Duration::from_millis(parts.node.settings().extra.broker_heartbeat_interval / 2);
     while agent.ask(|done| AgentMessage::Reconcile { done }).await.is_ok() {
         let changed = pin!(view.changed());
-        let wished = pin!(quorum.wished());
+        let review_due = pin!(quorum.review_due());
         let left = pin!(parts.replication.ha.turned());
-        select(changed, select(select(wished, left), parts.node.env.clock.sleep(tick))).await;
+        select(changed, select(select(review_due, left), parts.node.env.clock.sleep(tick))).await;
     }
 }
 
@@ -183,8 +183,8 @@ impl Agent {
             registrar.register();
         }
         if let Some(group) = view.group {
-            if self.marks_version.replace(group.version) != Some(group.version) {
-                marks::put_in_force(&self.parts, if group.manual { &[] } else { &group.marks });
+            if self.pending_changes_version.replace(group.version) != Some(group.version) {
+                pending_changes::put_in_force(&self.parts, if group.manual { &[] } else { &group.marks });
             }
             self.on(Event::GroupChanged { group, log_min: log.store.min().0 }).await;
         }

@@ -46,7 +46,7 @@ pub(super) async fn book(parts: &JournalArguments, is_promoted: bool) -> Result<
     each_record(log, &journal, offsets, |view| {
         last_written = view.store_timestamp();
         let Some((replay_from, mut ops)) = decoded(view)? else { return Ok(()) };
-        if let [Op::Bury { bytes, .. }] = ops[..] {
+        if let [Op::DeadLetter { bytes, .. }] = ops[..] {
             if !node.env.canary(Canary::PopDeadLetterUnchecked) && !is_before_dead_letter(log, view, bytes)? {
                 crate::sometimes!("a crash took the dead letter of a POP message");
                 ops.clear();
@@ -65,7 +65,7 @@ pub(super) async fn book(parts: &JournalArguments, is_promoted: bool) -> Result<
         let end = log.store.stored_end(&queue.topic, queue.queue_id) as u64;
         (end, deletions.get(&queue.topic).copied().unwrap_or_default())
     });
-    book.fit_lives(|life| log.store.lite.next_offset(life), node.now());
+    book.fit_incarnations(|incarnation| log.store.lite.next_offset(incarnation), node.now());
     drop_outdated(parts, &mut book, last_written, is_promoted)?;
     tracing::info!(queues = book.len(), in_flight = book.open(), records, "recovered the state of POP consumers");
     Ok(book)
@@ -117,12 +117,12 @@ fn decoded(view: &RecordView<'_>) -> Result<Option<(u64, Vec<Op>)>, LoadError> {
     }
 }
 
-/// A Bury and its dead letter are written together, but a power cut or a promotion can keep the first alone.
-fn is_before_dead_letter(log: &Log, bury: &RecordView<'_>, bytes: u32) -> Result<bool, StoreError> {
-    let behind = PhysicalOffset(bury.physical_offset().0 + u64::from(bury.total_size()));
+/// An `Op::DeadLetter` and its dead letter are written together, but a power cut or a promotion can keep the first alone.
+fn is_before_dead_letter(log: &Log, op_record: &RecordView<'_>, bytes: u32) -> Result<bool, StoreError> {
+    let behind = PhysicalOffset(op_record.physical_offset().0 + u64::from(op_record.total_size()));
     match restore::read(log, behind, &mut Vec::new()) {
         Ok(view) => Ok(view.total_size() == bytes
-            && view.store_timestamp() == bury.store_timestamp()
+            && view.store_timestamp() == op_record.store_timestamp()
             && names::is_dlq_topic(&view.topic())),
         Err(Unmoved::Ever(_)) => Ok(false),
         Err(Unmoved::Now(error)) => Err(error),

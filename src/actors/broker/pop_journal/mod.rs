@@ -13,7 +13,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use super::flushed_progress::FlushedProgress;
 use crate::actors::log_writer::{Appended, Durability};
 use crate::actors::state::{store_failure, DeadLetter, Gathered, JournalMessage, Log, Node, Replication, Tables};
-use crate::broker::pop::{attempts, bury_record, records, Ledger, Life, Number, Op, Turn};
+use crate::broker::pop::{attempts, dead_letter_op_record, records, Incarnation, Ledger, Number, Op, Turn};
 use crate::broker::{BrokerError, Effect, Report};
 use crate::env::{offload, pause_point, Canary, Point};
 use crate::proto::message::{encode_record, system, NewRecord};
@@ -135,13 +135,13 @@ impl State {
         if self.parts.node.role.takes_writes() {
             self.expire();
             let JournalArguments { node, tables, .. } = &self.parts;
-            let is_subscribed = |ledger: &Ledger, life: &Life| {
-                tables.ledgers.subscriptions().is_subscribed(&ledger.queue.topic, &ledger.group, &life.name)
+            let is_subscribed = |ledger: &Ledger, incarnation: &Incarnation| {
+                tables.ledgers.subscriptions().is_subscribed(&ledger.queue.topic, &ledger.group, &incarnation.name)
                     == Some(true)
             };
             tables.ledgers.settle(|book| {
                 book.expire_holders(node.now());
-                book.shelve_idle(node.settings().extra.pop_open_max, is_subscribed, node.now());
+                book.compact_idle(node.settings().extra.pop_open_max, is_subscribed, node.now());
             });
             self.write().await;
             self.publish();
@@ -166,8 +166,8 @@ impl State {
         let ledgers = &self.parts.tables.ledgers;
         let now = self.parts.node.now();
         // Those that are left were not stored.
-        for DeadLetter { burial, saved, .. } in dead_letters {
-            ledgers.settle(|book| book.end_burial(&burial, false, now));
+        for DeadLetter { dead_lettering, saved, .. } in dead_letters {
+            ledgers.settle(|book| book.end_dead_lettering(&dead_lettering, false, now));
             let _ = saved.send(result.clone().and(Err(failed("the dead letter was not stored"))));
         }
         waiting.into_iter().for_each(|saved| drop(saved.send(result.clone())));
@@ -181,7 +181,8 @@ impl State {
         let end = log.store.stored_end(system::POP_JOURNAL_TOPIC, 0) as u64;
         let unwanted = Some(log.store.unwanted()).filter(|unwanted| *unwanted <= log.store.end()).unwrap_or_default();
         let taken = tables.ledgers.settle(|book| {
-            let letters: Vec<_> = dead_letters.extract_if(.., |letter| book.is_dying(&letter.burial)).collect();
+            let letters: Vec<_> =
+                dead_letters.extract_if(.., |letter| book.is_dead_lettering(&letter.dead_lettering)).collect();
             (book.take_turn(end, unwanted, node.now()), letters)
         });
         let (turn, letters) = taken.ok_or(BrokerError::PopOnSlave)?;
@@ -218,7 +219,7 @@ impl State {
                 _ => book.on_refused(turn),
             }
             for (letter, item) in letters.into_iter().zip((own + 1..).step_by(2)) {
-                book.end_burial(&letter.burial, stored(item).is_ok(), node.now());
+                book.end_dead_lettering(&letter.dead_lettering, stored(item).is_ok(), node.now());
                 let _ = letter.saved.send(stored(item).and(result.clone()));
             }
         });
@@ -242,7 +243,7 @@ impl State {
         }
     }
 
-    /// The turn's records, and how many they are. Behind them each dead letter follows its Bury, as one unit.
+    /// The turn's records, and how many they are. Behind them each dead letter follows its `Op::DeadLetter`, as one unit.
     fn batch(&self, turn: &Turn, letters: &[DeadLetter]) -> Result<(AppendBatch, usize), BrokerError> {
         let store = &self.parts.log.store;
         let queue = store.queue_or_create(system::POP_JOURNAL_TOPIC, 0).map_err(|error| store_failure(&error))?;
@@ -255,9 +256,13 @@ impl State {
             let properties = if index + 1 == bodies.len() { &attempts } else { "" };
             self.push(&mut batch, &queue, body, properties)?;
         }
-        for DeadLetter { burial, record, queue: dead_queue, tags_code, .. } in letters {
-            let op = Op::Bury { number: burial.number, offset: burial.offset, bytes: record.len() as u32 };
-            let unit = self.push(&mut batch, &queue, &bury_record(&op, turn.replay_from.0), "")?;
+        for DeadLetter { dead_lettering, record, queue: dead_queue, tags_code, .. } in letters {
+            let op = Op::DeadLetter {
+                number: dead_lettering.number,
+                offset: dead_lettering.offset,
+                bytes: record.len() as u32,
+            };
+            let unit = self.push(&mut batch, &queue, &dead_letter_op_record(&op, turn.replay_from.0), "")?;
             let start = batch.bytes.len();
             batch.bytes.extend_from_slice(record);
             batch.push_to_group(start, Arc::clone(dead_queue), *tags_code, unit);

@@ -23,7 +23,7 @@ use crate::nameserver::Master;
 use crate::proto::PhysicalOffset;
 
 /// A slave without a master asks the NameServers again after this.
-const LOOK_AGAIN_AFTER: Duration = Duration::from_secs(2);
+const MASTER_LOOKUP_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The state of the `Broker` actor, and the addresses of the children that it directs.
 pub(crate) struct RoleOwner {
@@ -85,10 +85,13 @@ impl RoleOwner {
                 Command::MasterRegistered(true) => tracing::info!("a master is registered with the NameServers"),
                 Command::MasterRegistered(false) => tracing::info!("no master is registered with the NameServers"),
                 Command::LookForMasterLater => {
-                    self.myself.tell_after(LOOK_AGAIN_AFTER, RoleMessage::Report { event: Event::LookDue, done: None });
+                    self.myself.tell_after(
+                        MASTER_LOOKUP_INTERVAL,
+                        RoleMessage::Report { event: Event::MasterLookupDue, done: None },
+                    );
                 }
                 Command::LookForMaster => self.registrar.look_for_master(),
-                Command::AskShunned(master) => self.ask_shunned(master),
+                Command::ProbeExcluded(master) => self.probe_excluded(master),
                 Command::RenewLease { since } => {
                     self.replication.named_master.fetch_max(since.0, Ordering::AcqRel);
                 }
@@ -130,12 +133,12 @@ impl RoleOwner {
         });
     }
 
-    fn ask_shunned(&self, master: Master) {
+    fn probe_excluded(&self, master: Master) {
         let env = self.node.env.clone();
         let myself = self.myself.clone();
         spawn(async move {
             if let Some(standing) = standing_of(&env, &master.address).await.filter(|standing| standing.is_master) {
-                myself.notify(Event::ShunnedIsMaster { master, state_version: standing.state_version });
+                myself.notify(Event::ExcludedIsMaster { master, state_version: standing.state_version });
             }
         });
     }

@@ -27,7 +27,7 @@ use crate::proto::remoting::requests::KeptOffsetsResponse;
 use crate::store::FlushMode;
 
 /// How often a master that starts looks whether a promotion has ended,
-const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// and for how long: all that a promotion waits for is over by then.
 const PROMOTION_LIMIT: Duration = Duration::from_secs(30);
 
@@ -81,7 +81,7 @@ async fn successor(node: &Node, tables: &Tables) -> Option<String> {
             Succession::By(address) => return Some(address),
             Succession::Pending if node.env.clock.monotonic() <= until => {
                 crate::sometimes!("a master started while a slave was promoted");
-                node.env.clock.sleep(LOOK_AGAIN_AFTER).await;
+                node.env.clock.sleep(POLL_INTERVAL).await;
             }
             Succession::Pending | Succession::None => return None,
         }

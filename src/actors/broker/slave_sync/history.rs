@@ -18,7 +18,7 @@ use crate::store::epoch::Epochs;
 const RESPONSE_LIMIT: Duration = Duration::from_secs(3);
 /// How long the `Replica` gets to compare the logs, and how often this looks at the outcome.
 const COMPARISON_LIMIT: Duration = Duration::from_secs(3);
-const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A connection to a master, over which tables may be copied.
 pub(super) struct MasterConnection {
@@ -77,7 +77,7 @@ async fn check_history(ha: &HaState, connection: &ConnectionHandle) -> Result<()
             bail!(why);
         }
         ensure!(env.clock.monotonic() < until, "this log is not yet known to be a copy of the master's");
-        env.clock.sleep(LOOK_AGAIN_AFTER).await;
+        env.clock.sleep(POLL_INTERVAL).await;
     }
     Ok(())
 }

@@ -25,7 +25,7 @@ use crate::actors::address::{Address, Stopping};
 use crate::actors::state::{Log, Node, Replication, Tables};
 
 /// How often the log is looked at while progress waits for it.
-const RELEASE_LOOK: Duration = Duration::from_millis(200);
+const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// What the actor is told.
 pub enum MetadataSyncMessage {

@@ -54,11 +54,14 @@ impl Check {
     /// Looks at a copy of the catalog on a thread that may block. The work grows with the bucket.
     async fn catalog<T: Send + 'static>(
         &self,
-        look: impl FnOnce(&Catalog) -> T + Send + 'static,
+        inspect: impl FnOnce(&Catalog) -> T + Send + 'static,
     ) -> Result<T, TierError> {
         let store = Arc::clone(&self.parts.log.store);
         let seen =
-            offload(&*self.parts.node.env.disk, async move { store.tier.catalog(Catalog::clone).as_ref().map(look) });
+            offload(
+                &*self.parts.node.env.disk,
+                async move { store.tier.catalog(Catalog::clone).as_ref().map(inspect) },
+            );
         seen.await.ok_or_else(|| TierError::Other("the store has no catalog yet".to_owned()))
     }
 
@@ -141,7 +144,7 @@ impl Check {
         let unknown = move |catalog: &Catalog| {
             let trash = catalog.trash.iter().chain(&catalog.backup_trash).map(|it| it.object);
             catalog.objects().chain(trash).for_each(|object| drop(listed.remove(&object.name)));
-            listed.retain(|name, _| !matches!(name, Name::Charter { .. }));
+            listed.retain(|name, _| !matches!(name, Name::RetentionPolicy { .. }));
             (listed, catalog.to)
         };
         let (orphans, packed_to) = self.catalog(unknown).await?;

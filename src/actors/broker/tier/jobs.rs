@@ -30,7 +30,7 @@ pub(super) struct Job {
 }
 
 impl Job {
-    /// By the settings and the table. The charter may keep messages longer.
+    /// By the settings and the table. The retention policy may keep messages longer.
     pub(super) fn retention_ms(&self, topic: &str) -> i64 {
         let own = self.parts.tables.topic_directory.get(topic).and_then(|topic| topic.reserve_ms());
         own.unwrap_or_else(|| i64::from(self.parts.node.settings().extra.tiered_store_file_reserved_time) * HOUR_MS)

@@ -2,7 +2,7 @@
 //!
 //! The actor itself never waits for the bucket (INV-TIER-6): in an outage, it still lets go of the segments that are uploaded.
 
-mod charter;
+mod retention_policy;
 pub(crate) mod check;
 mod jobs;
 mod members;

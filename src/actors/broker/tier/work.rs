@@ -40,7 +40,7 @@ pub(super) struct Worker {
     made: Option<Moment>,
     /// When a backup last held everything, by the wall clock; `None` until this master has looked.
     complete_at: Option<Millis>,
-    /// The default retention and the changes of the topics' table when the charter was last consulted for their sake.
+    /// The default retention and the changes of the topics' table when the retention policy was last consulted for their sake.
     consulted: Option<(u32, u64)>,
     /// Where the log's payload ended at this start.
     first_end: Option<u64>,
@@ -98,12 +98,12 @@ impl Worker {
         governance.rival = None;
         governance.damaged.clear();
         drop(governance);
-        [Concern::Owner, Concern::Charter, Concern::Check, Concern::Job(Work::Consult)]
+        [Concern::Owner, Concern::RetentionPolicy, Concern::Check, Concern::Job(Work::Consult)]
             .into_iter()
             .for_each(|it| self.tier.note(it, None::<&str>));
     }
 
-    /// At a slave: lists the charters now and then, so that a stale key shows before an election.
+    /// At a slave: lists the retention policies now and then, so that a stale key shows before an election.
     pub(super) fn try_key(&mut self) {
         let now = self.parts.node.now();
         let pause_ms = if self.tier.fails(Concern::Key) { KEY_RETRY_MS } else { KEY_TRIED_EVERY_MS };
@@ -113,18 +113,19 @@ impl Worker {
         let tier = Arc::clone(&self.tier);
         let role = self.parts.node.role.clone();
         spawn(async move {
-            let failure = tier.objects.of(id).charters().await.err().filter(|_| !role.takes_writes());
+            let failure = tier.objects.of(id).list_policies().await.err().filter(|_| !role.takes_writes());
             tier.note(Concern::Key, failure.map(|error| format!("as the master, this slave would fail: {error}")));
         });
     }
 
-    /// Whether the charter may no longer be what the settings and the table ask for.
+    /// Whether the retention policy may no longer be what the settings and the table ask for.
     fn must_consult(&mut self, wall: Millis) -> bool {
         let TierParts { node, tables, .. } = &self.parts;
         let present = Some((node.settings().extra.tiered_store_file_reserved_time, tables.topics().changes()));
         let has_changed = std::mem::replace(&mut self.consulted, present) != present;
         let is_due = self.tier.report().shortenings.iter().any(|it| it.due.is_some_and(|due| due <= wall));
-        let has_failed = [Concern::Charter, Concern::Job(Work::Consult)].into_iter().any(|it| self.tier.fails(it));
+        let has_failed =
+            [Concern::RetentionPolicy, Concern::Job(Work::Consult)].into_iter().any(|it| self.tier.fails(it));
         let governance = self.tier.governance();
         has_changed || is_due || has_failed || governance.known.is_none() || !governance.at_once.is_empty()
     }
@@ -192,16 +193,15 @@ impl Worker {
                     });
                 }
                 Work::Consult if self.must_consult(wall) => self.start(work, &job, |job| async move {
-                    let has_failed = job.tier.fails(Concern::Charter);
+                    let has_failed = job.tier.fails(Concern::RetentionPolicy);
                     (Vec::new(), if has_failed { Err(TierError::Other(UNKNOWN_OWNER.to_owned())) } else { Ok(()) })
                 }),
                 Work::Consult => continue,
                 Work::Expire => {
-                    let Some(charter) = self.tier.governance().known.as_ref().map(|it| Arc::clone(&it.in_force)) else {
+                    let Some(policy) = self.tier.governance().known.as_ref().map(|it| Arc::clone(&it.in_force)) else {
                         continue;
                     };
-                    let retention_ms =
-                        |topic: &str| charter.retention_ms(topic, &|topic| Some(job.retention_ms(topic)));
+                    let retention_ms = |topic: &str| policy.retention_ms(topic, &|topic| Some(job.retention_ms(topic)));
                     let is_overdue = self.turns.has_failed_long(work);
                     let left_to = self.making.map_or(log.min, |backup| backup.start.min(log.min));
                     match tier.catalog(|catalog| Expiry::plan(catalog, left_to, wall, retention_ms))? {

@@ -42,7 +42,7 @@ const TRIM_EVERY_MS: i64 = 600_000;
 const TRIM_GROWTH: u64 = 16;
 /// How long a stop waits for the last deliveries to be on disk, and how often it looks.
 const STOP_LIMIT_MS: i64 = 2_000;
-const STOP_LOOK: Duration = Duration::from_millis(10);
+const STOP_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Behind every record of the commit log.
 const NOTHING: PhysicalOffset = PhysicalOffset(u64::MAX);
@@ -310,7 +310,7 @@ impl State {
     async fn settle_last(&mut self) -> Result<(), String> {
         let deadline = self.node.now().plus(STOP_LIMIT_MS);
         while matches!(self.try_settle().await, Ok(Settled::Waits)) && self.node.now() < deadline {
-            self.node.env.clock.sleep(STOP_LOOK).await;
+            self.node.env.clock.sleep(STOP_POLL_INTERVAL).await;
         }
         let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(()) };
         timer.log().sync().await.map_err(|error| format!("the timer log: {error}"))

@@ -29,7 +29,7 @@ const TAKE_IN_MAX: usize = 1024;
 const DELIVER_MAX: usize = 512;
 
 /// How often a new master looks whether its log is confirmed.
-const CONFIRMED_LOOK_MS: i64 = 50;
+const CONFIRMED_POLL_MS: i64 = 50;
 
 /// A message that is due, with what has to be known to copy it.
 struct TimedDue {
@@ -74,7 +74,7 @@ impl State {
         let inherited = *self.inherited.get_or_insert_with(|| Recovered::with_unconfirmed(store));
         // Recalls and delivered copies may lie in the part of the log that the new in-sync set has yet to confirm.
         if self.node.member().is_some() && store.confirmed() < inherited.end {
-            let at = self.node.now().plus(CONFIRMED_LOOK_MS);
+            let at = self.node.now().plus(CONFIRMED_POLL_MS);
             return self.wake_at(myself, at);
         }
         let mut result = self.try_round(myself).await;
@@ -150,7 +150,7 @@ impl State {
         }
         let Some(OpenTimer { timer, .. }) = &self.open else { return Ok(()) };
         let wake = match (waits, is_full) {
-            (true, _) => Some(now.monotonic.plus(CONFIRMED_LOOK_MS)),
+            (true, _) => Some(now.monotonic.plus(CONFIRMED_POLL_MS)),
             (_, true) => Some(now.monotonic),
             _ => timer.wake_at(now),
         };

@@ -26,7 +26,7 @@ const STEP_BYTES: usize = 4 << 20;
 /// A half is given up this many rounds before its record expires.
 const ROUNDS_BEFORE_EXPIRY: u64 = 2;
 
-/// A round of questions under way: the transactions whose halves lie in this range are still to be looked at. Those that
+/// A round of back-checks under way: the transactions whose halves lie in this range are still to be looked at. Those that
 /// are put again lie behind it.
 pub(super) struct Pass {
     from: QueueOffset,
@@ -44,7 +44,7 @@ struct Step {
 }
 
 impl State {
-    /// Begins a round of questions, unless the last one is not over.
+    /// Begins a round of back-checks, unless the last one is not over.
     pub(super) async fn begin_pass(&mut self, myself: &ActorRef<TransactionMessage>) {
         if self.is_slave() || self.pass.is_some() {
             return;
@@ -65,7 +65,7 @@ impl State {
         myself: &ActorRef<TransactionMessage>,
     ) -> Result<(), MessagingErr<TransactionMessage>> {
         let Some(mut pass) = self.pass.take().filter(|_| !self.is_slave()) else { return Ok(()) };
-        self.pay().await;
+        self.store_missing_ops().await;
         let rules = self.check_rules();
         let Some(ledger) = &self.ledger else { return Ok(()) };
         let due = ledger.due(pass.from..pass.to, STEP_MAX, &rules, self.node.now());
@@ -189,7 +189,7 @@ impl State {
         let counts = self.counts_as_check(&asked);
         crate::sometimes!(!asked.is_empty(), "a producer is asked about a transaction");
         if asked.is_empty() {
-            // TXN-6: what nobody hears is no question. Its group may come back, and decide then.
+            // TXN-6: what nobody hears is no back-check. Its group may come back, and decide then.
             crate::sometimes!("nobody was there to be asked about a transaction");
             self.tables.submit(vec![Effect::Report(Report::NobodyToAsk { group: id.group.clone() })]);
         }

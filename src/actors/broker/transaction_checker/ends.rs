@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::resumed::{mark, resumed};
-use super::{unclear, Done, State, TransactionRequest};
+use super::{outcome_unknown, Done, State, TransactionRequest};
 use crate::actors::broker::restore::{self, Unmoved};
 use crate::actors::state::store_failure;
 use crate::broker::admin::statistics::TopicCounters;
@@ -51,7 +51,7 @@ enum Prepared {
 impl State {
     /// Does what has gathered.
     pub(super) async fn round(&mut self) {
-        let mut waiting = std::mem::take(&mut self.gathered);
+        let mut waiting = std::mem::take(&mut self.pending);
         while !waiting.is_empty() {
             if self.is_slave() {
                 waiting.drain(..).for_each(|(_, done)| drop(done.send(Err(BrokerError::TransactionOnSlave))));
@@ -89,7 +89,7 @@ impl State {
             TransactionRequest::End { half, group, id, decision, from_check } => {
                 // Retention may have deleted the half message that the producer knows.
                 let ledger = self.ledger.as_ref().filter(|_| half.position < self.log.store.min());
-                let stored = ledger.and_then(|ledger| ledger.standing_for(half.offset)).unwrap_or(*half);
+                let stored = ledger.and_then(|ledger| ledger.current_half(half.offset)).unwrap_or(*half);
                 let named = self.named(stored, group, id.as_deref())?;
                 let end = End { id: named, offset: half.offset, from_check: *from_check };
                 self.prepare_end(&end, stored.position, *decision, writes)
@@ -128,7 +128,7 @@ impl State {
         let half = match ledger.on_end(end, self.node.now()) {
             Verdict::Decide(half) => half,
             Verdict::Ended(stands) if !self.decides_again(stands, decision) => {
-                return self.too_late(end, decision, stands);
+                return self.already_decided(end, decision, stands);
             }
             Verdict::Ended(_) => end.offset,
             Verdict::Immune => return Err(BrokerError::TransactionImmune { id: end.id.key.to_string() }),
@@ -177,7 +177,7 @@ impl State {
     }
 
     /// The first decision stands.
-    fn too_late(&self, end: &End, wanted: Decision, stands: Option<Decision>) -> Result<Prepared, BrokerError> {
+    fn already_decided(&self, end: &End, wanted: Decision, stands: Option<Decision>) -> Result<Prepared, BrokerError> {
         if stands == Some(wanted) {
             tracing::debug!(id = %end.id.key, group = %end.id.group, "a commit or rollback was repeated");
             // Who asks again may have been told the first time that slaves or the disk do not have it yet.
@@ -188,7 +188,7 @@ impl State {
             }
             return match is_safe {
                 true => Ok(Prepared::Done),
-                false => Err(unclear("the decision is stored but not yet durable")),
+                false => Err(outcome_unknown("the decision is stored but not yet durable")),
             };
         }
         let id = end.id.key.to_string();
@@ -225,7 +225,7 @@ impl State {
             .map_err(not_written)
     }
 
-    /// A message that was given up becomes a half message once more, with all its questions ahead.
+    /// A message that was given up becomes a half message once more, with all its back-checks ahead.
     fn prepare_resume(&mut self, position: PhysicalOffset, writes: &mut Writes) -> Result<Prepared, BrokerError> {
         let mut bytes = Vec::new();
         let record = restore::read(&self.log, position, &mut bytes).map_err(not_read)?;

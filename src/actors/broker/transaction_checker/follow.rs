@@ -20,7 +20,7 @@ const READ_MAX: usize = 1024;
 /// RocketMQ's broker writes ops some seconds later.
 const COMMITTED_MAX: u64 = 64;
 /// Halves that one op names when ops are made up for.
-const OWED_MAX: usize = 500;
+const HALVES_PER_OP_MAX: usize = 500;
 
 /// An op of the queue.
 struct Op {
@@ -36,7 +36,7 @@ impl State {
             return Ok(());
         }
         self.read_log()?;
-        self.pay().await;
+        self.store_missing_ops().await;
         Ok(())
     }
 
@@ -63,7 +63,7 @@ impl State {
     pub(super) fn follow(&mut self) {
         let State { node, log, tables, queues, ledger: Some(ledger), followed, .. } = self else { return };
         let now = node.now();
-        // One that is new was stored after the last look, whatever the wall clock says.
+        // One that is new was stored after the last scan, whatever the wall clock says.
         let age_max_ms = now.since(*followed);
         let followed_now = half_queue(log, queues).and_then(|queue| {
             let mut skipped = Vec::new();
@@ -85,9 +85,9 @@ impl State {
     }
 
     /// Stores the ops that a crash took.
-    pub(super) async fn pay(&mut self) {
+    pub(super) async fn store_missing_ops(&mut self) {
         let owed = self.ledger.as_ref().map(HalfLedger::owed).unwrap_or_default();
-        for named in owed.chunks(OWED_MAX) {
+        for named in owed.chunks(HALVES_PER_OP_MAX) {
             let mut batch = AppendBatch::default();
             let group = batch.next_group();
             let Ok(item) = self.push_op(&mut batch, group, named) else { return };

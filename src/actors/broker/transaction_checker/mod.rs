@@ -1,6 +1,6 @@
 //! Decides about transactions: stores what producers decide, asks those that do not, and gives up what nobody decides.
 //!
-//! One actor does all of it, so that an END never meets a question under way. ENDs that come while the log is written or
+//! One actor does all of it, so that an END never meets a back-check under way. ENDs that come while the log is written or
 //! synced gather in its mailbox and share the next write.
 
 mod checks;
@@ -31,11 +31,11 @@ use crate::store::{AppendBatch, GroupId, StoreError, Stored, Trouble};
 
 use checks::Pass;
 
-/// The shortest time between two rounds of questions, whatever the settings say.
+/// The shortest time between two rounds of back-checks, whatever the settings say.
 const CHECK_INTERVAL_MIN_MS: u64 = 100;
 
 /// How often an elected slave that owes op records looks whether it may write them.
-const ELECTED_LOOK: Duration = Duration::from_millis(5);
+const ELECTED_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// What somebody wants of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,7 +50,7 @@ pub enum TransactionRequest {
         id: Option<String>,
         /// The decision.
         decision: Decision,
-        /// The answer to a question.
+        /// The answer to a back-check.
         from_check: bool,
     },
     /// It was given up, and its producer is to be asked again.
@@ -79,9 +79,9 @@ pub enum TransactionMessage {
     },
     /// Do what has gathered. With nothing, write the half messages again whose segments retention wants.
     Round,
-    /// A round of questions begins.
+    /// A round of back-checks begins.
     Check,
-    /// The round of questions goes on.
+    /// The round of back-checks goes on.
     Ask,
     /// Save the progress.
     Save,
@@ -165,8 +165,8 @@ pub struct State {
     queues: QueueCache,
     /// `None` on a slave: its master decides.
     ledger: Option<HalfLedger>,
-    gathered: Vec<(TransactionRequest, Done)>,
-    /// The round of questions under way.
+    pending: Vec<(TransactionRequest, Done)>,
+    /// The round of back-checks under way.
     pass: Option<Pass>,
     /// When the half queue was last read to its end, in monotonic time.
     followed: Millis,
@@ -197,7 +197,7 @@ impl Actor for TransactionChecker {
             half_messages,
             queues: QueueCache::default(),
             ledger: None,
-            gathered: Vec::new(),
+            pending: Vec::new(),
             pass: None,
             progress: FlushedProgress::new(),
             saved: None,
@@ -239,9 +239,9 @@ impl State {
         }
         match message {
             TransactionMessage::Request { request, done } => {
-                self.gathered.push((request, done));
+                self.pending.push((request, done));
                 // What is in the mailbox already comes before the round and shares it.
-                if self.gathered.len() == 1 {
+                if self.pending.len() == 1 {
                     myself.cast(TransactionMessage::Round)?;
                 }
             }
@@ -254,12 +254,12 @@ impl State {
                 }
             }
             TransactionMessage::Round => {
-                let is_for_retention = self.gathered.is_empty();
+                let is_for_retention = self.pending.is_empty();
                 self.round().await;
                 if is_for_retention {
                     self.roll_wanted().await;
                 }
-                self.pay_when_elected(&myself).await;
+                self.store_missing_ops_when_elected(&myself).await;
             }
             TransactionMessage::Check => {
                 self.begin_pass(&myself).await;
@@ -288,14 +288,14 @@ impl State {
     }
 
     /// With failover the next master may follow within seconds. It finds a commit without its op only among the last
-    /// messages of the queue, so the op must not wait for a round of questions.
-    async fn pay_when_elected(&mut self, myself: &ActorRef<TransactionMessage>) {
+    /// messages of the queue, so the op must not wait for a round of back-checks.
+    async fn store_missing_ops_when_elected(&mut self, myself: &ActorRef<TransactionMessage>) {
         if self.node.member().is_none() || self.ledger.as_ref().is_none_or(|ledger| ledger.owed().is_empty()) {
             return;
         }
         match self.is_slave() {
-            true => drop(myself.send_after(ELECTED_LOOK, || TransactionMessage::Round)),
-            false => self.pay().await,
+            true => drop(myself.send_after(ELECTED_POLL_INTERVAL, || TransactionMessage::Round)),
+            false => self.store_missing_ops().await,
         }
     }
 
@@ -380,7 +380,7 @@ impl State {
 }
 
 /// For a producer whose decision may stand or be lost.
-fn unclear(what: &str) -> BrokerError {
+fn outcome_unknown(what: &str) -> BrokerError {
     BrokerError::StoreFailed { what: format!("{what}: the transaction may or may not have ended") }
 }
 
@@ -392,22 +392,22 @@ impl Outcomes {
     fn are_safe(&self) -> Result<(), BrokerError> {
         match self.0.as_ref().map(|appended| appended.durability) {
             Some(Durability::ReplicationTimedOut | Durability::NotReplicated) => {
-                Err(unclear("too few slaves acknowledged it"))
+                Err(outcome_unknown("too few slaves acknowledged it"))
             }
-            Some(Durability::SyncTimedOut) => Err(unclear("the fsync of the commit log timed out")),
+            Some(Durability::SyncTimedOut) => Err(outcome_unknown("the fsync of the commit log timed out")),
             _ => Ok(()),
         }
     }
 
     /// Where an item was stored. A slow sync is no reason to decide a second time.
     fn stored(&self, item: usize) -> Result<Stored, BrokerError> {
-        let Some(appended) = &self.0 else { return Err(unclear("the log writer has stopped")) };
+        let Some(appended) = &self.0 else { return Err(outcome_unknown("the log writer has stopped")) };
         if appended.durability == Durability::SyncFailed {
-            return Err(unclear("the fsync of the commit log failed"));
+            return Err(outcome_unknown("the fsync of the commit log failed"));
         }
         match appended.results.get(item) {
             Some(result) => result.clone().map_err(|error| store_failure(&error)),
-            None => Err(unclear("the log writer gave no result")),
+            None => Err(outcome_unknown("the log writer gave no result")),
         }
     }
 }

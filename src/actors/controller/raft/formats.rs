@@ -239,7 +239,7 @@ pub(super) struct Hello {
     pub roster: Roster,
     /// Whether it leads or follows a leader.
     pub led: bool,
-    /// It can read marks and the other steps that release 0.3 lacks.
+    /// It can read pending changes and the other steps that release 0.3 lacks.
     #[serde(default)]
     pub knows_marks: bool,
 }

@@ -32,9 +32,9 @@ pub(super) struct Elected {
     /// The highest confirmed stamp; `None` while this broker is not the master.
     tables: Published<Option<u64>>,
     /// There may be a change of the set to ask for.
-    wished: Notify,
+    review_due: Notify,
     /// The tail that is cut next was never confirmed by any master.
-    tail_is_void: AtomicBool,
+    tail_is_unconfirmed: AtomicBool,
 }
 
 impl Elected {
@@ -61,8 +61,8 @@ impl Quorum {
             lag_ms_max,
             set: Default::default(),
             tables: Default::default(),
-            wished: Default::default(),
-            tail_is_void: Default::default(),
+            review_due: Default::default(),
+            tail_is_unconfirmed: Default::default(),
         });
         self.0.waits.store(true, Ordering::Relaxed);
     }
@@ -73,8 +73,8 @@ impl Quorum {
     }
 
     /// Whether the next truncation may drop the tail without quarantining it.
-    pub(crate) fn set_tail_is_void(&self, is_void: bool) {
-        self.0.elected.get().inspect(|elected| elected.tail_is_void.store(is_void, Ordering::Release));
+    pub(crate) fn set_tail_is_unconfirmed(&self, is_unconfirmed: bool) {
+        self.0.elected.get().inspect(|elected| elected.tail_is_unconfirmed.store(is_unconfirmed, Ordering::Release));
     }
 
     /// Whether no slave's ack will come to confirm what is written.
@@ -82,8 +82,8 @@ impl Quorum {
         self.with_set(|set| set.is_alone()).unwrap_or(false)
     }
 
-    pub(crate) fn parks(&self) -> bool {
-        self.0.elected.get().is_none_or(|elected| !elected.tail_is_void.load(Ordering::Acquire))
+    pub(crate) fn quarantines_tail(&self) -> bool {
+        self.0.elected.get().is_none_or(|elected| !elected.tail_is_unconfirmed.load(Ordering::Acquire))
     }
 
     fn with_set<T>(&self, work: impl FnOnce(&mut InSyncSet) -> T) -> Option<T> {
@@ -103,7 +103,7 @@ impl Quorum {
         *lock(&elected.set) = Some(set);
         elected.tables.send_modify(|known| *known = Some(0));
         elected.confirm_tables();
-        self.look_again();
+        self.wake_writer();
     }
 
     /// Nothing is confirmed any more.
@@ -118,24 +118,24 @@ impl Quorum {
         let Some(elected) = self.0.elected.get() else { return };
         if elected.with(|set| set.on_group(Arc::clone(group))).is_some() {
             elected.confirm_tables();
-            self.look_again();
+            self.wake_writer();
         }
     }
 
     /// Notes the time, and returns the change of the set that is to be asked for.
-    pub(crate) fn wish(&self) -> Option<Alter> {
+    pub(crate) fn desired_change(&self) -> Option<Alter> {
         let own = self.own();
         let now = self.now();
         self.with_set(|set| {
             set.on_tick(own, now);
-            set.wish(own, now).cloned()
+            set.desired_change(own, now).cloned()
         })?
     }
 
-    /// Completes when [`Quorum::wish`] should be called before the next tick.
-    pub(crate) async fn wished(&self) {
+    /// Completes when [`Quorum::desired_change`] should be called before the next tick.
+    pub(crate) async fn review_due(&self) {
         match self.0.elected.get() {
-            Some(elected) => elected.wished.notified().await,
+            Some(elected) => elected.review_due.notified().await,
             None => std::future::pending().await,
         }
     }
@@ -146,17 +146,17 @@ impl Quorum {
         // Under load a slave that catches up is level only now and then, so each of its reports is judged.
         let joins = elected.with(|set| {
             set.on_acked(hello, connection, acked);
-            set.is_outside(hello.id) && set.wish(self.own(), self.now()).is_some()
+            set.is_outside(hello.id) && set.desired_change(self.own(), self.now()).is_some()
         });
         if joins == Some(true) {
-            elected.wished.notify_one();
+            elected.review_due.notify_one();
         }
     }
 
     pub(super) fn member_closed(&self, connection: u64) {
         let Some(elected) = self.0.elected.get() else { return };
         elected.with(|set| set.on_closed(connection));
-        elected.wished.notify_one();
+        elected.review_due.notify_one();
     }
 
     /// For how long an elected master could confirm nothing, in ms.
@@ -196,7 +196,7 @@ impl Quorum {
         });
         elected.confirm_tables();
         if is_outside == Some(true) {
-            elected.wished.notify_one();
+            elected.review_due.notify_one();
         }
     }
 

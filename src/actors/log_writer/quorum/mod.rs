@@ -88,7 +88,7 @@ impl Quorum {
         self.0.waits.store(needed > 1, Ordering::Relaxed);
         // A writer whose sends waited for nobody has not reset this.
         self.0.told.store(false, Ordering::Release);
-        self.look_again();
+        self.wake_writer();
     }
 
     /// These limits hold from now on.
@@ -204,11 +204,11 @@ impl Quorum {
     /// One message to the log writer for all that is said before it looks.
     fn tell(&self) {
         if self.waits() {
-            self.look_again();
+            self.wake_writer();
         }
     }
 
-    fn look_again(&self) {
+    fn wake_writer(&self) {
         let Some(writer) = self.0.writer.get() else { return };
         if !self.0.told.swap(true, Ordering::AcqRel) {
             // A writer that is gone answers nobody any more.

@@ -14,7 +14,7 @@ use super::lock;
 use crate::actors::address::{Address, Stopping};
 use crate::broker::tier::Work;
 use crate::env::{Env, Millis};
-use crate::proto::tier::{Catalog, Change, Charter, Name, Object, TierStatus};
+use crate::proto::tier::{Catalog, Change, Name, Object, TierRetentionPolicy, TierStatus};
 use crate::store::tier::{Objects, TierError};
 use crate::store::Store;
 
@@ -99,7 +99,7 @@ pub(crate) enum Concern {
     /// A member of the in-sync set has no bucket yet.
     Members,
     Job(Work),
-    Charter,
+    RetentionPolicy,
     /// A slave cannot list the bucket.
     Key,
     /// The last check has left damage.
@@ -109,17 +109,17 @@ pub(crate) enum Concern {
     Damage,
 }
 
-/// What a master knows of the charter, and is to change in it.
+/// What a master knows of the retention policy, and is to change in it.
 #[derive(Default)]
 pub(crate) struct Governance {
     /// `None` until it was read, and while it cannot be.
-    pub known: Option<KnownCharter>,
+    pub known: Option<KnownPolicy>,
     /// `tieredStoreFileReservedTime` when this broker became the master, and whether a request has changed it since.
     pub started_with_hours: u32,
     pub is_default_requested: bool,
     /// Orders to shorten that are not carried out yet, each with the monotonic time at which it lapses.
     pub at_once: BTreeMap<Option<String>, Millis>,
-    /// The charter's owner, while that is another store.
+    /// The retention policy's owner, while that is another store.
     pub rival: Option<Millis>,
     /// What the last check could not repair. The next one reads these whole.
     pub damaged: BTreeSet<Name>,
@@ -128,10 +128,10 @@ pub(crate) struct Governance {
 }
 
 #[derive(Clone)]
-pub(crate) struct KnownCharter {
-    pub in_force: Arc<Charter>,
+pub(crate) struct KnownPolicy {
+    pub in_force: Arc<TierRetentionPolicy>,
     /// The newest in the bucket.
-    pub saved: Option<(Object, Arc<Charter>)>,
+    pub saved: Option<(Object, Arc<TierRetentionPolicy>)>,
 }
 
 pub(crate) struct Tier {
@@ -190,12 +190,12 @@ impl Tier {
         let mut failures = lock(&self.failures);
         let now = self.env.clock.monotonic_ms();
         failures.retain(|concern, (_, at)| *concern < Concern::Reads || now.since(*at) < READ_FAILURE_MS);
-        // A bucket that fails a job fails its look at the charter for the same reason.
+        // A bucket that fails a job fails its read of the retention policy for the same reason.
         let has_failed_job =
             failures.keys().any(|concern| matches!(concern, Concern::Job(work) if *work != Work::Consult));
-        let told = failures.iter().filter(|(concern, _)| **concern != Concern::Charter || !has_failed_job);
+        let told = failures.iter().filter(|(concern, _)| **concern != Concern::RetentionPolicy || !has_failed_job);
         let told = told.filter(|(concern, _)| {
-            **concern != Concern::Job(Work::Consult) || !failures.contains_key(&Concern::Charter)
+            **concern != Concern::Job(Work::Consult) || !failures.contains_key(&Concern::RetentionPolicy)
         });
         let mut errors = Vec::from_iter(told.map(|(_, (what, _))| what.clone()));
         errors.dedup();

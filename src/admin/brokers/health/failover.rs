@@ -4,7 +4,7 @@ use super::findings::{Finding, State};
 use super::margin;
 use super::reach::Reach;
 use crate::admin::brokers::controllers::{no_majority, role};
-use crate::admin::brokers::seats::{Seat, Unlisted};
+use crate::admin::brokers::memberships::{Membership, Unlisted};
 use crate::admin::brokers::Broker;
 use crate::admin::text::words;
 use crate::client::Controllers;
@@ -67,13 +67,19 @@ pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all
         let state = if routed.is_some() { State::Warning } else { State::Failed };
         return Some((state, format!("has no automatic failover yet: the controllers wait for {awaited}")));
     };
-    if let Some(seat) = routed.and_then(|broker| broker.seat.as_ref()).filter(|seat| seat.is_master) {
-        let [in_sync, slaves] = seat.slaves;
-        let what =
-            format!("member {} is the master, epoch {}, {in_sync} of {slaves} slaves in sync", seat.id, seat.epoch);
+    if let Some(membership) =
+        routed.and_then(|broker| broker.membership.as_ref()).filter(|membership| membership.is_master)
+    {
+        let [in_sync, slaves] = membership.slaves;
+        let what = format!(
+            "member {} is the master, epoch {}, {in_sync} of {slaves} slaves in sync",
+            membership.id, membership.epoch
+        );
         let living = group.set.iter().filter(|id| report.living.contains_key(id)).count();
         return Some(match margin::of_set(group, report) {
-            _ if !seat.lives => (State::Warning, format!("{what}; its heartbeats do not reach {}", controllers.asked)),
+            _ if !membership.is_alive => {
+                (State::Warning, format!("{what}; its heartbeats do not reach {}", controllers.asked))
+            }
             _ if living < group.min_in_sync => {
                 (State::Failed, format!("{what}; sends fail until {} members are in sync", group.min_in_sync))
             }
@@ -103,32 +109,34 @@ pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all
 }
 
 /// What is not well about a registered slave's place in its group.
-pub fn of_slave(seat: &Seat, controller: Option<&str>) -> Option<Finding> {
-    let what = match seat {
-        Seat { lives: false, .. } => &cut_off(controller),
-        Seat { misses_master: true, .. } => {
+pub fn of_slave(membership: &Membership, controller: Option<&str>) -> Option<Finding> {
+    let what = match membership {
+        Membership { is_alive: false, .. } => &cut_off(controller),
+        Membership { misses_master: true, .. } => {
             "does not hear from the master: check the network between them, and its log"
         }
-        Seat { is_doubted: true, .. } => "is doubted: it cannot take over alone until it has caught up with a master",
-        Seat { in_set: false, is_learner: false, .. } => "is not in the in-sync set, so it cannot take over",
+        Membership { is_doubted: true, .. } => {
+            "is doubted: it cannot take over alone until it has caught up with a master"
+        }
+        Membership { in_set: false, is_learner: false, .. } => "is not in the in-sync set, so it cannot take over",
         _ => return None,
     };
-    Some((State::Warning, format!("member {} {what}", seat.id)))
+    Some((State::Warning, format!("member {} {what}", membership.id)))
 }
 
 /// A member that is in no route. Whether its group can do without it shows in other rows.
 pub fn of_unlisted(
-    Unlisted { name, seat, is_joining, is_cut_off, .. }: &Unlisted,
+    Unlisted { name, membership, is_joining, is_cut_off, .. }: &Unlisted,
     controller: Option<&str>,
 ) -> Finding {
-    let what = match seat {
+    let what = match membership {
         None => "waits to join its group; its log says for what".to_owned(),
-        Some(Seat { id, .. }) if *is_joining => format!("member {id} runs, and is not registered yet"),
-        Some(Seat { id, .. }) if *is_cut_off => format!("member {id} {}", cut_off(controller)),
-        Some(Seat { id, in_set: true, .. }) => {
+        Some(Membership { id, .. }) if *is_joining => format!("member {id} runs, and is not registered yet"),
+        Some(Membership { id, .. }) if *is_cut_off => format!("member {id} {}", cut_off(controller)),
+        Some(Membership { id, in_set: true, .. }) => {
             format!("member {id} is down or out of reach, and still in the in-sync set: start it, or check its network")
         }
-        Some(Seat { id, .. }) => {
+        Some(Membership { id, .. }) => {
             let forget = words!("`metaq broker forget {} --id {}`", name, id);
             format!("member {id} is down or out of reach: start it, check its network, or retire it with {forget}")
         }

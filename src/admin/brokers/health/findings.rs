@@ -71,7 +71,7 @@ pub fn of_registered(broker: &Broker, all: &[Broker], controller: Option<&str>) 
         findings.push((State::Warning, format!("the index is {behind:.0} bytes behind")));
     }
     findings.extend(replication(broker, all, controller));
-    if broker.seat.is_none() {
+    if broker.membership.is_none() {
         findings.extend(missing_slaves(broker, all));
     }
     findings.extend(parked(broker));
@@ -82,7 +82,8 @@ pub fn of_registered(broker: &Broker, all: &[Broker], controller: Option<&str>) 
 
 /// Whether it is a slave whose loss the controllers deal with, and whose silence is not a lack of rights.
 fn is_spare(broker: &Broker) -> bool {
-    broker.seat.as_ref().is_some_and(|seat| !seat.is_master) && !matches!(broker.state, Err(Error::Refused { .. }))
+    broker.membership.as_ref().is_some_and(|membership| !membership.is_master)
+        && !matches!(broker.state, Err(Error::Refused { .. }))
 }
 
 /// The state of a broker that is in no route; `None` for one that was replaced and has stopped. `lost`: it vanished
@@ -124,8 +125,8 @@ fn replication(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Opt
     if let Some(why) = broker.replication.as_ref().and_then(|state| state.ha_client_runtime_info.refusal.clone()) {
         return Some((State::Failed, why));
     }
-    if let Some(seat) = &broker.seat {
-        return failover::of_slave(seat, controller);
+    if let Some(membership) = &broker.membership {
+        return failover::of_slave(membership, controller);
     }
     let Some(master) = all.iter().find(|other| other.id == 0 && other.name == broker.name) else {
         let promote = words!("`metaq broker promote {}`", broker.name);

@@ -61,7 +61,7 @@ pub fn of_set(group: &Group, report: &GroupReport) -> Option<String> {
 pub fn of_sync_master(master: &Broker) -> Option<String> {
     let needed = master.number("haNodesNeeded")?;
     let in_sync = master.number("haNodesInSync")?;
-    (master.seat.is_none() && needed > 1.0 && in_sync == needed).then(|| {
+    (master.membership.is_none() && needed > 1.0 && in_sync == needed).then(|| {
         format!(
             "sends need {needed:.0} replicas, and {in_sync:.0} are in sync: after one more loss they get no SEND_OK; \
              start another slave"

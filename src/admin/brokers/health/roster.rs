@@ -16,8 +16,8 @@ pub fn rows(known: &KnownGroups, reported: &[HealthCheck]) -> Vec<HealthCheck> {
             let retire = words!("`metaq broker retire {}`", name);
             add(State::Failed, format!("no member is registered: start them, or remove the group with {retire}"));
         }
-        if let Some(first) = listed.marks().first() {
-            let rows = named(listed.marks().iter().map(|mark| mark.row.to_string()));
+        if let Some(first) = listed.pending_changes().first() {
+            let rows = named(listed.pending_changes().iter().map(|pending| pending.row.to_string()));
             let holders = Vec::from_iter(first.holders.iter().map(String::as_str)).join(" or ");
             add(
                 State::Warning,

@@ -2,7 +2,7 @@
 
 use super::compare::{self, Settings, Side, Table};
 use super::*;
-use crate::admin::brokers::seats;
+use crate::admin::brokers::memberships;
 use crate::config::broker::BrokerSettings;
 use crate::config::properties;
 use crate::proto::body::access::{AclInfo, EntryInfo, PolicyInfo, UserInfo};
@@ -49,7 +49,7 @@ fn broker(id: i64, address: &str, state: &[(&str, &str)]) -> Broker {
     let cluster = String::new();
     let name = NAME.to_owned();
     let address = address.to_owned();
-    Broker { cluster, name, id, address, state, replication: None, seat: None }
+    Broker { cluster, name, id, address, state, replication: None, membership: None }
 }
 
 /// The rows that are not `ok`. The members that are heard are registered; the others respond if their controllers do.
@@ -57,7 +57,7 @@ fn complaints(mut controllers: Controllers, reach: &Reach) -> Vec<String> {
     let GroupReport { group, living, .. } = report(&mut controllers).clone();
     let members = group.unwrap().members.into_iter().filter(|(id, _)| living.contains_key(id));
     let mut all: Vec<Broker> = members.map(|(id, member)| broker(id as i64 - 1, &member.address, &[])).collect();
-    let mut unlisted = seats::assign(&controllers, &mut all);
+    let mut unlisted = memberships::assign(&controllers, &mut all);
     unlisted.iter_mut().for_each(|member| member.is_cut_off = !reach.responding.is_empty());
     let rows = surveyed_rows(&Survey { all, unlisted, controllers: Some(controllers) }, reach);
     let bad = rows.iter().filter(|row| row.state != State::Ok);

@@ -13,7 +13,7 @@ use crate::env::{debug_invariant, Canary, Millis};
 
 /// The longest that a client keeps a message invisible.
 const HELD_MS_MAX: i64 = 3 * 3_600_000;
-/// A silent holder's leases get their deadline so long before it. That is longer than between two looks for such holders.
+/// A silent holder's leases get their deadline so long before it. That is longer than between two scans for such holders.
 const NOTICE_MS: u64 = 2_000;
 
 /// A gRPC client: a digest of its id and its user.

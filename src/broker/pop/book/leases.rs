@@ -9,9 +9,9 @@ use crate::broker::QueueKey;
 use crate::env::{debug_invariant, Canary, Millis};
 
 /// Dead letters that are being stored at one time.
-const DYING_MAX: usize = 256;
+const DEAD_LETTERINGS_MAX: usize = 256;
 /// How long a message waits after its dead letter could not be stored.
-const BURY_AGAIN_MS: i64 = 1_000;
+const DEAD_LETTER_RETRY_MS: i64 = 1_000;
 /// How long a message waits after a push consumer could not read it.
 const UNREAD_PAUSE_MS: u64 = 5_000;
 /// The highest attempt of a FIFO message behind another. It tells the consumer that the message may have been processed.
@@ -44,8 +44,8 @@ pub(crate) struct Terms {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Handle {
     pub queue: QueueKey,
-    /// For a message of a lite topic: the life that the name has now.
-    pub life: Option<u64>,
+    /// For a message of a lite topic: the incarnation that the name has now.
+    pub incarnation: Option<u64>,
     pub offset: u64,
     pub token: Token,
 }
@@ -63,7 +63,7 @@ pub(crate) enum Validity {
 
 /// A message that is set aside until its dead letter is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Burial {
+pub(crate) struct DeadLettering {
     pub number: Number,
     pub offset: u64,
     pub attempts: u32,
@@ -284,14 +284,16 @@ impl Book {
     }
 
     pub(super) fn of_handle(&self, group: &str, handle: &Handle) -> Option<&Ledger> {
-        handle.life.map_or_else(|| self.get(group, &handle.queue), |life| self.of_life(group, life))
+        handle
+            .incarnation
+            .map_or_else(|| self.get(group, &handle.queue), |incarnation| self.of_incarnation(group, incarnation))
     }
 
     /// The ledger and the message of a valid handle.
     pub(super) fn check(&self, group: &str, handle: &Handle, now: Millis) -> Result<(Number, Open), Validity> {
         let Some(ledger) = self.of_handle(group, handle) else {
-            let shelved = handle.life.and_then(|life| self.on_shelf(group, life));
-            return Err(if shelved.is_some_and(|(_, next)| handle.offset < next) {
+            let compacted = handle.incarnation.and_then(|incarnation| self.compact_offset(group, incarnation));
+            return Err(if compacted.is_some_and(|(_, next)| handle.offset < next) {
                 Validity::Done
             } else {
                 Validity::Stale
@@ -349,43 +351,56 @@ impl Book {
     }
 
     /// A consumer gives up on a message that it holds. The inner `None`: too many dead letters are being stored.
-    pub(crate) fn give_up(&mut self, group: &str, handle: &Handle, now: Millis) -> Result<Option<Burial>, Validity> {
-        self.check(group, handle, now).map(|(number, _)| self.begin_burial(number, handle.offset))
+    pub(crate) fn give_up(
+        &mut self,
+        group: &str,
+        handle: &Handle,
+        now: Millis,
+    ) -> Result<Option<DeadLettering>, Validity> {
+        self.check(group, handle, now).map(|(number, _)| self.begin_dead_lettering(number, handle.offset))
     }
 
     /// Sets a message aside if it is due and has had its last delivery.
-    pub(crate) fn exhaust(&mut self, number: Number, offset: u64, attempts_max: u32, now: Millis) -> Option<Burial> {
+    pub(crate) fn exhaust(
+        &mut self,
+        number: Number,
+        offset: u64,
+        attempts_max: u32,
+        now: Millis,
+    ) -> Option<DeadLettering> {
         self.numbered(number)?.get(offset).filter(|open| open.is_due(now) && open.attempts >= attempts_max)?;
         self.clear_attempts_behind(number, offset, now);
-        self.begin_burial(number, offset)
+        self.begin_dead_lettering(number, offset)
     }
 
-    /// [`Book::end_burial`] has to follow.
-    fn begin_burial(&mut self, number: Number, offset: u64) -> Option<Burial> {
-        let open =
-            *self.numbered(number)?.get(offset).filter(|open| open.stand != Stand::Dying && self.dying < DYING_MAX)?;
-        self.with(number, |ledger| ledger.put(offset, Open { stand: Stand::Dying, ..open }));
-        self.dying += 1;
-        Some(Burial { number, offset, attempts: open.attempts })
+    /// [`Book::end_dead_lettering`] has to follow.
+    fn begin_dead_lettering(&mut self, number: Number, offset: u64) -> Option<DeadLettering> {
+        let open = *self
+            .numbered(number)?
+            .get(offset)
+            .filter(|open| open.stand != Stand::DeadLettering && self.dead_letterings < DEAD_LETTERINGS_MAX)?;
+        self.with(number, |ledger| ledger.put(offset, Open { stand: Stand::DeadLettering, ..open }));
+        self.dead_letterings += 1;
+        Some(DeadLettering { number, offset, attempts: open.attempts })
     }
 
     /// Whether the message still waits for its dead letter: a reset or retention may have come between.
-    pub(crate) fn is_dying(&self, burial: &Burial) -> bool {
-        self.numbered(burial.number)
-            .and_then(|ledger| ledger.get(burial.offset))
-            .is_some_and(|open| open.stand == Stand::Dying)
+    pub(crate) fn is_dead_lettering(&self, dead_lettering: &DeadLettering) -> bool {
+        self.numbered(dead_lettering.number)
+            .and_then(|ledger| ledger.get(dead_lettering.offset))
+            .is_some_and(|open| open.stand == Stand::DeadLettering)
     }
 
-    /// The dead letter is in the log behind an [`Op::Bury`], or it is not and the message is open again.
-    pub(crate) fn end_burial(&mut self, burial: &Burial, is_stored: bool, now: Millis) {
-        let Burial { number, offset, .. } = *burial;
-        self.dying = self.dying.saturating_sub(1);
-        if !self.is_dying(burial) {
+    /// The dead letter is in the log behind an [`Op::DeadLetter`], or it is not and the message is open again.
+    pub(crate) fn end_dead_lettering(&mut self, dead_lettering: &DeadLettering, is_stored: bool, now: Millis) {
+        let DeadLettering { number, offset, .. } = *dead_lettering;
+        self.dead_letterings = self.dead_letterings.saturating_sub(1);
+        if !self.is_dead_lettering(dead_lettering) {
             return;
         }
         self.with(number, |ledger| match (is_stored, ledger.get(offset)) {
             (false, Some(&open)) => {
-                let deadline = open.deadline.max(now.plus(BURY_AGAIN_MS));
+                let deadline = open.deadline.max(now.plus(DEAD_LETTER_RETRY_MS));
                 ledger.put(offset, Open { stand: Stand::Leased, deadline, ..open });
             }
             _ => ledger.apply(&Op::Ack { number, offset }, Moment::Live { now, holder: None }),

@@ -46,7 +46,7 @@ impl Book {
             lines,
             ledgers: self.len(),
             open: self.open(),
-            is_ahead: self.is_ahead() || self.dying > 0,
+            is_ahead: self.is_ahead() || self.dead_letterings > 0,
             replayed_records: end.saturating_sub(self.checkpoints.replay_from.unwrap_or(end)),
             size: format!("{self:?}").len(),
         }

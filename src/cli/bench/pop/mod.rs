@@ -34,7 +34,7 @@ const INVISIBLE: Duration = Duration::from_secs(30);
 const RESPONSE_LIMIT: Duration = Duration::from_secs(15);
 /// How long the last messages may take. Those that are left are acknowledged by the next run, and not counted.
 const DRAIN_LIMIT: Duration = Duration::from_secs(2);
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Send, receive and acknowledge messages at the same time, by POP
 ///
@@ -177,7 +177,7 @@ impl<'a, P: Protocol> Load<'a, P> {
         let end = self.env.clock.monotonic() + limit;
         while self.env.clock.monotonic() < end && !is_done() {
             ensure!(!process::interrupted(), "interrupted");
-            self.env.clock.sleep(LOOK_EVERY).await;
+            self.env.clock.sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }

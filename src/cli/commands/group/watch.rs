@@ -14,10 +14,10 @@ use crate::cli::support::output::{say, write_data};
 use crate::cli::support::show::{print_json, ListArgs, Screen, Template};
 use crate::env::Millis;
 
-/// Pause between looks.
+/// Pause between samples.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Rates are those of so many looks: members commit every 5 s.
-const LOOKS: usize = 11;
+/// Rates are those of so many samples: members commit every 5 s.
+const SAMPLES: usize = 11;
 
 /// All queues together, at one moment.
 #[derive(Clone, Copy, Debug)]
@@ -31,10 +31,10 @@ fn sum(lag: &Lag, of: fn(&QueueLag) -> i64) -> i64 {
     lag.queues.iter().map(of).sum()
 }
 
-/// Messages a second that come and that are consumed; `None` after the first look.
-fn rates(looks: &VecDeque<Sample>) -> Option<(f64, f64)> {
-    let first = looks.front()?;
-    let last = looks.back()?;
+/// Messages a second that come and that are consumed; `None` after the first sample.
+fn rates(samples: &VecDeque<Sample>) -> Option<(f64, f64)> {
+    let first = samples.front()?;
+    let last = samples.back()?;
     let seconds = last.at.saturating_sub(first.at).as_secs_f64();
     // A reset takes offsets back, and a deleted topic takes its queues along.
     let rate = |from: i64, to: i64| (to - from).max(0) as f64 / seconds;
@@ -68,7 +68,7 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
     let template = list.format.as_deref().map(|text| Template::parse(text, &columns)).transpose()?;
     let clock = &cluster.env.clock;
     let deadline = watched.timeout.map(|timeout| clock.monotonic() + timeout);
-    let mut looks = VecDeque::new();
+    let mut samples = VecDeque::new();
     let mut brokers_seen = BTreeSet::new();
     if list.is_table() {
         say!("{:<23}  {:>10}  {:>9}  {:>9}  DONE IN", "TIME", "LAG", "IN/S", "OUT/S");
@@ -78,16 +78,16 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
             Some(lag) => lag,
             None => lag_of(&cluster, &args.group, args.topic.as_deref()).await?,
         };
-        looks.push_back(Sample {
+        samples.push_back(Sample {
             at: clock.monotonic(),
             end: sum(&lag, |it| it.end),
             committed: sum(&lag, |it| it.committed),
         });
-        if looks.len() > LOOKS {
-            looks.pop_front();
+        if samples.len() > SAMPLES {
+            samples.pop_front();
         }
         let mut total = sum(&lag, |it| it.lag);
-        let rates = rates(&looks);
+        let rates = rates(&samples);
         if total == 0 && args.topic.is_none() {
             total = not_begun(&cluster, args, &lag).await?;
         }
@@ -139,13 +139,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rates_are_those_of_all_looks() {
-        let look = |second, end, committed| Sample { at: Duration::from_secs(second), end, committed };
-        let mut looks = VecDeque::from([look(1, 100, 0)]);
-        assert_eq!(rates(&looks), None);
-        looks.extend([look(2, 110, 0), look(5, 140, 80)]);
-        assert_eq!(rates(&looks), Some((10.0, 20.0)));
-        looks.push_back(look(6, 0, 0));
-        assert_eq!(rates(&looks), Some((0.0, 0.0)), "the topic is gone");
+    fn rates_are_those_of_all_samples() {
+        let sample = |second, end, committed| Sample { at: Duration::from_secs(second), end, committed };
+        let mut samples = VecDeque::from([sample(1, 100, 0)]);
+        assert_eq!(rates(&samples), None);
+        samples.extend([sample(2, 110, 0), sample(5, 140, 80)]);
+        assert_eq!(rates(&samples), Some((10.0, 20.0)));
+        samples.push_back(sample(6, 0, 0));
+        assert_eq!(rates(&samples), Some((0.0, 0.0)), "the topic is gone");
     }
 }

@@ -11,7 +11,7 @@ use crate::admin::{Cluster, Failure};
 use crate::cli::support::output::tell;
 use crate::client::{ConsumeFrom, Error, MessageQueue, Position, PullConsumer, Received};
 
-/// How long one look for messages waits; others follow.
+/// How long one poll for messages waits; others follow.
 const POLL: Duration = Duration::from_secs(1);
 /// How often a topic is looked at for new queues.
 const NEW_QUEUES: Duration = Duration::from_secs(5);

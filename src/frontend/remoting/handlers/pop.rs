@@ -148,7 +148,7 @@ pub(super) async fn ack_batch(call: &Call) -> Result<Response, Refused> {
         handles.extend(
             offsets
                 .take(ACKS_MAX + 1)
-                .map(|offset| (&*ack.group, Handle { queue: queue.clone(), life: None, offset, token })),
+                .map(|offset| (&*ack.group, Handle { queue: queue.clone(), incarnation: None, offset, token })),
         );
         if handles.len() > ACKS_MAX {
             return Err(illegal(format!("a batch ack may name {ACKS_MAX} messages at most")));
@@ -179,7 +179,7 @@ pub(super) async fn change(call: &Call) -> Result<Response, Refused> {
             Validity::Stale => (Validity::Stale, 0),
         }
     } else {
-        let suspends = handle.life.is_some() && call.command.ext(SUSPEND) == Some("true");
+        let suspends = handle.incarnation.is_some() && call.command.ext(SUSPEND) == Some("true");
         pop::change(pop_context, group, &handle, hidden_ms, if suspends { Hiding::Suspend } else { Hiding::Change })
             .await?
     };
@@ -233,7 +233,7 @@ fn handle(
     };
     let receipt = Receipt::parse(extra_info).ok_or_else(|| illegal("extraInfo is no receipt handle"))?;
     let token = Token { pop_time: receipt.pop_time, epoch: epoch_of(receipt.revive_queue) };
-    Ok(Handle { queue: QueueKey::new(Arc::clone(view.name()), queue_id), life: None, offset, token })
+    Ok(Handle { queue: QueueKey::new(Arc::clone(view.name()), queue_id), incarnation: None, offset, token })
 }
 
 fn illegal(what: impl Into<String>) -> Refused {

@@ -59,8 +59,8 @@ pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
             }
             return Ok(if backend.tables.modes().is_empty() { response } else { response.with(HAS_MODES, "true") });
         }
-        let look_again = PROGRESS_EVERY_MS.min(HOLD_MS - waited_ms).max(1);
-        let pause = backend.node.env.clock.sleep(Duration::from_millis(look_again as u64));
+        let pause_ms = PROGRESS_EVERY_MS.min(HOLD_MS - waited_ms).max(1);
+        let pause = backend.node.env.clock.sleep(Duration::from_millis(pause_ms as u64));
         select(changed, pause).await;
     }
 }

@@ -100,7 +100,7 @@ impl MemberConnection {
 
     /// Follows a change of run or standing. Each request looks first, so none is served here once the phase has changed.
     #[inline]
-    fn look(&mut self, member: &MemberService, output: &mut Output) {
+    fn refresh(&mut self, member: &MemberService, output: &mut Output) {
         let runs = Some(member.runs.load(Ordering::Acquire));
         if runs == self.runs_seen && !self.standing.has_changed() {
             return;
@@ -152,7 +152,7 @@ impl MemberConnection {
         frame: &RawFrame<'_>,
         output: &mut Output,
     ) -> Result<(), String> {
-        self.look(member, output);
+        self.refresh(member, output);
         let kind = Kind::of(head.code);
         let is_direct = self.is_direct();
         match head.code {
@@ -286,7 +286,7 @@ impl MemberConnection {
     }
 
     pub(super) fn answer(&mut self, member: &MemberService, cx: &mut Context<'_>, output: &mut Output) -> bool {
-        self.look(member, output);
+        self.refresh(member, output);
         let mut progress = false;
         if !self.is_direct() {
             progress = self.advance(member, cx, output);

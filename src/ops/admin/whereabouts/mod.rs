@@ -33,9 +33,9 @@ const CLOCK_STEP_MS: i64 = 5_000;
 
 /// Gives the index a moment to reach what is confirmed now. `false` if it is still behind.
 pub(crate) async fn await_index(node: &Node, log: &Log) -> bool {
-    const LOOKS: usize = 100;
+    const POLLS_MAX: usize = 100;
     let wanted = log.store.confirmed();
-    for _ in 0..LOOKS {
+    for _ in 0..POLLS_MAX {
         if log.store.dispatched() >= wanted {
             return true;
         }

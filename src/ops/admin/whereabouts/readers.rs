@@ -77,20 +77,21 @@ impl Finder<'_> {
         if is_lite && (place.is_none() || !tables.is_master()) {
             return Some(Reader { state: ReaderState::Unknown, ..Reader::default() });
         }
-        if place.is_some_and(|(life, _)| self.store().lite.next_offset(life).is_none()) {
+        if place.is_some_and(|(incarnation, _)| self.store().lite.next_offset(incarnation).is_none()) {
             return Some(Reader { state: ReaderState::Expired, ..Reader::default() });
         }
-        let look = |book: &Book| match place {
-            Some((life, _)) => {
-                let delivery = book.of_life(group, life).and_then(|ledger| ledger.delivery(offset, node.now()));
-                Some((book.next_in(group, life).unwrap_or(0), delivery))
+        let inspect = |book: &Book| match place {
+            Some((incarnation, _)) => {
+                let delivery =
+                    book.of_incarnation(group, incarnation).and_then(|ledger| ledger.delivery(offset, node.now()));
+                Some((book.next_in(group, incarnation).unwrap_or(0), delivery))
             }
             None => {
                 let ledger = book.get(group, &QueueKey::new(&*record.topic, record.queue_id))?;
                 Some((ledger.next(), ledger.delivery(offset, node.now())))
             }
         };
-        let (next, delivery) = tables.ledgers.read(look).flatten().filter(|_| tables.is_master())?;
+        let (next, delivery) = tables.ledgers.read(inspect).flatten().filter(|_| tables.is_master())?;
         let Some(delivery) = delivery else {
             if is_lite && offset >= next && self.is_unsubscribed(group, record) {
                 let filter = Some("by lite topic".to_owned());
@@ -101,7 +102,7 @@ impl Finder<'_> {
         };
         let attempt = delivery.attempt as i32;
         Some(match delivery.returns_at {
-            _ if delivery.is_dying => Reader { state: ReaderState::DeadLetter, ..Reader::default() },
+            _ if delivery.is_dead_lettering => Reader { state: ReaderState::DeadLetter, ..Reader::default() },
             Some(at) => Reader {
                 state: ReaderState::WaitsForRetry,
                 retry: Some(attempt),

@@ -34,10 +34,10 @@ pub(super) enum Identity {
 }
 
 impl Record {
-    /// Its life and its offset there, if it is a message of a lite topic.
+    /// Its incarnation and its offset there, if it is a message of a lite topic.
     pub(super) fn lite_place(&self) -> Option<(u64, u64)> {
         let record = record::iterate(&self.bytes, BodyCrc::Trust).next()?.ok()?;
-        lite::place_of(&record).map(|place| (place.life, place.offset))
+        lite::place_of(&record).map(|place| (place.incarnation, place.offset))
     }
 
     pub(super) fn all_in(bytes: &[u8]) -> Vec<Record> {

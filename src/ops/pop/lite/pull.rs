@@ -61,9 +61,9 @@ pub(crate) async fn pull(
         if pulled.status != ReadStatus::OffsetOverflowOne {
             return Ok(pulled);
         }
-        let wish = (QueueKey::new(Arc::clone(parent.name()), request.queue_id), false);
+        let line_key = (QueueKey::new(Arc::clone(parent.name()), request.queue_id), false);
         let watch = Watch { wakes, queues: Vec::new(), changes_at: None };
-        if !wait::in_line(pop_context, (&line, wish), watch, &mut turn, deadline).await.unwrap_or(false) {
+        if !wait::in_line(pop_context, (&line, line_key), watch, &mut turn, deadline).await.unwrap_or(false) {
             return Ok(pulled);
         }
     }
@@ -71,21 +71,23 @@ pub(crate) async fn pull(
 
 async fn attempt(pop_context: PopContext<'_>, lane: &Lane, request: &LitePull<'_>) -> Result<LitePulled, BrokerError> {
     let PopContext { node, log, tables, .. } = pop_context;
-    let life = log.store.lite.life(request.parent, request.name).filter(|_| request.queue_id == 0);
-    let max = life.as_ref().map_or(0, |life| log.store.confirmed_lite_end(life));
+    let incarnation = log.store.lite.incarnation(request.parent, request.name).filter(|_| request.queue_id == 0);
+    let max = incarnation.as_ref().map_or(0, |incarnation| log.store.confirmed_lite_end(incarnation));
     let nothing = |status, next| Ok(LitePulled { status, next, max, records: Vec::new() });
     let Ok(from) = u64::try_from(request.from) else { return nothing(ReadStatus::OffsetTooSmall, 0) };
-    // The offset is one of an earlier life, so all of this one is unread. A slave may only be behind,
+    // The offset is one of an earlier incarnation, so all of this one is unread. A slave may only be behind,
     // and so may a master that is cut off.
     let knows_the_end = tables.is_master() && !node.is_cut_off();
-    if request.queue_id == 0 && knows_the_end && from > life.as_ref().map_or(0, |life| life.next) {
+    if request.queue_id == 0 && knows_the_end && from > incarnation.as_ref().map_or(0, |incarnation| incarnation.next) {
         return nothing(ReadStatus::OffsetOverflowBadly, 0);
     }
-    let Some(life) = life.filter(|_| from < max) else { return nothing(ReadStatus::OffsetOverflowOne, from) };
+    let Some(incarnation) = incarnation.filter(|_| from < max) else {
+        return nothing(ReadStatus::OffsetOverflowOne, from);
+    };
     let config = &node.settings().config;
     let bytes_max = request.bytes_max.filter(|bytes| *bytes > 0).map_or(u32::MAX, |bytes| bytes as u32);
     let wanted = Wanted {
-        life: life.id,
+        incarnation: incarnation.id,
         from,
         to: max,
         messages_max: (request.messages_max.max(1) as u32).min(config.max_transfer_count_on_message_in_memory) as usize,

@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::super::candidates::LOOK_AGAIN_MS;
-use super::super::dead_letters::{bury_exhausted, Exhausted};
+use super::super::candidates::RESCAN_MS;
+use super::super::dead_letters::{dead_letter_exhausted, Exhausted};
 use super::super::delivery::Lease;
 use super::super::handles::attempt_of;
 use super::super::receive::may_lease_in_order;
@@ -15,16 +15,16 @@ use crate::actors::state::{store_failure, Lane, Tables};
 use crate::broker::flow::SessionFlow;
 use crate::broker::groups::GroupView;
 use crate::broker::lite::{LiteGroup, Reader};
-use crate::broker::pop::{Book, Holder, Life, Offer, Pick, Terms, BATCH_MAX};
+use crate::broker::pop::{Book, Holder, Incarnation, Offer, Pick, Terms, BATCH_MAX};
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
 use crate::env::{Canary, Millis};
 use crate::proto::message::receipt::Origin;
-use crate::store::lite::{LifeView, LiteRead, Wanted};
+use crate::store::lite::{IncarnationView, LiteRead, Wanted};
 
 /// How long a name waits after it could not be read, or FIFO leases were not allowed.
 const PAUSE_MS: i64 = 1_000;
 
-/// The names that a look has taken. Dropping it hands back those that it has not dealt with.
+/// The names that a scan has taken. Dropping it hands back those that it has not dealt with.
 struct Taken<'a> {
     tables: &'a Tables,
     reader: Reader,
@@ -36,7 +36,7 @@ struct Taken<'a> {
 }
 
 struct Found {
-    life: LifeView,
+    incarnation: IncarnationView,
     /// Its ledger may not exist yet, so it has no number.
     pick: Pick,
     records: Vec<u8>,
@@ -44,8 +44,8 @@ struct Found {
     lost: Vec<u64>,
 }
 
-/// One look at the names that are ready.
-struct Look<'a> {
+/// One scan of the names that are ready.
+struct Scan<'a> {
     pop_context: PopContext<'a>,
     lane: &'a Lane,
     group: Arc<GroupView>,
@@ -77,7 +77,7 @@ pub(crate) async fn receive(
         pop_context.check_journal()?;
         let (group, reader) = reader_of(pop_context, wanted, client)?;
         let wakes = tables.ledgers.lines.wakes(&reader.line());
-        let is_visiting = visit_lives(pop_context, &reader);
+        let is_visiting = visit_incarnations(pop_context, &reader);
         let names = tables.ledgers.subscriptions().take(&reader, BATCH_MAX, node.now());
         if names.is_empty() && !is_visiting {
             match wait_for_names(pop_context, reader, wakes, &mut turn, deadline).await? {
@@ -86,7 +86,7 @@ pub(crate) async fn receive(
             }
         }
         let attempts_max = group.retry_max_times().max(0) as u32 + 1;
-        let look = Look {
+        let scan = Scan {
             pop_context,
             lane,
             group,
@@ -95,13 +95,13 @@ pub(crate) async fn receive(
             messages: messages_max,
             bytes: node.settings().config.max_transfer_bytes_on_message_in_memory as usize,
         };
-        if let Some(delivery) = look.run().await? {
+        if let Some(delivery) = scan.run().await? {
             drop(turn);
             tables.ledgers.saved().await?;
             return Ok(delivery);
         }
         // Even a receive that may not wait looks at all that is ready, but only for a while.
-        if node.now() >= deadline.plus(LOOK_AGAIN_MS) {
+        if node.now() >= deadline.plus(RESCAN_MS) {
             return Ok(Delivery::default());
         }
         node.env.clock.yield_now().await;
@@ -160,32 +160,33 @@ fn reader_of(
     }
 }
 
-/// A wildcard group that begins has to look at each life once. `true` if this has taken a step of that.
-fn visit_lives(PopContext { log, tables, .. }: PopContext<'_>, reader: &Reader) -> bool {
+/// A wildcard group that begins has to look at each incarnation once. `true` if this has taken a step of that.
+fn visit_incarnations(PopContext { log, tables, .. }: PopContext<'_>, reader: &Reader) -> bool {
     let Some(from) = tables.ledgers.subscriptions().unvisited(reader, crate::store::lite::PIECE) else { return false };
-    let mut lives = log.store.lite.lives_from(from);
-    let next = lives.last().map(|last| last.id + 1);
+    let mut incarnations = log.store.lite.incarnations_from(from);
+    let next = incarnations.last().map(|last| last.id + 1);
     tables.ledgers.read(|book| {
-        let is_done = |life: &LifeView| {
-            book.of_life(&reader.group, life.id).is_none() && book.next_in(&reader.group, life.id) == Some(life.next)
+        let is_done = |incarnation: &IncarnationView| {
+            book.of_incarnation(&reader.group, incarnation.id).is_none()
+                && book.next_in(&reader.group, incarnation.id) == Some(incarnation.next)
         };
-        lives.retain(|life| life.parent == reader.parent && !is_done(life));
+        incarnations.retain(|incarnation| incarnation.parent == reader.parent && !is_done(incarnation));
     });
-    tables.ledgers.subscriptions().on_visited(reader, lives.iter().map(|life| &life.name), next);
+    tables.ledgers.subscriptions().on_visited(reader, incarnations.iter().map(|incarnation| &incarnation.name), next);
     true
 }
 
-impl Look<'_> {
+impl Scan<'_> {
     /// `None` if the names had nothing.
     async fn run(mut self) -> Result<Option<Delivery>, BrokerError> {
         let mut failure = None;
         while let Some(name) = self.taken.unseen.front().filter(|_| self.messages > 0 && self.bytes > 0).cloned() {
-            if let Err(error) = self.look_at(&name).await {
+            if let Err(error) = self.scan_name(&name).await {
                 // INV-LITE-5: the others go on.
                 self.later(&name, PAUSE_MS);
                 failure = Some(error);
             }
-            if self.bytes > 0 || self.taken.found.last().is_some_and(|found| found.life.name == name) {
+            if self.bytes > 0 || self.taken.found.last().is_some_and(|found| found.incarnation.name == name) {
                 self.taken.unseen.pop_front();
             }
         }
@@ -193,22 +194,24 @@ impl Look<'_> {
             return failure.map_or(Ok(None), Err);
         }
         if !may_lease_in_order(self.pop_context).await {
-            std::mem::take(&mut self.taken.found).iter().for_each(|found| self.later(&found.life.name, PAUSE_MS));
+            std::mem::take(&mut self.taken.found)
+                .iter()
+                .for_each(|found| self.later(&found.incarnation.name, PAUSE_MS));
             return Ok(None);
         }
         self.lease()
     }
 
-    async fn look_at(&mut self, name: &Arc<str>) -> Result<(), BrokerError> {
+    async fn scan_name(&mut self, name: &Arc<str>) -> Result<(), BrokerError> {
         let PopContext { node, log, tables, .. } = self.pop_context;
-        let Some(life) = log.store.lite.life(&self.taken.reader.parent, name) else { return Ok(()) };
+        let Some(incarnation) = log.store.lite.incarnation(&self.taken.reader.parent, name) else { return Ok(()) };
         let group = self.group.name();
         let attempts_max = self.terms.attempts_max;
         let offered = tables.ledgers.read(|book| {
-            let ledger = book.of_life(group, life.id);
+            let ledger = book.of_incarnation(group, incarnation.id);
             let offer = ledger.map(|ledger| (ledger.number, ledger.offer(true, attempts_max, node.now())));
             let room = book.room(group, node.settings().extra.pop_open_max);
-            (offer, book.next_in(group, life.id).unwrap_or(0), room)
+            (offer, book.next_in(group, incarnation.id).unwrap_or(0), room)
         });
         let (offer, next, room) = offered.ok_or(BrokerError::PopOnSlave)?;
         let (ledger, offer) = offer.unwrap_or((0, Offer { takes_new: true, ..Offer::default() }));
@@ -218,58 +221,63 @@ impl Look<'_> {
                 self.taken.later.extend(self.taken.unseen.drain(..).map(|other| (other, at)));
             }
         } else if let Some(&offset) = offer.exhausted.first() {
-            let exhausted = Exhausted { queue: QueueKey::new(Arc::clone(&life.parent), 0), ledger, offset };
-            bury_exhausted(self.pop_context, self.lane, &self.group, std::iter::once(exhausted), attempts_max)?;
+            let exhausted = Exhausted { queue: QueueKey::new(Arc::clone(&incarnation.parent), 0), ledger, offset };
+            dead_letter_exhausted(self.pop_context, self.lane, &self.group, std::iter::once(exhausted), attempts_max)?;
             self.later(name, PAUSE_MS);
         } else if offer.is_alone && !self.taken.found.is_empty() {
             self.later(name, 0);
         } else if !offer.due.is_empty() {
-            self.read_due(life, offer.due).await?;
+            self.read_due(incarnation, offer.due).await?;
             // INV-POP-12: the consumer may be unable to read it.
             self.messages = if offer.is_alone { 0 } else { self.messages };
-        } else if offer.takes_new && next < life.next && room == 0 {
+        } else if offer.takes_new && next < incarnation.next && room == 0 {
             let limit = node.settings().extra.pop_open_max;
             tables.submit(vec![Effect::Report(Report::TableFull { setting: "popOpenMax", limit })]);
             self.later(name, PAUSE_MS);
-        } else if offer.takes_new && next < life.next {
-            self.read_new(life, next, room).await?;
+        } else if offer.takes_new && next < incarnation.next {
+            self.read_new(incarnation, next, room).await?;
         }
         Ok(())
     }
 
-    async fn read_due(&mut self, life: LifeView, mut due: Vec<u64>) -> Result<(), BrokerError> {
+    async fn read_due(&mut self, incarnation: IncarnationView, mut due: Vec<u64>) -> Result<(), BrokerError> {
         // Corrupt messages leave gaps, and what lies in a gap is not open.
         let count = (due[0]..).zip(&due).take_while(|(expected, offset)| expected == *offset).count();
         due.truncate(count);
-        let Some(read) = self.read(&life, due[0]..due[0] + count as u64, count).await? else { return Ok(()) };
+        let Some(read) = self.read(&incarnation, due[0]..due[0] + count as u64, count).await? else { return Ok(()) };
         let (due, lost): (Vec<_>, _) =
             due.iter().filter(|it| **it < read.next).partition(|it| read.offsets.contains(it));
-        // What is left of the batch begins at another offset, so it gets a look of its own.
+        // What is left of the batch begins at another offset, so it gets a scan of its own.
         let (due, records) = if lost.is_empty() { (due, read.records) } else { Default::default() };
-        self.taken.found.push(Found { life, pick: Pick { due, ..Pick::default() }, records, lost });
+        self.taken.found.push(Found { incarnation, pick: Pick { due, ..Pick::default() }, records, lost });
         Ok(())
     }
 
-    async fn read_new(&mut self, life: LifeView, from: u64, room: usize) -> Result<(), BrokerError> {
-        let Some(read) = self.read(&life, from..life.next, room).await? else { return Ok(()) };
+    async fn read_new(&mut self, incarnation: IncarnationView, from: u64, room: usize) -> Result<(), BrokerError> {
+        let Some(read) = self.read(&incarnation, from..incarnation.next, room).await? else { return Ok(()) };
         let pick = Pick { from, to: read.next, new: read.offsets, ..Pick::default() };
-        self.taken.found.push(Found { life, pick, records: read.records, lost: Vec::new() });
+        self.taken.found.push(Found { incarnation, pick, records: read.records, lost: Vec::new() });
         Ok(())
     }
 
     /// `None` if the first message is not confirmed yet, or does not fit the response.
     async fn read(
         &mut self,
-        life: &LifeView,
+        incarnation: &IncarnationView,
         offsets: std::ops::Range<u64>,
         count: usize,
     ) -> Result<Option<LiteRead>, BrokerError> {
         let messages_max = self.messages.min(count);
-        let wanted =
-            Wanted { life: life.id, from: offsets.start, to: offsets.end, messages_max, bytes_max: self.bytes };
+        let wanted = Wanted {
+            incarnation: incarnation.id,
+            from: offsets.start,
+            to: offsets.end,
+            messages_max,
+            bytes_max: self.bytes,
+        };
         let read = super::read(self.pop_context.log, self.lane, wanted).await.map_err(|error| store_failure(&error))?;
         if read.next == offsets.start {
-            self.later(&life.name, LOOK_AGAIN_MS);
+            self.later(&incarnation.name, RESCAN_MS);
             return Ok(None);
         }
         let fits = read.records.len() <= self.bytes || self.taken.found.is_empty();
@@ -289,7 +297,7 @@ impl Look<'_> {
         self.pop_context.check_journal()?;
         // INV-LITE-3: the client may have unsubscribed while the records were read.
         let subscriptions = tables.ledgers.subscriptions();
-        self.taken.found.retain(|found| subscriptions.wants(&self.taken.reader, &found.life.name));
+        self.taken.found.retain(|found| subscriptions.wants(&self.taken.reader, &found.incarnation.name));
         drop(subscriptions);
         let now = node.now();
         let mut effects = Vec::new();
@@ -298,20 +306,22 @@ impl Look<'_> {
             let picks = self.taken.found.iter().map(|found| &found.pick);
             let leased = book.lease(picks, &self.terms, (now, node.wall()));
             book.note_lite_batch(&self.terms, self.taken.found.iter().map(|found| found.pick.number).collect());
-            // Each gets another look when its lease ends, or at once if it has none.
-            for Found { life, pick, .. } in &self.taken.found {
+            // Each gets another scan when its lease ends, or at once if it has none.
+            for Found { incarnation, pick, .. } in &self.taken.found {
                 let offer = book.numbered(pick.number).map(|it| it.offer(true, self.terms.attempts_max, now));
-                self.taken.later.push((Arc::clone(&life.name), offer.and_then(|it| it.changes_at).unwrap_or(now)));
+                self.taken
+                    .later
+                    .push((Arc::clone(&incarnation.name), offer.and_then(|it| it.changes_at).unwrap_or(now)));
             }
             Ok::<_, BrokerError>(leased)
         });
         tables.submit(effects);
         let (token, attempts) = leased??;
         let mut batches = Vec::new();
-        for (Found { life, pick, records, .. }, attempts) in self.taken.found.drain(..).zip(attempts) {
+        for (Found { incarnation, pick, records, .. }, attempts) in self.taken.found.drain(..).zip(attempts) {
             if let Some(attempts) = attempts.filter(|attempts| !attempts.is_empty()) {
                 let mut batch = QueueBatch::new(Origin::Topic, 0, pick, records, &attempts);
-                batch.lite_topic = Some(life.name);
+                batch.lite_topic = Some(incarnation.name);
                 batches.push(batch);
             }
         }
@@ -329,21 +339,25 @@ impl Look<'_> {
         let PopContext { node, log, tables, .. } = self.pop_context;
         let group = self.group.name();
         let limit = node.settings().config.offsets_max;
-        // INV-LITE-4: a life that has ended meanwhile gets no ledger.
-        self.taken.found.retain(|found| log.store.lite.next_offset(found.life.id).is_some());
-        for Found { life, pick, lost, .. } in &mut self.taken.found {
-            if book.len() >= limit && book.of_life(group, life.id).is_none() {
+        // INV-LITE-4: an incarnation that has ended meanwhile gets no ledger.
+        self.taken.found.retain(|found| log.store.lite.next_offset(found.incarnation.id).is_some());
+        for Found { incarnation, pick, lost, .. } in &mut self.taken.found {
+            if book.len() >= limit && book.of_incarnation(group, incarnation.id).is_none() {
                 return Err(BrokerError::TableFull { what: "queues of POP consumers", setting: "offsetsMax", limit });
             }
-            let had_offset = book.next_in(group, life.id).is_some();
-            pick.number = book.open_life(group, &life.parent, Life { id: life.id, name: Arc::clone(&life.name) });
+            let had_offset = book.next_in(group, incarnation.id).is_some();
+            pick.number = book.open_incarnation(
+                group,
+                &incarnation.parent,
+                Incarnation { id: incarnation.id, name: Arc::clone(&incarnation.name) },
+            );
             lost.iter().for_each(|offset| book.finish(pick.number, *offset, node.now()));
-            let queue = || QueueKey::new(format!("{}/{}", life.parent, life.name), 0);
+            let queue = || QueueKey::new(format!("{}/{}", incarnation.parent, incarnation.name), 0);
             let first = *pick.new.first().unwrap_or(&pick.to);
             // This may come before retention has counted them, or at a master that has not.
             let skipped = lost.first().zip(lost.last()).map_or(pick.from..first, |(first, last)| *first..last + 1);
-            if had_offset && !skipped.is_empty() && life.id < log.store.min().0 {
-                tables.add_lite_loss(group, life, skipped);
+            if had_offset && !skipped.is_empty() && incarnation.id < log.store.min().0 {
+                tables.add_lite_loss(group, incarnation, skipped);
             }
             if !lost.is_empty() {
                 let report = Report::OpenMessagesLost { group: Arc::clone(group), queue: queue(), count: lost.len() };
@@ -360,7 +374,7 @@ impl Look<'_> {
 
 impl Drop for Taken<'_> {
     fn drop(&mut self) {
-        let unseen = self.found.drain(..).map(|found| found.life.name).chain(self.unseen.drain(..)).collect();
+        let unseen = self.found.drain(..).map(|found| found.incarnation.name).chain(self.unseen.drain(..)).collect();
         let ledgers = &self.tables.ledgers;
         let wakes = ledgers.subscriptions().put_back(&self.reader, unseen, std::mem::take(&mut self.later));
         if wakes {

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use super::super::PopContext;
 use crate::actors::state::{store_failure, Displacement, Lane, Log, Peers};
 use crate::broker::lite::{Action, Changed, Contact, LiteGroup, Names, Reader, Terms};
-use crate::broker::pop::{Book, Holder, Life};
+use crate::broker::pop::{Book, Holder, Incarnation};
 use crate::broker::BrokerError;
 use crate::env::Canary;
 use crate::proto::body::lite::{LiteAction, Start};
 use crate::proto::message::{lite, record, BodyCrc};
-use crate::store::lite::{LifeView, Wanted};
+use crate::store::lite::{IncarnationView, Wanted};
 
 const CLIENT_ID_BYTES_MAX: usize = 255;
 
@@ -26,7 +26,7 @@ pub(crate) struct Subscribe<'a> {
     pub start: Option<Start>,
 }
 
-/// Where a group goes on in one life.
+/// Where a group goes on in one incarnation.
 #[derive(Clone, Copy)]
 enum Target {
     At(u64),
@@ -89,8 +89,8 @@ pub(crate) async fn subscribe(
             }
             let changed = change()?;
             let reset = changed.taken.iter().chain(&changed.removed).filter(|_| may_reset);
-            for life in reset.filter_map(|name| log.store.lite.life(request.parent, name)) {
-                targets.entry(life.id).or_insert((life, Target::At(0)));
+            for incarnation in reset.filter_map(|name| log.store.lite.incarnation(request.parent, name)) {
+                targets.entry(incarnation.id).or_insert((incarnation, Target::At(0)));
             }
             move_offsets(log, book, &reader, targets.into_values());
             Ok(changed)
@@ -121,34 +121,39 @@ impl Subscribe<'_> {
     }
 }
 
-/// What the offset option asks for, by life. A name without messages needs nothing: the group will begin at its first.
+/// What the offset option asks for, by incarnation. A name without messages needs nothing: the group will begin at its first.
 async fn targets(
     log: &Log,
     lane: &Lane,
     request: &Subscribe<'_>,
-) -> Result<BTreeMap<u64, (LifeView, Target)>, BrokerError> {
+) -> Result<BTreeMap<u64, (IncarnationView, Target)>, BrokerError> {
     let mut targets = BTreeMap::new();
     let Some(start) = request.start.filter(|start| *start != Start::LAST) else { return Ok(targets) };
     for name in request.names {
-        let Some(life) = log.store.lite.life(request.parent, name) else { continue };
+        let Some(incarnation) = log.store.lite.incarnation(request.parent, name) else { continue };
         let target = match start {
             Start::MIN => Target::At(0),
-            Start::Policy(_) => Target::At(life.next),
-            Start::Offset(offset) => Target::At(life.next.min(offset as u64)),
+            Start::Policy(_) => Target::At(incarnation.next),
+            Start::Offset(offset) => Target::At(incarnation.next.min(offset as u64)),
             Start::TailN(count) => Target::Back(count as u64),
-            Start::Timestamp(time) => Target::At(first_stored_from(log, lane, &life, time).await?),
+            Start::Timestamp(time) => Target::At(first_stored_from(log, lane, &incarnation, time).await?),
         };
-        targets.insert(life.id, (life, target));
+        targets.insert(incarnation.id, (incarnation, target));
     }
     Ok(targets)
 }
 
-async fn first_stored_from(log: &Log, lane: &Lane, life: &LifeView, time: i64) -> Result<u64, BrokerError> {
+async fn first_stored_from(
+    log: &Log,
+    lane: &Lane,
+    incarnation: &IncarnationView,
+    time: i64,
+) -> Result<u64, BrokerError> {
     let mut low = 0;
-    let mut high = log.store.confirmed_lite_end(life);
+    let mut high = log.store.confirmed_lite_end(incarnation);
     while low < high {
         let middle = low + (high - low) / 2;
-        let wanted = Wanted { life: life.id, from: middle, to: high, messages_max: 1, bytes_max: 0 };
+        let wanted = Wanted { incarnation: incarnation.id, from: middle, to: high, messages_max: 1, bytes_max: 0 };
         let read = super::read(log, lane, wanted).await.map_err(|error| store_failure(&error))?;
         let found = record::iterate(&read.records, BodyCrc::Trust).flatten().next();
         match found.is_some_and(|record| record.store_timestamp().0 >= time) {
@@ -159,14 +164,22 @@ async fn first_stored_from(log: &Log, lane: &Lane, life: &LifeView, time: i64) -
     Ok(low)
 }
 
-fn move_offsets(log: &Log, book: &mut Book, reader: &Reader, targets: impl Iterator<Item = (LifeView, Target)>) {
-    // INV-LITE-4: a life that has ended meanwhile gets no ledger.
-    for (life, target) in targets.filter(|(life, _)| log.store.lite.next_offset(life.id).is_some()) {
+fn move_offsets(log: &Log, book: &mut Book, reader: &Reader, targets: impl Iterator<Item = (IncarnationView, Target)>) {
+    // INV-LITE-4: an incarnation that has ended meanwhile gets no ledger.
+    for (incarnation, target) in targets.filter(|(incarnation, _)| log.store.lite.next_offset(incarnation.id).is_some())
+    {
         let next = match target {
             Target::At(offset) => offset,
-            Target::Back(count) => book.oldest_in(&reader.group, life.id).unwrap_or(life.next).saturating_sub(count),
+            Target::Back(count) => {
+                book.oldest_in(&reader.group, incarnation.id).unwrap_or(incarnation.next).saturating_sub(count)
+            }
         };
-        book.move_in_life(&reader.group, &reader.parent, Life { id: life.id, name: Arc::clone(&life.name) }, next);
+        book.move_in_incarnation(
+            &reader.group,
+            &reader.parent,
+            Incarnation { id: incarnation.id, name: Arc::clone(&incarnation.name) },
+            next,
+        );
     }
 }
 

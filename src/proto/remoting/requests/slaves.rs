@@ -6,9 +6,9 @@ use super::fields::ext_fields;
 
 ext_fields! {
     /// 70001, and its answer: how far the tables are that a slave has, and that its master has. Each counts the changes of
-    /// one life of the master's process. The body of either is the replica group as its sender knows it.
+    /// one incarnation of the master's process. The body of either is the replica group as its sender knows it.
     pub struct MetadataMarks {
-        /// That life; 0 in a request: none is known yet.
+        /// That incarnation; 0 in a request: none is known yet.
         incarnation: i64 = "incarnation",
         topics: i64 = "topics",
         groups: i64 = "groups",

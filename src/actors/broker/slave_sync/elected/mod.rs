@@ -18,7 +18,7 @@ use futures::future::{select, Either};
 
 use self::fetch::{Fetch, Fetched, Refusal};
 use super::history::MasterConnection;
-use super::{users, MetadataSyncArguments, RELEASE_LOOK};
+use super::{users, MetadataSyncArguments, RELEASE_POLL_INTERVAL};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::security::Upstream;
 use crate::broker::log_progress::{HeldProgress, LogProgress};
@@ -281,7 +281,7 @@ impl Mirror {
     /// Completes when no progress waits for the log any more.
     async fn release_when_safe(&self) {
         while !self.release(&mut *self.held.lock().await) {
-            self.parts.node.env.clock.sleep(RELEASE_LOOK).await;
+            self.parts.node.env.clock.sleep(RELEASE_POLL_INTERVAL).await;
         }
     }
 

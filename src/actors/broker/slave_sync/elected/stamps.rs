@@ -12,7 +12,7 @@ use crate::broker::table_copy::{News, Question, StillMaster};
 use crate::broker::BrokerError;
 
 /// How often a held question looks for changes that have no stamp, and for the end of its connection.
-const LOOK_EVERY_MS: u64 = 500;
+const POLL_INTERVAL_MS: u64 = 500;
 
 /// Stamps the tables as they are now. The future completes once the whole set has saved that.
 pub(crate) fn stamp(replication: &Replication) -> impl Future<Output = Result<(), NotConfirmed>> + use<> {
@@ -77,8 +77,8 @@ pub(crate) async fn news(
             let subscriptions = lacks_subscriptions.then(|| tables.clients().consumers.kept.snapshot());
             return Ok(News { stamp, marks, log_min: log.store.min().0, topics, groups, writable, subscriptions });
         }
-        let rest_ms = question.rest_ms.checked_sub(waited_ms).filter(|left| *left > 0).unwrap_or(LOOK_EVERY_MS);
-        let pause = node.env.clock.sleep(Duration::from_millis(rest_ms.min(LOOK_EVERY_MS)));
+        let rest_ms = question.rest_ms.checked_sub(waited_ms).filter(|left| *left > 0).unwrap_or(POLL_INTERVAL_MS);
+        let pause = node.env.clock.sleep(Duration::from_millis(rest_ms.min(POLL_INTERVAL_MS)));
         select(select(pin!(changed), pin!(standing.changed())), pause).await;
     }
 }

@@ -15,7 +15,7 @@ use ractor::ActorRef;
 
 use self::poll::{poll, Copied};
 use super::history::MasterConnection;
-use super::{users, MetadataSyncArguments, MetadataSyncMessage, RELEASE_LOOK};
+use super::{users, MetadataSyncArguments, MetadataSyncMessage, RELEASE_POLL_INTERVAL};
 use crate::actors::broker::timed::ApacheProgress;
 use crate::broker::log_progress::{HeldProgress, LogProgress};
 use crate::broker::metadata_sync::{rest_ms, Marks, ASK_EVERY_MS, RETRY_MS};
@@ -169,7 +169,7 @@ impl Poller {
         }
         tables.submit(effects);
         if !self.held.is_empty() && !std::mem::replace(&mut self.release_armed, true) {
-            myself.send_after(RELEASE_LOOK, || MetadataSyncMessage::Release);
+            myself.send_after(RELEASE_POLL_INTERVAL, || MetadataSyncMessage::Release);
         }
     }
 

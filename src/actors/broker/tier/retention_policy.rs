@@ -1,20 +1,20 @@
-//! Each job begins with a look at the charter: whether this store still owns the bucket, and how long messages stay. That takes
+//! Each job begins by reading the retention policy: whether this store still owns the bucket, and how long messages stay. That takes
 //! all four calls, so a key or a URL that would fail a restore shows at once.
 
 use std::sync::Arc;
 
 use super::jobs::Job;
-use crate::actors::state::tier::{Concern, KnownCharter};
-use crate::broker::tier::{Wishes, HOUR_MS};
+use crate::actors::state::tier::{Concern, KnownPolicy};
+use crate::broker::tier::{DesiredPolicy, HOUR_MS};
 use crate::env::Canary;
-use crate::proto::tier::{Charter, Name, Object};
+use crate::proto::tier::{Name, Object, TierRetentionPolicy};
 use crate::store::tier::TierError;
 
-const NEVER_WRITTEN: Name = Name::Charter { serial: 0, run: 0 };
+const NEVER_WRITTEN: Name = Name::RetentionPolicy { serial: 0, run: 0 };
 
 struct Listing {
-    /// The newest charter.
-    known: Option<KnownCharter>,
+    /// The newest retention policy.
+    known: Option<KnownPolicy>,
     /// The names to delete.
     stale: Vec<Name>,
     /// The bucket has none.
@@ -24,7 +24,7 @@ struct Listing {
 impl Job {
     /// `Ok(false)` if it is unknown who owns the bucket. Uploads go on then, and deletions wait.
     pub(super) async fn consult(&self) -> Result<bool, TierError> {
-        let Listing { known, stale, is_missing } = match self.read_charter().await {
+        let Listing { known, stale, is_missing } = match self.read_policy().await {
             Ok(read) => read,
             Err(error) => {
                 let cure = match error.may_pass() {
@@ -32,13 +32,13 @@ impl Job {
                     false => "; a restore would fail too. The key needs the right to list, and tieredStorePathStyle has to be false exactly \
                               if the URL's host names the bucket",
                 };
-                self.tier.note(Concern::Charter, Some(format!("{error}{cure}")));
+                self.tier.note(Concern::RetentionPolicy, Some(format!("{error}{cure}")));
                 self.tier.governance().known = None;
                 return Ok(false);
             }
         };
-        let wishes = self.wishes();
-        let rival = known.as_ref().map(|it| it.in_force.owner).filter(|owner| *owner > wishes.owner);
+        let desired = self.desired_policy();
+        let rival = known.as_ref().map(|it| it.in_force.owner).filter(|owner| *owner > desired.owner);
         self.tier.governance().rival = rival;
         let replaced = "a restored store has taken this bucket over, so this one neither writes nor deletes there; stop this one, \
                         or stop the other and run `metaq tier take-over` here";
@@ -49,71 +49,72 @@ impl Job {
         if known.is_none() {
             self.look_for_other_stores().await;
         }
-        let in_force = wishes.applied_to(known.as_ref().map(|it| &*it.in_force), self.parts.node.env.expiry_time());
-        let mut known = KnownCharter { in_force: Arc::new(in_force), saved: known.and_then(|it| it.saved) };
+        let in_force = desired.applied_to(known.as_ref().map(|it| &*it.in_force), self.parts.node.env.expiry_time());
+        let mut known = KnownPolicy { in_force: Arc::new(in_force), saved: known.and_then(|it| it.saved) };
         self.log_changes(&known.in_force);
-        // A full bucket takes no charter, and needs the deletions.
+        // A full bucket takes no retention policy, and needs the deletions.
         let saved = self.save(&mut known, stale, is_missing).await;
-        self.tier.note(Concern::Charter, saved.err());
+        self.tier.note(Concern::RetentionPolicy, saved.err());
         let mut governance = self.tier.governance();
         governance.known = Some(known);
-        governance.at_once.retain(|order, _| !wishes.at_once.contains(order));
+        governance.at_once.retain(|order, _| !desired.at_once.contains(order));
         Ok(true)
     }
 
-    async fn read_charter(&self) -> Result<Listing, TierError> {
+    async fn read_policy(&self) -> Result<Listing, TierError> {
         let known = self.tier.governance().known.clone();
-        let mut listed = self.objects.charters().await?;
+        let mut listed = self.objects.list_policies().await?;
         let newest = listed.pop();
-        let probe = (known.is_none() || self.tier.fails(Concern::Charter)).then_some(NEVER_WRITTEN);
+        let probe = (known.is_none() || self.tier.fails(Concern::RetentionPolicy)).then_some(NEVER_WRITTEN);
         let stale = listed.iter().map(|it| it.name).chain(probe).collect();
         let own = known.as_ref().and_then(|it| it.saved.as_ref()).map(|(object, _)| object.name);
         let is_missing = newest.is_none();
         let known = match newest.filter(|newest| Some(newest.name) > own) {
             None => known,
             Some(object) => {
-                let charter = Arc::new(self.objects.read_charter(object).await?);
-                Some(KnownCharter { saved: Some((object, Arc::clone(&charter))), in_force: charter })
+                let policy = Arc::new(self.objects.read_policy(object).await?);
+                Some(KnownPolicy { saved: Some((object, Arc::clone(&policy))), in_force: policy })
             }
         };
         Ok(Listing { known, stale, is_missing })
     }
 
-    fn wishes(&self) -> Wishes {
+    fn desired_policy(&self) -> DesiredPolicy {
         let hours = self.parts.node.settings().extra.tiered_store_file_reserved_time;
-        let mut wishes = Wishes { default_ms: i64::from(hours) * HOUR_MS, ..Wishes::default() };
-        wishes.topics.extend(self.parts.tables.topics().reserve_times().clone());
+        let mut desired = DesiredPolicy { default_ms: i64::from(hours) * HOUR_MS, ..DesiredPolicy::default() };
+        desired.topics.extend(self.parts.tables.topics().reserve_times().clone());
         self.parts.log.store.tier.catalog(|catalog| {
-            wishes.owner = catalog.paused_until;
-            wishes.oldest = catalog.ranges.front().map(|range| range.newest);
+            desired.owner = catalog.paused_until;
+            desired.oldest = catalog.ranges.front().map(|range| range.newest);
             let stored = catalog.queues.iter().filter(|(_, kept)| !kept.is_empty());
-            wishes.stored.extend(stored.map(|((topic, _), _)| Arc::clone(topic)));
+            desired.stored.extend(stored.map(|((topic, _), _)| Arc::clone(topic)));
         });
         let mut governance = self.tier.governance();
         governance.is_default_requested |= governance.started_with_hours != hours;
-        wishes.is_default_requested = governance.is_default_requested;
+        desired.is_default_requested = governance.is_default_requested;
         governance.at_once.retain(|_, lapses_at| self.parts.node.now() < *lapses_at);
-        wishes.at_once.extend(governance.at_once.keys().cloned());
+        desired.at_once.extend(governance.at_once.keys().cloned());
         if self.parts.node.env.canary(Canary::ShortenedAtOnce) {
-            wishes.stored.clear();
+            desired.stored.clear();
         }
-        wishes
+        desired
     }
 
-    async fn save(&self, known: &mut KnownCharter, mut stale: Vec<Name>, is_missing: bool) -> Result<(), TierError> {
+    async fn save(&self, known: &mut KnownPolicy, mut stale: Vec<Name>, is_missing: bool) -> Result<(), TierError> {
         if is_missing || known.saved.as_ref().is_none_or(|(_, saved)| *saved != known.in_force) {
             let old = known.saved.as_ref().map(|(object, _)| object.name);
-            let serial = if let Some(Name::Charter { serial, .. }) = old { serial.saturating_add(1) } else { 1 };
-            let name = Name::Charter { serial, run: self.parts.node.env.rng.next_u64() };
-            let object: Object = self.objects.write_charter(name, &known.in_force).await?;
-            self.objects.read_charter(object).await?;
+            let serial =
+                if let Some(Name::RetentionPolicy { serial, .. }) = old { serial.saturating_add(1) } else { 1 };
+            let name = Name::RetentionPolicy { serial, run: self.parts.node.env.rng.next_u64() };
+            let object: Object = self.objects.write_policy(name, &known.in_force).await?;
+            self.objects.read_policy(object).await?;
             known.saved = Some((object, Arc::clone(&known.in_force)));
             stale.extend(old);
         }
         self.delete_all(stale).await
     }
 
-    fn log_changes(&self, new: &Charter) {
+    fn log_changes(&self, new: &TierRetentionPolicy) {
         let old = self.tier.governance().known.as_ref().map(|it| Arc::clone(&it.in_force));
         let before: Vec<_> = old.iter().flat_map(|old| old.shortenings(i64::MAX)).collect();
         for it in new.shortenings(i64::MAX).filter(|it| !before.contains(it)) {

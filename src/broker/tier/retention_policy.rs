@@ -6,13 +6,13 @@ use std::sync::Arc;
 use super::HOUR_MS;
 use crate::env::Millis;
 use crate::proto::message::names::{dlq_topic, group_of_marks_topic};
-use crate::proto::tier::{Charter, Retention, Shortening};
+use crate::proto::tier::{Retention, Shortening, TierRetentionPolicy};
 
 pub(crate) const SHORTENING_DELAY_MS: i64 = 24 * HOUR_MS;
 
 /// What one master's settings and tables say.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Wishes {
+pub(crate) struct DesiredPolicy {
     pub owner: Millis,
     pub default_ms: i64,
     /// A request has set the default. What a member was merely started with shortens nothing.
@@ -42,18 +42,23 @@ impl Retention {
     }
 }
 
-impl Wishes {
-    /// A bucket without a charter may have been kept under a longer default. Messages that are older than every retention show that.
-    fn first_charter(&self, now: Millis) -> Charter {
+impl DesiredPolicy {
+    /// A bucket without a retention policy may have been kept under a longer default. Messages that are older than
+    /// every retention show that.
+    fn first_policy(&self, now: Millis) -> TierRetentionPolicy {
         let longest = self.topics.values().copied().fold(self.default_ms, i64::max);
         let age_hours = self.oldest.map_or(0, |oldest| now.since(oldest) as i64 / HOUR_MS);
         let had_ms = if age_hours > longest / HOUR_MS { (age_hours + 1) * HOUR_MS } else { self.default_ms };
         let topics = self.topics.iter().map(|(topic, ms)| (Arc::clone(topic), Retention::of(*ms))).collect();
-        Charter { owner: self.owner, default: Retention::of(had_ms).towards(self.default_ms, false, now), topics }
+        TierRetentionPolicy {
+            owner: self.owner,
+            default: Retention::of(had_ms).towards(self.default_ms, false, now),
+            topics,
+        }
     }
 
-    pub(crate) fn applied_to(&self, old: Option<&Charter>, now: Millis) -> Charter {
-        let Some(old) = old else { return self.first_charter(now) };
+    pub(crate) fn applied_to(&self, old: Option<&TierRetentionPolicy>, now: Millis) -> TierRetentionPolicy {
+        let Some(old) = old else { return self.first_policy(now) };
         let at_once = self.at_once.contains(&None);
         let floor = if self.is_default_requested || at_once {
             0
@@ -68,7 +73,7 @@ impl Wishes {
             let retention = before.towards(own.unwrap_or(default.ms), at_once, now);
             (own.is_some() || retention.shorter.is_some()).then(|| (Arc::clone(topic), retention))
         };
-        Charter {
+        TierRetentionPolicy {
             owner: self.owner,
             default,
             topics: self.topics.keys().chain(old.topics.keys()).filter_map(revise).collect(),
@@ -76,8 +81,9 @@ impl Wishes {
     }
 }
 
-impl Charter {
-    /// `own` is what the topics' table says now, which this charter may not know yet. The marks of dead letters stay as long as those.
+impl TierRetentionPolicy {
+    /// `own` is what the topics' table says now, which this retention policy may not know yet. The marks of dead
+    /// letters stay as long as those.
     pub(crate) fn retention_ms(&self, topic: &str, own: &impl Fn(&str) -> Option<i64>) -> i64 {
         let of_letters = group_of_marks_topic(topic).map(|group| self.retention_ms(&dlq_topic(group), own));
         self.topics.get(topic).unwrap_or(&self.default).ms.max(own(topic).max(of_letters).unwrap_or(0))
@@ -102,41 +108,41 @@ impl Charter {
 mod tests {
     use super::*;
 
-    fn wishes(default: i64, own: Option<i64>) -> Wishes {
+    fn desired(default: i64, own: Option<i64>) -> DesiredPolicy {
         let topics = own.map(|hours| ("T".into(), hours * HOUR_MS)).into_iter().collect();
-        Wishes { default_ms: default * HOUR_MS, topics, stored: ["T".into()].into(), ..Wishes::default() }
+        DesiredPolicy { default_ms: default * HOUR_MS, topics, stored: ["T".into()].into(), ..DesiredPolicy::default() }
     }
 
     /// The hours of `T` after each step, which has its hour.
-    fn history<const N: usize>(steps: [(i64, Wishes); N]) -> [i64; N] {
-        let mut charter = None;
-        steps.map(|(hour, wishes)| {
-            let next = wishes.applied_to(charter.as_ref(), Millis(hour * HOUR_MS));
-            charter.insert(next).retention_ms("T", &|_| None) / HOUR_MS
+    fn history<const N: usize>(steps: [(i64, DesiredPolicy); N]) -> [i64; N] {
+        let mut policy = None;
+        steps.map(|(hour, desired)| {
+            let next = desired.applied_to(policy.as_ref(), Millis(hour * HOUR_MS));
+            policy.insert(next).retention_ms("T", &|_| None) / HOUR_MS
         })
     }
 
     #[test]
     fn bk_3_a_member_that_was_started_with_less_shortens_nothing() {
-        assert_eq!(history([(0, wishes(8760, None)), (1, wishes(72, None)), (999, wishes(72, None))]), [8760; 3]);
-        let requested = Wishes { is_default_requested: true, ..wishes(72, None) };
-        assert_eq!(history([(0, wishes(8760, None)), (1, requested), (25, wishes(1, None))]), [8760, 8760, 72]);
+        assert_eq!(history([(0, desired(8760, None)), (1, desired(72, None)), (999, desired(72, None))]), [8760; 3]);
+        let requested = DesiredPolicy { is_default_requested: true, ..desired(72, None) };
+        assert_eq!(history([(0, desired(8760, None)), (1, requested), (25, desired(1, None))]), [8760, 8760, 72]);
     }
 
     #[test]
     fn bk_3_a_topic_is_shortened_a_day_later_unless_that_is_taken_back() {
-        let own = |hours| wishes(72, Some(hours));
+        let own = |hours| desired(72, Some(hours));
         assert_eq!(history([(0, own(8760)), (1, own(87)), (24, own(87)), (25, own(87))]), [8760, 8760, 8760, 87]);
         assert_eq!(history([(0, own(8760)), (1, own(87)), (2, own(8760)), (99, own(8760))]), [8760; 4]);
         assert_eq!(history([(0, own(8760)), (1, own(900)), (24, own(9)), (26, own(9))]), [8760; 4]);
-        assert_eq!(history([(0, own(8760)), (1, wishes(72, None)), (25, wishes(72, None))]), [8760, 8760, 72]);
-        let ordered = Wishes { at_once: [Some("T".to_owned())].into(), ..own(87) };
+        assert_eq!(history([(0, own(8760)), (1, desired(72, None)), (25, desired(72, None))]), [8760, 8760, 72]);
+        let ordered = DesiredPolicy { at_once: [Some("T".to_owned())].into(), ..own(87) };
         assert_eq!(history([(0, own(8760)), (1, ordered)]), [8760, 87]);
     }
 
     #[test]
-    fn bk_3_a_bucket_without_a_charter_keeps_what_it_has_for_a_day() {
-        let aged = || Wishes { oldest: Some(Millis(0)), ..wishes(72, None) };
+    fn bk_3_a_bucket_without_a_retention_policy_keeps_what_it_has_for_a_day() {
+        let aged = || DesiredPolicy { oldest: Some(Millis(0)), ..desired(72, None) };
         assert_eq!(history([(5000, aged()), (5023, aged()), (5024, aged())]), [5001, 5001, 72]);
         assert_eq!(history([(72, aged())]), [72]);
     }
@@ -144,7 +150,7 @@ mod tests {
     #[test]
     fn bk_12_the_marks_of_dead_letters_stay_as_long_as_those() {
         let own = |topic: &str| (topic == "%DLQ%g").then_some(720 * HOUR_MS);
-        let charter = wishes(72, None).applied_to(None, Millis(0));
-        assert_eq!(["%DLM%g", "%DLM%h"].map(|topic| charter.retention_ms(topic, &own) / HOUR_MS), [720, 72]);
+        let policy = desired(72, None).applied_to(None, Millis(0));
+        assert_eq!(["%DLM%g", "%DLM%h"].map(|topic| policy.retention_ms(topic, &own) / HOUR_MS), [720, 72]);
     }
 }

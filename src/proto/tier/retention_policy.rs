@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::env::Millis;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Charter {
+pub(crate) struct TierRetentionPolicy {
     /// [`Catalog::paused_until`](super::Catalog::paused_until) of the store that may write. Each take-over raises it.
     pub owner: Millis,
     pub default: Retention,

@@ -10,7 +10,7 @@ use metaq::proto::remoting::{request, response, Command};
 
 use crate::support::{eventually, Cluster, LIMIT};
 
-/// Without fixed queues keys move to other queues while a broker is away, and their order is lost.
+/// Without key queues keys move to other queues while a broker is away, and their order is lost.
 #[tokio::test]
 async fn keys_stay_in_their_queues_while_a_broker_is_away() {
     let mut cluster = Cluster::start(2, "").await;
@@ -60,7 +60,7 @@ async fn keys_stay_in_their_queues_while_a_broker_is_away() {
 }
 
 #[tokio::test]
-async fn a_deleted_topic_leaves_no_fixed_queues() {
+async fn a_deleted_topic_leaves_no_key_queues() {
     let cluster = Cluster::start(1, "").await;
     let admin = cluster.client().admin();
     let config = TopicConfig { order: true, ..TopicConfig::new("Orders", 2, permission::READ | permission::WRITE) };

@@ -3,17 +3,17 @@
 use super::Parts;
 use crate::access::Withheld;
 use crate::env::Canary;
-use crate::proto::marks::{Mark, Row};
+use crate::proto::marks::{PendingChange, Row};
 
 /// Call it before the broker acts on the same version of its group: a master must not serve a revoked secret even once.
-pub(super) fn put_in_force(Parts { node, tables, .. }: &Parts, marks: &[Mark]) {
+pub(super) fn put_in_force(Parts { node, tables, .. }: &Parts, pending_changes: &[PendingChange]) {
     let mut users = Withheld::default();
     let mut doomed = std::collections::BTreeSet::new();
-    for mark in marks {
-        match &mark.row {
+    for pending in pending_changes {
+        match &pending.row {
             Row::User(name) if !node.env.canary(Canary::MarkedUserServed) => drop(users.names.insert(name.clone())),
             Row::AllUsers => users.all = true,
-            Row::Topic(name) if mark.deletion.is_some() => drop(doomed.insert(name.clone())),
+            Row::Topic(name) if pending.deletion.is_some() => drop(doomed.insert(name.clone())),
             _ => {}
         }
     }
@@ -21,7 +21,7 @@ pub(super) fn put_in_force(Parts { node, tables, .. }: &Parts, marks: &[Mark]) {
     let mut effects = Vec::new();
     tables.topics().set_doomed(doomed, &mut effects);
     tables.submit(effects);
-    if !marks.is_empty() {
+    if !pending_changes.is_empty() {
         tables.neighbours.wake();
     }
 }

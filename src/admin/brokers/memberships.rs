@@ -9,7 +9,7 @@ use crate::proto::controller::{Group, GroupReport};
 
 /// A member's place in a group with automatic failover.
 #[derive(Clone, Debug)]
-pub(super) struct Seat {
+pub(super) struct Membership {
     /// Unlike the id in the routes, it stays when the member becomes the master.
     pub id: u64,
     pub epoch: i32,
@@ -18,25 +18,25 @@ pub(super) struct Seat {
     pub is_doubted: bool,
     pub is_learner: bool,
     /// It sends heartbeats.
-    pub lives: bool,
+    pub is_alive: bool,
     /// Its heartbeats say that it does not hear from the master.
     pub misses_master: bool,
     /// Of the master's slaves: those that could take over, and all but learners.
     pub slaves: [i64; 2],
 }
 
-impl Seat {
-    fn of(group: &Group, report: &GroupReport, id: u64) -> Seat {
+impl Membership {
+    fn of(group: &Group, report: &GroupReport, id: u64) -> Membership {
         let slaves = || group.members.iter().filter(|(id, member)| group.master != Some(**id) && !member.learner);
         let in_sync = slaves().filter(|(id, _)| group.trusts(**id) && report.living.contains_key(id));
-        Seat {
+        Membership {
             id,
             epoch: group.epoch,
             is_master: group.master == Some(id),
             in_set: group.set.contains(&id),
             is_doubted: group.doubted.contains(&id),
             is_learner: group.members[&id].learner,
-            lives: report.living.contains_key(&id),
+            is_alive: report.living.contains_key(&id),
             misses_master: report.living.get(&id).is_some_and(|report| report.misses_master),
             slaves: [in_sync.count() as i64, slaves().count() as i64],
         }
@@ -49,9 +49,9 @@ impl Seat {
     /// For the column IN SYNC.
     pub fn in_sync(&self) -> &'static str {
         match self {
-            Seat { is_learner: true, .. } => "learner",
-            Seat { is_doubted: true, .. } => "doubted",
-            Seat { in_set: true, .. } => "yes",
+            Membership { is_learner: true, .. } => "learner",
+            Membership { is_doubted: true, .. } => "doubted",
+            Membership { in_set: true, .. } => "yes",
             _ => "no",
         }
     }
@@ -63,14 +63,14 @@ pub(super) struct Unlisted {
     pub name: String,
     pub address: String,
     /// `None` until its first start is committed.
-    pub seat: Option<Seat>,
+    pub membership: Option<Membership>,
     /// It is running, and not yet in the routes.
     pub is_joining: bool,
     /// It responds, but its heartbeats do not arrive. Only [`find_cut_off`] sets this.
     pub is_cut_off: bool,
 }
 
-/// Gives each registered member its seat, and returns the others.
+/// Gives each registered member its membership, and returns the others.
 pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlisted> {
     let mut unlisted = Vec::new();
     for (name, report) in &controllers.overview.groups {
@@ -80,18 +80,18 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
         // After a disk was wiped, two members have one address: it goes to the one that lives, else to the newer.
         members.sort_by_key(|(id, _)| std::cmp::Reverse((report.living.contains_key(id), **id)));
         for (id, member) in members {
-            let seat = group.map(|group| Seat::of(group, report, *id));
+            let membership = group.map(|group| Membership::of(group, report, *id));
             let is_free = |broker: &&mut Broker| {
-                broker.name == *name && broker.address == member.address && broker.seat.is_none()
+                broker.name == *name && broker.address == member.address && broker.membership.is_none()
             };
             match all.iter_mut().find(is_free) {
-                Some(broker) => broker.seat = seat,
+                Some(broker) => broker.membership = membership,
                 None => {
                     let is_joining = report.living.contains_key(id) || report.applicants.contains(&member.address);
                     let cluster = cluster.clone();
                     let name = name.clone();
                     let address = member.address.clone();
-                    unlisted.push(Unlisted { cluster, name, address, seat, is_joining, is_cut_off: false });
+                    unlisted.push(Unlisted { cluster, name, address, membership, is_joining, is_cut_off: false });
                 }
             }
         }
@@ -100,11 +100,18 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
                 let cluster = cluster.clone();
                 let name = name.clone();
                 let address = address.clone();
-                unlisted.push(Unlisted { cluster, name, address, seat: None, is_joining: true, is_cut_off: false });
+                unlisted.push(Unlisted {
+                    cluster,
+                    name,
+                    address,
+                    membership: None,
+                    is_joining: true,
+                    is_cut_off: false,
+                });
             }
         }
     }
-    unlisted.sort_by_key(|it| (it.name.clone(), it.seat.as_ref().map_or(u64::MAX, |seat| seat.id)));
+    unlisted.sort_by_key(|it| (it.name.clone(), it.membership.as_ref().map_or(u64::MAX, |membership| membership.id)));
     unlisted
 }
 

@@ -1,4 +1,4 @@
-//! A slave and its master meet: before anything is copied both logs have to be one.
+//! Reconciles the log of a slave with that of its master, before anything is copied.
 
 use std::sync::Arc;
 
@@ -19,21 +19,21 @@ const COMPARED_BYTES: u64 = 64 << 10;
 
 impl Following {
     /// Compares this log with the master's and takes back what the master does not have.
-    pub(super) async fn meet(&self, master: &MasterHandshake) -> Result<(), End> {
+    pub(super) async fn reconcile(&self, master: &MasterHandshake) -> Result<(), End> {
         let store = self.ha.store();
         if let Some(followed) = self.followed {
             if master.epochs.last().map(|epoch| epoch.number) != Some(followed.hello.epoch) {
                 return Err(End::Closed);
             }
             let last = self.ha.epochs().up_to(store.end()).last_epoch();
-            self.ha.quorum().set_tail_is_void(last.is_some_and(|last| last >= followed.unsure_epoch));
+            self.ha.quorum().set_tail_is_unconfirmed(last.is_some_and(|last| last >= followed.unsure_epoch));
         }
         store.expect_deletions_of(master.epochs.last().map(|epoch| epoch.number)).await?;
         let end = store.end();
         let epochs = self.ha.epochs();
         match epochs.parting(end, &master.epochs, master.end) {
             Parting::At(_) if epochs.last().is_none() && end.0 > 0 => self.compare_tails(Protocol::Switch).await,
-            Parting::At(at) => match self.take_back(at, &master.epochs).await {
+            Parting::At(at) => match self.truncate_to(at, &master.epochs).await {
                 // Nobody has decided that this whole log is to go.
                 Err(End::Store(StoreError::Confirmed { .. })) if at.0 == 0 && self.keeps_whole_log() => Err(self.foreign()),
                 Err(End::Store(StoreError::Confirmed { .. })) if epochs.up_to(end).left_behind_by(&master.into()).is_some() => {
@@ -87,13 +87,13 @@ impl Following {
 
     /// An Apache master sends heartbeats only to a slave that asks for what it does not have, so it is asked what it has first.
     /// Says whether it may send nothing at all, since this log ends where its own does.
-    pub(super) async fn meet_plainly(&self) -> Result<bool, End> {
+    pub(super) async fn reconcile_with_apache(&self) -> Result<bool, End> {
         let store = self.ha.store();
         let begin = store.min().0;
         let end = store.end().0;
         if end == 0 {
             // No epoch describes what this master sends.
-            self.take_back(PhysicalOffset(0), &[]).await?;
+            self.truncate_to(PhysicalOffset(0), &[]).await?;
         }
         let Some((oldest, newest)) = self.extent().await else {
             // At a segment's end, the master may have deleted all that could be compared and still have what comes next.
@@ -158,7 +158,7 @@ impl Following {
 
     /// Both logs are equal up to `at`, and epochs that begin there have nothing here. An empty log takes the master's first
     /// epoch at once: a promotion counts on from it, so that the old master knows its successor.
-    async fn take_back(&self, at: PhysicalOffset, masters: &[Epoch]) -> Result<(), End> {
+    async fn truncate_to(&self, at: PhysicalOffset, masters: &[Epoch]) -> Result<(), End> {
         if at < self.ha.store().end() {
             self.operate(Change::Truncate(at)).await?;
         }

@@ -10,7 +10,7 @@ use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 use crate::client::unpacking::UnpackBudget;
 
 /// Bounds the calls of the listener that run at one time, and ends them when the consumer stops.
-pub(super) struct Life {
+pub(super) struct ListenerCalls {
     permits: Semaphore,
     /// For the bodies that calls hold.
     pub unpacked: UnpackBudget,
@@ -23,10 +23,10 @@ pub(super) struct Life {
     idle: Notify,
 }
 
-impl Life {
+impl ListenerCalls {
     /// Lets `concurrency` calls run at a time.
-    pub fn new(concurrency: usize) -> Life {
-        Life {
+    pub fn new(concurrency: usize) -> ListenerCalls {
+        ListenerCalls {
             permits: Semaphore::new(concurrency.clamp(1, Semaphore::MAX_PERMITS)),
             unpacked: UnpackBudget::default(),
             stopping: AtomicBool::new(false),
@@ -43,7 +43,7 @@ impl Life {
     }
 
     /// Counts a call, and what has to be done after it, until it is dropped. Whoever stops the consumer either waits for
-    /// it or is seen by it: look at [`Life::is_stopping`] after this.
+    /// it or is seen by it: look at [`ListenerCalls::is_stopping`] after this.
     pub fn begin(&self) -> Running<'_> {
         self.running.fetch_add(1, Ordering::AcqRel);
         Running(self)
@@ -95,8 +95,8 @@ impl Life {
     }
 }
 
-/// See [`Life::begin`].
-pub(super) struct Running<'a>(&'a Life);
+/// See [`ListenerCalls::begin`].
+pub(super) struct Running<'a>(&'a ListenerCalls);
 
 impl Drop for Running<'_> {
     fn drop(&mut self) {
