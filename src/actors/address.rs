@@ -1,4 +1,4 @@
-//! How one part of a broker reaches an actor.
+//! [`Address`], the typed handle through which other code sends messages to an actor.
 
 use std::future::Future;
 use std::sync::{Arc, OnceLock};
@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 
 use crate::broker::BrokerError;
 
-/// The actor does not run.
+/// The error of a request to an actor that is not running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the broker is stopping")]
 pub(crate) struct Stopping;
@@ -43,7 +43,7 @@ impl<M: Message> Address<M> {
         Ok(())
     }
 
-    /// Messages go to `actor` from now on. An address keeps its first actor.
+    /// Binds the address to `actor`. Only the first call has an effect.
     pub(crate) fn bind(&self, actor: ActorRef<M>) {
         let _ = self.0.set(actor);
     }

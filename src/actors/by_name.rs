@@ -1,8 +1,8 @@
-//! A broker's lasting connections to NameServers and controllers, which end if their name has led to the wrong node.
+//! A broker's long-lived connections to NameServers and controllers, closed if stale DNS has led to the wrong node.
 //!
-//! When nodes come back with each other's addresses, DNS caches lag behind, and every node answers on the same port. So the
-//! name of such a connection is looked up again and again. Once it leads elsewhere, either the connection or the name is
-//! wrong. A controller can say which: it knows its own address in the cluster.
+//! When nodes restart with each other's IP addresses, DNS caches lag behind, and every node responds on the same port.
+//! So the host name is resolved again periodically. If the result changes, either the connection or the DNS record is
+//! wrong. A controller can tell which, because it knows its own address in the cluster.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};

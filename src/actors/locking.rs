@@ -1,4 +1,4 @@
-//! How actors take a lock.
+//! Locks a mutex even if it is poisoned.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -1,7 +1,7 @@
-//! `LogMaintenance` follows the log writer: it builds the index, and deletes what has expired.
+//! `LogMaintenance`: builds the key index, deletes expired segments, and scans the commit log for corruption.
 //!
-//! It works on a thread that may wait for the device. The log writer signals that there is work; with no sends there is
-//! nothing to do but to look at the disk every 10 s.
+//! It handles its messages in the blocking pool. The log writer signals new records. Without sends, the actor wakes
+//! only for the retention pass, every 10 s by default.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
@@ -30,22 +30,23 @@ const STEPS_MAX: usize = 256;
 
 /// Messages of [`LogMaintenance`].
 pub enum MaintenanceMessage {
-    /// Index the next records.
+    /// Indexes the next records of the commit log.
     Dispatch,
-    /// Look whether index entries still wait to be written.
+    /// Writes the index entries that are still buffered, and retries indexing that has failed.
     Settle,
-    /// Look at the disk, delete what has expired.
+    /// Runs a retention pass: checks the disk's usage and deletes expired segments. Also scans a part of the log for
+    /// corruption.
     Clean,
-    /// An operator wants expired files deleted, whatever the hour.
+    /// An operator's request to delete expired segments now, even outside the hours of `deleteWhen`.
     DeleteExpired,
-    /// From now on files are kept by these rules.
+    /// Changes the retention policy.
     Retain {
-        /// The rules.
+        /// The new policy.
         policy: RetentionPolicy,
     },
-    /// Index everything and answer; nothing is done afterwards.
+    /// Indexes all remaining records, for a shutdown. All later messages are ignored.
     Drain {
-        /// Told when all is indexed.
+        /// Notified once the indexing has finished.
         done: oneshot::Sender<()>,
     },
 }
@@ -73,17 +74,17 @@ pub struct LogMaintenance;
 
 /// What [`LogMaintenance`] starts with.
 pub struct MaintenanceArguments {
-    /// The world.
+    /// The broker's clock, network, disk and randomness.
     pub env: Env,
     /// The store.
     pub store: Arc<Store>,
-    /// Whose epochs expire with the log.
+    /// Holds the epochs, which are dropped with their segments.
     pub ha: HaState,
     /// Builds the index.
     pub dispatcher: Dispatcher,
     /// Decides what to delete.
     pub guard: DiskGuard,
-    /// How often the disk is looked at (`cleanResourceInterval`).
+    /// The interval between retention passes (`cleanResourceInterval`).
     pub clean_every: Duration,
 }
 

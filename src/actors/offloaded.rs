@@ -1,4 +1,4 @@
-//! Actors whose work reads the store, and so may wait for the device.
+//! Lets an actor handle a message in the blocking pool, because reading the store may wait for the disk.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use crate::env::{offload, BoxFuture, Disk};
 
 const IS_BACK: &str = "an actor ends if its work is dropped or panics";
 
-/// The state of such an actor. It travels to a thread that may block, and comes back before the next message.
+/// An actor's state, which moves to a blocking thread for one message and returns before the next.
 #[doc(hidden)]
 pub struct Offloaded<S> {
     disk: Arc<dyn Disk>,

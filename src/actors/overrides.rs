@@ -1,4 +1,4 @@
-//! Settings that a request changed and that the `-c` file could not take.
+//! Saves settings that were changed at run time, when the `-c` file cannot be written.
 //!
 //! In a container that file is often read-only or mounted by itself. Such changes go to a file in the data folder, which
 //! the next start reads after the `-c` file. A request is always written to one file, so it is saved whole or not at all.

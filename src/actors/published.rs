@@ -1,6 +1,7 @@
 //! A value that one side changes and others wait for, as with tokio's `watch`.
 //!
-//! That one wakes several receivers in an order drawn from the process's own random numbers, so a seed would not replay.
+//! tokio's `watch` wakes its receivers in a random order that the simulator does not control, so a seed would not
+//! replay.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};

@@ -1,4 +1,4 @@
-//! Due messages on their way to their real queues, whoever made them wait: delay levels or the timer.
+//! Appends due messages to their real queues, for both the `DelayActor` and the `TimerActor`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

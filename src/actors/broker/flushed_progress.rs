@@ -1,7 +1,7 @@
-//! Progress that may be saved only once the log records behind it are fsynced.
+//! Holds back the saving of an actor's progress until the log records that it depends on are fsynced.
 //!
-//! Under ASYNC_FLUSH a power cut takes the end of the log. Progress that was saved before would then skip a delayed message
-//! whose copy is gone, or a half message whose op record is gone.
+//! Under ASYNC_FLUSH a power cut loses the end of the log. Progress that was saved too early would then skip a delayed
+//! message whose delivered copy is lost, or a half message whose op record is lost.
 
 use std::time::Duration;
 

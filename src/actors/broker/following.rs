@@ -1,11 +1,11 @@
-//! Starts and stops a slave's copying of log and tables, whoever has named the master.
+//! Starts and stops a slave's replication of the commit log (`Replica`) and of the tables (`MetadataSync`) together.
 
 use super::slave_sync::SlaveSyncHandle;
 use crate::actors::ha::Leader;
 use crate::actors::state::Replication;
 use crate::nameserver::Master;
 
-/// Copies `master` from now on. Its log comes from `log_address` instead, if that is given.
+/// Starts replicating from `master`. `log_address`, if given, overrides the master's HA address.
 pub(super) fn start(replication: &Replication, tables: &SlaveSyncHandle, master: Master, log_address: Option<&str>) {
     replication.replica.follow(Some(match log_address {
         Some(address) => Leader { ha_address: address.to_owned(), address: None },
@@ -14,7 +14,7 @@ pub(super) fn start(replication: &Replication, tables: &SlaveSyncHandle, master:
     tables.follow(master.address);
 }
 
-/// When this returns, nothing more of the master's log or tables arrives.
+/// Stops replicating. When this returns, nothing more of the master's log or tables is applied.
 pub(super) async fn stop(replication: &Replication, tables: &SlaveSyncHandle) {
     replication.replica.stop().await;
     // An actor that is gone copies nothing.

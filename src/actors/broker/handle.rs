@@ -1,4 +1,4 @@
-//! The messages of the `Broker` actor, for its children and for operations.
+//! The messages and the handle of the `Broker` actor, which is in [`super::role`].
 
 use tokio::sync::oneshot;
 
@@ -6,33 +6,36 @@ use crate::actors::address::{Address, Stopping};
 use crate::ha::leadership::Event;
 use crate::proto::PhysicalOffset;
 
+/// Messages of the `Broker` actor.
 pub(crate) enum RoleMessage {
-    /// Something has happened that may change the role.
+    /// An event that may change the broker's role, such as a NameServer's response or the end of a promotion step.
     Report {
         event: Event,
-        /// Notified when what follows from the event has taken effect.
+        /// Notified once the event has taken effect.
         done: Option<oneshot::Sender<()>>,
     },
-    /// Become the master.
+    /// Promotes this broker to master.
     Promote(PromotionRequest),
 }
 
+/// A request to become the master, from an operator or after an election.
 pub(crate) struct PromotionRequest {
-    /// Although NameServers name a master.
+    /// Promote even if a master is still registered with the NameServers.
     pub despite_master: bool,
-    /// Although other slaves do not respond, or have more of the log.
+    /// Promote even if other slaves do not respond, or have a newer log.
     pub despite_others: bool,
-    /// The controllers want it, not an operator.
+    /// Whether the controllers have elected this broker. With failover, any other request is refused.
     pub is_elected: bool,
+    /// Gets the result once the broker accepts sends, or the promotion has failed.
     pub done: oneshot::Sender<Result<Promoted, String>>,
 }
 
-/// A broker that has become the master.
+/// The result of a successful promotion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Promoted {
-    /// Its epoch.
+    /// The epoch that the new master has begun.
     pub epoch: i64,
-    /// Where its log ended then.
+    /// The end of the commit log at the promotion.
     pub end: PhysicalOffset,
 }
 
@@ -44,18 +47,18 @@ impl RoleHandle {
         self.tell(RoleMessage::Report { event, done: None });
     }
 
-    /// Reports an event. When this returns, the role shows what follows from it and from all earlier reports.
+    /// Reports an event, and waits until the role reflects it and all earlier events.
     pub(crate) async fn report(&self, event: Event) -> Result<(), Stopping> {
         self.ask(|done| RoleMessage::Report { event, done: Some(done) }).await
     }
 
-    /// Makes this slave the master. After an error it is a slave as before.
+    /// Promotes this slave to master for an operator. After an error it is still a slave.
     pub(crate) async fn promote(&self, despite_master: bool, despite_others: bool) -> Result<Promoted, String> {
         let request = |done| PromotionRequest { despite_master, despite_others, is_elected: false, done };
         self.ask(|done| RoleMessage::Promote(request(done))).await?
     }
 
-    /// The same for a member that the controllers have elected.
+    /// Promotes this slave to master after the controllers have elected it.
     pub(crate) async fn take_over(&self) -> Result<Promoted, String> {
         let request = |done| PromotionRequest { despite_master: true, despite_others: true, is_elected: true, done };
         self.ask(|done| RoleMessage::Promote(request(done))).await?

@@ -1,4 +1,4 @@
-//! Repairs corrupt records with the copies that other brokers of this name have.
+//! `LogRepair`: repairs corrupt records of the commit log with copies from the other brokers of the replica group.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -31,11 +31,11 @@ const FAILURES_MAX: u32 = 2;
 /// Pause before the others are asked again: one of them may be about to come back.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// What the actor is told.
+/// Messages of [`LogRepair`].
 pub(crate) enum RepairMessage {
-    /// There are damaged records.
+    /// The store has found corrupt records. Fetches copies of those that do not already wait for a `Retry`.
     Scan,
-    /// The pause behind tries in vain is over.
+    /// Tries again to repair the records for which no broker has supplied a copy.
     Retry,
 }
 

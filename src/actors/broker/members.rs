@@ -1,4 +1,4 @@
-//! Requests to the other brokers of this name, and to the NameServers that know them.
+//! Looks up the other brokers of this replica group at the NameServers, and sends requests to them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -23,25 +23,25 @@ use crate::env::{spawn, Disk, Env, OpenMode};
 use crate::proto::remoting::requests::Standing;
 use crate::proto::remoting::{own_request, response, Command};
 
-/// How long another member may take to say what it is.
+/// The timeout of GET_STANDING, which asks another broker for its role.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
 
-/// What a promotion made of this broker.
+/// The content of the record: the role that a promotion gave this broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SavedRole {
-    /// Its id as a slave.
+    /// The broker's id before the promotion.
     pub former_id: u64,
-    /// Of its tables, as the promotion raised it.
+    /// The state version of the broker's tables after the promotion.
     pub state_version: i64,
-    /// The kind of master.
+    /// SYNC_MASTER or ASYNC_MASTER.
     pub broker_role: BrokerRole,
-    /// Nodes that a SYNC_MASTER waits for, itself included, unless the settings name a number.
+    /// The replicas that a SYNC_MASTER waits for, itself included. The setting `inSyncReplicas` overrides it.
     pub in_sync_replicas: u32,
 }
 
 impl SavedRole {
-    /// Of a master that acknowledges a message once `nodes_needed` nodes hold it.
+    /// The role of a master that acknowledges a message once `nodes_needed` replicas have it.
     pub fn new(former_id: u64, state_version: i64, nodes_needed: usize) -> SavedRole {
         let (broker_role, in_sync_replicas) = match nodes_needed {
             0 | 1 => (BrokerRole::AsyncMaster, 0),
@@ -67,13 +67,13 @@ impl SavedRole {
         }
     }
 
-    /// Whether a member that says this of itself has taken over since, or knows one that has.
+    /// Whether the broker that reports `other` has become the master since this promotion, or knows of a newer master.
     fn is_outdated_by(&self, other: &Standing) -> bool {
         other.state_version > self.state_version || (other.is_master && other.state_version == self.state_version)
     }
 }
 
-/// The file of one store.
+/// Reads and writes a store's `config/promotion.json`.
 pub(crate) struct PromotionRecord {
     disk: Arc<dyn Disk>,
     directory: PathBuf,
@@ -86,7 +86,7 @@ impl PromotionRecord {
         PromotionRecord { disk: Arc::clone(&env.disk), path: directory.join("promotion.json"), directory }
     }
 
-    /// An unreadable record counts as none: the broker then goes by its settings.
+    /// Reads the record. An unreadable one counts as missing, and the broker's settings then decide its role.
     pub fn read(&self) -> Option<SavedRole> {
         if !self.disk.exists(&self.path) {
             return None;
@@ -95,8 +95,10 @@ impl PromotionRecord {
         read.inspect_err(|error| tracing::warn!("{} is ignored: {error}", self.path.display())).ok()
     }
 
-    /// An error means that the file is unchanged. The rename decides, even if the fsync of the folder fails after it: a
-    /// record that a power cut takes leaves a slave, while one that it brings back would leave a second master.
+    /// Replaces the record atomically. An error means that the file is unchanged.
+    ///
+    /// The rename is the commit point, even if the folder's fsync then fails. A record lost in a power cut only leaves
+    /// a slave, while the surviving record of a promotion reported as failed would make a second master.
     pub async fn write(&self, role: &SavedRole) -> Result<(), String> {
         self.replace(role).await.map_err(|error| format!("cannot save {}: {error}", self.path.display()))?;
         if let Err(error) = self.disk.sync_dir(&self.directory).await {
@@ -113,7 +115,7 @@ impl PromotionRecord {
         self.disk.rename(&new, &self.path)
     }
 
-    /// From the next start on, the settings alone decide the role.
+    /// Deletes the record. From the next start on, the settings alone decide the role.
     pub async fn remove(self) -> Result<()> {
         let failed = || format!("cannot remove {}", self.path.display());
         if self.disk.exists(&self.path) {
@@ -124,8 +126,7 @@ impl PromotionRecord {
     }
 }
 
-/// Removes the record of a master that has learnt of its successor, so that a restart finds it a slave even if no other member
-/// answers then.
+/// Deletes the record of a master that was replaced, so that it restarts as a slave even if no other broker responds.
 pub(crate) fn forget_role(env: &Env, config: &BrokerConfig) {
     let record = PromotionRecord::of(env, config);
     if record.disk.exists(&record.path) {
@@ -158,7 +159,7 @@ pub(crate) async fn resume_role(env: &Env, config: &mut BrokerConfig, own: &str)
     role.apply_to(config);
 }
 
-/// The address of a member that shows the record to be out of date.
+/// The address of another broker of the replica group whose state shows the record to be out of date.
 async fn successor(env: &Env, config: &BrokerConfig, own: &str, role: &SavedRole) -> Option<String> {
     let others = members_of(env, config).await.into_iter().filter(|(_, address)| address != own);
     let asked = others.map(|(id, address)| async move {

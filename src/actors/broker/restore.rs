@@ -1,4 +1,4 @@
-//! Messages that waited in a topic of the system, on their way to another one: delayed and half messages.
+//! Reads a delayed, timed or half message from its system topic, and adds a copy to a batch for the log writer.
 
 use std::sync::Arc;
 
@@ -10,12 +10,12 @@ use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed, Re
 use crate::proto::PhysicalOffset;
 use crate::store::{AppendBatch, GroupId, StoreError, TagsCode};
 
-/// Why a message does not go anywhere.
+/// Why a message could not be copied.
 #[derive(Debug)]
 pub(super) enum Unmoved {
-    /// Not now.
+    /// The store has failed, and a retry may succeed.
     Now(StoreError),
-    /// Never.
+    /// The message can never be copied, for example because its record is gone or corrupt.
     Ever(DueError),
 }
 

@@ -1,4 +1,5 @@
-//! The actor around the [`Judge`].
+//! `ControllerActor`: passes brokers' heartbeats and requests to the [`Judge`]. At the Raft leader, it proposes the
+//! elections and other changes that the judge decides.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,19 +20,26 @@ const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 
 type Reply<T> = oneshot::Sender<Result<T, Declined>>;
 
+/// Messages of the [`ControllerActor`].
 pub(super) enum Message {
+    /// A broker's heartbeat. It is a long poll: the response waits for news for that broker, or for `Due`.
     Heartbeat(ConnectionId, Box<Heartbeat>, Reply<HeartbeatAnswer>),
-    /// The heartbeat of this connection has waited long enough.
+    /// The long poll on this connection has timed out, and gets its response now.
     Due(ConnectionId),
+    /// A connection that carried heartbeats was closed.
     Closed(ConnectionId),
-    /// The response is the change to propose, or the group if there is none.
+    /// A master's request, such as a change of its in-sync set. The reply is the change to propose to Raft, or the
+    /// replica group as it is if none is needed.
     Request(MasterRequest, Reply<Either<Change, Group>>),
+    /// An operator's command, such as promoting a member.
     Order(Order, Reply<Ordered>),
+    /// Returns the status of every replica group, by broker name.
     Reports(oneshot::Sender<BTreeMap<String, GroupReport>>),
-    /// The groups may have changed.
+    /// Raft has updated its state machine, so the replica groups may have changed.
     Applied,
-    /// The proposal for this broker name has ended.
+    /// The proposal for this broker name has succeeded or failed, so the next one can be made.
     Proposed(String),
+    /// Checks for brokers whose heartbeats have timed out, and for masters to move to another host.
     Tick,
 }
 

@@ -1,4 +1,5 @@
-//! The controller requests of RocketMQ's `mqadmin`. Those of its brokers are refused: they do not keep our in-sync rule.
+//! Serves the controller requests of RocketMQ's `mqadmin`. Those of Apache brokers are refused, because they do not
+//! follow metaq's rules for the in-sync set.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! The controller in a NameServer that has peers. It agrees with them on the master of each broker name, by Raft.
+//! The controller, which elects the master of each replica group. It runs in every NameServer that has peers, and the
+//! controllers agree by Raft.
 //!
 //! The rules are in [`crate::controller`]. The actor feeds them heartbeats and proposes what they decide. Requests that
 //! wait for a majority do so in their own futures, so the actor never waits.

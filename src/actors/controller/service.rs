@@ -1,4 +1,4 @@
-//! The controller's requests on the NameServer's port.
+//! Decodes and serves the requests to the controller that arrive on the NameServer's port.
 
 use serde::de::DeserializeOwned;
 use serde::Serialize;

@@ -1,4 +1,5 @@
-//! A broker's place in its group, and its connections to the controllers. The `FailoverAgent` acts on what they say.
+//! A broker's membership in its replica group, and its connections to the controllers. The `FailoverAgent` acts on the
+//! controllers' decisions.
 //!
 //! [`Failover`] lives as long as the broker, while a *run* lasts from one opening of the store to the next.
 

@@ -1,5 +1,5 @@
-//! Who may replicate. The replication port serves the whole log, so a protected master serves only members: by a listed
-//! address, by a client certificate, or by a proof of the inner secret.
+//! Authenticates slaves on the HA port. That port serves the whole log, so a protected master admits only members of
+//! its cluster: by a listed address, by a client certificate, or by this challenge-response on the inner credentials.
 //!
 //! ```text
 //! master: MARK, 16 random bytes
@@ -7,7 +7,7 @@
 //! master: 1 (a member) or 0
 //! ```
 //!
-//! The master begins, so a slave with credentials can still follow a master that knows nothing of this.
+//! The master sends first, so a slave with credentials can still follow a master that does not authenticate.
 
 use std::io;
 use std::sync::Arc;
@@ -21,23 +21,24 @@ use crate::env::{Canary, Credentials, Env, Stream};
 use crate::net::{Entrance, EntranceError, Prefixed};
 use crate::proto::addresses::Addresses;
 
-/// A frame of a master begins with 0. Apache's slave reads this as the header of a frame that is far too long.
+/// The prefix of a challenge and of a proof. It differs from a master's frames, which begin with 0. An Apache slave
+/// reads it as the header of an oversized frame.
 const MARK: &[u8; 12] = b"METAQ-PROOF1";
 const CHALLENGE_LEN: usize = MARK.len() + 16;
 const PROOF_LEN: usize = MARK.len() + 32;
-/// What a slave may send before its proof.
+/// How many bytes a slave may send before its proof.
 const BEFORE_PROOF_MAX: usize = 256;
 const PURPOSE: &str = "metaq replication";
 
-/// Both sides of it, for one broker.
+/// One broker's authentication on the HA port, as a master and as a slave.
 pub(crate) struct SlaveAuthentication {
     env: Env,
     entrance: Arc<Entrance>,
     access: Arc<AccessControl>,
     listed: Addresses,
-    /// Only members are served.
+    /// Whether slaves have to authenticate.
     is_closed: bool,
-    /// `haPlainText`
+    /// Whether this broker connects to its master without TLS (`haPlainText`).
     is_plain: bool,
 }
 
@@ -61,7 +62,7 @@ impl SlaveAuthentication {
         })
     }
 
-    /// The master's side.
+    /// At a master: authenticates an accepted connection.
     pub(super) async fn admit(&self, stream: Box<dyn Stream>) -> Result<Box<dyn Stream>, EntranceError> {
         if !self.is_closed {
             return self.entrance.admit(stream).await;
@@ -102,7 +103,7 @@ impl SlaveAuthentication {
             .ok_or(EntranceError::Refused("its inner credentials are not this broker's"))
     }
 
-    /// The slave's side.
+    /// At a slave: connects to the master. The returned stream responds to a challenge by itself.
     pub(super) async fn connect(&self, address: &str) -> io::Result<Box<dyn Stream>> {
         let stream =
             if self.is_plain { self.env.connect_plain(address).await? } else { self.env.connect(address).await? };
@@ -115,20 +116,20 @@ const NO_MEMBER: &str =
     "it is no member: a slave needs the inner credentials, a certificate of haTrustCertPath, or an address in \
                          haAllowedAddresses";
 
-/// A connection to a master that responds to a challenge, if one comes, unseen by its user.
+/// A slave's stream to its master. It handles a challenge, if one comes, transparently to the caller.
 struct Proving {
     stream: Box<dyn Stream>,
     credentials: Option<Arc<Credentials>>,
     step: Step,
-    /// A write of the user is under way, and must end before the proof begins.
+    /// Whether a write of the caller is pending. It must complete before the proof is written.
     is_writing: bool,
 }
 
 enum Step {
     First,
-    /// What has come of the challenge.
+    /// The bytes of the challenge that were received so far.
     Challenge(Vec<u8>),
-    /// What is left to write of the proof.
+    /// The bytes of the proof that are not written yet.
     Proof(Vec<u8>),
     Verdict,
     Open,
@@ -173,7 +174,7 @@ impl Stream for Proving {
                 Step::Proof(_) if self.is_writing => return Poll::Pending,
                 Step::Proof(proof) if proof.is_empty() => {
                     self.step = Step::Verdict;
-                    // For a write that the proof has held up.
+                    // Wake the task, so that it retries a write that waited for the proof.
                     cx.waker().wake_by_ref();
                 }
                 Step::Proof(proof) => match ready!(self.stream.poll_write(cx, proof))? {

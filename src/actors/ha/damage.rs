@@ -1,4 +1,4 @@
-//! Damage in a master's log, as its slave meets it.
+//! Helps a slave get past a corrupt record in its master's log.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -7,18 +7,18 @@ use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, BODY_CRC_AT, PHYSICAL_OFFSET_AT};
 use crate::proto::PhysicalOffset;
 
-/// A master mends damage in its log from another slave's, if there is one that has it; this long is waited for it, in
-/// milliseconds.
+/// How long a slave waits for the master to repair a corrupt record from another replica. After that it copies the
+/// corrupt bytes as they are.
 const DAMAGE_LASTS_MS: u64 = 60_000;
 
-/// Where the master's log is damaged, the first bytes there, and since when that is known.
+/// The last corrupt record from the master: its position, a checksum of its first bytes, and when it was first seen.
 #[derive(Default)]
 pub(super) struct MasterDamage(Mutex<Option<((PhysicalOffset, u32), Millis)>>);
 
 impl MasterDamage {
-    /// Whether the master has had this damage for so long that it will not be mended.
+    /// Notes a corrupt record, and returns whether the master has been sending it for [`DAMAGE_LASTS_MS`].
     pub(super) fn lasts(&self, at: PhysicalOffset, bytes: &[u8], now: Millis) -> bool {
-        // On another way, or from another master, other bytes may come.
+        // Other bytes at the same position restart the wait: the network or another master may be the cause.
         let seen = (at, crc32fast::hash(&bytes[..bytes.len().min(BODY_CRC_AT)]));
         let mut damage = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match *damage {
@@ -31,8 +31,8 @@ impl MasterDamage {
     }
 }
 
-/// How many of these bytes, which the log has from `at` on and in a file that ends `in_file` bytes behind that, stand before
-/// the next whole record; `None` if that is not here yet.
+/// The length of the corrupt range at the start of `bytes`, up to the next valid record or the segment's end. `None` if
+/// neither has arrived yet. `bytes` begin at log position `at`, and the segment ends `in_file` bytes later.
 pub(super) fn next_record(bytes: &[u8], at: u64, in_file: u64) -> Option<usize> {
     let says = |from: usize| bytes.get(from + PHYSICAL_OFFSET_AT..)?.first_chunk().map(|at| u64::from_be_bytes(*at));
     let last = bytes.len().min(in_file as usize);

@@ -1,4 +1,4 @@
-//! A member whose disk has lost its oldest segments gets them from the master again.
+//! With failover, a slave whose disk has lost its oldest segments fetches them from the master again.
 
 use std::sync::atomic::Ordering;
 
@@ -9,7 +9,8 @@ use crate::store::epoch::Epochs;
 use crate::store::fetched::Fetched;
 
 impl Following {
-    /// Uses up a link whose master has this log. One master is asked until it has answered once.
+    /// Fetches the lost segments over `link`, after the two logs were reconciled. Only a failure of the connection
+    /// leads to another attempt at the same master.
     pub(super) async fn fetch_lost(&self, link: MasterLink<'_>) -> Result<(), End> {
         let fetched = Fetched::of(&self.ha.env().disk, self.ha.store().options());
         match link.fetch_before(self.lost_before.load(Ordering::Relaxed), &fetched).await {
@@ -19,7 +20,7 @@ impl Following {
                 self.ha.set_has_fetched();
             }
             Err(end) => {
-                // What stays is removed by the next start.
+                // If this fails, the next start removes the partial files.
                 let _ = fetched.discard();
                 let End::Fetched(error) = end else { return Err(end) };
                 tracing::error!(%error, "cannot write the lost segments: this member follows, but is not trusted");
@@ -29,7 +30,7 @@ impl Following {
         Ok(())
     }
 
-    /// The epochs of segments that were put back may have been forgotten as expired. The master has them.
+    /// Copies from the master the epochs of restored segments, which this slave may have dropped as expired.
     pub(super) async fn complete_epochs(&self, master: &MasterHandshake) -> Result<(), End> {
         let own = self.ha.epochs();
         let first = own.list().first().filter(|first| self.followed.is_some() && first.start > self.ha.store().min());

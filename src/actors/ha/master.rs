@@ -1,4 +1,4 @@
-//! The actor that owns the HA port.
+//! `HaMaster`, the master's side of replication: it listens on the HA port, and runs a [`Session`] for each slave.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -16,50 +16,50 @@ use crate::env::{spawn, Listener, LogLimit, Millis, Pass, Stream};
 use crate::ha::link::Link;
 use crate::net::admission;
 
-/// Connections at one time; more are closed as they come. Slaves are few, and whoever is none is gone in seconds.
+/// The limit on connections; further ones are closed at once. Slaves are few, and other peers time out in seconds.
 const CONNECTIONS_MAX: usize = 256;
 /// Pause after a failed accept.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
-/// How often the same is said about connections.
+/// The minimum interval between two warnings with the same reason for a closed connection.
 const SAY_EVERY: Duration = Duration::from_secs(10);
 
-/// How slaves are served.
+/// Limits on the transfer of the log to each slave.
 #[derive(Clone, Copy, Debug)]
 pub struct HaOptions {
-    /// Most bytes of the log in a frame (`haTransferBatchSize`).
+    /// The maximum number of log bytes in a frame (`haTransferBatchSize`).
     pub batch_max: u32,
-    /// Most bytes of the log that a slave gets in a second; `None`: any number.
+    /// The rate limit for each slave; `None` for no limit.
     pub bytes_per_second: Option<u64>,
 }
 
-/// What the actor is told.
+/// Messages of the [`HaMaster`].
 pub enum HaMasterMessage {
     /// A connection was accepted.
     Accepted {
         /// The connection.
         stream: Box<dyn Stream>,
-        /// Its other end.
+        /// The peer's address.
         peer: SocketAddr,
     },
-    /// The start has found out whether this log is one to follow; until then connections wait.
+    /// The broker's startup checks are over. Connections wait for this message before they are served.
     Open {
-        /// It is.
+        /// Whether slaves may replicate this log; `false` for a master that was fenced at its start.
         leads: bool,
     },
-    /// A connection has ended.
+    /// A slave's session has ended.
     Ended {
-        /// Its number.
+        /// The session's number.
         number: u64,
-        /// Its other end.
+        /// The peer's address.
         peer: SocketAddr,
-        /// Why, in words.
+        /// The reason, for the warning that is logged.
         why: String,
     },
-    /// No slave is served any more, until one connects anew.
+    /// Closes all slaves' connections, but keeps accepting new ones.
     Disconnect,
-    /// No slave is served any more.
+    /// Closes all slaves' connections and the HA port.
     Close {
-        /// Told once the port is free.
+        /// Notified once the port is released.
         done: oneshot::Sender<()>,
     },
 }
@@ -67,14 +67,14 @@ pub enum HaMasterMessage {
 /// The actor that accepts slaves at the HA port, and runs a task for each.
 pub struct HaMaster;
 
-/// What the actor starts with.
+/// The arguments with which the [`HaMaster`] starts.
 pub struct HaMasterArguments {
     ha: HaState,
     listener: Box<dyn Listener>,
     options: HaOptions,
 }
 
-/// The running actor.
+/// A handle to the running [`HaMaster`].
 #[derive(Clone)]
 pub struct HaMasterHandle {
     actor: ActorRef<HaMasterMessage>,
@@ -85,21 +85,21 @@ pub struct HaMasterHandle {
 pub struct State {
     ha: HaState,
     options: HaOptions,
-    /// Ends the task that accepts: by a message, or by being dropped.
+    /// Stops the accept task, by a send or by being dropped. `None` after `Close`.
     accepting: Option<oneshot::Sender<oneshot::Sender<()>>>,
-    /// What `Open` has said,
+    /// The `leads` of [`HaMasterMessage::Open`]; `None` before that message.
     leads: Option<bool>,
-    /// and who came before it.
+    /// The connections that were accepted before `Open`.
     waiting: Vec<(Box<dyn Stream>, SocketAddr)>,
     sessions: BTreeSet<u64>,
-    /// For the sessions of now; each generation has its own.
+    /// The stop flag of the current sessions. `disconnect` sets it, and makes a new one for later sessions.
     stopped: Arc<AtomicBool>,
     last_number: u64,
     said: LogLimit<String>,
 }
 
 impl HaMasterHandle {
-    /// Serves slaves that connect to `listener`, once it is [open](Self::open). Its end is reported to `supervisor`.
+    /// Starts the actor under `supervisor`. It serves the slaves that connect to `listener` after [`Self::open`].
     ///
     /// # Errors
     /// If the listener has no address or the actor cannot be spawned.
@@ -116,19 +116,21 @@ impl HaMasterHandle {
         Ok(HaMasterHandle { actor, address })
     }
 
-    /// The address it listens on.
+    /// The address of the HA port.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Serves slaves from now on, or if this broker does not lead turns them away for good: a slave gives up what its master
-    /// lacks and has not called confirmed, which a master that has lost a part of its log may have acknowledged all the same.
+    /// Starts serving slaves if `leads`, and otherwise refuses them from now on.
+    ///
+    /// A master that has lost part of its log must refuse them. A slave truncates the unconfirmed records that its
+    /// master lacks, and this master may have acknowledged those to producers.
     pub fn open(&self, leads: bool) {
-        // An actor that is gone serves nobody.
+        // This fails only if the actor has stopped.
         let _ = self.actor.cast(HaMasterMessage::Open { leads });
     }
 
-    /// Ends all slaves' connections and gives the port back.
+    /// Closes all slaves' connections, and waits until the port is released.
     pub async fn close(&self) {
         let (done, closed) = oneshot::channel();
         if self.actor.cast(HaMasterMessage::Close { done }).is_ok() {
@@ -136,9 +138,9 @@ impl HaMasterHandle {
         }
     }
 
-    /// Ends all slaves' connections: the broker has another role from now on.
+    /// Closes all slaves' connections, for a change of the broker's role. The port stays open.
     pub fn disconnect(&self) {
-        // An actor that is gone serves nobody.
+        // If the actor has stopped, the connections are already closed.
         let _ = self.actor.cast(HaMasterMessage::Disconnect);
     }
 }
@@ -190,7 +192,7 @@ impl Actor for HaMaster {
             HaMasterMessage::Disconnect => state.disconnect(),
             HaMasterMessage::Close { done } => {
                 if let Some(accepting) = state.accepting.take() {
-                    // A task that is gone has left the port: dropping `done` says so.
+                    // If the accept task has ended, the port is free, and dropping `done` wakes the caller.
                     let _ = accepting.send(done);
                 }
                 state.disconnect();
@@ -218,7 +220,7 @@ impl State {
                 true => "this broker is a slave itself",
                 false => "too many connections",
             };
-            // Members are told of their new master while it is still in its promotion.
+            // With failover this is normal, and not logged: slaves connect to an elected master during its promotion.
             if self.ha.is_slave() && self.ha.member().is_some() {
                 return;
             }
@@ -256,16 +258,16 @@ impl State {
         spawn(async move {
             let end = session.run().await;
             let why = match end {
-                // The numbers in it would make each one new.
+                // Leave the position out: warnings are rate-limited by their text.
                 End::Expired { .. } => "the part of the log that it needs has expired".to_owned(),
                 end => end.to_string(),
             };
-            // An actor that is gone needs no news.
+            // This fails only if the actor has stopped.
             let _ = myself.cast(HaMasterMessage::Ended { number, peer, why });
         });
     }
 
-    /// Anybody can connect as often as he likes, so the same is not said each time.
+    /// Logs why a connection was closed. The warning is rate-limited, because any peer can connect in a loop.
     fn say(&mut self, peer: SocketAddr, why: &str) {
         if let Some(Pass { held_back }) = self.said.pass(why.to_owned(), now(&self.ha)) {
             tracing::warn!(%peer, why, held_back, "a connection on the HA port was closed");
@@ -273,7 +275,7 @@ impl State {
     }
 }
 
-/// Accepts until it is told to stop, or the actor is gone.
+/// Passes accepted connections to the actor, until `stop` fires or the actor has stopped.
 async fn accept(
     ha: HaState,
     mut listener: Box<dyn Listener>,
@@ -288,7 +290,7 @@ async fn accept(
         match accepted {
             Err(done) => {
                 drop(listener);
-                // Dropping the other end means that nobody waits.
+                // If the actor has dropped `stop`, there is no caller to notify.
                 let _ = done.map(|done| done.send(()));
                 return;
             }

@@ -1,4 +1,5 @@
-//! A slave's connection to its master.
+//! A slave's connection to its master's HA port: it receives log bytes, passes them to the log writer, and acknowledges
+//! them. [`Follower`] is the protocol's state machine.
 
 use std::future::poll_fn;
 use std::io;
@@ -22,13 +23,13 @@ use crate::store::epoch::Epochs;
 use crate::store::fetched::Fetched;
 use crate::store::{FlushMode, ReplicateError};
 
-/// The longest record, or filler, that may come in pieces.
+/// The size limit of an incomplete record, or of a segment's end filler, that is buffered across frames.
 pub(super) const RECORD_BYTES_MAX: usize = 32 << 20;
-/// An Apache master that has the beginning of its log sends it within this time, in milliseconds.
+/// How long a slave waits for the first log bytes. An Apache master that has them sends them within this time.
 const FIRST_BYTES_MS: u64 = 15_000;
-/// Bytes read at once.
+/// The maximum size of one socket read.
 const READ_BYTES: usize = 256 << 10;
-/// A slave that catches up at full speed reports after so many bytes.
+/// A slave that is catching up acknowledges only once for this many bytes.
 const CATCH_UP_REPORT_BYTES: u64 = 4 << 20;
 
 /// How a part of the master's log compares with the slave's.
@@ -44,21 +45,23 @@ pub(super) struct MasterLink<'a> {
     task: &'a Following,
     stream: Box<dyn Stream>,
     follower: Follower,
+    /// Bytes for the master, of which the first `written` are sent.
     out: Vec<u8>,
     written: usize,
+    /// The log signal's count of changes at the last poll.
     seen: u64,
-    /// Bytes of the log that came and are not appended.
+    /// Log bytes that were received but not yet appended.
     log: PartBuffer,
-    /// The last read ended before the bytes did.
+    /// Whether the last poll stopped reading at its size limit, so that the socket probably has more.
     more_waits: bool,
-    /// What the master last called confirmed.
+    /// The confirmed position that the master sent last.
     confirmed: u64,
     protocol: Protocol,
     alarm: Alarm,
 }
 
 impl<'a> MasterLink<'a> {
-    /// Connects to a master that is addressed in this protocol. What a `learner` reports counts for no send.
+    /// Connects to the master with `protocol`. The acknowledgements of a `learner` do not count towards any send.
     pub(super) async fn open(task: &'a Following, protocol: Protocol, learner: bool) -> Result<MasterLink<'a>, End> {
         let env = task.ha.env();
         let connecting = pin!(task.ha.connect(&task.master.ha_address));
@@ -74,7 +77,7 @@ impl<'a> MasterLink<'a> {
         let mut out = task.followed.map(|followed| followed.hello.encode()).unwrap_or_default();
         let mut follower = Follower::new(protocol, slave, task.now(), &mut out);
         if let Some(member) = task.ha.member().filter(|_| task.followed.is_some()) {
-            // The master needs no more of a slave's heartbeats than to keep the connection.
+            // The slave's heartbeats only keep the connection alive, so they can be rarer than the master's.
             follower.set_pulse(Pulse { heartbeat_ms: 4 * member.beat_ms, ..Pulse::of_member(member.beat_ms) });
         }
         Ok(MasterLink {
@@ -92,7 +95,7 @@ impl<'a> MasterLink<'a> {
         })
     }
 
-    /// Compares the master's log at `at` with these bytes. Nothing is appended.
+    /// Compares the master's log from position `at` with the bytes `own`. Nothing is appended.
     pub(super) async fn compare(mut self, at: u64, mut own: &[u8]) -> Result<Compared, End> {
         if self.protocol == Protocol::Switch {
             self.handshake().await?;
@@ -121,7 +124,7 @@ impl<'a> MasterLink<'a> {
         Ok(Compared::Equal)
     }
 
-    /// Writes what the master has before `end` to `fetched`, and returns how many bytes that was. Nothing is appended.
+    /// Downloads the master's log below `end` into `fetched`, and returns the number of bytes. Nothing is appended.
     pub(super) async fn fetch_before(mut self, end: u64, fetched: &Fetched) -> Result<u64, End> {
         let task = self.task;
         self.follower.begin(0, None, task.ha.store().options().segment_size, task.now(), &mut self.out);
@@ -149,7 +152,7 @@ impl<'a> MasterLink<'a> {
         }
     }
 
-    /// What the master says first.
+    /// Waits for the master's handshake, which carries its epochs and the end of its log.
     pub(super) async fn handshake(&mut self) -> Result<MasterHandshake, End> {
         loop {
             if let Some(handshake) = self.follower.handshake()? {
@@ -162,7 +165,8 @@ impl<'a> MasterLink<'a> {
         }
     }
 
-    /// Follows until something ends it. A plain master may send nothing for long only if it `may_be_silent`.
+    /// Replicates until the task is stopped or the connection fails. Unless `may_be_silent`, it also fails if this log
+    /// is still empty after [`FIRST_BYTES_MS`].
     pub(super) async fn follow(&mut self, may_be_silent: bool) -> Result<(), End> {
         self.wait_for_sync().await?;
         let task = self.task;
@@ -170,7 +174,8 @@ impl<'a> MasterLink<'a> {
         let store = task.ha.store();
         let mut end = store.end().0;
         if end == 0 && self.protocol == Protocol::Plain {
-            // For 0 an Apache master begins with its newest file. The first byte of any log is 0, the highest of a size.
+            // Asked for position 0, an Apache master starts at its newest segment. So ask for 1, and supply the first
+            // byte here: it is the high byte of a record's size, and always 0.
             self.log.extend(&[0]);
             end = 1;
         }
@@ -193,7 +198,8 @@ impl<'a> MasterLink<'a> {
                 FlushMode::Sync => store.end(),
                 FlushMode::Async => store.end(),
             };
-            // A report costs both sides as much as 30 KB of log, and no send waits for what lies below the confirmed position.
+            // Acknowledge less often while catching up. An acknowledgement costs both sides as much as 30 KB of log,
+            // and no send waits for bytes below the confirmed position.
             let catches_up = held.0 < self.confirmed && self.more_waits;
             if !catches_up || held.0 >= reported + CATCH_UP_REPORT_BYTES {
                 self.follower.on_held(held.0, task.now(), &mut self.out);
@@ -204,8 +210,8 @@ impl<'a> MasterLink<'a> {
         Ok(())
     }
 
-    /// The first report says where the log ends, and the master acknowledges sends by it. Under SYNC_FLUSH it therefore waits
-    /// for the fsync of what an earlier connection has appended.
+    /// Under SYNC_FLUSH, waits for the fsync of what an earlier connection has appended. The slave's first report is
+    /// the end of its log, and the master takes that as an acknowledgement.
     async fn wait_for_sync(&mut self) -> Result<(), End> {
         let task = self.task;
         let store = self.task.ha.store();
@@ -219,7 +225,7 @@ impl<'a> MasterLink<'a> {
         Ok(())
     }
 
-    /// Appends what has come.
+    /// Appends the complete records that were received, and applies the master's epochs and confirmed position.
     async fn append(&mut self) -> Result<(), End> {
         let task = self.task;
         loop {
@@ -231,7 +237,7 @@ impl<'a> MasterLink<'a> {
                 task.operate(Change::BeginAnew(PhysicalOffset(base))).await?;
             }
             if let Some(epoch) = taken.epoch {
-                // Before the first byte of it: else a crash would leave bytes of which nobody knows whose they are.
+                // Save the epoch before its first byte, or a crash would leave that byte in the wrong epoch.
                 let mut epochs = Epochs::clone(&task.ha.epochs());
                 epochs.cut(epoch.start);
                 epochs.push(epoch);
@@ -267,7 +273,7 @@ impl<'a> MasterLink<'a> {
         }
     }
 
-    /// Takes what the master has at `at` as it is, up to the next record, if that is here already.
+    /// Appends the master's corrupt bytes from `at` up to the next valid record. Does nothing until that has arrived.
     async fn take_damaged(&mut self, at: PhysicalOffset) -> Result<(), End> {
         let segment_size = self.task.ha.store().options().segment_size;
         let in_file = segment_size - at.0 % segment_size;
@@ -283,7 +289,7 @@ impl<'a> MasterLink<'a> {
         self.task.operate(Change::TakeDamaged { at, bytes }).await
     }
 
-    /// Writes what is to be written and waits for something to happen.
+    /// Writes pending output, and waits for bytes from the master, a change of the local log, or the timer.
     async fn turn(&mut self) -> Result<(), End> {
         let now = self.task.now();
         self.follower.on_tick(now, &mut self.out)?;
@@ -305,7 +311,7 @@ impl<'a> MasterLink<'a> {
             self.written = 0;
         }
         let mut came = 0;
-        // What is appended at once is gathered first: each append is a message there and one back.
+        // Read all that is available before appending: each append is a round trip to the log writer.
         while came < GATHERED_BYTES {
             match self.stream.poll_read(cx, self.follower.room(&mut self.log, READ_BYTES)) {
                 Poll::Ready(Ok(read @ 1..)) => {
@@ -314,7 +320,7 @@ impl<'a> MasterLink<'a> {
                     }
                     came += read;
                 }
-                // What came before the end counts; the end is there the next time, too.
+                // Handle the received bytes first. The next read reports a closed connection again.
                 _ if came > 0 => break,
                 Poll::Ready(Ok(_)) => return Poll::Ready(Err(End::Closed)),
                 Poll::Ready(Err(error)) => return Poll::Ready(Err(error.into())),
@@ -326,7 +332,7 @@ impl<'a> MasterLink<'a> {
         if ready {
             self.task.ha.set_heard_master(Some(self.task.now()));
         }
-        // A sync that has ended is news for the master.
+        // Wake up after an fsync, to acknowledge the new position.
         ready |= self.task.ha.signal().poll_changed(&mut self.seen, cx).is_ready();
         ready |= self.alarm.rings(cx);
         match ready {

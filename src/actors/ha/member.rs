@@ -1,4 +1,4 @@
-//! What replication keeps at a broker with failover.
+//! The part of [`HaState`] that exists only with automatic failover. The `Replica` and the `FailoverAgent` share it.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Mutex;
@@ -12,13 +12,13 @@ use crate::proto::ha::member::Hello;
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::Epochs;
 
-/// The master that the controllers have named.
+/// What a slave needs from the controllers to follow an elected master.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Followed {
     pub hello: Hello,
-    /// A tail of this epoch or a later one that the master lacks was never acknowledged.
+    /// A tail of this epoch or a later one that the master lacks was never acknowledged, so it needs no quarantine.
     pub unsure_epoch: i32,
-    /// A person has decided that the master goes on without what older epochs have.
+    /// The epoch of the last forced election, in which an operator accepted the loss of records from older epochs.
     pub forced_epoch: i32,
 }
 
@@ -35,7 +35,7 @@ pub(super) struct MemberState {
 }
 
 impl HaState {
-    /// Before replication starts.
+    /// Switches replication to failover mode. Call it before replication starts.
     pub(crate) fn set_for_member(&self, beat_ms: u64, lag_ms_max: u64) {
         self.member_cell().get_or_init(|| MemberState { beat_ms, ..MemberState::default() });
         self.quorum().set_for_member(lag_ms_max);
@@ -45,7 +45,7 @@ impl HaState {
         self.member_cell().get()
     }
 
-    /// For the next master that the replica is told to follow.
+    /// Sets the parameters that the `Replica` uses at its next `Follow`.
     pub(crate) fn set_followed(&self, followed: Followed) {
         self.member().inspect(|member| *lock(&member.followed) = Some(followed));
     }
@@ -54,7 +54,7 @@ impl HaState {
         *lock(&self.member()?.followed)
     }
 
-    /// `None`: the connection has ended.
+    /// Records when the master last sent anything; `None` when the connection has ended.
     pub(super) fn set_heard_master(&self, heard: Option<Millis>) {
         let Some(member) = self.member() else { return };
         if std::mem::replace(&mut *lock(&member.heard), heard).is_some() != heard.is_some() {
@@ -78,7 +78,8 @@ impl HaState {
         self.member().inspect(|member| *lock(&member.left_behind) = Some(from));
     }
 
-    /// From where on the master lacks records that are confirmed here. Only a start can cut those.
+    /// The position from which the master lacks records that are confirmed here. Truncating them needs the store to be
+    /// reopened.
     pub(crate) fn left_behind(&self) -> Option<PhysicalOffset> {
         *lock(&self.member()?.left_behind)
     }
@@ -87,7 +88,7 @@ impl HaState {
         self.member().inspect(|member| member.has_fetched.store(true, Ordering::Release));
     }
 
-    /// Whether lost segments wait to be put back. Only a start can do that.
+    /// Whether lost segments were fetched from the master. Putting them back needs the store to be reopened.
     pub(crate) fn has_fetched(&self) -> bool {
         self.member().is_some_and(|member| member.has_fetched.load(Ordering::Acquire))
     }

@@ -1,11 +1,12 @@
-//! Replication: a master serves its log on the HA port, a slave follows it.
+//! Replication of the commit log: a master streams it on the HA port, and a slave appends it at the same positions.
 //!
-//! | actor | is told | carries |
+//! | actor | side | runs |
 //! | --- | --- | --- |
-//! | [`HaMaster`](master::HaMaster) | connections, their ends | a task per slave, which sends the log as it grows |
-//! | [`Replica`](replica::Replica) | whom to follow | a task that appends the master's log to this one |
+//! | [`HaMaster`] | master | a task for each slave, which sends the log and receives acknowledgements |
+//! | [`Replica`] | slave | one task, which appends the master's log and acknowledges it |
 //!
-//! What both know of each other stands in [`Quorum`] and [`HaState`], for the log writer and for people to look at.
+//! [`Quorum`] holds the slaves' acknowledged positions, for which the log writer waits. [`HaState`] holds the epochs
+//! and the status that operators see. Topics, groups and offsets are copied separately, by `MetadataSync`.
 
 mod alarm;
 mod damage;

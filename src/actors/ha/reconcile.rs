@@ -18,7 +18,8 @@ use crate::store::StoreError;
 const COMPARED_BYTES: u64 = 64 << 10;
 
 impl Following {
-    /// Compares this log with the master's and takes back what the master does not have.
+    /// Finds by their epochs where this log diverges from the master's, and truncates it there. Refuses to follow if
+    /// that would drop confirmed records, or if the logs are unrelated.
     pub(super) async fn reconcile(&self, master: &MasterHandshake) -> Result<(), End> {
         let store = self.ha.store();
         if let Some(followed) = self.followed {
@@ -34,7 +35,7 @@ impl Following {
         match epochs.parting(end, &master.epochs, master.end) {
             Parting::At(_) if epochs.last().is_none() && end.0 > 0 => self.compare_tails(Protocol::Switch).await,
             Parting::At(at) => match self.truncate_to(at, &master.epochs).await {
-                // Nobody has decided that this whole log is to go.
+                // No forced election has allowed discarding this whole log.
                 Err(End::Store(StoreError::Confirmed { .. })) if at.0 == 0 && self.keeps_whole_log() => Err(self.foreign()),
                 Err(End::Store(StoreError::Confirmed { .. })) if epochs.up_to(end).left_behind_by(&master.into()).is_some() => {
                     self.ha.set_left_behind(at);
@@ -51,9 +52,9 @@ impl Following {
                 ))),
                 taken_back => taken_back,
             },
-            // All of it has expired on the master, and its oldest file comes behind: it begins anew there.
+            // All of this log has expired on the master. The slave starts over at the master's oldest segment.
             Parting::Before(start) if end < start => Ok(()),
-            // The master's first epoch may begin long before its oldest file, as where this log ends.
+            // The master's first epoch may begin long before its oldest segment, so ask where its log really begins.
             Parting::Before(_) if self.extent().await.is_some_and(|(oldest, _)| end.0 < oldest) => Ok(()),
             Parting::Before(start) => Err(End::Refused(format!(
                 "this log ends at {}, and the master has nothing before {}: move this slave's store away to have it copy \
@@ -78,21 +79,23 @@ impl Following {
         End::Refused(format!("this log has nothing in common with the master's, so nothing is copied: {way_out}"))
     }
 
-    /// A member gives up all that it has only for a master that was elected by force since.
+    /// With failover: whether this log must not be discarded whole. That needs a forced election after its last epoch.
     fn keeps_whole_log(&self) -> bool {
         let store = self.ha.store();
         let last = self.ha.epochs().up_to(store.end()).last_epoch();
         self.followed.is_some_and(|followed| store.min().0 > 0 || last.is_none_or(|last| last >= followed.forced_epoch))
     }
 
-    /// An Apache master sends heartbeats only to a slave that asks for what it does not have, so it is asked what it has first.
-    /// Says whether it may send nothing at all, since this log ends where its own does.
+    /// Reconciles with an Apache master, which has no epochs, by the extent of its log and by comparing the last bytes.
+    ///
+    /// Returns whether the master may stay silent because this log is caught up. An Apache master sends heartbeats only
+    /// to a slave that asks for bytes that it does not have.
     pub(super) async fn reconcile_with_apache(&self) -> Result<bool, End> {
         let store = self.ha.store();
         let begin = store.min().0;
         let end = store.end().0;
         if end == 0 {
-            // No epoch describes what this master sends.
+            // Drop any saved epoch: none describes what an Apache master sends.
             self.truncate_to(PhysicalOffset(0), &[]).await?;
         }
         let Some((oldest, newest)) = self.extent().await else {
@@ -121,13 +124,13 @@ impl Following {
         Ok(store.end().0 == newest)
     }
 
-    /// Where no epoch vouches for this log, its last records are fetched once more, over a connection of their own. Each
-    /// record holds its time, its host and its checksum, so those of another log differ.
+    /// Checks without epochs that this log is a copy of the master's: fetches its last bytes again, over a separate
+    /// connection, and compares them. Each record holds its time, host and checksum, so those of another log differ.
     async fn compare_tails(&self, protocol: Protocol) -> Result<(), End> {
         let store = self.ha.store();
         let end = store.end().0;
         let last_file = end.saturating_sub(1) / store.options().segment_size * store.options().segment_size;
-        // For 0 an Apache master begins with its newest file.
+        // Asked for position 0, an Apache master would start at its newest segment.
         let from = end.saturating_sub(COMPARED_BYTES).max(last_file).max(1);
         let mut own = Vec::new();
         if from >= end || !store.fetch(PhysicalOffset(from), (end - from) as usize, &mut own).await? {
@@ -143,7 +146,7 @@ impl Following {
         )))
     }
 
-    /// Where the master's log begins and ends, if it answers.
+    /// Asks the master where its log begins and ends. `None` if the request fails.
     async fn extent(&self) -> Option<(u64, u64)> {
         let env = self.ha.env();
         let address = self.master.address.as_ref()?;
@@ -156,8 +159,10 @@ impl Following {
         Some((number("commitLogMinOffset")?, number("commitLogMaxOffset")?))
     }
 
-    /// Both logs are equal up to `at`, and epochs that begin there have nothing here. An empty log takes the master's first
-    /// epoch at once: a promotion counts on from it, so that the old master knows its successor.
+    /// Truncates the log at `at`, and drops the epochs from there on.
+    ///
+    /// An empty log adopts the master's first epoch at once. A promotion numbers its epoch from that one, so that the
+    /// old master recognizes its successor.
     async fn truncate_to(&self, at: PhysicalOffset, masters: &[Epoch]) -> Result<(), End> {
         if at < self.ha.store().end() {
             self.operate(Change::Truncate(at)).await?;

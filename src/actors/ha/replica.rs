@@ -1,7 +1,10 @@
-//! The actor of a slave: it follows the master it is told of.
+//! `Replica`, the slave's side of replication: it copies the commit log of the master that it is told to follow.
 //!
-//! The master may be an Apache broker: it is addressed with epochs first, and one that does not understand them is asked
-//! again in the plain protocol.
+//! The actor runs one task, [`Following`]. That task connects to the master, truncates a diverging tail of the local
+//! log, and then appends and acknowledges what the master sends. It reconnects after any failure.
+//!
+//! The task first tries RocketMQ's AutoSwitchHA protocol, which has epochs ([`Protocol::Switch`]). For an Apache master
+//! that does not speak it, the task falls back to DefaultHA ([`Protocol::Plain`]).
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -24,54 +27,54 @@ use crate::store::{ReplicateError, StoreError};
 
 /// How long a connection attempt may take.
 pub(super) const CONNECT_LIMIT: Duration = Duration::from_secs(3);
-/// Pause after a connection ended.
+/// The pause before reconnecting.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// The shortest such pause of a member with failover.
+/// The shortest pause before reconnecting with failover.
 const MEMBER_RETRY_AFTER: Duration = Duration::from_millis(20);
-/// Pause before a master is looked at again that this log does not fit to.
+/// The pause before retrying a master that this slave has refused to follow.
 const REFUSED_AGAIN_AFTER: Duration = Duration::from_secs(10);
-/// How soon a task that rests notices that it is to stop.
+/// How often the task checks its stop flag during a pause.
 const STOP_POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// A store that has no id yet names a drawn one from here on to its master, which tells slaves apart by their ids.
+/// A slave that has no member id yet uses a random one from this value up, because masters tell slaves apart by id.
 const DRAWN_IDS_FROM: u64 = 1 << 30;
 
-/// What the actor is told.
+/// Messages of the [`Replica`].
 pub enum ReplicaMessage {
-    /// Follow this master; `None`: there is none.
+    /// Switches replication to a master. Does nothing if that master is already followed.
     Follow {
-        /// Where it is.
+        /// The master's addresses; `None` stops replication.
         master: Option<Leader>,
     },
-    /// Follow nobody any more.
+    /// Stops replication, for example before a promotion.
     Stop {
-        /// Told when the task that followed has ended.
+        /// Notified once the replication task has ended.
         done: oneshot::Sender<()>,
     },
 }
 
-/// Where a master is.
+/// The addresses of a master.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Leader {
-    /// It serves its log there, `host:port`.
+    /// The `host:port` of its HA port, which serves the log.
     pub ha_address: String,
-    /// It answers requests there, `host:port`, if that is known.
+    /// The `host:port` for remoting requests, if known.
     pub address: Option<String>,
 }
 
 /// The actor that copies a master's log to this slave.
 pub struct Replica;
 
-/// What the actor starts with.
+/// The arguments with which the [`Replica`] starts.
 pub struct ReplicaArguments {
-    /// What is known of replication.
+    /// The broker's shared replication state.
     pub ha: HaState,
-    /// Appends what the master has.
+    /// The log writer, which appends the master's records.
     pub writer: LogWriterHandle,
     /// This broker's id.
     pub broker_id: u64,
 }
 
-/// The running actor.
+/// A handle to the running [`Replica`].
 #[derive(Clone)]
 pub struct ReplicaHandle {
     actor: ActorRef<ReplicaMessage>,
@@ -81,17 +84,17 @@ pub struct ReplicaHandle {
 pub struct State {
     arguments: ReplicaArguments,
     followed: Option<Leader>,
-    /// Ends the task that follows.
+    /// The stop flag of the current replication task.
     stop: Arc<AtomicBool>,
-    /// Held by the task that follows: the next one begins when it has ended.
+    /// Locked by the replication task while it runs, so that two tasks never overlap.
     turn: Arc<Mutex<()>>,
 }
 
 impl ReplicaHandle {
-    /// Starts the actor. Its end is reported to `supervisor`.
+    /// Starts the actor under `supervisor`.
     ///
     /// # Errors
-    /// If it cannot be spawned.
+    /// If the actor cannot be spawned.
     pub async fn start<M: ractor::Message>(
         arguments: ReplicaArguments,
         supervisor: &ActorRef<M>,
@@ -100,23 +103,24 @@ impl ReplicaHandle {
         Ok(ReplicaHandle { actor })
     }
 
-    /// Follows this master; with `None` nobody.
+    /// Switches replication to `master`, or stops it for `None`. Does not wait.
     pub fn follow(&self, master: Option<Leader>) {
-        // An actor that is gone follows nobody.
+        // This fails only if the actor has stopped.
         let _ = self.actor.cast(ReplicaMessage::Follow { master });
     }
 }
 
 impl ReplicaHandle {
-    /// Follows nobody any more; when this returns nothing of the last master is under way.
+    /// Stops replication. When this returns, nothing more from the master is appended.
     pub async fn stop(&self) {
         self.begin_stop().await;
     }
 
-    /// The same, but the request is sent at once: a later [`ReplicaHandle::follow`] cannot overtake it.
+    /// Like [`ReplicaHandle::stop`], but sends the message before the future is polled, so that a later
+    /// [`ReplicaHandle::follow`] cannot overtake it.
     pub(crate) fn begin_stop(&self) -> impl std::future::Future<Output = ()> + use<> {
         let (done, stopped) = oneshot::channel();
-        // An actor that is gone follows nobody, and drops `done`.
+        // If the actor has stopped, `done` is dropped, which completes the future.
         let _ = self.actor.cast(ReplicaMessage::Stop { done });
         async move { drop(stopped.await) }
     }
@@ -229,12 +233,12 @@ pub(super) struct Following {
     pub ha: HaState,
     pub writer: LogWriterHandle,
     pub broker_id: u64,
-    /// With failover.
+    /// The parameters from the controllers; `None` unless they have elected this master.
     pub followed: Option<Followed>,
     pub master: Leader,
     stop: Arc<AtomicBool>,
     pub damage: MasterDamage,
-    /// The disk has lost the log before this position, and this master has not been asked for it. Else 0.
+    /// The disk has lost the log below this position, and it is still to be fetched from this master. Otherwise 0.
     pub lost_before: AtomicU64,
 }
 
@@ -253,7 +257,7 @@ impl Following {
             };
             protocol = match end {
                 End::Follow(FollowError::Plain) if self.followed.is_none() => Protocol::Plain,
-                // The next one there may be another broker.
+                // Try epochs again: the next connection may reach another broker at this address.
                 _ => Protocol::Switch,
             };
             let (state, pause) = match &end {
@@ -263,7 +267,8 @@ impl Following {
                     | ReplicateError::FileSize { .. }
                     | ReplicateError::NeedsBucket),
                 ) => (FollowState::Refusing(error.to_string()), REFUSED_AGAIN_AFTER),
-                // The master may be in its promotion, and sends wait for this slave.
+                // With failover, retry soon: the master may be finishing its promotion, and sends will wait for this
+                // slave.
                 _ if self.followed.is_some() => {
                     let waited = Duration::from_millis(self.now().since(began));
                     (FollowState::Connecting, (waited / 4).clamp(MEMBER_RETRY_AFTER, 10 * MEMBER_RETRY_AFTER))
@@ -286,7 +291,7 @@ impl Following {
         }
     }
 
-    /// Sleeps, but not on when it is told to stop.
+    /// Sleeps for `pause`, or until the task is stopped.
     async fn rest(&self, pause: Duration) {
         let clock = &self.ha.env().clock;
         let until = clock.monotonic() + pause;
@@ -295,13 +300,14 @@ impl Following {
         }
     }
 
+    /// Publishes the state of replication, unless the task is stopped.
     pub(super) fn tell(&self, state: FollowState) {
         if !self.is_stopped() {
             self.ha.set_following(Some(self.master.ha_address.clone()), state);
         }
     }
 
-    /// Completes when it is told to stop.
+    /// Completes when the task is told to stop.
     pub(super) async fn stopped(&self) {
         let mut seen = 0;
         std::future::poll_fn(|cx| {
@@ -315,8 +321,8 @@ impl Following {
         .await;
     }
 
-    /// Whether this is a new member that copies a master without failover. No send may count on it: no promotion by hand
-    /// would know of it.
+    /// Whether this slave has failover on, but follows a master whose group the controllers have not adopted yet. Its
+    /// acknowledgements must not count then, because a manual promotion would not know of this slave.
     pub(super) fn copies_before_adoption(&self) -> bool {
         self.followed.is_none() && self.ha.member().is_some()
     }
@@ -325,7 +331,7 @@ impl Following {
         self.stop.load(Ordering::Acquire)
     }
 
-    /// One connection from its beginning to its end.
+    /// Runs one connection to the master: connects, reconciles the logs, and replicates.
     async fn connect(&self, protocol: Protocol) -> Result<(), End> {
         let mut link = MasterLink::open(self, protocol, false).await?;
         let mut may_be_silent = true;

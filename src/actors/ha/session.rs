@@ -1,4 +1,5 @@
-//! A task per slave: it sends the log as it grows and takes the slave's reports.
+//! A master's task for one slave: it streams the log as it grows, and passes the slave's acknowledgements to the
+//! quorum. [`Link`] is the protocol's state machine.
 
 use std::borrow::Cow;
 use std::future::poll_fn;
@@ -19,7 +20,7 @@ use crate::proto::ha::member::{Hello, HELLO_LEN, MAGIC};
 use crate::proto::{foreign, PhysicalOffset};
 use crate::store::StoreError;
 
-/// What is gathered for one write to the socket.
+/// Frames are batched for one socket write until they reach this size.
 const GATHERED_BYTES: usize = 256 << 10;
 
 /// Why a slave's session ended.
@@ -49,38 +50,40 @@ pub(super) enum End {
 
 /// A connection to a slave.
 pub(super) struct Session {
-    /// Names it among all connections.
+    /// Identifies the connection within this `HaMaster`.
     pub number: u64,
     pub stream: Box<dyn Stream>,
     pub peer: SocketAddr,
     pub ha: HaState,
-    /// Set when no slave is to be served any more.
+    /// Set by the `HaMaster` to end the session.
     pub stopped: Arc<AtomicBool>,
     pub link: Link,
-    /// Reports that were looked at.
+    /// The link's count of acknowledgements when the quorum was last updated.
     pub reports: u64,
-    /// The record at which it begins was looked at.
+    /// Whether the record at the slave's start position was checked for corruption.
     pub looked: bool,
-    /// Who it is, once it is known to be a slave.
+    /// The slave's identity, known from its first acknowledgement on.
     pub slave: Option<SlaveId>,
+    /// Bytes for the slave, of which the first `written` are sent.
     pub out: Vec<u8>,
     pub written: usize,
+    /// The log signal's count of changes at the last poll.
     pub seen: u64,
-    /// The first bytes that the peer sent.
+    /// The peer's first bytes, kept to recognize a client of another protocol.
     pub beginning: Vec<u8>,
-    /// With failover: what has come, until it is known whether a [`Hello`] leads it.
+    /// With failover: buffers the first bytes until it is clear whether they are a [`Hello`].
     pub greeting: Option<Vec<u8>>,
     pub hello: Option<Hello>,
 }
 
 impl Session {
-    /// Serves the slave until something ends it.
+    /// Authenticates and serves the slave, and returns why the session ended.
     pub(super) async fn run(mut self) -> End {
         self.stream = match self.ha.admit(self.stream).await {
             Ok(stream) => stream,
             Err(error) => return error.into(),
         };
-        // Behind a load balancer it differs from the socket's.
+        // Behind a load balancer, the PROXY header gives the peer's real address.
         self.peer = self.stream.peer_addr().unwrap_or(self.peer);
         let end = match self.serve().await {
             Ok(()) => End::Stopped,
@@ -98,7 +101,8 @@ impl Session {
             let now = self.now();
             self.link.on_tick(now, &self.ha)?;
             self.note_slave();
-            // Left open it would never count again. Plain slaves of one machine cannot be told apart, and are all served.
+            // Close a connection that a newer one has replaced: its acknowledgements would never count again. DefaultHA
+            // slaves send no id, so those of one host cannot be told apart, and are all served.
             if let Some(slave @ SlaveId::Broker(id)) = self.slave {
                 if !self.ha.quorum().is_current(slave, self.number) {
                     return Err(End::Replaced { id });
@@ -111,7 +115,7 @@ impl Session {
         Ok(())
     }
 
-    /// Has the next parts of the log ready to be written.
+    /// Fills the output buffer with the next frames, once the previous ones are written.
     async fn gather(&mut self, now: Millis) -> Result<(), End> {
         if self.written < self.out.len() {
             return Ok(());
@@ -121,7 +125,7 @@ impl Session {
         if let Some(options) = self.ha.transfer() {
             self.link.set_limits(options.batch_max, options.bytes_per_second);
         }
-        // One that comes again and again cannot take what is there.
+        // A slave may be reconnecting because its next record is corrupt here. Checking that record starts its repair.
         if let Some(begins) = self.link.begins_at().filter(|_| !std::mem::replace(&mut self.looked, true)) {
             let store = Arc::clone(self.ha.store());
             offload(&*self.ha.env().disk, async move { store.look_at(PhysicalOffset(begins)) }).await;
@@ -134,14 +138,14 @@ impl Session {
                 return Err(End::Expired { at: batch.at });
             }
         }
-        // While it waited for the disk, this broker may have begun to follow another log.
+        // During the disk read, this broker may have become a slave of another master.
         if self.stopped.load(Ordering::Acquire) {
             return Err(End::Stopped);
         }
         Ok(())
     }
 
-    /// Writes, reads, and looks for news; ready if there was any of it.
+    /// Drives the socket. Ready when the output is written, bytes have arrived, the log has changed or the timer fires.
     fn poll(&mut self, cx: &mut Context<'_>, alarm: &mut Alarm) -> Poll<Result<(), End>> {
         let mut ready = false;
         while self.written < self.out.len() {
@@ -175,7 +179,7 @@ impl Session {
             Poll::Ready(Err(error)) => return Poll::Ready(Err(error.into())),
             Poll::Pending => {}
         }
-        // With something left to write, what is new can wait.
+        // A change of the log matters only once the output buffer is written.
         if self.written == self.out.len() {
             ready |= self.ha.signal().poll_changed(&mut self.seen, cx).is_ready();
         }
@@ -186,7 +190,7 @@ impl Session {
         }
     }
 
-    /// Takes a member's [`Hello`] off the first bytes. The rest is for the link.
+    /// Strips the [`Hello`] with which a failover slave begins, and checks its epoch. Returns the bytes for the link.
     fn greet<'a>(&mut self, bytes: &'a [u8]) -> Result<Cow<'a, [u8]>, End> {
         let Some(mut greeting) = self.greeting.take() else { return Ok(bytes.into()) };
         greeting.extend_from_slice(bytes);
@@ -205,14 +209,14 @@ impl Session {
         Ok(greeting.into())
     }
 
-    /// Tells what the slave has said.
+    /// Passes the slave's latest acknowledgement to the quorum.
     fn note_slave(&mut self) {
-        // Only its own word is news: what is told here wakes this session in turn.
+        // Pass on only new acknowledgements. Updating the quorum wakes this session again, which would be a busy loop.
         let Some(acked) = self.link.acked().filter(|_| self.link.reports() != self.reports) else { return };
         self.reports = self.link.reports();
         let quorum = self.ha.quorum();
         let id = self.link.slave().map_or(SlaveId::Machine(self.peer.ip()), |slave| SlaveId::Broker(slave.broker_id));
-        // Another plain slave of this machine may have taken this one's place, and left.
+        // Another DefaultHA slave on the same host may have replaced this one's entry, and then disconnected.
         if self.slave.replace(id).is_none() || matches!(id, SlaveId::Machine(_)) && !quorum.knows(id) {
             let counts = self.link.slave().is_none_or(|slave| !slave.async_learner);
             tracing::info!(peer = %self.peer, slave = ?id, acked, "a slave started replicating");

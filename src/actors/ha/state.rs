@@ -1,4 +1,4 @@
-//! What is known of replication at a broker, whatever its role.
+//! [`HaState`], the replication state of a master or a slave: its epochs, its quorum, and the status for operators.
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
@@ -15,44 +15,44 @@ use crate::store::config_file::ConfigSaveError;
 use crate::store::epoch::{EpochFile, Epochs};
 use crate::store::Store;
 
-/// How a slave stands to its master.
+/// The state of a slave's replication from its master.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum FollowState {
-    /// It knows no master.
+    /// The slave has no master to follow.
     #[default]
     Alone,
-    /// It tries to reach its master.
+    /// The slave is connecting to its master.
     Connecting,
-    /// It gets its master's log.
+    /// The slave is replicating its master's log.
     Following,
-    /// It will not follow: somebody has to look. The text says why.
+    /// The slave refuses to follow, for example because the logs diverge. The text gives operators the reason.
     Refusing(String),
 }
 
-/// A snapshot for people and metrics.
+/// A snapshot of the replication state, for operators and metrics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HaStatus {
     /// Whether this broker follows a master.
     pub is_slave: bool,
-    /// How a slave stands to its master.
+    /// At a slave: the state of its replication.
     pub following: FollowState,
     /// The master's HA address, as far as a slave knows one.
     pub master: Option<String>,
-    /// Where the log ends.
+    /// The end of the local commit log.
     pub end: u64,
-    /// Up to here consumers may read.
+    /// The confirmed position, below which consumers may read.
     pub confirmed: u64,
-    /// What the master last said is confirmed.
+    /// At a slave: the highest confirmed position that a master has sent.
     pub master_confirmed: u64,
-    /// Nodes that have to hold a message before its send is answered, this one included.
+    /// How many replicas must have a message before its send succeeds, this broker included.
     pub needed: usize,
-    /// Nodes in sync, this one included.
+    /// How many replicas are in sync, this broker included.
     pub in_sync: usize,
     /// A master's slaves.
     pub slaves: Vec<SlaveView>,
 }
 
-/// What the parts of replication share. Cheap to clone.
+/// The state that the `HaMaster`, the `Replica` and their tasks share. Cheap to clone.
 #[derive(Clone)]
 pub struct HaState(Arc<Inner>);
 
@@ -64,10 +64,11 @@ struct Inner {
     role: Mutex<Role>,
     epochs: Mutex<Arc<Epochs>>,
     file: futures::lock::Mutex<EpochFile>,
+    /// At a slave: the master's HA address, the state of replication, and the master's confirmed position.
     following: Mutex<(Option<String>, FollowState, u64)>,
-    /// What requests have made of the options that the port for slaves was opened with.
+    /// The transfer limits as changed at run time. They override those with which the `HaMaster` started.
     transfer: OnceLock<Mutex<HaOptions>>,
-    /// Without one, everybody may replicate, in plain text.
+    /// If unset, any peer may replicate, without TLS.
     authentication: OnceLock<Arc<SlaveAuthentication>>,
     member: OnceLock<MemberState>,
 }
@@ -97,7 +98,7 @@ impl HaState {
         }))
     }
 
-    /// Before replication starts.
+    /// Sets how the HA port authenticates slaves. Call it before replication starts.
     pub(crate) fn set_authentication(&self, authentication: Arc<SlaveAuthentication>) {
         self.0.authentication.get_or_init(|| authentication);
     }
@@ -106,7 +107,7 @@ impl HaState {
         &self.0.member
     }
 
-    /// Lets a connection in at the replication port.
+    /// Authenticates a connection that the HA port has accepted.
     pub(super) async fn admit(&self, stream: Box<dyn Stream>) -> Result<Box<dyn Stream>, EntranceError> {
         match self.0.authentication.get() {
             Some(authentication) => authentication.admit(stream).await,
@@ -114,7 +115,7 @@ impl HaState {
         }
     }
 
-    /// Connects to a master's replication port.
+    /// Connects to a master's HA port.
     pub(super) async fn connect(&self, address: &str) -> std::io::Result<Box<dyn Stream>> {
         match self.0.authentication.get() {
             Some(authentication) => authentication.connect(address).await,
@@ -122,7 +123,7 @@ impl HaState {
         }
     }
 
-    /// The world.
+    /// The broker's clock, network, disk and randomness.
     pub fn env(&self) -> &Env {
         &self.0.env
     }
@@ -132,12 +133,12 @@ impl HaState {
         &self.0.store
     }
 
-    /// What slaves have said.
+    /// The positions that slaves have acknowledged.
     pub fn quorum(&self) -> &Quorum {
         &self.0.quorum
     }
 
-    /// Tells that the log has grown.
+    /// The signal that wakes replication tasks when the log changes.
     pub fn signal(&self) -> &LogSignal {
         &self.0.signal
     }
@@ -148,18 +149,19 @@ impl HaState {
         role.is_slave() && !role.is_fenced()
     }
 
-    /// [`HaState::is_slave`] goes by this role from now on.
+    /// Makes [`HaState::is_slave`] reflect `role`, including its later changes.
     pub(crate) fn track(&self, role: Role) {
         *lock(&self.0.role) = role;
     }
 
-    /// From now on it does, or does not, whatever the role says. A broker does not call this.
+    /// Fixes the result of [`HaState::is_slave`], regardless of the broker's role. The broker itself does not call
+    /// this.
     pub fn set_slave(&self, slave: bool) {
         self.track(fixed_role(slave));
         self.0.signal.notify();
     }
 
-    /// Slaves get the log by these options from now on, also those that are connected.
+    /// Changes the transfer limits, also for slaves that are already connected.
     pub(crate) fn set_transfer(&self, options: HaOptions) {
         *lock(self.0.transfer.get_or_init(|| Mutex::new(options))) = options;
     }
@@ -174,10 +176,10 @@ impl HaState {
         Arc::clone(&lock(&self.0.epochs))
     }
 
-    /// A master begins to write at `end`, where its log ends. It must not before this has returned.
+    /// Begins and saves a new epoch at `end`, the end of the log. A master must not append before this returns.
     ///
     /// # Errors
-    /// What the disk said.
+    /// If the epoch file cannot be saved.
     pub async fn begin_epoch(&self, end: PhysicalOffset, broker_id: u64) -> Result<Epoch, ConfigSaveError> {
         let mut epochs = Epochs::clone(&self.epochs());
         let epoch = epochs.begin(end, broker_id, self.0.env.rng.next_u64());
@@ -186,10 +188,10 @@ impl HaState {
         Ok(epoch)
     }
 
-    /// Changes the epochs for good.
+    /// Replaces the epochs, and saves them durably.
     ///
     /// # Errors
-    /// What the disk said; the epochs are as before.
+    /// If the epoch file cannot be saved. The epochs are then unchanged.
     pub async fn save_epochs(&self, epochs: Epochs) -> Result<(), ConfigSaveError> {
         let mut file = self.0.file.lock().await;
         loop {
@@ -202,10 +204,11 @@ impl HaState {
         Ok(())
     }
 
-    /// The last epoch never was: nothing has been written in it. An empty log keeps it, as its only tie to its history.
+    /// Removes the last epoch, in which nothing may have been written. An empty log keeps it, because nothing else ties
+    /// that log to its replica group's history.
     ///
     /// # Errors
-    /// What the disk said; the epochs are as before.
+    /// If the epoch file cannot be saved. The epochs are then unchanged.
     pub async fn withdraw_epoch(&self) -> Result<(), ConfigSaveError> {
         if self.0.store.end().0 == 0 {
             return Ok(());
@@ -218,10 +221,10 @@ impl HaState {
         Ok(())
     }
 
-    /// Forgets epochs of which nothing is left in the log.
+    /// Removes the epochs whose records have all expired.
     ///
     /// # Errors
-    /// What the disk said; the epochs are as before.
+    /// If the epoch file cannot be saved. The epochs are then unchanged.
     pub async fn trim_epochs(&self) -> Result<(), ConfigSaveError> {
         let mut file = self.0.file.lock().await;
         let mut epochs = file.epochs().clone();
@@ -231,7 +234,7 @@ impl HaState {
         Ok(())
     }
 
-    /// How a slave stands to its master is news.
+    /// Records a slave's master and the state of its replication.
     pub(super) fn set_following(&self, master: Option<String>, state: FollowState) {
         let mut following = lock(&self.0.following);
         following.0 = master;
@@ -242,7 +245,7 @@ impl HaState {
         lock(&self.0.following).1.clone()
     }
 
-    /// The master says that this much is confirmed.
+    /// Records the confirmed position that the master has sent. The stored value never decreases.
     pub(super) fn set_master_confirmed(&self, confirmed: u64) {
         let mut following = lock(&self.0.following);
         following.2 = following.2.max(confirmed);
@@ -252,7 +255,7 @@ impl HaState {
         lock(&self.0.following).2
     }
 
-    /// What is known now.
+    /// Takes a snapshot of the replication state.
     pub fn status(&self) -> HaStatus {
         let (master, following, master_confirmed) = lock(&self.0.following).clone();
         let store = &self.0.store;
@@ -285,8 +288,8 @@ impl LogView for HaState {
         if self.0.quorum.waits() || self.0.env.canary(Canary::SlaveShowsUnsynced) {
             return confirmed;
         }
-        // Consumers of this broker may see what its next power cut takes. Those of a slave may not: it could not take
-        // back what they have seen when this log goes on in another way.
+        // An ASYNC_MASTER lets its own consumers read records that a power cut could lose. To slaves it confirms only
+        // what is fsynced, because a slave cannot truncate confirmed records if the logs diverge afterwards.
         confirmed.min(self.0.store.flushed().0)
     }
 

@@ -1,4 +1,4 @@
-//! The log writer of a slave: it appends what the master has.
+//! The log writer in slave mode: it appends the master's bytes, and truncates a log that diverges.
 
 use ractor::{ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
@@ -9,50 +9,51 @@ use crate::proto::body::ExpiredQueues;
 use crate::proto::PhysicalOffset;
 use crate::store::{FlushMode, LogWriter, ReplicateError, StoreError};
 
-/// A master's log goes on.
+/// A request to append bytes of the master's log.
 pub struct Replicate {
-    /// Where the part of it begins: this log has to end there.
+    /// The log position of the first byte. It must equal the end of the local log.
     pub at: PhysicalOffset,
-    /// The part.
+    /// The bytes, which may end in an incomplete record.
     pub bytes: PartBuffer,
-    /// Up to where it lets consumers read; `None` if it has not said.
+    /// The master's confirmed position; `None` if it has sent none.
     pub confirmed: Option<PhysicalOffset>,
     /// Gets the outcome.
     pub reply: oneshot::Sender<Replicated>,
 }
 
-/// What became of it.
+/// The result of a [`Replicate`] request.
 pub struct Replicated {
-    /// The buffer, with what is no whole record yet.
+    /// The request's buffer. After a success it holds only the incomplete last record, if any.
     pub rest: PartBuffer,
-    /// Whether everything else was appended.
+    /// Whether all complete records were appended.
     pub result: Result<(), ReplicateError>,
 }
 
-/// A change of the log that is no growth.
+/// A change of a slave's log other than appending valid records.
 #[derive(Clone, Debug)]
 pub enum Change {
-    /// There is no log, or all of it has expired on the master, whose oldest file begins here.
+    /// Starts the log anew at this position, the master's oldest segment. The local log is empty, or all of it has
+    /// expired on the master.
     BeginAnew(PhysicalOffset),
-    /// The log ends here; nothing confirmed may lie above.
+    /// Truncates the log at this position. No confirmed record may lie above it.
     Truncate(PhysicalOffset),
-    /// The master has these bytes where the log ends, and they are no record: it is damaged there.
+    /// Appends a corrupt range of the master's log as it is, so that replication can continue after it.
     TakeDamaged {
-        /// Where the log ends.
+        /// The position of the range, which is the end of the local log.
         at: PhysicalOffset,
-        /// What stands there.
+        /// The corrupt bytes.
         bytes: Vec<u8>,
     },
 }
 
-/// A change and who waits for it.
+/// A [`Change`] that waits for the running fsync and background jobs to finish.
 pub(super) struct PendingLogChange {
     pub change: Change,
     pub reply: oneshot::Sender<Result<(), StoreError>>,
 }
 
 impl State {
-    /// Appends what the master has.
+    /// Appends the master's records, and adopts its confirmed position.
     pub(super) async fn replicate(
         &mut self,
         myself: &ActorRef<LogMessage>,
@@ -68,7 +69,8 @@ impl State {
             }
             Err(error) => Err(error),
         };
-        // A master that says nothing lets consumers read what there is. An elected member's tail waits for its in-sync set.
+        // If the master sends no confirmed position, there is no limit. A newly elected master keeps its limit, because
+        // only its in-sync set may confirm its tail.
         if writer.is_following() || !self.quorum.is_for_member() {
             writer.set_confirm_limit(confirmed);
         }
@@ -91,7 +93,7 @@ impl State {
     pub(super) fn set_following(&mut self, following: bool) {
         if let Some(writer) = &mut self.writer {
             writer.set_following(following);
-            // The old master may have confirmed more than arrived here.
+            // Lower the limit: the old master's confirmed position may lie beyond the end of this log.
             if !following && self.quorum.is_for_member() {
                 writer.set_confirm_limit(Some(writer.store().confirmed()));
             }
@@ -104,7 +106,7 @@ impl State {
         }
     }
 
-    /// Changes the log once no work of the writer is under way.
+    /// Applies the pending [`Change`], unless an fsync or a background job is running.
     pub(super) async fn change_log_if_idle(&mut self) {
         if self.jobs > 0 || self.writer.as_ref().is_some_and(LogWriter::is_syncing) {
             return;

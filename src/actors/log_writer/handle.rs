@@ -1,4 +1,4 @@
-//! How batches get to the log writer.
+//! [`LogWriterHandle`], through which sessions and actors queue batches for the log writer.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -20,17 +20,17 @@ use crate::store::{AppendBatch, AppendResult, Deduplication, LogWriter, Refusal,
 /// A batch that waits to be written.
 pub(super) struct PendingBatch {
     pub batch: AppendBatch,
-    /// Room for the results.
+    /// An empty buffer for the results, which a session reuses.
     pub results: Vec<AppendResult>,
-    /// Whether the answer waits for what the flush mode promises.
+    /// Whether the reply waits for the fsync and the slaves that the settings require.
     pub wait: bool,
-    /// Whether it is refused while too few slaves are in sync.
+    /// Whether the batch is refused while too few slaves are in sync.
     pub needs_slaves: bool,
     pub reply: Reply,
 }
 
 impl PendingBatch {
-    /// Answers that none of it is stored.
+    /// Fails every record of the batch with `error`, without writing any.
     pub(super) fn refuse(self, error: &StoreError) {
         let PendingBatch { batch, mut results, reply, .. } = self;
         results.resize_with(batch.items.len(), || Err(error.clone()));
@@ -48,7 +48,7 @@ pub struct LogWriterHandle {
 }
 
 impl LogWriterHandle {
-    /// Starts the log writer. Its end is reported to `supervisor`.
+    /// Starts the log writer under `supervisor`.
     ///
     /// # Errors
     /// If the actor cannot be spawned.
@@ -73,7 +73,7 @@ impl LogWriterHandle {
         Ok(LogWriterHandle { actor, pending, timing, faults })
     }
 
-    /// The writer goes by the durations of `options` from now on. Its flush mode stays.
+    /// Changes the writer's timeouts and flush interval. The flush mode in `options` is ignored.
     pub(crate) fn set_timing(&self, options: &LogWriterOptions) {
         self.timing.set(options);
     }
@@ -83,20 +83,23 @@ impl LogWriterHandle {
         &self.timing.syncs
     }
 
-    /// Hands a batch over; with `wait` it is answered once it is as durable as the flush mode promises, else once it is
-    /// written. The receiver fails if the writer has stopped: then nothing is known about the batch.
+    /// Queues a batch. With `wait`, the reply waits for the fsync and the slaves that the settings require. Without it,
+    /// the reply comes once the batch is written.
+    ///
+    /// The receiver fails if the writer has stopped. The batch may or may not be stored then.
     pub fn append(&self, batch: AppendBatch, wait: bool) -> oneshot::Receiver<Appended> {
         let (reply, appended) = oneshot::channel();
         self.enqueue(PendingBatch { batch, results: Vec::new(), wait, needs_slaves: true, reply: Reply::Once(reply) });
         appended
     }
 
-    /// [`LogWriterHandle::append`] with `wait`, for one of the broker's own appends.
+    /// [`LogWriterHandle::append`] with `wait`, for the broker's own records. `point` names the caller, so that the
+    /// simulator can inject a refusal.
     pub(crate) fn append_at(&self, point: Point, batch: AppendBatch) -> oneshot::Receiver<Appended> {
         self.append_own(point, batch, true)
     }
 
-    /// The same for records that are stored however many slaves are in sync.
+    /// Like [`LogWriterHandle::append_at`], but the batch is stored even if too few slaves are in sync.
     pub(crate) fn append_regardless(&self, point: Point, batch: AppendBatch) -> oneshot::Receiver<Appended> {
         self.append_own(point, batch, false)
     }
@@ -112,8 +115,8 @@ impl LogWriterHandle {
         appended
     }
 
-    /// [`LogWriterHandle::append`] for who has many batches on their way: nothing is allocated, and the answer comes to
-    /// `inbox` under `ticket`. `results` is room for the results.
+    /// [`LogWriterHandle::append`] without allocations, for a session with many batches in flight. The reply arrives in
+    /// `inbox` under `ticket`. `results` is an empty buffer for the results.
     pub fn append_for(
         &self,
         inbox: &Arc<Inbox>,
@@ -125,19 +128,21 @@ impl LogWriterHandle {
         self.enqueue(PendingBatch { batch, results, wait, needs_slaves: true, reply: Reply::to_inbox(inbox, ticket) });
     }
 
+    /// Adds a batch to the pending queue. Only the first batch in the queue wakes the writer.
     fn enqueue(&self, batch: PendingBatch) {
         let mut pending = lock(&self.pending);
         pending.push(batch);
         let first = pending.len() == 1;
         drop(pending);
         if first && self.actor.cast(LogMessage::Write).is_err() {
-            // The writer is gone: dropping the replies says so.
+            // The writer has stopped. Dropping the replies tells the callers.
             lock(&self.pending).clear();
         }
     }
 
-    /// Appends the whole records at the start of `bytes`, which a master has at `at`, where this log ends; the rest comes
-    /// back. `confirmed` is up to where the master lets consumers read. `None` if the writer has stopped.
+    /// At a slave: appends the complete records in `bytes`, and returns the rest. `at` is their position in the
+    /// master's log, and must be the end of this one. `confirmed` is the master's confirmed position. Returns `None` if
+    /// the writer has stopped.
     pub async fn replicate(
         &self,
         at: PhysicalOffset,
@@ -149,42 +154,44 @@ impl LogWriterHandle {
         replicated.await.ok()
     }
 
-    /// Changes the log in another way than by making it longer. `None` if the writer has stopped.
+    /// Applies a [`Change`] to a slave's log. Returns `None` if the writer has stopped or is not in slave mode.
     ///
     /// # Errors
-    /// The store's.
+    /// If the store refuses the change, or the disk fails.
     pub async fn operate(&self, change: Change) -> Option<Result<(), StoreError>> {
         let (reply, done) = oneshot::channel();
         self.actor.cast(LogMessage::Operate { change, reply }).ok()?;
         done.await.ok()
     }
 
-    /// Whether the log follows a master's from now on: nothing is appended then but what the master has.
+    /// Switches slave mode on or off. In slave mode the writer appends only the master's records.
     pub fn set_following(&self, following: bool) {
-        // A writer that is gone takes nothing anyway.
+        // This fails only if the writer has stopped.
         let _ = self.actor.cast(LogMessage::SetFollowing { following });
     }
 
-    /// See [`LogWriter::number_on`]; only while the log follows a master's.
+    /// In slave mode: adopts the master's next offsets for queues whose records have all expired. See
+    /// [`LogWriter::number_on`].
     pub fn number_on(&self, expired: ExpiredQueues) {
         let _ = self.actor.cast(LogMessage::NumberOn(expired));
     }
 
-    /// A topic was deleted: its sends are forgotten, and an idle writer takes up its upkeep, as after any message.
+    /// Removes the sends to deleted topics from the deduplication table. Like any message, it also makes an idle writer
+    /// resume its background work.
     pub fn topic_deleted(&self) {
         let _ = self.actor.cast(LogMessage::TopicDeleted);
     }
 
-    /// Sends that are in this table are answered with what they got first, from the next one on.
+    /// Replaces the deduplication table. A repeat of a send in the table gets the original result.
     pub fn set_deduplication(&self, table: Deduplication) {
-        // A writer that is gone takes nothing anyway.
+        // This fails only if the writer has stopped.
         let _ = self.actor.cast(LogMessage::SetDeduplication { table: Box::new(table) });
     }
 
-    /// The log is this broker's own from when this returns on: no byte of a former master's is appended any more.
+    /// Leaves slave mode. When this returns, no more bytes of the former master are appended.
     pub async fn stop_following(&self) {
         self.set_following(false);
-        // Its mailbox is FIFO: the answer to this, a refusal, comes after the change.
+        // An empty request serves as a barrier: the mailbox is FIFO, so its refusal comes after the switch.
         let _ = self.replicate(PhysicalOffset(0), PartBuffer::default(), None).await;
     }
 

@@ -1,9 +1,14 @@
-//! The log writer: the one actor that assigns offsets and writes the log.
+//! `LogWriterActor`, the only writer of the commit log. It assigns offsets, appends records and runs group commit.
 //!
-//! Batches gather in a row beside its mailbox, and the first of them sends one `Write`: by the time that is handled,
-//! all sessions that had something to read have added theirs. The same gives group commit without a timer: a `Commit`
-//! sent to itself runs after every write that was queued before it, and while one sync is under way the next group
-//! gathers.
+//! 1. Sessions add their batches to a pending queue beside the mailbox. Only the first batch sends a `Write`, so one
+//!    message serves all batches that arrive before the actor handles it.
+//! 2. `Write` appends the batches. Under SYNC_FLUSH the actor then sends itself a `Commit`.
+//! 3. `Commit` starts an fsync in a separate task. The mailbox is FIFO, so that fsync covers every earlier `Write`.
+//!    Batches that are appended while it runs share the next one. This gives group commit without a timer.
+//! 4. A batch gets its reply once it is as durable as the settings require: after `Synced` under SYNC_FLUSH, and after
+//!    `Replicated` if sends wait for slaves. If it needs neither, it gets the reply in step 2.
+//!
+//! In *slave mode* the writer refuses batches, and appends the master's bytes instead (`Replicate`).
 
 mod following;
 mod handle;
@@ -37,52 +42,54 @@ pub use signal::{DispatchSignal, LogSignal};
 use timing::Timing;
 use waiting::Waiting;
 
-/// What the log writer is told.
+/// Messages of the `LogWriterActor`.
 pub enum LogMessage {
-    /// Write the batches gathered so far.
+    /// Appends all batches in the pending queue.
     Write,
-    /// Start a sync for everything appended so far.
+    /// Starts an fsync of everything appended so far (group commit), unless one is running.
     Commit,
-    /// A sync has ended.
+    /// An fsync has finished.
     Synced {
-        /// What it covered, and whether it went well.
+        /// The position that the fsync covered, and its result.
         done: SyncDone,
     },
-    /// Slaves have said up to where they have the log.
+    /// A slave has acknowledged, or the quorum has changed. Advances the confirmed position, and replies to the batches
+    /// that enough replicas now have.
     Replicated,
-    /// Look for batches that have waited too long.
+    /// Times out the batches that have waited too long for an fsync or for slaves. Carries its scheduled time.
     Deadline(Millis),
-    /// A master's log goes on.
+    /// In slave mode: appends bytes of the master's log.
     Replicate(Replicate),
-    /// The log is to be changed in another way than by growing, once no sync and no job is under way.
+    /// In slave mode: applies a change such as a truncation, once no fsync or background job is running.
     Operate {
-        /// How.
+        /// The change to apply.
         change: Change,
         /// Gets the outcome.
         reply: tokio::sync::oneshot::Sender<Result<(), StoreError>>,
     },
-    /// These queues of the master have no record left.
+    /// In slave mode: adopts the master's next offsets for queues whose records have all expired.
     NumberOn(ExpiredQueues),
-    /// Whether this log follows a master's from now on.
+    /// Switches slave mode on or off.
     SetFollowing {
-        /// If it does, nothing is appended but what the master has.
+        /// If `true`, only the master's records are appended.
         following: bool,
     },
-    /// Sends that are in this table are answered with what they got first.
+    /// Replaces the deduplication table, as a promotion does.
     SetDeduplication {
-        /// It.
+        /// The recent sends. A repeat of one gets the original result, and is not stored again.
         table: Box<Deduplication>,
     },
-    /// Somebody has deleted a topic's queues.
+    /// A topic's queues were deleted. Removes its sends from the deduplication table.
     TopicDeleted,
-    /// Prepare the next segment, write gathered queue entries, save the checkpoint.
+    /// Starts the periodic fsync and the background jobs: preparing the next segment, writing buffered consume queue
+    /// entries, and saving the checkpoint.
     Maintain,
-    /// A piece of that work has ended.
+    /// A background job has finished.
     JobDone {
-        /// Which, and how.
+        /// The job and its result.
         done: JobDone,
     },
-    /// Flush everything and mark the store as cleanly closed; the writer takes nothing afterwards.
+    /// Flushes everything and marks the store as cleanly closed. No append succeeds afterwards.
     Close {
         /// Gets the outcome.
         reply: RpcReplyPort<Result<(), StoreError>>,
@@ -92,16 +99,17 @@ pub enum LogMessage {
 /// Settings of the log writer.
 #[derive(Clone, Copy, Debug)]
 pub struct LogWriterOptions {
-    /// When a send counts as done.
+    /// Whether a send waits for an fsync (`flushDiskType`).
     pub flush: FlushMode,
-    /// How long a send waits for its sync (`syncFlushTimeout`).
+    /// How long a send waits for its fsync (`syncFlushTimeout`).
     pub sync_timeout: Duration,
     /// How long a send waits for slaves (`slaveTimeout`).
     pub slave_timeout: Duration,
-    /// How often gathered work is done and, under ASYNC_FLUSH, the log is synced (`flushIntervalCommitLog`).
+    /// How often the background jobs run and, under ASYNC_FLUSH, the log is fsynced (`flushIntervalCommitLog`).
     pub flush_interval: Duration,
 }
 
+/// Assigns offsets, appends to the commit log, and runs group commit.
 struct LogWriterActor;
 
 struct Arguments {
@@ -115,7 +123,7 @@ struct Arguments {
     signal: LogSignal,
 }
 
-/// Bytes of batches that are joined for one write; a larger batch is written alone.
+/// Under SYNC_FLUSH, batches are joined into writes of up to this size. A larger batch is written alone.
 const JOINED_BYTES_MAX: usize = 256 * 1024;
 
 struct State {
@@ -125,31 +133,31 @@ struct State {
     flush: FlushMode,
     timing: Arc<Timing>,
     dispatch: DispatchSignal,
-    /// Shared with the handles: batches in the order they came.
+    /// The pending queue, shared with the handles: batches in the order of their arrival.
     pending: Arc<Mutex<Vec<PendingBatch>>>,
-    /// Room for those that are being written.
+    /// An empty buffer that each `Write` swaps with `pending`, to avoid an allocation.
     writing: Vec<PendingBatch>,
-    /// Several batches as one, while they are written.
+    /// A reused buffer in which several batches are joined for one write.
     joined: AppendBatch,
-    /// Something was written that the flush mode promises to sync.
+    /// Whether records were appended under SYNC_FLUSH for which no fsync is requested yet.
     must_sync: bool,
     waiting: Waiting,
     quorum: Quorum,
-    /// Tells slaves' sessions, and the one that follows a master.
+    /// Wakes the replication tasks when the log changes.
     signal: LogSignal,
-    /// What is to be done to the log once no sync and no job is under way.
+    /// A change such as a truncation. No new fsync or background job starts while it waits.
     pending_log_change: Option<PendingLogChange>,
     commit_queued: bool,
-    /// When the next `Deadline` comes; others that are on their way do not count.
+    /// The time of the scheduled `Deadline`. One with another time is stale, and is ignored.
     deadline: Option<Millis>,
     upkeep_armed: bool,
-    /// Jobs of the writer that have not come back.
+    /// The number of running background jobs.
     jobs: usize,
     closing: Option<RpcReplyPort<Result<(), StoreError>>>,
 }
 
 impl Drop for State {
-    /// Nobody will write what has gathered: dropping the replies says so.
+    /// Drops the pending batches, which tells their callers that the writer has stopped.
     fn drop(&mut self) {
         lock(&self.pending).clear();
     }
@@ -208,7 +216,7 @@ impl Actor for LogWriterActor {
             LogMessage::Deadline(at) if state.deadline == Some(at) => state.deadline(&myself),
             LogMessage::Deadline(_) => {}
             LogMessage::Replicate(part) => state.replicate(&myself, part).await?,
-            // A log that follows nobody is a master's, and nobody takes any of it back: dropping the reply says so.
+            // Only a slave's log may be truncated. At a master the request is refused by dropping its reply.
             LogMessage::Operate { change, reply } if state.is_following() => {
                 state.pending_log_change = Some(PendingLogChange { change, reply });
             }
@@ -246,7 +254,7 @@ impl Actor for LogWriterActor {
 }
 
 impl State {
-    /// Writes what has gathered.
+    /// Appends all batches in the pending queue.
     async fn write(&mut self, myself: &ActorRef<LogMessage>) -> Result<(), ActorProcessingErr> {
         let mut writing = std::mem::take(&mut self.writing);
         std::mem::swap(&mut writing, &mut *lock(&self.pending));
@@ -256,7 +264,7 @@ impl State {
         let is_lone = matches!(&writing[..], [only] if only.batch.items.len() == 1);
         let mut rest = writing.drain(..).peekable();
         while let Some(first) = rest.next() {
-            // Through the mapping one write is as good as another.
+            // Joining saves system calls under SYNC_FLUSH. ASYNC_FLUSH writes small batches through the mapping.
             let joins = |bytes: usize, next: &PendingBatch| {
                 self.flush == FlushMode::Sync && bytes + next.batch.bytes.len() <= JOINED_BYTES_MAX
             };
@@ -277,7 +285,7 @@ impl State {
         self.writing = writing;
         self.after_write(myself)?;
         if let Some(writer) = self.writer.as_mut().filter(|writer| is_lone && writer.wants_pages()) {
-            // The session writes its response meanwhile.
+            // Let the session send its response first. Then use the idle time to prepare pages for the next appends.
             self.env.clock.yield_now().await;
             if lock(&self.pending).is_empty() {
                 writer.make_pages_ahead();
@@ -288,14 +296,14 @@ impl State {
 
     /// Writes a batch by itself.
     async fn write_one(&mut self, myself: &ActorRef<LogMessage>, part: PendingBatch) {
-        // A closed store answers by dropping the reply: nothing was stored.
+        // The store is closed. Dropping the reply tells the caller.
         let Some(writer) = &mut self.writer else { return };
         let PendingBatch { mut batch, mut results, wait, reply, .. } = part;
         append(writer, &mut batch, &mut results).await;
         self.appended(myself, Appended { batch, results, durability: Durability::AsPromised }, wait, reply);
     }
 
-    /// Writes the batches that have been joined.
+    /// Appends `self.joined`, and splits the results among `parts`, the batches that it was joined from.
     async fn write_joined(&mut self, myself: &ActorRef<LogMessage>, parts: Vec<PendingBatch>) {
         let Some(writer) = &mut self.writer else { return };
         let mut all = Vec::with_capacity(self.joined.items.len());
@@ -307,7 +315,7 @@ impl State {
         }
     }
 
-    /// Answers a batch that has been written, or has it wait for its sync and for slaves.
+    /// Replies to an appended batch, or queues it to wait for its fsync and for slaves.
     fn appended(&mut self, myself: &ActorRef<LogMessage>, appended: Appended, wait: bool, reply: Reply) {
         let Some(writer) = &self.writer else { return };
         let end = writer.end();
@@ -320,7 +328,7 @@ impl State {
         }
     }
 
-    /// What follows a write: the sync, the index, the next segment.
+    /// After an append: requests the fsync, wakes the indexer and replication, and starts background jobs that are due.
     fn after_write(&mut self, myself: &ActorRef<LogMessage>) -> Result<(), ActorProcessingErr> {
         if self.quorum.is_alone() {
             self.replicated();
@@ -345,7 +353,7 @@ impl State {
         Ok(())
     }
 
-    /// Starts a sync unless one is under way; the end of that one starts the next.
+    /// Starts an fsync unless one is running. Under SYNC_FLUSH, the end of that one starts the next.
     fn start_sync(&mut self, myself: &ActorRef<LogMessage>) {
         if self.pending_log_change.is_some() {
             return;
@@ -358,7 +366,7 @@ impl State {
                 let begun = clock.monotonic();
                 let done = sync.await;
                 timing.syncs.record(clock.monotonic().saturating_sub(begun), 1);
-                // If the writer is gone nobody waits for this any more.
+                // This fails only if the writer has stopped.
                 let _ = myself.cast(LogMessage::Synced { done });
             });
         }
@@ -372,7 +380,8 @@ impl State {
                 self.signal.notify();
                 self.waiting.on_flushed(flushed, self.quorum_position());
                 self.arm_deadline(myself);
-                // Also if no send waits here: a master waits for its slave, and consumers for everything.
+                // Start the next fsync even if no send waits here: a slave's acknowledgements and consumers depend on
+                // it too.
                 if self.flush == FlushMode::Sync {
                     self.start_sync(myself);
                 }
@@ -391,7 +400,7 @@ impl State {
         }
     }
 
-    /// Has the writer's work that may wait for the device done beside it.
+    /// Spawns the background jobs that are due, so that appends do not wait for their disk I/O.
     fn start_jobs(&mut self, myself: &ActorRef<LogMessage>) {
         let Some(writer) = self.writer.as_mut().filter(|_| self.pending_log_change.is_none()) else { return };
         for job in writer.maintain(self.env.clock.monotonic_ms()) {
@@ -404,7 +413,7 @@ impl State {
         }
     }
 
-    /// Upkeep goes on for as long as something is left to do; an idle broker has none.
+    /// Schedules the next `Maintain` if there is work left. An idle writer has no timer.
     fn arm_upkeep(&mut self, myself: &ActorRef<LogMessage>) {
         if !self.upkeep_armed && self.writer.as_ref().is_some_and(|writer| !writer.is_settled()) {
             self.upkeep_armed = true;
@@ -412,7 +421,7 @@ impl State {
         }
     }
 
-    /// Closes the store once it was asked for and no work of the writer is under way.
+    /// After a `Close`: closes the store once no batch, fsync or background job is outstanding.
     async fn close_if_idle(&mut self) {
         let busy =
             !lock(&self.pending).is_empty() || self.jobs > 0 || self.writer.as_ref().is_some_and(LogWriter::is_syncing);
@@ -424,7 +433,7 @@ impl State {
             None => Ok(()),
         };
         match &result {
-            // Everything is on disk now, so what still waited is as durable as promised.
+            // Closing has fsynced everything, so no batch has to wait for the disk any more.
             Ok(()) => self.waiting.finish(),
             Err(_) => self.waiting.fail(),
         }
@@ -441,7 +450,7 @@ async fn append(writer: &mut LogWriter, batch: &mut AppendBatch, results: &mut V
     }
 }
 
-/// Adds the records of `batch` to `joined`, its units behind those that are there.
+/// Adds the records of `batch` to `joined`, and renumbers their groups so that those of different batches stay apart.
 fn join(joined: &mut AppendBatch, batch: &AppendBatch) {
     let base = joined.bytes.len();
     let first = joined.next_group().0;
@@ -454,7 +463,7 @@ fn join(joined: &mut AppendBatch, batch: &AppendBatch) {
     }));
 }
 
-/// The row of batches, whatever became of a thread that held it.
+/// Locks the pending queue, even if the lock is poisoned.
 fn lock(pending: &Mutex<Vec<PendingBatch>>) -> MutexGuard<'_, Vec<PendingBatch>> {
     pending.lock().unwrap_or_else(PoisonError::into_inner)
 }

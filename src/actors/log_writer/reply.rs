@@ -1,4 +1,4 @@
-//! What comes back from the log writer, and how.
+//! The log writer's reply to an append, and the channels that carry it to a session or an actor.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::Context;
@@ -8,35 +8,37 @@ use tokio::sync::oneshot;
 
 use crate::store::{AppendBatch, AppendResult};
 
-/// What became of an appended batch.
+/// How durable an appended batch was at the time of the reply.
+///
+/// The variants name the status that a producer gets. With failover, all but the first are errors instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Durability {
-    /// It is as durable as the flush mode promises.
+    /// No wait for the fsync or for slaves has failed (SEND_OK).
     AsPromised,
-    /// It is stored, but the sync did not end within `syncFlushTimeout`.
+    /// The batch is written, but its fsync did not finish within `syncFlushTimeout` (FLUSH_DISK_TIMEOUT).
     SyncTimedOut,
-    /// The sync failed: the bytes may or may not survive.
+    /// The fsync failed, so the batch may or may not survive a restart.
     SyncFailed,
-    /// It is stored here, but slaves did not say within `slaveTimeout` that they have it.
+    /// The batch is stored locally, but too few slaves acknowledged it within `slaveTimeout` (FLUSH_SLAVE_TIMEOUT).
     ReplicationTimedOut,
-    /// It is stored here, and too few slaves are there to have it.
+    /// The batch is stored locally, but too few slaves are available to replicate it (SLAVE_NOT_AVAILABLE).
     NotReplicated,
 }
 
-/// The answer to an append: one result per item, and the batch back for its buffers.
+/// The log writer's reply to an append.
 pub struct Appended {
-    /// The batch, for its buffers.
+    /// The batch, returned so that the caller can reuse its buffers.
     pub batch: AppendBatch,
-    /// One per item of the batch, in its order.
+    /// One result for each item of the batch, in the same order.
     pub results: Vec<AppendResult>,
-    /// Holds for those items whose result is `Ok`.
+    /// The durability of the items whose result is `Ok`.
     pub durability: Durability,
 }
 
-/// The number under which a session remembers a batch on its way.
+/// Identifies one of a session's batches in flight.
 pub type Ticket = usize;
 
-/// Where the answers to one session's batches arrive.
+/// Collects the log writer's replies for one session.
 #[derive(Default)]
 pub struct Inbox {
     arrived: Mutex<Vec<(Ticket, Option<Appended>)>>,
@@ -44,8 +46,8 @@ pub struct Inbox {
 }
 
 impl Inbox {
-    /// Moves what has arrived to the end of `out`, and has the task woken when more does. `None` instead of an answer
-    /// says that the writer has stopped: nothing is known about the batch.
+    /// Moves the replies to the end of `out`, and registers the task to be woken by the next one. A reply of `None`
+    /// means that the writer has stopped, and the batch may or may not be stored.
     pub fn take(&self, cx: &mut Context<'_>, out: &mut Vec<(Ticket, Option<Appended>)>) {
         self.session.register(cx.waker());
         out.append(&mut self.arrived.lock().unwrap_or_else(PoisonError::into_inner));
@@ -57,15 +59,15 @@ impl Inbox {
     }
 }
 
-/// How a batch is answered. Dropping it says that nobody will.
+/// The channel for a batch's reply. Dropping it tells the caller that the writer has stopped.
 pub(super) enum Reply {
-    /// To the one who waits for it.
+    /// A channel for this one batch.
     Once(oneshot::Sender<Appended>),
-    /// To the session that knows it by its ticket.
+    /// A session's [`Inbox`].
     Session(SessionReply),
 }
 
-/// A place in a session's inbox, until it is used.
+/// A reply that a session's inbox expects. If it is dropped unsent, the inbox gets `None`.
 pub(super) struct SessionReply {
     inbox: Option<Arc<Inbox>>,
     ticket: Ticket,
@@ -76,7 +78,7 @@ impl Reply {
         Reply::Session(SessionReply { inbox: Some(Arc::clone(inbox)), ticket })
     }
 
-    /// Answers. A session that has ended needs no answer.
+    /// Delivers the reply. It is discarded if the caller is gone.
     pub(super) fn send(self, appended: Appended) {
         match self {
             Reply::Once(sender) => drop(sender.send(appended)),

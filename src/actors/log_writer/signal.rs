@@ -1,4 +1,5 @@
-//! Tells tasks that the log has grown, at the cost of one atomic operation where none waits.
+//! The signals with which the log writer wakes the replication tasks and the indexer. They take no lock if no task
+//! waits.
 
 use std::sync::{Arc, PoisonError};
 use std::task::{Context, Poll, Waker};
@@ -17,10 +18,10 @@ struct Inner {
 }
 
 impl LogSignal {
-    /// Something is new: more is in the log, on disk or confirmed.
+    /// Wakes all waiting tasks, for example because the log's end, fsynced position or confirmed position has moved.
     pub fn notify(&self) {
         self.0.changes.fetch_add(1, Ordering::Release);
-        // Here the change comes before the check for waiters, there the waiter before the check for changes.
+        // Pairs with the fence in `poll_changed`. Each side writes before it reads, so no wake-up is lost.
         fence(Ordering::SeqCst);
         if self.0.any.load(Ordering::Relaxed) && self.0.any.swap(false, Ordering::AcqRel) {
             let waiting = std::mem::take(&mut *self.0.waiting.lock().unwrap_or_else(PoisonError::into_inner));
@@ -28,7 +29,7 @@ impl LogSignal {
         }
     }
 
-    /// Ready if there was something new since `seen`, which it updates; else the task is woken when there is.
+    /// Ready if the signal was notified since `seen`, which it updates. Otherwise the next notification wakes the task.
     pub fn poll_changed(&self, seen: &mut u64, cx: &mut Context<'_>) -> Poll<()> {
         if self.take_change(seen) {
             return Poll::Ready(());
@@ -52,7 +53,7 @@ impl LogSignal {
     }
 }
 
-/// Tells whoever builds the index that the log has grown. Cheap to call after every batch.
+/// Tells `LogMaintenance` that there are new records to index. Cheap to call after every batch.
 #[derive(Clone)]
 pub struct DispatchSignal {
     queued: Arc<AtomicBool>,
@@ -60,7 +61,7 @@ pub struct DispatchSignal {
 }
 
 impl DispatchSignal {
-    /// Calls `wake` once each time that its owner has cleared `queued`.
+    /// Creates a signal whose `notify` sets `queued` and calls `wake`, unless `queued` is set. The indexer clears it.
     pub(crate) fn new(queued: Arc<AtomicBool>, wake: impl Fn() + Send + Sync + 'static) -> DispatchSignal {
         DispatchSignal { queued, wake: Arc::new(wake) }
     }

@@ -1,4 +1,4 @@
-//! The log writer's times, which a request may change while it runs.
+//! The log writer's timeouts and flush interval, which can change at run time, and its histogram of fsync latencies.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -24,7 +24,7 @@ impl Timing {
     }
 }
 
-/// Whole milliseconds.
+/// An atomic duration, in whole milliseconds.
 #[derive(Default)]
 pub(super) struct SharedDuration(AtomicU64);
 

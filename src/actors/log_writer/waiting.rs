@@ -1,4 +1,4 @@
-//! Batches that are written and not answered yet: first they wait for a sync, then for slaves.
+//! Holds back the replies to appended batches until they are durable: first for the fsync, then for slaves.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -11,9 +11,9 @@ use crate::env::{Canary, Millis};
 use crate::proto::PhysicalOffset;
 use crate::store::FlushMode;
 
-/// One of them.
+/// An appended batch whose reply is held back.
 struct Batch {
-    /// The log's end right behind it.
+    /// The end of the log after this batch was appended.
     end: PhysicalOffset,
     sync_until: Millis,
     slaves: Slaves,
@@ -21,19 +21,19 @@ struct Batch {
     reply: Reply,
 }
 
-/// What a batch has to do with slaves.
+/// Whether a batch waits for slaves.
 #[derive(Clone, Copy)]
 enum Slaves {
-    /// It does not wait for them.
+    /// The batch needs no slave's acknowledgement.
     None,
-    /// It waits for them until then.
+    /// The batch waits for acknowledgements until this deadline.
     Until(Millis),
-    /// Too few are there.
+    /// Too few slaves are available, so the batch gets `NotReplicated` without waiting for them.
     TooFew,
 }
 
-/// The batches that wait for an fsync or for slaves. Each row is in the order of ends, and so of deadlines; only after a time-out was lowered may a batch
-/// wait for the deadline of an earlier one.
+/// The batches that wait for an fsync or for slaves. Each queue is in log order, and so in the order of deadlines. Only
+/// after a timeout was lowered may a batch have to wait for an earlier batch's deadline.
 #[derive(Default)]
 pub(super) struct Waiting {
     for_sync: VecDeque<Batch>,
@@ -41,7 +41,7 @@ pub(super) struct Waiting {
 }
 
 impl Waiting {
-    /// The log is synced up to `flushed` and replicated up to `replicated`.
+    /// Releases the batches that are fsynced up to `flushed`. Those that need slaves beyond `replicated` wait on.
     pub(super) fn on_flushed(&mut self, flushed: PhysicalOffset, replicated: u64) {
         while let Some(batch) = pop_if(&mut self.for_sync, |batch| batch.end <= flushed) {
             self.synced(batch);
@@ -49,14 +49,15 @@ impl Waiting {
         self.on_replicated(replicated);
     }
 
-    /// The log is replicated up to `replicated`.
+    /// Replies to the batches that wait for slaves and end at or below `replicated`.
     pub(super) fn on_replicated(&mut self, replicated: u64) {
         while let Some(batch) = pop_if(&mut self.for_slaves, |batch| batch.end.0 <= replicated) {
             batch.reply.send(batch.appended);
         }
     }
 
-    /// Everything is as durable as promised, as far as this broker goes.
+    /// Ends all waiting, when the store closes or enters slave mode. Every batch is treated as fsynced, and those that
+    /// need slaves get `ReplicationTimedOut`.
     pub(super) fn finish(&mut self) {
         for batch in std::mem::take(&mut self.for_sync) {
             self.synced(batch);
@@ -66,7 +67,7 @@ impl Waiting {
         }
     }
 
-    /// Nothing is known of what was not synced.
+    /// Replies `SyncFailed` to all waiting batches.
     pub(super) fn fail(&mut self) {
         for batch in self.for_sync.drain(..).chain(self.for_slaves.drain(..)) {
             batch.answer(Durability::SyncFailed);
@@ -88,7 +89,7 @@ impl Waiting {
     }
 }
 
-/// Takes the first batch of a row if `is_done`.
+/// Pops the first batch of a queue if `is_done` holds for it.
 fn pop_if(row: &mut VecDeque<Batch>, is_done: impl FnOnce(&Batch) -> bool) -> Option<Batch> {
     is_done(row.front()?).then(|| row.pop_front())?
 }
@@ -108,7 +109,7 @@ impl Batch {
 }
 
 impl State {
-    /// Answers a batch that is stored up to `end`, or has it wait for what the modes promise.
+    /// Replies to a batch that was appended up to `end`, or queues it for the fsync and the slaves that it needs.
     pub(super) fn wait_or_answer(
         &mut self,
         myself: &ActorRef<LogMessage>,
@@ -125,7 +126,7 @@ impl State {
             true => Slaves::TooFew,
         };
         let batch = Batch { end, sync_until: after(self.timing.sync_timeout.get()), slaves, appended, reply };
-        // What was sent before may be safe already, and then no sync will tell.
+        // A batch of duplicates appends nothing. If the log is already fsynced, no further fsync would release it.
         let is_synced = self.writer.as_ref().is_some_and(|writer| end <= writer.store().flushed());
         if is_synced {
             self.waiting.synced(batch);
@@ -138,7 +139,7 @@ impl State {
         self.arm_deadline(myself);
     }
 
-    /// Up to where the log is replicated, as far as sends wait for that.
+    /// The position up to which the log is replicated; `u64::MAX` if sends do not wait for slaves.
     pub(super) fn quorum_position(&self) -> u64 {
         if self.quorum.waits() {
             self.quorum.replicated().unwrap_or(0)
@@ -147,7 +148,7 @@ impl State {
         }
     }
 
-    /// Slaves have said something.
+    /// At a master: advances the confirmed position to what is replicated, and replies to the batches below it.
     pub(super) fn replicated(&mut self) {
         let replicated = self.quorum_position();
         let following = self.is_following();
@@ -162,7 +163,7 @@ impl State {
         self.waiting.on_replicated(replicated);
     }
 
-    /// Answers batches that have waited too long. Their records stay and are seen once they are as safe as promised.
+    /// Replies to the batches that have timed out. Their records stay in the log, and become visible once confirmed.
     pub(super) fn deadline(&mut self, myself: &ActorRef<LogMessage>) {
         self.deadline = None;
         let now = self.env.clock.monotonic_ms();

@@ -1,4 +1,4 @@
-//! What a NameServer keeps on its disk: the kv config, and settings that were changed by request.
+//! A NameServer's files: the KV config, and the settings that UPDATE_NAMESRV_CONFIG has changed.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::nameserver::{Effect, KvConfig};
 use crate::proto::body::config_files::from_file;
 use crate::store::config_file::{sync_names, ConfigFile, Loaded};
 
-/// The most bytes of the kv config.
+/// The size limit of the KV config file.
 const KV_CONFIG_BYTES_MAX: u64 = 64 << 20;
 
 /// Keeps a second NameServer away from the files; `None` where they cannot be locked.
@@ -28,7 +28,7 @@ pub(super) struct Files {
 }
 
 impl Files {
-    /// The files below `data`, the kv config, and the lock on both. No power cut takes that kv config back any more.
+    /// Locks and opens the files below `data`, and loads the KV config. The loaded config is durable when this returns.
     pub(super) async fn open(env: &Env, settings: &NameServerSettings, data: &Path) -> Result<(Files, KvConfig, Lock)> {
         let disk = Arc::clone(&env.disk);
         let path = data.join(&settings.kv_config_path);
@@ -41,7 +41,7 @@ impl Files {
         }
         let loaded = loaded.into_value();
         if loaded.is_some() {
-            // The last process may have died between giving the file its name and the sync of that.
+            // The previous process may have crashed between renaming the file and the fsync of its folder.
             sync_names(&*disk, &kv_directory)
                 .await
                 .with_context(|| format!("cannot fsync {}", kv_directory.display()))?;
@@ -51,15 +51,15 @@ impl Files {
         Ok((Files { disk, kv_directory, kv, settings, overrides }, loaded.unwrap_or_default(), lock))
     }
 
-    /// The folder of the kv config.
+    /// The folder of the KV config.
     pub(super) fn folder(&self) -> &Path {
         &self.kv_directory
     }
 
-    /// Carries out an effect, if it is one on a file.
+    /// Writes the file that `effect` changes. Effects on connections are ignored.
     ///
     /// # Errors
-    /// A text that names the file and what the disk said; it is logged too.
+    /// A text with the file's path and the I/O error. It is logged too.
     pub(super) async fn save(&mut self, effect: &Effect) -> Result<(), String> {
         match effect {
             Effect::SaveKvConfig(kv) => self.save_kv(kv).await.map_err(|error| {
@@ -73,13 +73,13 @@ impl Files {
     }
 
     async fn save_kv(&mut self, kv: &KvConfig) -> std::io::Result<()> {
-        // Not at the start: the folder may be read-only.
+        // `open` does not fsync a folder without a KV config, because it may be read-only.
         sync_names(&*self.disk, &self.kv_directory).await?;
         Ok(self.kv.save(kv.to_text().as_bytes()).await?)
     }
 }
 
-/// Locks a file beside the kv config, which itself is replaced by each save.
+/// Locks `<kv_config>.lock`. The KV config itself cannot carry the lock, because each save replaces the file.
 fn lock(disk: &dyn Disk, kv_config: &Path) -> Result<Lock> {
     match disk.lock(Path::new(&format!("{}.lock", kv_config.display()))) {
         Ok(lock) => Ok(Some(lock)),

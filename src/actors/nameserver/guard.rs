@@ -1,4 +1,7 @@
-//! With inner credentials, a NameServer takes a change only if they signed it, or if a broker confirms the signer's right.
+//! Access control at a NameServer that has inner credentials, the secret that a cluster's servers share.
+//!
+//! A request that needs a permission is served if it is signed with those credentials. A NameServer stores no users, so
+//! it sends any other signed request to brokers, which check the signature and the user's permission.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -18,30 +21,33 @@ use crate::proto::remoting::requests::CheckAccess;
 use crate::proto::remoting::signature::Signed;
 use crate::proto::remoting::{own_request, response, Command, Head, RawFrame, Response, Serialization};
 
-/// Requests that brokers are asked about at one time, masters asked about each, and how long each step may take.
+/// Limits on access checks at brokers: concurrent checks, brokers asked in each, and the time to connect or respond.
 const CHECKS_MAX: usize = 16;
 const MASTERS_ASKED_MAX: usize = 8;
 const CHECK_LIMIT: Duration = Duration::from_secs(2);
-/// The longest request that a broker is asked about.
+/// The largest request that is sent to a broker for an access check. Larger ones are refused.
 const CHECKED_BYTES_MAX: usize = 2 << 20;
 
+/// Authorizes the requests to a NameServer.
 pub(super) struct Guard {
     env: Env,
     members: Members,
     audit: Arc<AuditLog>,
     checks: Semaphore,
-    /// A broker name without a master is asked at a slave: an operator's order may be what brings the master back.
+    /// Whether to ask a slave where a replica group has no master. The request may be the operator's command that gives
+    /// the group a master again.
     asks_slaves: bool,
 }
 
-/// What becomes of a request.
+/// The result of [`Guard::judge`].
 pub(super) enum Verdict {
     Serve,
     Refuse(Response),
-    /// A user signed it: go on with [`Guard::ask_brokers`].
+    /// The request is not signed with the inner credentials: continue with [`Guard::ask_brokers`].
     AskBrokers(AccessCheck),
 }
 
+/// A signed request that a broker has to authorize.
 pub(super) struct AccessCheck {
     source: Source,
     user: String,
@@ -51,7 +57,7 @@ pub(super) struct AccessCheck {
 }
 
 impl Guard {
-    /// `None` without inner credentials.
+    /// Returns `None` if the NameServer has no inner credentials, and so no access control.
     pub(super) fn new(security: &Security, asks_slaves: bool) -> Option<Arc<Guard>> {
         let env = security.env.clone();
         let members = Arc::clone(&security.members);
@@ -63,7 +69,7 @@ impl Guard {
     pub(super) fn judge(&self, peer: SocketAddr, head: &Head<'_>, frame: &RawFrame<'_>) -> Verdict {
         let code = head.code;
         let signed = Signed::of(&head.ext, frame.body, head.version);
-        // No request of a NameServer needs its body for this, and an unknown peer must not have it parsed.
+        // At a NameServer no permission depends on the body, and an unauthenticated peer's body must not be parsed.
         let needs = match needs(code, &head.ext, b"{}") {
             Ok(needs) if needs.is_empty() => return Verdict::Serve,
             Ok(needs) => needs,
@@ -99,9 +105,11 @@ impl Guard {
         signed.is_some_and(|signed| rules.member(&signed.user, |secret| signed.is_by(secret)).is_some())
     }
 
-    /// Asks masters of `clusters`, the response to GET_BROKER_CLUSTER_INFO. One that confirms is enough. The error is the response.
+    /// Asks the masters in `clusters`, a response to GET_BROKER_CLUSTER_INFO, to authorize a request. One approval is
+    /// enough. The error is the response for the client.
     ///
-    /// If none of them can tell, the brokers that wait to join are asked about an order: it may be what lets them join.
+    /// If no master decides and the request is an ORDER_GROUP, the brokers that wait to join a replica group are asked
+    /// too: that command may be what lets them join.
     pub(super) async fn ask_brokers(
         &self,
         access_check: AccessCheck,
@@ -131,7 +139,7 @@ impl Guard {
         }
     }
 
-    /// `None` if no broker confirms or refuses.
+    /// Sends an access check to all `brokers` at once. Returns `None` if none approves or refuses it.
     async fn ask_all(&self, brokers: &[String], command: &Command) -> Option<Result<(), String>> {
         let mut answers: FuturesUnordered<_> = brokers.iter().map(|broker| self.ask(broker, command.clone())).collect();
         let mut refusal = None;
@@ -156,7 +164,7 @@ impl Guard {
     }
 }
 
-/// Each cluster may have other users, so all clusters get their turn before any gets a second one.
+/// Picks the brokers for an access check, round-robin over the clusters, because each cluster may have other users.
 fn masters(info: ClusterInfo, or_slaves: bool) -> Vec<String> {
     let mut turns = std::collections::BTreeMap::<String, usize>::new();
     let mut masters = Vec::new();

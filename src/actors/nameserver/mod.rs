@@ -1,5 +1,8 @@
-//! The NameServer as an actor: it owns the rules, answers requests one after the other, and carries out their effects
-//! before the answer goes out. Only requests that change a file wait for the disk, and for each other.
+//! `NameServerActor`: brokers register their topics here, and clients look up routes. It also keeps the KV config.
+//!
+//! The actor owns the rules ([`NameServer`]) and handles one request at a time. It applies a request's effects before
+//! it responds. Requests that change a file are queued, and saved one by one in a separate task, so a route lookup
+//! never waits for the disk.
 
 mod files;
 mod guard;
@@ -33,9 +36,9 @@ use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
 use crate::proto::remoting::{request, response, Command, Head, Response, Serialization};
 
-/// The longest response that is kept while they are used up.
+/// While the budget for unwritten responses is exhausted, a response above this size is replaced by SYSTEM_BUSY.
 const SHORT_RESPONSE_BYTES: usize = 1024;
-/// How long connections get to take their last answers.
+/// How long a shutdown waits for connections to write their last responses.
 const DRAIN_LIMIT: Duration = Duration::from_secs(2);
 
 /// A running NameServer.
@@ -49,10 +52,10 @@ pub struct NameServerHandle {
 }
 
 impl NameServerHandle {
-    /// Starts a NameServer that listens on `address` and keeps its kv config below `data`.
+    /// Starts a NameServer that listens on `address` and keeps its KV config below `data`.
     ///
     /// # Errors
-    /// If the address is taken, or the kv config cannot be read or is in use by another NameServer.
+    /// If the address is taken, or the KV config cannot be read or is in use by another NameServer.
     pub async fn start(env: &Env, settings: NameServerSettings, address: SocketAddr, data: &Path) -> Result<Self> {
         NameServerHandle::start_with(env, settings, &SecurityConfig::default(), address, data).await
     }
@@ -60,7 +63,7 @@ impl NameServerHandle {
     /// [`NameServerHandle::start`] with settings for TLS and inner credentials.
     ///
     /// # Errors
-    /// Also if a file that they name cannot be used.
+    /// As [`NameServerHandle::start`], or if a file named in `security` cannot be used.
     pub async fn start_with(
         env: &Env,
         settings: NameServerSettings,
@@ -76,7 +79,7 @@ impl NameServerHandle {
     /// controller with its files in `controller/` below `data`. The start does not wait for the peers.
     ///
     /// # Errors
-    /// Also if the controller's folder cannot be used.
+    /// As [`NameServerHandle::start_with`], or if the controller's settings are invalid or its folder cannot be used.
     pub async fn start_with_controller(
         env: &Env,
         settings: NameServerSettings,
@@ -168,17 +171,18 @@ impl NameServerHandle {
         Ok(NameServerHandle { actor, listener, controller, security, _lock })
     }
 
-    /// The address it listens on.
+    /// The address on which the NameServer listens.
     pub fn address(&self) -> SocketAddr {
         self.listener.address()
     }
 
-    /// Its controller, if it has peers.
+    /// The controller that runs in this NameServer; `None` if no peers are configured.
     pub fn controller(&self) -> Option<ControllerHandle> {
         self.controller.clone()
     }
 
-    /// Stops listening, lets connections take their last answers, ends. A controller that leads hands over first.
+    /// Shuts the NameServer down, after its connections have written their last responses. If its controller is the
+    /// Raft leader, it transfers the leadership first.
     pub async fn stop(self) {
         if let Some(controller) = &self.controller {
             controller.stop().await;
@@ -188,32 +192,32 @@ impl NameServerHandle {
     }
 }
 
-/// Time-outs of brokers are measured in monotonic time: a corrected wall clock expires nobody.
+/// The time for the rules. It is monotonic, so that a jump of the wall clock expires no broker.
 fn now(env: &Env) -> Millis {
     env.clock.monotonic_ms()
 }
 
-/// What the NameServer is told.
+/// Messages of the `NameServerActor`.
 pub enum NameServerMessage {
     /// A connection was accepted.
     Connected {
-        /// How to reach its peer.
+        /// Lets the actor notify the peer, or close the connection.
         handle: ConnectionHandle,
     },
-    /// A request came.
+    /// A request from a broker or a client, such as a registration or a route lookup.
     Request(Request),
-    /// What a request has changed is saved, or could not be.
+    /// The task that saves a file has finished, successfully or not.
     Saved(Box<Saved>),
-    /// A connection is gone.
+    /// A connection was closed. The brokers that last registered or sent a heartbeat on it leave the routes.
     Closed {
-        /// Which.
+        /// The closed connection.
         connection: ConnectionId,
     },
-    /// Time to look for silent brokers.
+    /// Removes the brokers that have timed out. Sent every `scanNotActiveBrokerInterval`.
     Scan,
 }
 
-/// A request that outlives the read it came with.
+/// A remoting request, copied out of its connection's read buffer.
 pub struct Request {
     connection: ConnectionId,
     code: i32,
@@ -221,21 +225,21 @@ pub struct Request {
     header: Vec<u8>,
     body: Vec<u8>,
     reply: Reply,
-    /// Its bytes count for as long as they are held, also when its connection is gone.
+    /// Counts the request against the budget of bytes in flight until it is dropped, even if its connection closes.
     _permit: Permit,
 }
 
-/// The end of a save.
+/// The result of a save task, which also returns the files to the actor.
 pub struct Saved {
     files: Files,
-    /// The kv config that counts from now on.
+    /// The new KV config, if one was saved. It takes effect only now.
     kv: Option<KvConfig>,
-    /// `None` after a save of broker names, which no request waits for.
+    /// The response to the request that caused the save. `None` if the save only recorded new broker names.
     response: Option<(Response, Reply)>,
 }
 
-/// The way back to a session. The actor computes responses whether or not the peer reads them, so they count as unwritten
-/// from here on.
+/// Carries a response back to its session. The actor responds whether or not the peer reads, so each response is
+/// charged to the budget of unwritten bytes right here.
 struct Reply {
     session: oneshot::Sender<(Response, Charge)>,
     unwritten: Arc<Gauge>,
@@ -256,6 +260,7 @@ impl Reply {
     }
 }
 
+/// Keeps the registered brokers, the routes and the KV config.
 struct NameServerActor;
 
 struct Arguments {
@@ -271,9 +276,9 @@ struct Arguments {
 struct State {
     env: Env,
     rules: NameServer,
-    /// `None` while a save has them.
+    /// `None` while a save task owns the files.
     files: Option<Files>,
-    /// Requests that need the files meanwhile; the bytes of requests under way bound them.
+    /// Requests that change a file and wait for their turn. The budget of request bytes in flight bounds the queue.
     waiting: VecDeque<Request>,
     connections: BTreeMap<ConnectionId, ConnectionHandle>,
     /// The [`ControllerConfig`] as a properties text, unless it is the default.
@@ -363,6 +368,7 @@ impl State {
         }
     }
 
+    /// Applies the effects on connections: closes them, or notifies brokers of their group's new lowest broker id.
     fn tell_peers(&self, effects: &mut Vec<Effect>) {
         for effect in effects.drain(..) {
             match effect {
@@ -371,7 +377,7 @@ impl State {
                 }
                 Effect::NotifyMinBroker { connection, change } => {
                     if let Some(handle) = self.connections.get(&connection) {
-                        // A broker that misses it asks for its group itself.
+                        // A broker that misses the notification learns its master from its next registration.
                         let _ = handle.send_one_way(min_broker_changed(&change));
                     }
                 }
@@ -380,7 +386,8 @@ impl State {
         }
     }
 
-    /// Takes up new broker names, or the next request that changes a file. A task saves it: routes do not wait for a disk.
+    /// Starts the next save, unless one is running: new broker names first, otherwise the oldest waiting request. It
+    /// runs in a task, so that route lookups do not wait for the disk.
     fn save_next(&mut self, myself: ActorRef<NameServerMessage>) {
         if self.files.is_none() {
             return;

@@ -1,4 +1,5 @@
-//! Hands the requests of connections to the actor.
+//! The NameServer's front end: applies flow control and access control to each request, and passes it to the
+//! `NameServerActor` or the controller.
 
 use std::future::Future;
 use std::net::SocketAddr;
@@ -23,13 +24,14 @@ use crate::proto::remoting::{
     encode_response, own_request, request, response, Head, RawFrame, Response, Serialization,
 };
 
-/// The most bytes of requests under way, and of one connection's: brokers register with all their topics at once.
+/// The limit on request bytes in flight over all connections. It is large because a broker registers all its topics in
+/// one request.
 const REQUEST_BYTES_MAX: usize = 256 << 20;
-/// See [`REQUEST_BYTES_MAX`].
+/// The limit on request bytes in flight on one connection.
 const REQUEST_BYTES_PER_CONNECTION_MAX: usize = 64 << 20;
-/// What a request under way costs besides its frame, about.
+/// The approximate memory overhead of a request in flight, beyond its frame.
 const REQUEST_BYTES: usize = 256;
-/// The most bytes of responses that peers have not read.
+/// The limit on response bytes that wait for peers to read them.
 const UNWRITTEN_BYTES_MAX: usize = 64 << 20;
 
 pub(super) struct NameServerService {
@@ -42,7 +44,7 @@ pub(super) struct NameServerService {
     guard: Option<Arc<Guard>>,
 }
 
-/// One connection, and the bytes of its requests under way.
+/// The NameServer's state for one connection.
 pub(super) struct NameServerConnection {
     id: ConnectionId,
     peer: SocketAddr,
@@ -50,20 +52,23 @@ pub(super) struct NameServerConnection {
     is_local: bool,
     flow: SessionFlow,
     sends_heartbeats: bool,
-    /// Until a server of the cluster has shown that it is its own. A NameServer knows no users, so others count for their address.
+    /// The connection's slot; `None` once the peer is identified as a server of the cluster. A NameServer knows no
+    /// users, so all other connections count against their IP address.
     slot: Option<Arc<ConnectionSlot>>,
     is_new: bool,
 }
 
-/// A request that is not served yet.
+/// A request that is ready to be dispatched.
 enum Job<F> {
-    /// For the actor, with its response.
+    /// A message for the `NameServerActor`, and the future of its response.
     Routes(NameServerMessage, F),
+    /// A request to the controller, which runs when the future is polled.
     Controller(BoxFuture<'static, Response>),
 }
 
 impl<F: Future<Output = Option<(Response, Charge)>>> Job<F> {
-    /// The actor gets its request at once, so that those of one connection keep their order.
+    /// Dispatches the request. The actor gets it before the returned future is polled, so that the requests of one
+    /// connection keep their order.
     fn start(self, actor: &ActorRef<NameServerMessage>) -> impl Future<Output = Option<Response>> + use<F> {
         match self {
             Job::Routes(request, response) => {
@@ -94,7 +99,8 @@ impl NameServerService {
         }
     }
 
-    /// A broker of another cluster must not take over the routes of its name.
+    /// Refuses the registration of a broker whose replica group id differs from the controller's for that broker name.
+    /// It belongs to another cluster, and must not take over the name's routes.
     fn refuse_foreign_group(&self, head: &Head<'_>) -> Result<(), Response> {
         let Some(controller) = self.controller.as_ref().filter(|_| head.code == request::REGISTER_BROKER) else {
             return Ok(());
@@ -108,7 +114,8 @@ impl NameServerService {
         Ok(())
     }
 
-    /// A provisional connection that gets no slot is served too, until newer ones push it out: it may be an administrator's command.
+    /// Claims a connection slot, for the cluster or for the peer's address. A connection that gets none stays
+    /// provisional. It is served until newer ones evict it, because it may carry an administrator's command.
     fn claim_slot(&self, connection: &mut NameServerConnection, head: &Head<'_>, body: &[u8]) {
         let Some(slot) = &connection.slot else { return };
         let is_new = std::mem::take(&mut connection.is_new);
@@ -122,7 +129,7 @@ impl NameServerService {
         }
     }
 
-    /// A request for the actor, and its response.
+    /// Builds the actor's message for a request, and the future of its response.
     fn prepare(
         &self,
         connection: ConnectionId,

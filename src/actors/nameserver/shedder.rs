@@ -1,4 +1,5 @@
-//! Closes the connections that the [`Shedding`] rules name.
+//! Moves clients to another NameServer by closing their connections, for example while this one's routes may be stale.
+//! The [`Shedding`] rules choose the connections.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, Weak};
@@ -20,7 +21,7 @@ pub(super) struct Shedder {
 }
 
 impl Shedder {
-    /// `None` for a NameServer that never has a reason to shed.
+    /// Starts the periodic scan. Returns `None` without a controller and without `closeClientsBesideMaster`.
     pub(super) fn start(
         env: &Env,
         controller: Option<ControllerHandle>,
@@ -39,7 +40,7 @@ impl Shedder {
         lock(&self.connections).insert(handle.id(), handle.clone());
     }
 
-    /// Notes a request, and says how far its response can be trusted.
+    /// Records a request, and returns whether this NameServer's routes may be stale.
     pub(super) fn on_request(&self, connection: ConnectionId, is_local: bool, head: &Head<'_>) -> Freshness {
         let mut rules = lock(&self.rules);
         rules.on_request(connection, is_local, head, self.env.clock.monotonic_ms());

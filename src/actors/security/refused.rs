@@ -1,4 +1,4 @@
-//! The consumers that were refused lately, so that a report can say why their group gets nothing.
+//! Remembers the consumers that were recently denied access, so that a report can say why their group gets no messages.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

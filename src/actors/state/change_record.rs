@@ -1,6 +1,8 @@
-//! The record of changes in the log. Ordinary users have a queue of their own, so their changes push out no administrator's.
+//! The history of administrative changes, stored in the commit log. Ordinary users have their own queue, so their
+//! changes cannot evict those of administrators.
 //!
-//! Every replica reads the queues before each pass of retention. A master then writes again what the pass has deleted.
+//! Every replica reads both queues before each retention pass. A master then appends again the entries that the pass
+//! has deleted.
 
 use std::future::Future;
 use std::sync::atomic::{AtomicU32, Ordering};

@@ -1,7 +1,7 @@
-//! Requests that read from the device: how many run at once, and whose turn it is.
+//! Limits and schedules cold reads: requests that have to read from the disk rather than the page cache.
 //!
-//! A broker has [`READERS_MAX`] places, given out in the order of asking. A connection asks for at most [`LANE_WIDTH`] of
-//! them at a time, so one with a thousand cold pulls is not ahead of one with a single query.
+//! A broker has [`READERS_MAX`] permits, granted in FIFO order. A connection asks for at most [`LANE_WIDTH`] at a time,
+//! so one with a thousand cold pulls cannot starve one with a single query.
 
 use std::future::poll_fn;
 use std::sync::Arc;

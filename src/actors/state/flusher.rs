@@ -1,4 +1,4 @@
-//! How the rules' effects reach the `MetadataFlusher`.
+//! The messages and the handle of the `MetadataFlusher`, which applies the effects of changes to the tables.
 
 use std::future::Future;
 
@@ -8,38 +8,38 @@ use crate::actors::address::{Address, Stopping};
 use crate::broker::{BrokerError, Effect};
 use crate::config::broker::{Update, UpdateError};
 
-/// Told when all is done, or what could not be.
+/// Gets the result once a request's effects are applied: `Ok`, or the first failure.
 pub(crate) type Done = oneshot::Sender<Result<(), String>>;
 
 /// Messages of the `MetadataFlusher`.
 pub enum FlusherMessage {
-    /// Carry these out in order.
+    /// Queues effects for the next `Commit`.
     Effects {
-        /// What to do.
+        /// The effects, such as saving a table or notifying a consumer group.
         effects: Vec<Effect>,
-        /// Told when all is done, or what could not be.
+        /// Gets the result once the effects are applied.
         done: Option<Done>,
     },
-    /// Carry out everything that has gathered.
+    /// Applies all queued effects, with at most one save of each file.
     Commit,
-    /// A request changes settings.
+    /// Changes settings at run time: all of them or none.
     UpdateSettings {
         /// `key=value` lines.
         text: String,
-        /// Told once they are saved and count, or why none was changed.
+        /// Gets the result once the settings are saved and in effect, or the reason why none was changed.
         done: oneshot::Sender<Result<Update, SettingsError>>,
     },
-    /// Time to save consumer offsets.
+    /// Saves the consumer offsets and queue locks, and retries failed saves. Sent every `flushConsumerOffsetInterval`.
     SaveOffsets,
-    /// Time to look for silent clients.
+    /// Removes the clients whose heartbeats have timed out, and expired queue locks.
     Scan,
-    /// Time to tell members of collected changes of their groups.
+    /// Notifies consumers of the batched changes of their groups' members, so that they rebalance.
     Notify,
-    /// Every second: time to sample the statistics and to send deferred notices.
+    /// Samples the statistics, and sends deferred membership notices. Sent every second.
     Sample,
-    /// Save everything that changed and answer.
+    /// Applies the queued effects, and saves all tables.
     Flush {
-        /// Told when all is saved, or what could not be.
+        /// Gets the result of the saves.
         done: oneshot::Sender<Result<(), String>>,
     },
 }
@@ -47,10 +47,10 @@ pub enum FlusherMessage {
 /// Why settings were not changed.
 #[derive(Debug, thiserror::Error)]
 pub enum SettingsError {
-    /// A request asks for what cannot be.
+    /// The requested change is invalid or not allowed.
     #[error(transparent)]
     Refused(#[from] UpdateError),
-    /// The file was not written: the old settings count, now and after the next start.
+    /// The file could not be written. The old settings stay in effect, also after a restart.
     #[error("nothing was changed: {0}")]
     NotSaved(String),
 }

@@ -17,21 +17,20 @@ use crate::env::Millis;
 use crate::proto::PhysicalOffset;
 use crate::store::{ConsumeQueue, TagsCode};
 
-/// Told once a change is as safe as an acknowledged send, or why it is not.
+/// Gets `Ok` once a change is as durable as an acknowledged send, or else the error.
 pub(crate) type Saved = oneshot::Sender<Result<(), BrokerError>>;
 
+/// Messages of the `PopJournal`.
 pub(crate) enum JournalMessage {
-    /// Store what has gathered.
+    /// Appends the ledgers' pending changes and dead letters to the commit log.
     Write,
-    /// Publish offsets, and make way for retention.
+    /// Expires and compacts ledger entries, copies the groups' progress to the offset table, and releases old journal
+    /// records to retention.
     Tick,
-    /// Replay the journal: this slave becomes the master.
-    Load {
-        done: oneshot::Sender<Result<(), String>>,
-    },
-    Stop {
-        done: oneshot::Sender<()>,
-    },
+    /// Rebuilds the ledgers from the journal, during a promotion.
+    Load { done: oneshot::Sender<Result<(), String>> },
+    /// Stores the last changes and publishes the offsets. Later changes are refused.
+    Stop { done: oneshot::Sender<()> },
 }
 
 /// The copy of a message for its group's dead-letter topic.

@@ -1,4 +1,4 @@
-//! What a broker does for lite topics by itself: it wakes their readers, and ends those that are idle.
+//! A broker's background work for lite topics: it wakes their consumers, and expires idle lite topics.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Counts the unread messages that lite groups lose when an incarnation ends, or when retention deletes its first messages.
+//! Counts the unread messages that consumer groups lose when a lite topic's incarnation ends, or when retention deletes
+//! its oldest messages.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

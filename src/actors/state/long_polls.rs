@@ -1,4 +1,4 @@
-//! Pulls that wait on their queues.
+//! Long polling: pulls that wait for a new message in their queue.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;

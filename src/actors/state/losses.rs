@@ -1,4 +1,4 @@
-//! Finds the unread messages that a deletion has taken.
+//! Counts the messages that were deleted from the log or the bucket before a consumer group had read them.
 
 use std::sync::{Arc, MutexGuard};
 

@@ -1,4 +1,4 @@
-//! What a broker process is: its environment, addresses, settings and role.
+//! [`Node`]: a broker's environment, addresses, settings and role.
 
 use std::net::{Ipv6Addr, SocketAddr};
 use std::sync::{Arc, PoisonError, RwLock};

@@ -1,4 +1,4 @@
-//! What the parts of a broker make of its settings.
+//! Derives the options of the store, of retention and of a broker's other parts from its settings.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,7 +1,7 @@
-//! Waiting receives. Those that want the same queues stand in one line, and a change wakes only the first.
+//! Long polling for POP. Receives that want the same queues wait in one FIFO *line*, and a change wakes only the first.
 //!
-//! That one looks at the ledgers. If it finds nothing, it goes to the end of the line and says what to watch for. If it
-//! leaves, with messages or without, the next one is woken.
+//! That receive checks the ledgers. If it finds no message, it moves to the back of the line and registers what it
+//! waits for. If it completes, with or without messages, the next one is woken.
 
 use std::collections::BTreeMap;
 use std::pin::pin;

@@ -1,4 +1,4 @@
-//! What a broker knows of its master or its slaves.
+//! [`Replication`]: the state of replication and of the replica group, as a broker's sessions and actors share it.
 
 use std::sync::atomic::{AtomicBool, AtomicI64};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The rule tables of a broker.
+//! [`Tables`]: a broker's topics, groups, clients, queue locks and offsets, each behind its own lock.
 
 use std::future::Future;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -1,4 +1,4 @@
-//! What was decided lately, for the answers to those who decide again.
+//! The outcomes of recently ended transactions, for the response to a repeated or conflicting commit or rollback.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -7,17 +7,17 @@ use std::ops::RangeInclusive;
 use super::ledger::TransactionId;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
-/// Ended transactions that are remembered with their decision. Of older ones it is known that they have ended.
+/// How many outcomes are remembered. An older transaction is only known to have ended.
 const REMEMBERED_MAX: usize = 10_000;
 
 /// How a transaction ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Decision {
-    /// Its message is delivered.
+    /// The message is delivered to consumers.
     Commit,
-    /// Its message is never seen.
+    /// The message is never delivered.
     Rollback,
-    /// Nobody decided: its message lies in `TRANS_CHECK_MAX_TIME_TOPIC`.
+    /// The producer did not decide in time, so the broker copied the message to `TRANS_CHECK_MAX_TIME_TOPIC`.
     GivenUp,
 }
 
@@ -31,7 +31,7 @@ impl fmt::Display for Decision {
     }
 }
 
-/// The last decisions.
+/// The outcomes of the last [`REMEMBERED_MAX`] transactions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Ended {
     decisions: BTreeMap<TransactionId, End>,
@@ -41,14 +41,14 @@ pub(super) struct Ended {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct End {
     decision: Decision,
-    /// From which to which half the transaction reached: an id may be used again.
+    /// The offsets from the transaction's first half message to its last. They tell it from others with the same id.
     halves: RangeInclusive<QueueOffset>,
-    /// Where the record lies that ended it.
+    /// The log position of the record that ended the transaction.
     position: PhysicalOffset,
 }
 
 impl Ended {
-    /// A transaction has ended, with halves in this range, by the record at `position`.
+    /// Remembers the outcome of a transaction that the record at `position` has ended, and evicts the oldest if full.
     pub(super) fn remember(
         &mut self,
         id: TransactionId,
@@ -57,7 +57,7 @@ impl Ended {
         position: PhysicalOffset,
     ) {
         if self.decisions.insert(id.clone(), End { decision, halves, position }).is_some() {
-            // One that was sent again under its old id.
+            // The id was reused, so its entry moves to the back.
             self.order.retain(|known| *known != id);
         }
         self.order.push_back(id);
@@ -68,17 +68,17 @@ impl Ended {
         }
     }
 
-    /// What was decided about the transaction that half `offset` belongs to, if that is remembered.
+    /// The outcome of the transaction that the half message at `offset` belongs to, if it is remembered.
     pub(super) fn decision(&self, id: &TransactionId, offset: QueueOffset) -> Option<Decision> {
         self.decisions.get(id).filter(|end| end.halves.contains(&offset)).map(|end| end.decision)
     }
 
-    /// Where the record lies that ended the transaction, if that is remembered.
+    /// The log position of the record that ended the transaction, if it is remembered.
     pub(super) fn position(&self, id: &TransactionId) -> Option<PhysicalOffset> {
         self.decisions.get(id).map(|end| end.position)
     }
 
-    /// If a half at `position` lies before the end of the transaction: the last half that its op names.
+    /// The offset of the ended transaction's last half message, if `position` precedes the record that ended it.
     pub(super) fn reaches(&self, id: &TransactionId, position: PhysicalOffset) -> Option<QueueOffset> {
         self.decisions.get(id).filter(|end| position < end.position).map(|end| *end.halves.end())
     }

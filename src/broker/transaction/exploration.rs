@@ -1,5 +1,5 @@
-//! Every order of events that one message can live through, crashes between any two of its records included. The log is a
-//! list here; the account is made and used as the actor does it.
+//! An exhaustive test of every order of events for one transactional message, with crashes between any two records. A
+//! list models the commit log, and the ledger is built and used as the `TransactionChecker` does it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::AssertUnwindSafe;
@@ -8,7 +8,7 @@ use super::*;
 use crate::env::{Canaries, Millis};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
-/// Events in a row.
+/// The length of the explored event sequences.
 const DEPTH: usize = 8;
 /// How often the message is sent: a second time is a client's retry, or a new transaction if the first one has ended.
 const SENDS_MAX: usize = 2;
@@ -19,12 +19,12 @@ const NOW: Millis = Millis(1_000);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Event {
     Send,
-    /// A producer decides about the first half of the queue, or about the newest.
+    /// A producer commits or rolls back, naming either the first half message or the newest.
     End {
         decision: Decision,
         newest: bool,
     },
-    /// A round of back-checks; somebody of the group is there or not. The message may be sent while it is under way.
+    /// A round of back-checks. `heard`: a producer is connected. `sent`: the message is sent again during the round.
     Round {
         heard: bool,
         sent: bool,
@@ -33,7 +33,7 @@ enum Event {
     Refuse,
     /// All records are on disk, and the progress is saved.
     Save,
-    /// A crash takes so many of the last records, as far as they are not on disk.
+    /// A crash loses the last `lost` records, which must not be fsynced yet.
     Crash {
         lost: usize,
     },
@@ -89,7 +89,7 @@ impl World {
         World { log: Vec::new(), on_disk: 0, saved, refusing: false, ledger }
     }
 
-    /// Each half, with its place in the log and the transaction it belongs to.
+    /// The log position, queue offset and transaction of each half message.
     fn halves(&self) -> impl DoubleEndedIterator<Item = (usize, u64, usize)> + '_ {
         self.log.iter().enumerate().filter_map(|(position, record)| match record {
             Record::Half { transaction, offset, .. } => Some((position, *offset, *transaction)),
@@ -120,12 +120,12 @@ impl World {
         true
     }
 
-    /// Number `offset` of its queue, which is the last record.
+    /// The place of the log's last record, whose queue offset is `offset`.
     fn last(&self, offset: u64) -> Place {
         Place { offset: QueueOffset(offset), position: PhysicalOffset(self.log.len() as u64 - 1) }
     }
 
-    /// Writes the ops that are owed.
+    /// Writes an op record for the half messages of ended transactions that lack one.
     fn store_missing_ops(&mut self) {
         let named = self.ledger.owed();
         let number = self.next_op();
@@ -134,7 +134,7 @@ impl World {
         }
     }
 
-    /// What happens next; `None` if nothing can.
+    /// The state after `event`; `None` if the event is impossible in this state.
     fn after(&self, event: Event) -> Option<World> {
         let mut world = self.clone();
         match event {
@@ -163,7 +163,7 @@ impl World {
         true
     }
 
-    /// Reads what came into the half queue since.
+    /// Reads the new half messages into the ledger.
     fn follow(&mut self) {
         for (position, record) in self.log.iter().enumerate() {
             if let Record::Half { offset, first, checks, .. } = record {
@@ -196,8 +196,8 @@ impl World {
         Some(())
     }
 
-    /// An answer that a transaction has ended is true, but for an old half of one that lives on in a newer half: nobody
-    /// remembers it after a crash.
+    /// Checks a `Verdict::Ended` against the log. It may be wrong only for an old half message of an open transaction
+    /// that has a newer one: a crash makes the ledger forget the old one.
     fn check_ended(&self, transaction: usize, stands: Option<Decision>) {
         let committed = self.log.iter().any(|r| matches!(r, Record::Committed { transaction: t } if *t == transaction));
         let given_up = self.log.iter().any(|r| matches!(r, Record::GivenUp { transaction: t } if *t == transaction));
@@ -244,7 +244,7 @@ impl World {
         }
     }
 
-    /// What is not on disk may be lost from the end; the account is made of what is left.
+    /// Drops the last `lost` records, and rebuilds the ledger from the rest. `None` if any of them is fsynced.
     fn crash(&mut self, lost: usize) -> Option<()> {
         if self.log.len() < self.on_disk + lost {
             return None;
@@ -270,7 +270,7 @@ impl World {
         Some(())
     }
 
-    /// What holds in every state.
+    /// Asserts the invariants that hold in every state.
     fn check(&self) {
         let mut ends: BTreeMap<usize, Vec<Decision>> = BTreeMap::new();
         for record in &self.log {
@@ -284,7 +284,7 @@ impl World {
             let commits = ends.iter().filter(|end| **end == Decision::Commit).count();
             assert!(commits <= 1, "transaction {transaction} is committed {commits} times");
             if let Some(given_up) = ends.iter().position(|end| *end == Decision::GivenUp) {
-                // A crash may take the op of a copy for the operator, and it is decided after all.
+                // A crash may lose the op record of a given-up transaction, which can then still be decided.
                 let op_lost = ends.len() > given_up + 1;
                 assert!(!op_lost || commits <= 1);
             }

@@ -1,4 +1,4 @@
-//! The account of open transactions.
+//! [`HalfLedger`]: tracks the open transactions, judges commits and rollbacks, and finds those due for a back-check.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -7,141 +7,146 @@ use super::ended::{Decision, Ended};
 use crate::env::{Canaries, Canary, Millis};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
-/// A half message that is open while so many others came is put again, so that a start need not read far back.
+/// An open half message that is this many entries behind the end of its queue is rewritten even without a back-check,
+/// so that recovery need not read far back.
 pub const ROLL_DISTANCE: u64 = 100_000;
-/// Halves of one transaction that its op names, the newest: more than it is asked about.
+/// An op record lists at most this many half messages of a transaction, the newest. That is well above the default
+/// `transactionCheckMax`.
 const HALVES_NAMED_MAX: usize = 64;
 
-/// Names a transaction.
+/// Identifies a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TransactionId {
     /// The producer group.
     pub group: Arc<str>,
-    /// The UNIQ_KEY of its message.
+    /// The message's UNIQ_KEY.
     pub key: Box<str>,
-    /// Where its message goes.
+    /// The message's real topic.
     pub topic: Box<str>,
 }
 
-/// Where a half message is, or an op.
+/// The location of a half message or an op record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Place {
-    /// Its number in its queue.
+    /// The offset in its consume queue.
     pub offset: QueueOffset,
-    /// Where its record lies.
+    /// The position in the commit log.
     pub position: PhysicalOffset,
 }
 
-/// A half message as the ledger has to know it.
+/// What the ledger needs to know of a half message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Half {
-    /// Its transaction.
+    /// The transaction that the message belongs to.
     pub id: TransactionId,
-    /// Where it is.
+    /// The message's location.
     pub place: Place,
-    /// The first half of its transaction, if it was put again.
+    /// The offset of the transaction's first half message, if this one is a rewritten copy.
     pub first: Option<QueueOffset>,
-    /// How often its producer was asked.
+    /// The number of back-checks so far.
     pub checks: u32,
-    /// How long its producer wants not to be asked, if it said so.
+    /// The time before the first back-check, if the producer has set `CHECK_IMMUNITY_TIME_IN_SECONDS`.
     pub immunity_ms: Option<u64>,
-    /// The monotonic time since which it waits.
+    /// When the message was stored, in monotonic time.
     pub since: Millis,
 }
 
-/// A producer's decision.
+/// A producer's request to commit or roll back (END_TRANSACTION).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct End {
-    /// The transaction of the half message that it names.
+    /// The transaction to end.
     pub id: TransactionId,
-    /// That half message.
+    /// The queue offset of the half message that the request names.
     pub offset: QueueOffset,
-    /// The answer to a back-check, or what the producer says by itself.
+    /// Whether the request responds to a back-check.
     pub from_check: bool,
 }
 
-/// What a producer's decision means.
+/// The ledger's verdict on a commit or rollback.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is the first one: store it, then tell [`HalfLedger::on_ended`]. The half names the transaction.
+    /// The transaction is open, and its current half message has this offset. Store the decision, then call
+    /// [`HalfLedger::on_ended`].
     Decide(QueueOffset),
-    /// It comes too late: the transaction has ended, by this decision if that is remembered.
+    /// The transaction has already ended, with this outcome if it is still remembered.
     Ended(Option<Decision>),
-    /// It is no answer, and the time is over in which its producer may decide without being asked.
+    /// The message's check immunity time has passed, so only the response to a back-check may end the transaction.
     Immune,
-    /// The half message is not known yet.
+    /// The ledger has not read this half message yet.
     Unknown,
 }
 
-/// A transaction that something is to be done about.
+/// An open transaction that is due for a back-check, or for being given up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Due {
-    /// Names it.
+    /// The queue offset of the transaction's current half message.
     pub half: QueueOffset,
-    /// Where its half lies.
+    /// The log position of that half message.
     pub position: PhysicalOffset,
-    /// What is to be done.
+    /// The action that is due.
     pub kind: DueKind,
 }
 
-/// What is to be done about a transaction.
+/// The action that is due for an open transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DueKind {
-    /// Its producer is to be asked.
+    /// Send a back-check to a producer of its group.
     Ask,
-    /// It was asked as often as it may be, or its record expires soon.
+    /// Give the transaction up: it has had `transactionCheckMax` back-checks, or its half message expires soon.
     GiveUp,
 }
 
-/// How far the two queues are done with.
+/// The offsets from which recovery has to read the half queue and the op queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Progress {
-    /// The oldest half that is open.
+    /// The oldest half message that is still needed.
     pub half: QueueOffset,
-    /// The first op that is still needed to know what is open.
+    /// The oldest op record that is still needed to tell which transactions are open.
     pub op: QueueOffset,
 }
 
-/// Whom to ask when.
+/// The settings that decide when a transaction is back-checked or given up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CheckRules {
-    /// `transactionTimeOut`
+    /// The age from which a transaction is back-checked (`transactionTimeOut`).
     pub timeout_ms: u64,
-    /// `transactionCheckMax`
+    /// The number of back-checks after which a transaction is given up (`transactionCheckMax`).
     pub checks_max: u32,
-    /// The age at which a half is given up because its record expires.
+    /// The age at which a transaction is given up because its half message is about to expire.
     pub age_max_ms: u64,
 }
 
-/// The transactions that are still open. Each is named by the newest of its half messages.
+/// The open transactions. Each is keyed by the queue offset of its *current* half message, which is its newest.
 #[derive(Clone, Debug, Default)]
 pub struct HalfLedger {
     open: BTreeMap<QueueOffset, Open>,
     ids: BTreeMap<TransactionId, QueueOffset>,
-    /// The transaction of each half that is known to be open.
+    /// Maps each half message of an open transaction to that transaction's current half message.
     halves: BTreeMap<QueueOffset, QueueOffset>,
-    /// The half to be read next.
+    /// The next offset to read in the half queue.
     next: QueueOffset,
-    /// Halves that were put again and are still to be read.
+    /// Rewritten half messages that the ledger already knows, and skips when it reads them from the queue.
     ahead: BTreeSet<QueueOffset>,
-    /// Ops that may still be needed, each with the last half that it names.
+    /// The op records that recovery may still need, each with the last half message that it lists.
     ops: VecDeque<(QueueOffset, QueueOffset)>,
-    /// So many of the last ops may lie behind halves of their transactions that are still to be read.
+    /// How many of the last `ops` were stored since the half queue was last read. Unread half messages of their
+    /// transactions may precede them in the log.
     unread: usize,
     op_next: QueueOffset,
-    /// Halves of ended transactions that no op names yet, each with the half that shows until then to which transaction it
-    /// belongs.
+    /// Half messages of ended transactions that no op record lists yet. Each maps to the half message from which
+    /// recovery has to read, to see that the transaction has ended.
     owed: BTreeMap<QueueOffset, QueueOffset>,
     ended: Ended,
     canaries: Canaries,
 }
 
+/// An open transaction.
 #[derive(Clone, Debug)]
 struct Open {
     id: TransactionId,
-    /// The oldest half that anybody may name.
+    /// The transaction's first half message. A lower offset belongs to an earlier transaction with the same id.
     first: QueueOffset,
-    /// Those that have to be named by its op, the newest last.
+    /// The half messages that the op record has to list, the newest last.
     halves: Vec<Place>,
     immunity_ms: Option<u64>,
     checks: u32,
@@ -149,38 +154,40 @@ struct Open {
 }
 
 impl Open {
-    /// Where the half lies that stands for it.
+    /// The log position of the current half message.
     fn position(&self) -> PhysicalOffset {
         self.halves.last().map_or(PhysicalOffset(0), |newest| newest.position)
     }
 }
 
 impl HalfLedger {
-    /// An account that begins there, with nothing open.
+    /// Creates an empty ledger that reads both queues from the offsets in `from`.
     pub fn new(from: Progress, canaries: Canaries) -> HalfLedger {
         HalfLedger { next: from.half, op_next: from.op, canaries, ..HalfLedger::default() }
     }
 
-    /// The half to be read next.
+    /// The next offset to read in the half queue.
     pub fn next(&self) -> QueueOffset {
         self.next
     }
 
-    /// Half messages that are open.
+    /// The number of half messages of open transactions, rewritten copies included.
     pub fn open(&self) -> usize {
         self.halves.len()
     }
 
-    /// The half queue was read up to `to`. Halves before it that were not handed in cannot be read: nobody can decide about
-    /// them any more.
+    /// Records that the half queue was read up to `to`. Earlier entries that were not passed to [`HalfLedger::on_half`]
+    /// are unreadable, and can no longer be committed.
     pub fn on_read_to(&mut self, to: QueueOffset) {
         self.next = self.next.max(to);
         self.ahead = self.ahead.split_off(&self.next);
         self.unread = 0;
     }
 
-    /// The next half of the queue was read. One of a transaction that is open already, a retried send or one that was put
-    /// again, stands for it from now on. One that lies before the end of its transaction has ended with it.
+    /// Records the next half message of the queue. Usually it opens a transaction.
+    ///
+    /// If the transaction is already open, the message is a retried send or a rewritten copy, and becomes its current
+    /// half message. If the message precedes the record that ended its transaction, it only needs an op record.
     pub fn on_half(&mut self, half: Half) {
         let Half { id, place, first, checks, immunity_ms, since } = half;
         self.next = self.next.max(QueueOffset(place.offset.0 + 1));
@@ -201,12 +208,12 @@ impl HalfLedger {
         self.set_current_half(open, place);
     }
 
-    /// Whether the decision about a transaction that has ended lately lies below `confirmed` in the log.
+    /// Whether the transaction has ended recently, by a record below the log position `confirmed`.
     pub fn has_ended_below(&self, id: &TransactionId, confirmed: PhysicalOffset) -> bool {
         self.ended.position(id).is_some_and(|position| position < confirmed)
     }
 
-    /// A producer decides.
+    /// Judges a producer's commit or rollback, without changing the ledger.
     pub fn on_end(&self, end: &End, now: Millis) -> Verdict {
         let ended = |decision| if end.offset < self.next { Verdict::Ended(decision) } else { Verdict::Unknown };
         let known = self.ids.get(&end.id).and_then(|half| Some((*half, self.open.get(half)?)));
@@ -226,22 +233,22 @@ impl HalfLedger {
         Verdict::Decide(half)
     }
 
-    /// The halves that the op of a transaction has to name.
+    /// The half messages that the op record has to list, for the transaction whose current half message is `half`.
     pub fn op_of(&self, half: QueueOffset) -> Vec<QueueOffset> {
         self.open.get(&half).map_or(Vec::new(), |open| open.halves.iter().map(|half| half.offset).collect())
     }
 
-    /// The first half of a transaction.
+    /// The first half message of the transaction whose current one is `half`.
     pub fn first_of(&self, half: QueueOffset) -> QueueOffset {
         self.open.get(&half).map_or(half, |open| open.first)
     }
 
-    /// How often the producer of a transaction was asked.
+    /// The number of back-checks of the transaction whose current half message is `half`.
     pub fn checks_of(&self, half: QueueOffset) -> u32 {
         self.open.get(&half).map_or(0, |open| open.checks)
     }
 
-    /// A decision is stored, and with it `op`, which names the halves of [`HalfLedger::op_of`].
+    /// Closes a transaction once its decision is stored. `op` locates the op record that lists [`HalfLedger::op_of`].
     pub fn on_ended(&mut self, half: QueueOffset, decision: Decision, op: Place) {
         if let Some(open) = self.remove(half) {
             self.ended.remember(open.id, decision, open.first..=half, op.position);
@@ -249,8 +256,8 @@ impl HalfLedger {
         self.on_op_stored(op.offset, half);
     }
 
-    /// A transaction was put again: the half at `place` stands for it. `asked`: because its producer is asked. Halves that
-    /// were sent meanwhile may lie before it, and are still to be read.
+    /// Records that `half` was rewritten at `place`, which becomes the current half message. `asked` counts a
+    /// back-check. The read offset stays, because unread half messages may precede `place`.
     pub fn on_put_again(&mut self, half: QueueOffset, place: Place, asked: bool) {
         self.ahead.insert(place.offset);
         let Some(mut open) = self.open.remove(&half) else { return };
@@ -258,20 +265,20 @@ impl HalfLedger {
         self.set_current_half(open, place);
     }
 
-    /// The producer could not be asked after all: that does not count.
+    /// Takes back the count of a back-check that could not be sent.
     pub fn on_not_asked(&mut self, half: QueueOffset) {
         if let Some(open) = self.open.get_mut(&half) {
             open.checks = open.checks.saturating_sub(1);
         }
     }
 
-    /// The record of a half is gone, and nobody can decide about its transaction any more.
+    /// Drops a transaction whose half message is gone or unreadable.
     pub fn on_lost(&mut self, half: QueueOffset) {
         self.remove(half);
     }
 
-    /// What is to be done about transactions whose halves lie in `from..to`, at most `limit` of them. A half that is as
-    /// old as it has to be is asked about (TXN-1: one of exactly that age was neither asked about nor kept).
+    /// Up to `limit` due transactions whose current half messages lie in `range`. One whose age equals the timeout is
+    /// due (TXN-1).
     pub fn due(&self, range: std::ops::Range<QueueOffset>, limit: usize, rules: &CheckRules, now: Millis) -> Vec<Due> {
         let due = |(half, open): (&QueueOffset, &Open)| {
             let age_ms = now.since(open.since);
@@ -287,7 +294,7 @@ impl HalfLedger {
         self.open.range(range).filter_map(due).take(limit).collect()
     }
 
-    /// An op was read at the start: the transactions of the halves that it names have ended.
+    /// During recovery: closes the transactions of the half messages that an op record lists.
     pub fn on_op(&mut self, op: QueueOffset, named: &[QueueOffset]) {
         for half in named {
             if let Some(transaction) = self.halves.get(half).copied() {
@@ -297,11 +304,11 @@ impl HalfLedger {
         self.on_op_stored(op, named.iter().copied().max().unwrap_or_default());
     }
 
-    /// A committed message was found at the end of its queue at the start: if it is behind the half of a transaction that
-    /// looks open, then it is that transaction's, and the crash has taken its op.
+    /// During recovery: handles a committed message at `position`. If it follows the half message of a transaction that
+    /// seems open, a crash has lost the op record. Then this closes the transaction and returns `true`.
     ///
-    /// The crash may have torn its properties, which no checksum covers; then it is known by `prepared`, where it says its
-    /// half lies.
+    /// The crash may have torn the message's properties, which no checksum covers. If `id` matches nothing, the
+    /// transaction is found by `prepared`, the half message's log position from the record's header.
     pub fn on_committed_before(
         &mut self,
         id: Option<&TransactionId>,
@@ -320,12 +327,12 @@ impl HalfLedger {
         true
     }
 
-    /// Halves that an op is still to name.
+    /// The half messages of ended transactions that still lack an op record.
     pub fn owed(&self) -> Vec<QueueOffset> {
         self.owed.keys().copied().collect()
     }
 
-    /// An op that names halves which were owed is stored.
+    /// Records that the op record `op` was stored for `named`, which came from [`HalfLedger::owed`].
     pub fn on_paid(&mut self, op: QueueOffset, named: &[QueueOffset]) {
         named.iter().for_each(|half| {
             self.owed.remove(half);
@@ -333,7 +340,7 @@ impl HalfLedger {
         self.on_op_stored(op, named.iter().copied().max().unwrap_or_default());
     }
 
-    /// How far both queues are done with.
+    /// The offsets from which recovery would have to read now. Forgets the op records before them.
     pub fn progress(&mut self) -> Progress {
         let open = self.open.first_key_value().map(|(half, _)| *half);
         let owed = self.owed.values().copied();
@@ -345,20 +352,20 @@ impl HalfLedger {
         Progress { half, op: self.ops.front().map_or(self.op_next, |(op, _)| *op) }
     }
 
-    /// The halves that stand for open transactions.
+    /// The current half message of each open transaction, oldest first.
     pub fn standing(&self) -> impl Iterator<Item = Place> + use<'_> {
         self.open.iter().map(|(half, open)| Place { offset: *half, position: open.position() })
     }
 
-    /// The half that stands for the open transaction to which `half` belongs.
+    /// The current half message of the open transaction to which `half` belongs.
     pub(crate) fn current_half(&self, half: QueueOffset) -> Option<Place> {
-        // After a start, only the newer halves are known if retention has deleted the first.
+        // After a restart, the ledger knows only the newer half messages if retention has deleted the first.
         let by_first = || self.open.range(half..).find(|(_, open)| open.first == half).map(|(offset, _)| offset);
         let offset = *self.halves.get(&half).or_else(by_first)?;
         Some(Place { offset, position: self.open.get(&offset)?.position() })
     }
 
-    /// The transaction that a half stands for.
+    /// The id of the open transaction whose current half message is `half`.
     pub fn id_of(&self, half: QueueOffset) -> Option<&TransactionId> {
         self.open.get(&half).map(|open| &open.id)
     }
@@ -374,11 +381,11 @@ impl HalfLedger {
         self.unread += 1;
     }
 
-    /// The half at `place` stands for a transaction from now on, unless a newer one does: it was put again before this one
-    /// was read.
+    /// Adds the half message at `place` to a transaction. It becomes the current one, unless a newer copy was written
+    /// before this one was read.
     fn set_current_half(&mut self, mut open: Open, place: Place) {
         if open.halves.len() >= HALVES_NAMED_MAX {
-            // A reader of the queue finds the others to be halves of the same transaction.
+            // The op record need not list the oldest: recovery groups half messages by their transaction's id.
             self.halves.remove(&open.halves.remove(0).offset);
         }
         let at = open.halves.partition_point(|known| known.offset < place.offset);

@@ -1,24 +1,24 @@
-//! Transactions: half messages wait in `RMQ_SYS_TRANS_HALF_TOPIC` until their producer decides; each that is decided is
-//! named in `RMQ_SYS_TRANS_OP_HALF_TOPIC`.
+//! The rules for transactional messages. The `TransactionChecker` actor applies them.
 //!
-//! ```text
-//!             END commit: committed message + op          END, any: answered and reported, changes nothing
-//!           ┌──────────────────────────────────▶ ended ──┐
-//! half ──▶ open                                    ▲   ▲  │
-//!           │ │ END rollback: op                   │   └──┘
-//!           │ └────────────────────────────────────┤
-//!           │ asked as often as it may be: copy to TRANS_CHECK_MAX_TIME_TOPIC + op
-//!           │                                      │
-//!           └─┬────────────────────────────────────┘
-//!             └ asked again: another half of the same transaction, which stands for it from then on
-//! ```
+//! A *half message* waits in `RMQ_SYS_TRANS_HALF_TOPIC`, invisible to consumers, until its producer commits or rolls
+//! back. An *op record* in `RMQ_SYS_TRANS_OP_HALF_TOPIC` lists the half messages of a transaction that has ended. If
+//! the producer stays silent, the broker asks its group for the outcome with a *back-check*.
 //!
-//! RocketMQ's broker keeps no account of what was decided: a second END writes a second message, and an END that meets a
-//! check decides about one half while another one of the same message is asked about (#8158, #10199). Here a transaction
-//! is what its producer group and its id say, whatever number of halves it has, and the first decision stands.
+//! | event | appended to the commit log | the transaction is then |
+//! | --- | --- | --- |
+//! | send | the half message | open |
+//! | back-check | a copy of the half message, with the new count of checks | open |
+//! | commit | the message in its real topic, and an op record | ended |
+//! | rollback | an op record | ended |
+//! | too many back-checks, or too old | a copy in `TRANS_CHECK_MAX_TIME_TOPIC`, and an op record | ended (given up) |
+//! | commit or rollback after the end | nothing; a conflicting one is refused and logged | unchanged |
 //!
-//! The account is made of the log alone. A committed message and its op are neighbours there, so a crash separates at
-//! most one committed message from its op: the last record of the log, which is looked for at the start.
+//! RocketMQ's broker does not remember outcomes. There, a repeated commit writes a second message, and a decision that
+//! races with a back-check ends one half message while its copy stays open (apache/rocketmq #8158, #10199). Here a
+//! [`TransactionId`] identifies a transaction however many half messages it has, and the first decision is final.
+//!
+//! The [`HalfLedger`] is rebuilt from the log. A committed message and its op record are adjacent there, so a crash
+//! separates at most one such pair. That message is then the log's last record, and recovery looks for it.
 
 mod ended;
 #[cfg(test)]

@@ -1,35 +1,35 @@
-//! What stands in the records of half and op topic.
+//! Reads and builds the contents of half messages and op records.
 
 use super::ledger::TransactionId;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::{system, RecordView};
 use crate::proto::QueueOffset;
 
-/// The properties of an op.
+/// The properties of an op record.
 pub const OP_PROPERTIES: &str = "WAIT\u{1}true\u{2}TAGS\u{1}d\u{2}";
-/// The tag of an op.
+/// The tag of an op record.
 pub const OP_TAG: &str = "d";
 
-/// What a half message says about itself.
+/// The transaction's state as stored in a half message's properties.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HalfFacts {
-    /// Its transaction.
+    /// The transaction that the message belongs to.
     pub id: TransactionId,
-    /// The first half of the transaction, if this one was put again.
+    /// The offset of the transaction's first half message, if this one is a rewritten copy.
     pub first: Option<QueueOffset>,
-    /// How often its producer was asked.
+    /// The number of back-checks so far.
     pub checks: u32,
-    /// How long its producer wants not to be asked, if it says so.
+    /// The time before the first back-check, if the producer has set `CHECK_IMMUNITY_TIME_IN_SECONDS`.
     pub immunity_ms: Option<u64>,
 }
 
-/// Why a record is no half message that anybody could decide about.
+/// Why a record is not a valid half message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HalfError {
-    /// The record is another one: the log was cut and written again.
+    /// The record has another topic or queue offset: the log was truncated, and the position reused.
     #[error("its queue entry points to another record")]
     OtherRecord,
-    /// It names no producer group or no UNIQ_KEY.
+    /// The record lacks the producer group or the UNIQ_KEY.
     #[error("its record does not identify a transaction")]
     NoTransaction,
 }
@@ -44,7 +44,7 @@ impl HalfError {
     }
 }
 
-/// What the record of half `offset` says.
+/// Parses `record`, which has to be the half message at `offset` in the half queue.
 pub fn half_of(record: &RecordView<'_>, offset: QueueOffset) -> Result<HalfFacts, HalfError> {
     if record.topic_bytes() != system::TRANS_HALF_TOPIC.as_bytes() || record.queue_offset() != offset {
         return Err(HalfError::OtherRecord);
@@ -68,18 +68,18 @@ pub fn transaction_of(text: &str) -> Option<TransactionId> {
     Some(TransactionId { group: group.into(), key: key.into(), topic: topic.into() })
 }
 
-/// The body of an op: the offsets of halves, a comma behind each.
+/// The body of an op record: the queue offsets of half messages, each followed by a comma.
 pub fn op_body(halves: &[QueueOffset]) -> String {
     halves.iter().map(|half| format!("{},", half.0)).collect()
 }
 
-/// The halves that an op names. RocketMQ before 5.1 wrote one number without a comma.
+/// Parses the body of an op record. RocketMQ before 5.1 wrote one offset without a comma.
 pub fn named_by_op(body: &[u8]) -> Vec<QueueOffset> {
     let text = String::from_utf8_lossy(body);
     text.split(',').filter_map(|number| number.trim().parse().ok()).map(QueueOffset).collect()
 }
 
-/// What is different in a half message that is put again: how often its producer was asked, and its first half.
+/// The properties to set in a rewritten half message: the number of back-checks, and the first half message's offset.
 pub fn put_again_edits<'e>(checks: &'e str, first: &'e str) -> [Edit<'e>; 2] {
     [
         Edit::Set(properties::TRANSACTION_CHECK_TIMES, checks),

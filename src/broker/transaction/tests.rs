@@ -21,12 +21,12 @@ fn half(key: &str, offset: u64, since: i64) -> Half {
     Half { id: id(key), place: place(offset), first: None, checks: 0, immunity_ms: None, since: Millis(since) }
 }
 
-/// An op, behind all halves.
+/// The place of an op record that follows all half messages in the log.
 fn op(offset: u64) -> Place {
     Place { offset: QueueOffset(offset), position: PhysicalOffset(10_000_000 + offset) }
 }
 
-/// Puts a transaction again, and reads the half that stands for it now.
+/// Rewrites a half message for a back-check, and reads the copy from the queue.
 fn put_again(ledger: &mut HalfLedger, from: u64, to: u64) {
     ledger.on_put_again(QueueOffset(from), place(to), true);
     ledger.on_half(half("read", to, 0));
@@ -41,7 +41,7 @@ fn asked(ledger: &HalfLedger, now: i64) -> Vec<(u64, DueKind)> {
     due.iter().map(|due| (due.half.0, due.kind)).collect()
 }
 
-/// TXN-1: a half message of exactly the immunity time was neither asked about nor kept.
+/// TXN-1: a half message whose age equalled the immunity time was neither back-checked nor kept.
 #[test]
 fn txn_1_one_of_exactly_the_age_is_asked_about_once_in_a_round() {
     let mut ledger = ledger();
@@ -56,7 +56,7 @@ fn txn_1_one_of_exactly_the_age_is_asked_about_once_in_a_round() {
     assert_eq!(asked(&ledger, 6_001).len(), 3, "none is passed over in the next round");
 }
 
-/// TXN-2: committed transactions were asked about again and again.
+/// TXN-2: committed transactions were back-checked again and again.
 #[test]
 fn txn_2_nobody_is_asked_about_what_has_ended_and_progress_reaches_the_end() {
     let mut ledger = ledger();
@@ -126,7 +126,7 @@ fn a_producer_that_wants_time_is_not_asked_before_and_decides_alone_only_in_it()
     assert_eq!(ledger.on_end(&answer, Millis(20_001)), Verdict::Decide(QueueOffset(0)));
 }
 
-/// Race T13: a long immunity time used up the back-checks. TXN-6: one that nobody heard counted.
+/// Race T13: a long immunity time used up the back-checks. TXN-6: a back-check counted with no producer connected.
 #[test]
 fn only_back_checks_that_were_sent_count() {
     let mut ledger = ledger();
@@ -184,7 +184,7 @@ fn a_commit_whose_op_was_lost_is_found_by_its_place_behind_the_half() {
     assert_eq!(ledger.progress(), Progress { half: QueueOffset(2), op: QueueOffset(2) });
 }
 
-/// Halves that are sent while others are put again lie before those, and are read after them.
+/// A half message sent while another is rewritten precedes the copy in the queue, but reaches the ledger after it.
 #[test]
 fn a_half_that_comes_in_between_is_not_passed_over() {
     let mut ledger = ledger();
@@ -209,7 +209,7 @@ fn a_half_before_the_end_of_its_transaction_has_ended_with_it() {
     assert_eq!(ledger.on_end(&end("a", 1), Millis(0)), Verdict::Ended(None));
 }
 
-/// The simulator found it: a power cut tore the properties of the last record, and nobody knew whose it was.
+/// A power cut can tear the properties of the last record, and with them its transaction's id.
 #[test]
 fn a_torn_commit_is_found_by_its_half() {
     let mut ledger = ledger();

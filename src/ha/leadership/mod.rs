@@ -1,7 +1,10 @@
-//! Decides a broker's role: whom a slave follows, when it becomes the master, and when a master is fenced.
+//! Decides a broker's role: which master a slave follows, when it is promoted, and when a master is fenced.
 //!
-//! [`Leadership`] takes [`Event`]s and gives [`Command`]s. It is the only code that changes the [`Role`] that sessions read.
-//! [`promotion`] and [`startup`] judge what the other brokers of the name have said.
+//! [`Leadership`] turns [`Event`]s into [`Command`]s, which the `Broker` actor executes. It is the only code that
+//! changes the [`Role`] that sessions read. [`promotion`] decides whether a promotion is safe, and [`startup`] whether
+//! a restarted master may serve.
+//!
+//! Masters are ranked by *state version*, RocketMQ's `stateVersion` of the topic table, which each promotion raises.
 
 pub(crate) mod promotion;
 pub(crate) mod startup;
@@ -12,79 +15,82 @@ use crate::broker::role::{Progress, Promotion, Role, Step};
 use crate::env::Millis;
 use crate::nameserver::Master;
 
-/// How long a slave avoids a master that another slave is to replace, in ms. If that promotion fails, it follows again.
+/// How long a slave refuses to follow the old master after leaving it for another slave's promotion. If that promotion
+/// fails, it follows the old master again afterwards.
 const EXCLUDE_MS: i64 = 60_000;
-/// How often an avoided master is asked at most whether it was promoted anew, in ms.
+/// The minimum interval between two probes of the excluded master.
 const PROBE_EXCLUDED_EVERY_MS: i64 = 500;
 
-/// What one NameServer last said.
+/// The result of the latest registrations with one NameServer.
 #[derive(Clone, Debug)]
 pub(crate) struct NameServerView {
-    /// The master that it named to this slave.
+    /// The master that the NameServer named in its last response to this slave.
     pub master: Option<Master>,
-    /// It has not responded since.
+    /// Whether the last registration failed, so that `master` may be stale.
     pub failing: bool,
 }
 
-/// What happened.
+/// The inputs of [`Leadership`]: events that may change the broker's role.
 #[derive(Debug)]
 pub(crate) enum Event {
-    /// A registration has ended, whether or not it succeeded. These are all NameServers.
+    /// A registration with a NameServer has succeeded or failed. Carries the current view of every NameServer.
     Registered(Vec<NameServerView>),
-    /// A NameServer accepted this broker's role in a registration that began at this time.
+    /// A NameServer accepted this broker's role, in a registration that began at `since`.
     RoleAccepted { since: Millis },
     /// The pause of [`Command::LookForMasterLater`] is over.
     MasterLookupDue,
-    /// Another slave is being promoted to replace the master of this state version.
+    /// LEAVE_MASTER: another slave is being promoted to replace the master with this state version.
     LeaveRequested { state_version: i64 },
-    /// The avoided broker says that it is the master, with this state version.
+    /// The response to [`Command::ProbeExcluded`]: the excluded broker is a master, with this state version.
     ExcludedIsMaster { master: Master, state_version: i64 },
-    /// A NameServer or another member reports that the broker at `by` was promoted.
+    /// A NameServer or another broker knows of a newer master. `by` is that master's address, or the reporting
+    /// broker's.
     Superseded { by: String },
-    /// The broker at `by` says that it was promoted. These are its state version and this broker's.
+    /// SUPERSEDE: the broker at `by` was promoted. This one steps down if the state version `theirs` exceeds `ours`.
     SupersedeRequested { by: String, theirs: i64, ours: i64 },
     /// This master has less of the log than a slave has confirmed.
     LogLost,
-    /// An operator wants this broker to be the master, perhaps although a master is registered or other slaves raise doubts.
+    /// An operator or an election makes this broker the master. `despite_master` overrides a master that is still
+    /// registered, and `despite_others` every [`promotion::Doubt`].
     PromotionRequested { despite_master: bool, despite_others: bool },
-    /// The controllers have committed this start, as the member of this id.
+    /// With failover: the controllers have admitted this broker to its replica group, as member `id`.
     Admitted { id: u64 },
-    /// The controllers have elected another member, or the run ends for another reason.
+    /// With failover: this broker gives up its role, for example because the controllers have elected another member.
     Deposed,
     /// The step of the last [`Command::RunStep`] has ended.
     StepDone(Result<(), String>),
 }
 
-/// What is to be done, in order and before the next event.
+/// The outputs of [`Leadership`]. The `Broker` actor executes them in order, before the next event.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Command {
-    /// Copy this master's log and tables. `replaced`: it is not the master that this slave was set up for.
+    /// Replicate this master's log and tables. `replaced`: it succeeds another master, which this slave has left.
     Follow { master: Master, replaced: bool },
     /// Stop copying the log, and register to learn of the next master.
     Leave { master: Option<Master> },
-    /// Whether any NameServer names a master has changed.
+    /// Log that the NameServers have begun (`true`) or ceased (`false`) to name a master.
     MasterRegistered(bool),
-    /// Report [`Event::MasterLookupDue`] after a pause: the master may be about to come.
+    /// Report [`Event::MasterLookupDue`] after a pause, because a master may register soon.
     LookForMasterLater,
-    /// Register now, which names the master.
+    /// Register with the NameServers now. Their responses name the master.
     LookForMaster,
     /// Ask this broker for its role, and report [`Event::ExcludedIsMaster`] if it is the master.
     ProbeExcluded(Master),
-    /// No other master was registered at this time.
+    /// Record that a NameServer knew of no newer master at `since`. Granting queue locks may depend on that.
     RenewLease { since: Millis },
     /// This master was fenced because of the broker at `by`. Remove the record of its own promotion.
     StepDown { by: String },
     /// Run a slow step of the promotion, and report [`Event::StepDone`].
     RunStep { step: Step, despite_others: bool, old_master: Option<String> },
-    /// The role says master now. Start what only a master does, register, and go on fencing the old master.
+    /// The promotion has succeeded. Start a master's work, register, and keep fencing the old master.
     Lead { old_master: Option<String> },
-    /// The promotion has failed, and the log follows a master again.
+    /// The promotion has failed. Put the log writer back into slave mode.
     ResumeFollowing,
     /// Respond to the request for a promotion with this error.
     RefusePromotion(String),
 }
 
-/// The role of one broker.
+/// The state machine that decides one broker's role.
 pub(crate) struct Leadership {
     role: Role,
     /// The master that this slave was last told to follow, unless it has left it.
@@ -93,16 +99,16 @@ pub(crate) struct Leadership {
     is_following: bool,
     excluded: Option<ExcludedMaster>,
     nameservers: Vec<NameServerView>,
-    /// The promotion under way, and whether it goes on despite doubts.
+    /// The promotion in progress, with the `despite_others` of its request.
     promotion: Option<(Promotion, bool)>,
-    /// A [`Event::MasterLookupDue`] is coming.
+    /// Whether an [`Event::MasterLookupDue`] is scheduled.
     lookup_armed: bool,
     probe_excluded_at: Millis,
-    /// The controllers name the master, not the NameServers.
+    /// Whether the broker runs with failover. The controllers then name its master, not the NameServers.
     is_member: bool,
 }
 
-/// The master that this slave has left.
+/// The master that this slave has left for another slave's promotion, and will not follow before `until`.
 struct ExcludedMaster {
     master: Master,
     until: Millis,
@@ -110,7 +116,7 @@ struct ExcludedMaster {
 }
 
 impl Leadership {
-    /// Takes over a role as the broker's start has set it.
+    /// Creates the state machine for a broker that starts in `role`.
     pub(crate) fn new(role: Role) -> Leadership {
         Leadership {
             role,
@@ -129,7 +135,7 @@ impl Leadership {
         Leadership { is_member, ..self }
     }
 
-    /// `now` is monotonic time.
+    /// Handles an event, and appends the resulting commands to `out`. `now` is monotonic time.
     pub(crate) fn on(&mut self, event: Event, now: Millis, out: &mut Vec<Command>) {
         match event {
             Event::Registered(nameservers) => {
@@ -181,12 +187,12 @@ impl Leadership {
         self.excluded.as_ref().filter(|excluded| now < excluded.until).map(|excluded| &excluded.master)
     }
 
-    /// A slave keeps its master as long as one NameServer names it, and also while none names another.
+    /// Chooses the master to follow. A slave keeps its master while any NameServer names it, or none names another.
     fn follow(&mut self, now: Millis, out: &mut Vec<Command>) {
         if self.role.takes_writes() || self.promotion.is_some() {
             return;
         }
-        // What a failing NameServer said last counts only if all are failing.
+        // The stale view of a failing NameServer is used only if all NameServers are failing.
         let all_fail = self.nameservers.iter().all(|nameserver| nameserver.failing);
         let heard = self.nameservers.iter().filter(|nameserver| all_fail || !nameserver.failing);
         let mut named: Vec<&Master> = heard.filter_map(|nameserver| nameserver.master.as_ref()).collect();
@@ -209,8 +215,8 @@ impl Leadership {
         self.follow(now, out);
     }
 
-    /// The avoided master may have come back as a slave and been promoted again. NameServers name only addresses, so the broker
-    /// is asked for its state version.
+    /// Probes the excluded master while a NameServer names it: it may have come back as a slave and been promoted
+    /// again. NameServers give only addresses, so the broker itself is asked for its state version.
     fn probe_excluded(&mut self, now: Millis, out: &mut Vec<Command>) {
         let is_named = |master: &&Master| self.nameservers.iter().any(|it| it.master.as_ref() == Some(*master));
         if let Some(master) = self.excluded(now).filter(is_named).filter(|_| now >= self.probe_excluded_at).cloned() {
@@ -219,6 +225,7 @@ impl Leadership {
         }
     }
 
+    /// Schedules the next master lookup of a slave that has no master.
     fn arm_lookup(&mut self, out: &mut Vec<Command>) {
         let has_master = self.is_following && self.role.master_is_registered();
         let is_alone = self.role.is_slave() && !self.role.is_fenced() && !has_master && !self.is_member;
@@ -239,7 +246,7 @@ impl Leadership {
         out.push(Command::Leave { master });
     }
 
-    /// What a superseded master still took would be on it alone.
+    /// Fences a master that was replaced. Any message that it still accepted would exist on this broker alone.
     fn step_down(&mut self, by: String, out: &mut Vec<Command>) {
         if self.role.fence() && !self.is_member {
             out.push(Command::StepDown { by });
@@ -255,7 +262,8 @@ impl Leadership {
     fn on_step_done(&mut self, result: Result<(), String>, now: Millis, out: &mut Vec<Command>) {
         let Some((mut promotion, despite_others)) = self.promotion.take() else { return };
         match promotion.done(result) {
-            // The last two steps do not wait, so no send comes between the new role and what a master needs.
+            // The last two steps wait for no I/O, so one command does both. No send then finds a master that is only
+            // half set up.
             Progress::Next(Step::TakeWrites | Step::Register) | Progress::Finished => {
                 out.push(Command::Lead { old_master: self.old_master() });
             }

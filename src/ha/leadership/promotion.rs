@@ -9,14 +9,14 @@ use crate::store::epoch::Lineage;
 pub(crate) struct Asked {
     pub address: String,
     pub id: u64,
-    /// Its log as it stays; `None` if it did not confirm that it has left.
+    /// The slave's log after it left the old master; `None` if it did not confirm leaving.
     pub log: Option<Lineage>,
 }
 
 /// Why a promotion is not safe.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Doubt {
-    /// With that slave, an old master that only hung would go on acknowledging.
+    /// A slave may still follow the old master, which could then go on acknowledging sends if it only hung.
     #[error("the slave at {address} has not confirmed that it left the old master")]
     NotLeft { address: String },
     #[error("the slave at {address} has a newer log, which ends at {end}")]
@@ -30,7 +30,7 @@ pub(crate) fn participants(own_id: u64, others: &[Asked]) -> BTreeSet<u64> {
     others.iter().filter(|other| other.log.is_some() && other.id != own_id).map(|other| other.id).collect()
 }
 
-/// Everything that speaks against promoting the slave `own_id` with the log `own`.
+/// All reasons why promoting the slave `own_id`, whose log is `own`, could lose an acknowledged message.
 pub(crate) fn doubts(own_id: u64, own: &Lineage, others: &[Asked], group: &ReplicaGroup) -> Vec<Doubt> {
     let mut doubts = Vec::new();
     for Asked { address, log, .. } in others {

@@ -1,15 +1,16 @@
-//! Whether a broker that starts as the master may take messages.
+//! Decides whether a broker that starts as the master may accept sends. It must not if it was replaced, or has lost
+//! acknowledged messages.
 
-/// What another broker of the name says about itself.
+/// The state that another broker of the replica group reports.
 #[derive(Clone, Debug)]
 pub(crate) struct Member {
     pub address: String,
-    /// Each promotion raises it.
+    /// The state version of the broker's tables. Each promotion raises it.
     pub state_version: i64,
     pub is_being_promoted: bool,
 }
 
-/// What follows for the master that starts.
+/// Whether the starting master has been replaced.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Succession {
     /// No member knows of a later master. That includes the case that none responds.
@@ -33,11 +34,12 @@ pub(crate) struct MasterLog {
     pub end: i64,
     /// The epoch before the one that began with this start; 0 if there is none.
     pub previous_epoch: i32,
-    /// Sends wait for slaves but not for an fsync. Then one may have been acknowledged before the slave heard that it is confirmed.
+    /// Whether sends wait for slaves but not for an fsync. A crash can then lose an acknowledged message that the slave
+    /// has, but does not yet know to be confirmed.
     pub acknowledges_unsynced: bool,
 }
 
-/// The log of one of its slaves.
+/// The log of a slave of the starting master.
 pub(crate) struct SlaveLog {
     pub end: i64,
     pub confirmed: i64,
@@ -45,8 +47,8 @@ pub(crate) struct SlaveLog {
 }
 
 impl MasterLog {
-    /// Whether the slave has acknowledged messages that this master has lost. A slave without the previous epoch does not count:
-    /// an operator has promoted another one, knowing that.
+    /// Whether the slave holds acknowledged messages that this master has lost. A slave that lacks the previous epoch
+    /// is ignored: an operator gave up its extra messages by promoting another broker.
     pub(crate) fn has_less_than(&self, slave: &SlaveLog) -> bool {
         let acknowledged = if self.acknowledges_unsynced { slave.confirmed.max(slave.end) } else { slave.confirmed };
         acknowledged > self.end && slave.epoch >= self.previous_epoch

@@ -1,9 +1,10 @@
-//! The delay scheduler: delivers messages of the delay topic once they are due, and saves how far it got.
+//! `DelayActor`: delivers the messages of the delay levels to their real topics when they are due, and saves its
+//! progress.
 //!
-//! It sleeps until the next message is due. A level whose queue holds nothing to wait for has a waiter parked there, like
-//! a consumer's pull, so an idle broker does not wake for it.
+//! It sleeps until the next message is due. For a level with no pending message it waits on the queue, like a long
+//! poll, so an idle broker does not wake up.
 //!
-//! A message that still waits when retention wants its segment moves to the timer, which keeps it until it is due.
+//! If retention wants to delete the segment of a pending message, the message moves to the `TimerActor`.
 
 mod promises;
 
@@ -32,26 +33,26 @@ use crate::proto::message::{system, DelayLevels, RecordView};
 use crate::proto::PhysicalOffset;
 use crate::store::{ConsumeQueue, Store, StoreError};
 
-/// Pause before progress is saved after all whose deliveries were not on disk yet.
+/// The pause before retrying a save of the progress, when its deliveries were not durable yet or the save failed.
 const SAVE_RETRY: Duration = Duration::from_millis(500);
 
-/// What the delay scheduler is told.
+/// Messages of the `DelayActor`.
 pub enum DelayMessage {
-    /// Look for due messages.
+    /// Delivers the delayed messages that are due.
     Wake {
-        /// The monotonic time for which this was arranged.
+        /// The monotonic time for which this wake-up was scheduled.
         at: Millis,
     },
-    /// A message came into the queue of a level that had nothing to wait for.
+    /// A message was stored for a delay level that had none pending.
     Arrived {
-        /// The level.
+        /// The delay level.
         level: i32,
     },
-    /// Save the progress.
+    /// Saves each level's progress to `delayOffset.json`, if the delivered messages are durable.
     Save,
-    /// Deliver no more, save the progress and answer.
+    /// Stops delivering, and saves the progress.
     Stop {
-        /// Told when it is saved, or what could not be.
+        /// Gets the result of the save.
         done: oneshot::Sender<Result<(), String>>,
     },
 }
@@ -77,7 +78,7 @@ impl DelayHandle {
 /// Delivers the messages of the delay levels.
 pub(crate) struct DelayActor;
 
-/// The progress itself is one of the tables.
+/// The arguments with which the [`DelayActor`] starts. The progress of the levels is in `tables`.
 pub(crate) struct DelayArguments {
     pub node: Arc<Node>,
     pub log: Arc<Log>,

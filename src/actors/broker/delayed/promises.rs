@@ -1,4 +1,5 @@
-//! Tells retention what the broker has promised to keep.
+//! Tells retention which delayed messages and half messages are still pending, so that it keeps their segments.
+//! It also supplies the topics' retention times, and runs the broker's own work at each retention pass.
 
 use std::sync::{Arc, Weak};
 

@@ -1,4 +1,4 @@
-//! Carries out the commands of `ha::member`.
+//! Executes the commands of `ha::member` for the `FailoverAgent`.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Notices that this member can neither serve nor forward, while others may. Its ports then send their clients on.
+//! Detects that this broker is cut off from its replica group, and can neither serve clients nor relay them to the
+//! master. Its ports then turn clients away, so that they try another member.
 
 use std::pin::pin;
 use std::time::Duration;

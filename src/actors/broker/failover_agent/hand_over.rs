@@ -1,4 +1,5 @@
-//! A planned switch-over: the master holds new sends, lets the set catch up, and has another member elected.
+//! A planned switch-over: the master holds back new sends, lets the in-sync set catch up, and asks the controllers to
+//! elect another member.
 
 use std::pin::pin;
 use std::time::Duration;

@@ -1,4 +1,7 @@
-//! The actor that tells [`Member`] what happens in one run of a broker with failover, and carries out its commands.
+//! `FailoverAgent`, a broker's side of automatic failover. It passes the controllers' decisions and the broker's state
+//! to the [`Member`] rules, and executes their commands: follow a master, take over after an election, or resign.
+//!
+//! The actor lives for one run, from opening the store to closing it.
 
 mod commands;
 mod cut_off;
@@ -34,18 +37,20 @@ use crate::ha::member::heartbeat::Start;
 use crate::ha::member::messages::{Event, Facts};
 use crate::ha::member::Member;
 
+/// Messages of the [`FailoverAgent`].
 pub(crate) enum AgentMessage {
-    /// Time has passed, or something has changed. `done` paces the task that sends it.
+    /// Passes the controllers' latest view and the broker's state to the rules. A task sends it at each tick or change,
+    /// and waits for `done` before it sends the next.
     Reconcile { done: oneshot::Sender<()> },
-    /// The promotion has ended.
+    /// The promotion that followed this broker's election has finished.
     Promoted { has_succeeded: bool },
-    /// The request for a change of the set has ended.
+    /// The request to the controllers to change the in-sync set has succeeded or failed.
     Altered,
-    /// The attempt to hand over has ended.
+    /// A planned switch-over has succeeded or failed.
     HandedOver,
-    /// The broker stops: have another member elected, if this is the master.
+    /// The broker is shutting down. A master first asks the controllers to elect another member.
     HandOver { done: oneshot::Sender<()> },
-    /// The run ends.
+    /// Ends the agent's work for this run, and returns the member file.
     Stop { file: oneshot::Sender<MemberFile> },
 }
 
@@ -57,7 +62,7 @@ impl AgentHandle {
         let _ = self.ask(|done| AgentMessage::HandOver { done }).await;
     }
 
-    /// The actor changes nothing any more, and gives the file back.
+    /// Ends the agent's work for this run, and returns the member file.
     pub(crate) async fn stop(&self) -> Option<MemberFile> {
         self.ask(|file| AgentMessage::Stop { file }).await.ok()
     }

@@ -1,4 +1,4 @@
-//! Keeps clients away from the rows that this replica group has to catch up on.
+//! Blocks the users and deleted topics whose changes this replica group has missed, until it has caught up on them.
 
 use super::Parts;
 use crate::access::Withheld;

@@ -1,4 +1,4 @@
-//! Logs what a start waits for before it joins its group.
+//! Logs why a starting broker has not joined its replica group yet.
 
 use crate::actors::failover::Failover;
 use crate::env::Millis;

@@ -1,9 +1,8 @@
 //! The `MetadataFlusher` applies the rules' effects: it saves config files, notifies group members of changes, closes
 //! connections, and runs the periodic scans.
 //!
-//! Large tables of topics and groups are saved through a journal, all others whole.
-//! What is asked for while one save runs is carried out together after it, with one
-//! save for all: its mailbox is FIFO, so that the `Commit` it tells itself comes behind everything that waits already.
+//! Large tables of topics and groups are saved through a journal, and all others whole. Effects that arrive during a
+//! save share the next one: the actor sends itself a `Commit`, which the FIFO mailbox puts after all that are queued.
 
 mod confirm;
 mod deletions;

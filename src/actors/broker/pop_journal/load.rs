@@ -1,4 +1,4 @@
-//! Reads the ledgers from the log, at a master's start and at a promotion.
+//! Rebuilds the POP ledgers from their journal in the log, at a master's start and at a promotion.
 
 use std::ops::Range;
 

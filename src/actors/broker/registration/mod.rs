@@ -1,20 +1,19 @@
-//! The registrar tells every NameServer what this broker has: at start, every 30 s, at each change, and as soon as
-//! one is back that had closed its connection.
+//! `Registrar`: registers this broker and its topics with every NameServer. It does so at the start, every 30 s by
+//! default, after each change, and after a NameServer has closed the connection.
 //!
-//! The NameServers do not know each other, so each gets its own connection and an unreachable one delays nobody. Each
-//! has one registration under way at most, and whatever changes meanwhile goes into the next.
+//! NameServers do not share routes, so each gets its own connection, and an unreachable one does not delay the others.
+//! Each has at most one registration in flight. Changes made meanwhile go into the next.
 //!
-//! A change is told by itself, as RocketMQ's brokers do: with thousands of topics the whole table costs more than all
-//! the rest of making one. The whole table goes to a NameServer at first, under a new broker id, when too much changed, and
-//! after anything went wrong; it repairs whatever a NameServer has missed. One that does not confirm that it has the table, as
-//! RocketMQ's and those of older releases, also gets it every 30 s and when a topic was deleted.
+//! Changes are registered incrementally, as in RocketMQ: with thousands of topics, sending the whole table would be
+//! most of the cost of creating one. The whole table is sent at first, under a new broker id, after many changes, and
+//! after any failure. A NameServer that does not confirm having the table (Apache's, or an older release) also gets it
+//! in each period, and when a topic was deleted.
 //!
-//! With failover, clients depend on finding a new master within seconds. So a master also registers its changes, usually
-//! none, every 3 s, which shows a connection that has died silently, and no member waits long for a response.
+//! With failover, clients have to find a new master within seconds. So a master also registers incrementally every 3 s,
+//! which detects a dead connection, and all members use a short timeout.
 //!
-//! It decides nothing about the role: it reports each response to the `Broker` actor.
-//!
-//! The list of NameServers follows `namesrvAddr` as requests change it.
+//! The actor decides nothing about the role: it reports each response to the `Broker` actor. Its list of NameServers
+//! follows changes of `namesrvAddr` at run time.
 
 mod request;
 
@@ -55,33 +54,33 @@ const TIME_FOR_A_TOPIC: Duration = Duration::from_millis(1);
 /// How often the same is said about another broker of this one's name.
 const SAY_EVERY: Duration = Duration::from_secs(300);
 
-/// What the registrar is told.
+/// Messages of the `Registrar`.
 pub enum RegistrarMessage {
-    /// The topics changed.
+    /// Registers with every NameServer now, for example because the topics or the role have changed.
     Register {
-        /// Told once every NameServer has taken them or could not be reached.
+        /// Notified once the registration has succeeded or failed at every NameServer.
         done: Option<oneshot::Sender<()>>,
     },
-    /// The period has passed.
+    /// Starts the periodic registration (`registerNameServerPeriod`).
     Tick,
-    /// Time to try those again that failed or have closed their connection.
+    /// Registers again with the NameServers whose retry is due, or that have closed their connection.
     Retry,
-    /// A slave's master is gone, or another one has come: ask who is the master now.
+    /// At a slave: registers now, to learn the current master from the responses.
     LookForMaster,
-    /// The same.
+    /// Has the same effect as `LookForMaster`.
     FollowAgain,
-    /// A registration has ended.
+    /// A registration with one NameServer has succeeded or failed.
     Registered {
-        /// Which NameServer: its number, which no later one gets.
+        /// Identifies the NameServer. Numbers are not reused when the list changes.
         index: usize,
-        /// Up to which change it was told.
+        /// The registrar's count of changes when this registration began.
         change: u64,
-        /// That it was taken, or the connection on which it failed, if there was one.
+        /// The NameServer's response or, after a failure, the connection if one was open.
         outcome: Result<Accepted, Option<ConnectionHandle>>,
     },
-    /// Say goodbye to all NameServers and answer.
+    /// Unregisters the broker from all NameServers.
     Unregister {
-        /// Answered when all have been told, or could not be.
+        /// Notified once every request has succeeded or failed.
         reply: RpcReplyPort<()>,
     },
 }
@@ -94,7 +93,7 @@ impl RegistrarHandle {
         self.tell(RegistrarMessage::Register { done: None });
     }
 
-    /// The same; the future completes once each NameServer has responded or could not be reached.
+    /// Registers with every NameServer now. The future completes once each has responded or failed.
     pub(crate) fn registered(&self) -> impl Future<Output = Result<(), Stopping>> + Send + 'static {
         self.ask(|done| RegistrarMessage::Register { done: Some(done) })
     }

@@ -1,4 +1,4 @@
-//! One registration with one NameServer.
+//! Sends one registration to one NameServer, and decodes the response.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

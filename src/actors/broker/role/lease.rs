@@ -1,11 +1,13 @@
-//! Whether a master that may be cut off still is the master of its name.
+//! Checks that a master has not been replaced during a network partition, before it grants queue locks. Two masters
+//! must never grant the same lock.
 //!
-//! Only what two masters must not give out at once depends on it: locks of queues. A SYNC_MASTER that hears enough of its
-//! slaves is the master, for they leave it before another one takes its place. One that does not asks the NameServers, which
-//! know of promotions. An ASYNC_MASTER has no such witness, and goes on until it is told.
+//! Without failover, a SYNC_MASTER that has recently heard from enough slaves is still the master, because a promotion
+//! disconnects the slaves first. Otherwise it asks the NameServers, which know of promotions. An ASYNC_MASTER needs no
+//! slave, so it passes the check until it is fenced.
 //!
-//! With failover the master holds a lease, which counts from the moment when it sent a probe that the whole in-sync set or a
-//! majority of the controllers confirmed. Either shows that no successor had begun by then.
+//! With failover the master holds a lease. It renews the lease with a probe, which either the whole in-sync set or a
+//! majority of the controllers must confirm. That proves that there was no new master when the probe was sent, so the
+//! lease counts from then.
 
 use std::pin::pin;
 use std::sync::atomic::Ordering;
@@ -21,13 +23,13 @@ use crate::broker::locks::{HEARD_WITHIN_MS, MASTER_LEASE_MS};
 use crate::broker::Effect;
 use crate::env::Canary;
 
-/// How long NameServers are waited for: clients wait a second for their locks.
+/// The timeout of the whole check. Clients wait only a second for their locks.
 const ASK_LIMIT: Duration = Duration::from_millis(700);
 
 /// How long the in-sync set is waited for before the controllers are asked as well.
 const SET_FIRST: Duration = Duration::from_millis(100);
 
-/// Waits [`ASK_LIMIT`] at most.
+/// Whether this broker can show that it is still the master. Takes at most [`ASK_LIMIT`].
 pub(crate) async fn is_still_master(node: &Node, tables: &Tables, replication: &Replication) -> bool {
     if node.env.canary(Canary::CutOffMasterLocks) {
         return node.role.takes_writes();
@@ -50,7 +52,7 @@ pub(crate) async fn is_still_master(node: &Node, tables: &Tables, replication: &
     confirmed && node.role.takes_writes()
 }
 
-/// Probes if the lease has run out. Requests that come meanwhile share the probe.
+/// Whether the lease is valid, after renewing it if it has expired. Concurrent callers share a successful probe.
 async fn has_lease(node: &Node, tables: &Tables, replication: &Replication, failover: &Failover) -> bool {
     let mut until = tables.lease.lock().await;
     let sent = node.now();
@@ -61,7 +63,10 @@ async fn has_lease(node: &Node, tables: &Tables, replication: &Replication, fail
     until.is_some_and(|until| node.now() < until)
 }
 
-/// The set's probe is a stamp without a change: a slave reports none that it receives after its own election.
+/// Asks the in-sync set, and after [`SET_FIRST`] the controllers too, to confirm this master.
+///
+/// For the set, the master raises the stamp of its tables without changing them. A slave that has been elected
+/// acknowledges no further stamp.
 async fn probe(node: &Node, replication: &Replication, failover: &Failover) -> bool {
     let controllers = async {
         node.env.clock.sleep(SET_FIRST).await;

@@ -1,7 +1,11 @@
-//! The `Broker` actor: it supervises all other actors of a broker, and it alone changes the role.
+//! The `Broker` actor: it supervises all other actors of a broker, and it alone changes the role (master, slave or
+//! fenced).
 //!
-//! `ha::leadership` decides and [`RoleOwner`] carries that out. The actor never waits for a disk or a peer: slow steps run in
-//! a child or a task, which reports back.
+//! `ha::leadership` turns each event into commands, and [`RoleOwner`] executes them. The actor never waits for a disk
+//! or a peer: slow steps run in a child or a task, which reports back. Its messages are in [`super::handle`].
+//!
+//! A promotion starts with [`RoleMessage::Promote`]. An operator sends it, or the `FailoverAgent` once the controllers
+//! have elected this broker. [`promotion`] lists the steps.
 
 pub(crate) mod lease;
 mod owner;
@@ -20,11 +24,12 @@ pub(crate) use self::owner::RoleOwner;
 use super::handle::{PromotionRequest, RoleMessage};
 use crate::ha::leadership::Event;
 
+/// Owns the broker's role, and supervises its other actors.
 pub(crate) struct Broker;
 
 #[derive(Clone, Default)]
 pub(crate) struct BrokerArguments {
-    /// Gets the reason when a child has died.
+    /// Gets the reason when a child actor has failed, which stops the broker.
     pub failure: watch::Sender<Option<String>>,
     /// Set before the actor's address is bound. The owner needs the log writer, which is a child and so starts later.
     pub owner: Arc<OnceLock<Arc<RoleOwner>>>,
@@ -32,7 +37,7 @@ pub(crate) struct BrokerArguments {
 
 pub(crate) struct State {
     arguments: BrokerArguments,
-    /// The first is under way and the others wait. `inFlightRequestBytesPerBroker` bounds them.
+    /// Promotion requests. The first is running and the others wait. `inFlightRequestBytesPerBroker` bounds the queue.
     promotions: VecDeque<PromotionRequest>,
 }
 

@@ -1,4 +1,4 @@
-//! Carries out the commands of `ha::leadership`. Nothing here waits.
+//! Executes the commands of `ha::leadership` for the `Broker` actor, without waiting for any I/O.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -22,7 +22,7 @@ use crate::ha::leadership::{Command, Event, Leadership};
 use crate::nameserver::Master;
 use crate::proto::PhysicalOffset;
 
-/// A slave without a master asks the NameServers again after this.
+/// How often a slave without a master asks the NameServers for one.
 const MASTER_LOOKUP_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The state of the `Broker` actor, and the addresses of the children that it directs.
@@ -42,7 +42,7 @@ pub(crate) struct RoleOwner {
 }
 
 impl RoleOwner {
-    /// The addresses of the children are not bound yet.
+    /// Creates the owner with unbound child addresses. Each is bound when its actor is spawned.
     pub(crate) fn new(
         node: &Arc<Node>,
         log: &Arc<Log>,
@@ -65,6 +65,7 @@ impl RoleOwner {
         })
     }
 
+    /// Whether this broker is a member of a replica group with automatic failover.
     pub(super) fn is_member(&self) -> bool {
         self.node.member().is_some()
     }
@@ -73,7 +74,8 @@ impl RoleOwner {
         lock(&self.leadership)
     }
 
-    /// Decides and acts, then notifies `done`. Returns the outcome of a promotion that has ended with this event.
+    /// Passes `event` to the rules, executes their commands, and notifies `done`. If the event ends a promotion,
+    /// returns its result.
     pub(crate) fn on(&self, event: Event, mut done: Option<oneshot::Sender<()>>) -> Option<Result<Promoted, String>> {
         let mut commands = Vec::new();
         let mut promotion = None;
@@ -110,14 +112,16 @@ impl RoleOwner {
         promotion
     }
 
-    /// `haMasterAddress` says where the log comes from, until a promotion replaces the master that it was written for.
+    /// Starts replicating from `master`. The setting `haMasterAddress` overrides its HA address, unless a promotion has
+    /// `replaced` the master that the setting was meant for.
     fn follow(&self, master: Master, replaced: bool) {
         let settings = self.node.settings();
         let log_address = Some(settings.config.ha_master_address.as_str()).filter(|set| !set.is_empty() && !replaced);
         following::start(&self.replication, &self.slave_sync, master, log_address);
     }
 
-    /// `done` is notified once nothing more of the master's log can arrive.
+    /// Stops replicating the log, then registers to learn of the next master. `done` is notified once nothing more of
+    /// the old master's log can arrive.
     fn leave(&self, master: Option<Master>, done: Option<oneshot::Sender<()>>) {
         if let Some(master) = master {
             tracing::info!(master = master.address, "leaving the master: another slave is being promoted");
@@ -153,9 +157,12 @@ impl RoleOwner {
         );
     }
 
+    /// Completes a promotion: starts delivering delayed and timed messages, registers as the master, and keeps fencing
+    /// the old one.
     fn lead(&self, old_master: Option<String>) -> Promoted {
         let Self { node, log, tables, replication, .. } = self;
-        // Nothing was written since the epoch began. The first epoch of a log does not begin there.
+        // Nothing was written since the epoch began, so the log's end is the position of the promotion. The epoch's
+        // start would not do: a log's first epoch starts earlier.
         let epoch = replication.ha.epochs().last().map_or(0, |epoch| i64::from(epoch.number));
         let promoted = Promoted { epoch, end: log.store.end() };
         tables.locks().on_promoted(node.now());
@@ -165,9 +172,10 @@ impl RoleOwner {
         let progress = tables.delays().snapshot(node.wall());
         *tables.delays() = delayed::restored(&log.store, &node.settings().config, progress, &mut effects);
         tables.submit(effects);
-        // Until the timer knows what waits.
+        // Retention must keep the whole log until the timer knows which timed messages are pending.
         log.store.pin(Some(PhysicalOffset(0)));
-        // What was lowered, before new messages take those places.
+        // The delay progress may have been lowered to the queues' ends. Save it before new messages reuse those
+        // offsets.
         self.delay.save();
         self.delay.wake(node.now());
         self.timer.wake(node.now());

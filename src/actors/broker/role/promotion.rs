@@ -1,4 +1,20 @@
-//! The `Broker` actor's child for the slow steps of a promotion. `ha::leadership` says which step is next.
+//! `PromotionActor`, a child of the `Broker` actor: runs the steps of a promotion that wait for a disk or a peer.
+//!
+//! `ha::leadership` requests one [`Step`] at a time, in this order. If one fails, the broker stays a slave.
+//!
+//! | step | the slave |
+//! | --- | --- |
+//! | `StopFollowing` | stops replicating the old master's log |
+//! | `AskOthers` | disconnects the other slaves from the old master, and checks that none has a newer log |
+//! | `StopCopying` | stops copying the tables, and takes the log writer out of slave mode |
+//! | `LowerOffsets` | lowers the consumer offsets that lie beyond the end of their queue |
+//! | `BeginEpoch` | begins a new epoch, and raises the state version of its tables |
+//! | `LoadTransactions` | rebuilds the deduplication table, the open transactions and the POP ledgers from the log |
+//! | `SaveRole` | commits the promotion to `config/promotion.json` |
+//! | `Supersede` | fences the old master |
+//!
+//! The broker then accepts sends, and registers as the master. After an election by the controllers, `AskOthers` and
+//! `Supersede` are skipped, and `SaveRole` takes over the in-sync set instead of writing that file.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,23 +45,25 @@ use crate::proto::PhysicalOffset;
 use crate::store::deduplication::Windows;
 use crate::store::epoch::{Epochs, Lineage};
 
-/// How long another slave may take to leave the old master: it may be about to connect to it.
+/// The timeout of LEAVE_MASTER. It allows for a slave that is just connecting to the old master.
 const LEAVE_LIMIT: Duration = Duration::from_secs(5);
 
-/// The field of LEAVE_MASTER that holds the state version of the master to be left, as far as the one who asks knows it.
+/// The field of LEAVE_MASTER with the old master's state version, as far as the sender knows it.
 pub(crate) const KNOWN_STATE_VERSION: &str = "stateVersion";
 
-/// How long an old master is waited for that is told that it is none any more.
+/// The timeout of SUPERSEDE, the request that fences the old master.
 const TELL_LIMIT: Duration = Duration::from_secs(1);
-/// An old master that did not answer is told again after this,
+/// The pause before an unanswered SUPERSEDE is retried.
 const SUPERSEDE_AGAIN_AFTER: Duration = Duration::from_secs(5);
-/// so many times: ten minutes. What hangs or is cut off for longer hears it from the NameServers, and at its next start.
+/// How often SUPERSEDE is retried: for about ten minutes. An old master that is unreachable for longer is fenced by the
+/// NameServers, or at its next start.
 const SUPERSEDE_TIMES: u32 = 120;
 
+/// Messages of the [`PromotionActor`].
 pub(crate) enum StepMessage {
-    /// Run one step, and report to the `Broker` actor how it went.
+    /// Runs one step of a promotion, and reports its result to the `Broker` actor.
     Run { step: Step, despite_others: bool, old_master: Option<String> },
-    /// Tell an old master again that it was replaced, so many more times at most.
+    /// Fences the old master at `address`, with at most `times` retries.
     Supersede { address: String, times: u32 },
 }
 
@@ -56,7 +74,7 @@ impl PromotionHandle {
         self.tell(StepMessage::Run { step, despite_others, old_master });
     }
 
-    /// Tells the old master that it was replaced, until it responds.
+    /// Tells the old master that it was replaced, until it responds or [`SUPERSEDE_TIMES`] retries are used up.
     pub(super) fn keep_fencing(&self, address: String) {
         self.supersede(address, SUPERSEDE_TIMES);
     }
@@ -66,6 +84,7 @@ impl PromotionHandle {
     }
 }
 
+/// Runs the slow steps of a promotion, so that the `Broker` actor never waits.
 pub(crate) struct PromotionActor;
 
 pub(crate) struct PromotionArguments {
@@ -80,7 +99,7 @@ pub(crate) struct PromotionArguments {
 
 pub(crate) struct State {
     steps: PromotionArguments,
-    /// The other slaves that take part, once they have been asked.
+    /// The ids of the other slaves that have left the old master. `AskOthers` sets them for `SaveRole`.
     slaves: BTreeSet<u64>,
 }
 
@@ -131,7 +150,8 @@ impl PromotionArguments {
         slaves: &mut BTreeSet<u64>,
     ) -> Result<(), String> {
         match step {
-            // The in-sync set has fenced the old master, and a member's saved role stays that of a slave.
+            // With failover the old master is already fenced: it can confirm nothing without its in-sync set. The role
+            // is not saved either, because the controllers assign it.
             Step::AskOthers | Step::Supersede if self.node.member().is_some() => {}
             Step::SaveRole if self.node.member().is_some() => self.lead_set().await?,
             Step::StopFollowing => {
@@ -161,7 +181,8 @@ impl PromotionArguments {
         Ok(())
     }
 
-    /// When this returns no other slave follows the old master, and none has a newer log. Gives the ids of those that said so.
+    /// Makes the other slaves leave the old master, and returns the ids of those that confirmed it. Fails if the
+    /// promotion could lose an acknowledged message, unless `despite` forces it.
     async fn ask_others(&self, despite: bool) -> Result<BTreeSet<u64>, String> {
         let Self { node, log, replication, .. } = self;
         let mut others = members::all_slaves(node).await;
@@ -184,7 +205,7 @@ impl PromotionArguments {
         Ok(participants(own_id, &asked))
     }
 
-    /// Tells the old master, in a second. Says whether it takes no messages now.
+    /// Sends SUPERSEDE to the old master. Returns whether it accepted the request within [`TELL_LIMIT`].
     async fn supersede(&self, address: &str) -> bool {
         let Self { node, tables, .. } = self;
         if node.env.canary(Canary::OldMasterNotTold) {
@@ -199,12 +220,13 @@ impl PromotionArguments {
         matches!(select(told, late).await, Either::Left((Some(_), _)))
     }
 
+    /// Lowers the consumer offsets that lie beyond their queue's end. Their groups would otherwise skip new messages.
     async fn lower_offsets(&self) -> Result<(), String> {
         if self.node.env.canary(Canary::OffsetsAboveEnd) {
             return Ok(());
         }
         let store = &self.log.store;
-        // With an old topic's offset, a group would skip the first messages of the new one.
+        // These topics were deleted and created again. With its old offset, a group would skip their first messages.
         for topic in store.take_topics_begun_anew().await {
             if !self.node.env.canary(Canary::OldTopicsOffsetsKept) {
                 crate::sometimes!("a promoted slave forgot the offsets of a deleted topic");
@@ -227,11 +249,11 @@ impl PromotionArguments {
                      this broker"
             );
         }
-        // Also if none was lowered now: an earlier attempt may have done that and failed to save them.
+        // Save even if no offset was lowered now: an earlier attempt may have lowered some and failed to save them.
         Ok(self.tables.apply(vec![Effect::PersistOffsets]).await?)
     }
 
-    /// Whatever the old master still says of its log and of its tables is older from now on.
+    /// Begins a new epoch and raises the tables' state version, so that this broker outranks the old master in both.
     async fn begin_epoch(&self) -> Result<(), String> {
         let Self { node, log, tables, replication, .. } = self;
         let id = node.role.broker_id();
@@ -248,17 +270,18 @@ impl PromotionArguments {
             tables.topics().promote();
             tables.groups().promote();
         }
-        // Saved, or the old master would outrank this one after a restart.
+        // Without this save, the old master would outrank this broker after a restart.
         Ok(tables.apply(vec![Effect::PersistTopics, Effect::PersistGroups]).await?)
     }
 
-    /// This member's id and its group, while it is the one that was elected.
+    /// This broker's member id and its replica group. Fails if it is no longer the elected master.
     fn election(&self) -> Result<(u64, Arc<Group>), String> {
         let standing = self.node.member().map(Failover::standing);
         let standing = standing.filter(|standing| standing.is_elected() && standing.phase == Phase::Promoting);
         standing.and_then(|it| it.id.zip(it.group)).ok_or_else(|| "another member was elected meanwhile".to_owned())
     }
 
+    /// With failover: saves the inherited queue locks, and starts tracking the in-sync set as its master.
     async fn lead_set(&self) -> Result<(), String> {
         self.tables.locks().on_promoted(self.node.now());
         self.tables.apply(vec![Effect::PersistLocks]).await?;
@@ -267,7 +290,7 @@ impl PromotionArguments {
         Ok(())
     }
 
-    /// What the old master answered may be sent once more to this one.
+    /// Rebuilds the deduplication table from the log: a producer may retry here a send that the old master has stored.
     fn load_sent_lately(&self) -> Result<(), String> {
         let Self { node, log, tables, .. } = self;
         let config = &node.settings().config;
@@ -280,8 +303,9 @@ impl PromotionArguments {
         Ok(())
     }
 
+    /// Without failover: commits the promotion, so that the broker is still the master after a restart.
     async fn save_role(&self, slaves: BTreeSet<u64>) -> Result<(), String> {
-        // Should it start again before it knows who holds what.
+        // Consumers may still hold queue locks from the old master. Save that, in case this broker restarts soon.
         self.tables.locks().on_promoted(self.node.now());
         self.tables.apply(vec![Effect::PersistLocks]).await?;
         let Self { node, tables, replication, .. } = self;
@@ -293,7 +317,7 @@ impl PromotionArguments {
         let former_id = record.read().filter(|_| promoted_id == MASTER_ID).map_or(promoted_id, |was| was.former_id);
         let role = SavedRole::new(former_id, state_version, nodes_needed);
         record.write(&role).await?;
-        // The record decides. The settings follow it as far as they can be written.
+        // The promotion record has committed the new role. Updating the settings file is best effort.
         if let Ok(Err(error)) = tables.flusher.update_settings(role.settings()).await {
             tracing::warn!(%error, "cannot write the new role to the settings file");
         }
@@ -303,7 +327,8 @@ impl PromotionArguments {
     }
 }
 
-/// A promoted slave waits for as many nodes as its master did, unless its own settings name a number.
+/// How many replicas must have a message, the new master included: its own `inSyncReplicas` if set, otherwise the old
+/// master's number.
 pub(super) fn nodes_needed(node: &Node, replication: &Replication) -> usize {
     let own = node.settings().config.in_sync_replicas as usize;
     if node.env.canary(Canary::PromotedForgetsQuorum) {
@@ -315,7 +340,8 @@ pub(super) fn nodes_needed(node: &Node, replication: &Replication) -> usize {
     }
 }
 
-/// Has another slave leave the old master, and gives its log as it stays.
+/// Sends LEAVE_MASTER to another slave. Returns the epochs and the final end of its log, or `None` if the request
+/// fails.
 async fn leave_master(node: &Node, replication: &Replication, other: &str) -> Option<Lineage> {
     let known = replication.group.get().state_version.to_string();
     let command = Command::request(own_request::LEAVE_MASTER).with(KNOWN_STATE_VERSION, &known);

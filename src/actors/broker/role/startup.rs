@@ -1,12 +1,13 @@
-//! A master that comes back asks its slaves for what groups have committed there meanwhile, before it serves: a group that
-//! comes back to it goes on where it was. (RocketMQ's master does so only with `enableSlaveActingMaster`.)
+//! The checks of a broker that starts in the role of master, before it serves clients.
 //!
-//! Before that it asks all others of its name whether one of them was promoted meanwhile, or is being promoted: then it takes
-//! no messages, which would be cut off later. If nobody answers it serves, as RocketMQ's masters do.
-//!
-//! It also asks what of the log is confirmed there. A master that has less has lost it, with a disk that was rolled back or
-//! replaced, say: if it went on, others would get the places of confirmed messages. So it takes none; whoever promotes the
-//! slave has all of them. A master that begins while no such slave answers goes on, and the slave refuses to follow it.
+//! 1. Was a slave promoted meanwhile? The master asks the other brokers of its replica group, and waits for a promotion
+//!    in progress. If it was replaced, it is fenced, because its new messages would be truncated later. If no broker
+//!    responds, it serves, as RocketMQ's masters do.
+//! 2. Has a slave confirmed more of the log than the master has? Then the master has lost data, say with a replaced
+//!    disk, and new messages would reuse the positions of confirmed ones. It is fenced, and promoting that slave saves
+//!    all messages. If the slave does not respond, the master serves, and the slave later refuses to follow it.
+//! 3. Did consumer groups commit offsets at the slaves meanwhile? The master takes them over, so that the groups resume
+//!    where they were. RocketMQ's master does so only with `enableSlaveActingMaster`.
 
 use std::time::Duration;
 
@@ -26,9 +27,9 @@ use crate::proto::remoting::own_request;
 use crate::proto::remoting::requests::KeptOffsetsResponse;
 use crate::store::FlushMode;
 
-/// How often a master that starts looks whether a promotion has ended,
+/// How often a starting master polls for the end of a slave's promotion.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// and for how long: all that a promotion waits for is over by then.
+/// How long a starting master waits for a slave's promotion. All timeouts of a promotion have passed by then.
 const PROMOTION_LIMIT: Duration = Duration::from_secs(30);
 
 /// Runs before a master writes anything. When this returns, the `Broker` actor has fenced it if it must not serve.
@@ -64,7 +65,7 @@ pub(crate) async fn check_master(
     Ok(())
 }
 
-/// A member that knows of a later master. While a slave is being promoted this waits for how that ends.
+/// The address of a broker that is, or knows of, a newer master. Waits while a slave is being promoted.
 async fn successor(node: &Node, tables: &Tables) -> Option<String> {
     if node.env.canary(Canary::OldMasterNotTold) {
         return None;
@@ -101,19 +102,19 @@ async fn take_offsets(node: &Node, log: &Log, tables: &Tables, kept: &[Kept]) {
     if moved > 0 {
         tracing::info!(moved, "took over the offsets that groups committed at slaves while this master was down");
         effects.push(Effect::PersistOffsets);
-        // What could not be saved is logged, and saved again.
+        // The `MetadataFlusher` logs a failed save, and retries it.
         let _ = tables.apply(effects).await;
     }
 }
 
-/// Nothing was written in it; and the next start has to find the same.
+/// Removes the still empty epoch that this start began, so that the next start reaches the same verdict.
 async fn withdraw_epoch(replication: &Replication) {
     if let Err(error) = replication.ha.withdraw_epoch().await {
         tracing::warn!(%error, "cannot withdraw the epoch that this start began");
     }
 }
 
-/// What a slave says.
+/// A slave's response to GET_KEPT_OFFSETS: the consumer offsets committed there, and the state of its log.
 struct Kept {
     slave: String,
     offsets: ConsumerOffsetSerializeWrapper,
@@ -135,7 +136,7 @@ fn slave_ahead<'a>(node: &Node, log: &Log, replication: &Replication, kept: &'a 
     })
 }
 
-/// What one slave has kept. An Apache slave keeps nothing and does not know the question.
+/// Fetches all pages of GET_KEPT_OFFSETS from a slave. `None` if that fails, as it does at an Apache slave.
 async fn kept_at(env: &Env, slave: &str) -> Option<Kept> {
     let mut pages = Pages::new(own_request::GET_KEPT_OFFSETS, PAGE_BYTES);
     let mut next = Some(pages.first());

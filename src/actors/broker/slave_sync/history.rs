@@ -1,6 +1,6 @@
-//! A slave copies no table before its log is known to have the master's history (INV-HA-6).
+//! Checks that a slave's log and its master's have a common history, before the slave copies any table (INV-HA-6).
 //!
-//! The check runs on each new connection, because another store may answer at the master's address than a moment ago.
+//! The check runs on each new connection, because a broker with another store may have taken the master's address.
 
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;

@@ -1,7 +1,8 @@
-//! The actor that keeps a slave's tables equal to those of its master, by one of two protocols.
+//! `MetadataSync`: copies the master's tables, such as topics, groups and offsets, to a slave. It has two protocols.
 //!
-//! [`manual`] copies a master that the NameServers name, also an Apache one. [`elected`] copies one that the controllers have
-//! elected, and acknowledges each change. A member uses the first only until its group is adopted.
+//! [`manual`] copies from a master that the NameServers name, which may be an Apache broker. [`elected`] copies from a
+//! master that the controllers have elected, and acknowledges each change. A broker with failover uses the first only
+//! until the controllers have adopted its replica group.
 
 mod elected;
 mod history;
@@ -24,33 +25,33 @@ use super::registration::RegistrarHandle;
 use crate::actors::address::{Address, Stopping};
 use crate::actors::state::{Log, Node, Replication, Tables};
 
-/// How often the log is looked at while progress waits for it.
+/// How often copied progress checks whether the log that it depends on has been replicated.
 const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// What the actor is told.
+/// Messages of `MetadataSync`.
 pub enum MetadataSyncMessage {
-    /// Follow this master from now on.
+    /// Starts copying the tables of a master.
     Follow {
-        /// Its `ip:port`.
+        /// The master's `ip:port`.
         address: String,
     },
-    /// Ask the master again.
+    /// Starts the next poll of the master.
     Ask {
-        /// Polls of former masters do not count.
+        /// The generation of polls. A message left over from a former master has an older one, and is ignored.
         round: u64,
     },
-    /// A poll has ended.
+    /// A poll of the master has finished.
     Asked {
-        /// Which.
+        /// The generation in which the poll began.
         round: u64,
-        /// The tables that it fetched.
+        /// The tables that the poll fetched, or its error.
         outcome: anyhow::Result<Box<Copied>>,
     },
-    /// Look whether the log has come that some progress waits for.
+    /// Applies the copied progress of delay levels and transactions, if the log that it depends on has been replicated.
     Release,
-    /// Take nothing over any more, until there is another one to follow.
+    /// Stops copying until the next `Follow`.
     Stop {
-        /// Told when that is so.
+        /// Notified once nothing more from the master will be applied.
         done: oneshot::Sender<()>,
     },
 }

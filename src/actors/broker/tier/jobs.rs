@@ -1,4 +1,4 @@
-//! The work that waits for the bucket. Objects are written first, and the changes that name them afterwards.
+//! The `TierActor`'s jobs that access the bucket. Objects are uploaded before the catalog changes that refer to them.
 
 use std::ops::Range;
 use std::sync::Arc;

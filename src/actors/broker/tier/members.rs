@@ -1,5 +1,5 @@
-//! A slave without a bucket stops following a log that has a catalog. So a group with failover begins one only when its in-sync
-//! set could go on.
+//! With failover, delays the start of object storage until every slave in the in-sync set has a bucket configured. A
+//! slave without one stops replicating a log that contains a catalog.
 
 use std::time::Duration;
 

@@ -1,6 +1,8 @@
-//! The `TierActor` follows the catalog. At a master it also starts the jobs that talk to the bucket, and writes their changes.
+//! `TierActor`: runs object storage. At every broker it replays the catalog, the list of uploaded objects, from the
+//! log. At a master it also starts the jobs that access the bucket, and appends their changes to the catalog.
 //!
-//! The actor itself never waits for the bucket (INV-TIER-6): in an outage, it still lets go of the segments that are uploaded.
+//! The actor itself never waits for the bucket (INV-TIER-6). So during an outage it still releases uploaded segments to
+//! retention.
 
 mod retention_policy;
 pub(crate) mod check;

@@ -1,4 +1,4 @@
-//! Makes a catalog from the objects, for a log whose own is corrupt.
+//! Rebuilds the catalog from the bucket's objects, when the catalog in the log is corrupt.
 
 use std::collections::{BTreeMap, BTreeSet};
 

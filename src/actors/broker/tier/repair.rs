@@ -1,4 +1,4 @@
-//! Writes a missing or corrupt object again while the local log has its bytes. The name gets the content that it had.
+//! Uploads a missing or corrupt object again, with the same name and content, while the local log still has its bytes.
 
 use std::sync::Arc;
 

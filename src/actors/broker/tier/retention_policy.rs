@@ -1,5 +1,7 @@
-//! Each job begins by reading the retention policy: whether this store still owns the bucket, and how long messages stay. That takes
-//! all four calls, so a key or a URL that would fail a restore shows at once.
+//! Reads and updates the bucket's retention policy at the start of each job. It says which store owns the bucket, and
+//! how long messages are kept.
+//!
+//! This exercises LIST, GET, PUT and DELETE, so credentials or a URL that would fail a restore are noticed early.
 
 use std::sync::Arc;
 

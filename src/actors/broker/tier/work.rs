@@ -1,4 +1,4 @@
-//! Picks a master's next job. One runs at a time, so the catalog that it was planned from is the one that it changes.
+//! Picks a master's next object storage job. Only one runs at a time, so no other job changes the catalog under it.
 
 use std::future::Future;
 use std::sync::Arc;

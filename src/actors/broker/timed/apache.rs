@@ -1,4 +1,5 @@
-//! What an Apache broker has delivered of the messages with a time of delivery that a store took over from it.
+//! Apache's timer checkpoint, `config/timercheck`. In a store taken over from an Apache broker, it shows which timed
+//! messages were already delivered.
 
 use std::convert::Infallible;
 use std::io;

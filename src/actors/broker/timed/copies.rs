@@ -1,5 +1,6 @@
-//! With failover, a slave notes which records of the timer topic have a copy in the log, as the log comes. Once elected, it
-//! reads only the log's last second and the records that still wait, where a slave promoted by hand reads the whole log.
+//! With failover, a slave tracks which timed messages its master has delivered, by finding their copies in the
+//! replicated log. Once elected, it reads only the log's last second and the pending messages. A slave that is promoted
+//! by hand has to read the whole log.
 
 use std::collections::BTreeMap;
 

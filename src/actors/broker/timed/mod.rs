@@ -1,7 +1,8 @@
-//! The timer: reads the timer topic, keeps the timer log, and delivers each message in the second it asks for.
+//! `TimerActor`: delivers timed messages. It indexes the timer topic in the timer log, and copies each message to its
+//! real topic in the second of its delivery time.
 //!
-//! It sleeps until the next second that somebody waits for, or until a message comes into the timer topic, where it has
-//! a waiter parked like a consumer's pull.
+//! It sleeps until the next message is due, or until a new one arrives. For that it waits on the timer topic's queue,
+//! like a long poll.
 
 mod apache;
 mod copies;
@@ -47,23 +48,23 @@ const STOP_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Behind every record of the commit log.
 const NOTHING: PhysicalOffset = PhysicalOffset(u64::MAX);
 
-/// What the timer is told.
+/// Messages of the `TimerActor`.
 pub enum TimerMessage {
-    /// Look for messages that are due.
+    /// Indexes new timed messages, and delivers those that are due.
     Wake {
-        /// The monotonic time for which this was arranged.
+        /// The monotonic time for which this wake-up was scheduled.
         at: Millis,
     },
-    /// A message came into the timer topic.
+    /// A message was stored in the timer topic.
     Arrived,
-    /// Write down what is delivered.
+    /// Records in the timer log the deliveries that have become durable in the commit log.
     Settle {
-        /// The monotonic time for which this was arranged.
+        /// The monotonic time for which this message was scheduled.
         at: Millis,
     },
-    /// Deliver no more, write everything down and answer.
+    /// Stops delivering, records the last deliveries, and fsyncs the timer log.
     Stop {
-        /// Told when that is done, or what could not be written.
+        /// Gets the result of the fsync.
         done: oneshot::Sender<Result<(), String>>,
     },
 }

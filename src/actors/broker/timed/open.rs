@@ -1,5 +1,5 @@
-//! What the timer knows at its start: the timer log, as far as it agrees with the commit log, and the copies of records
-//! that it does not tell of.
+//! Recovers the timer: loads the timer log as far as it agrees with the commit log, and searches the commit log for
+//! deliveries that the timer log has not recorded.
 
 use std::collections::BTreeSet;
 use std::io;

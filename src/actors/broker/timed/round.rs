@@ -1,4 +1,4 @@
-//! One round: take in what has come, then deliver what is due.
+//! One round of the `TimerActor`: indexes new timed messages, then delivers those that are due.
 
 use std::collections::BTreeSet;
 use std::io;

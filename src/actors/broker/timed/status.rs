@@ -1,4 +1,4 @@
-//! What others may know of the timer.
+//! [`TimerStatus`]: the timer's progress and its counts of recalls, which sessions use without asking the `TimerActor`.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};

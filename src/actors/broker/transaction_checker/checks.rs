@@ -1,4 +1,7 @@
-//! Producers that do not decide are asked, and what nobody decides is given up.
+//! Sends back-checks for open transactions, and gives up those that stay undecided.
+//!
+//! As in RocketMQ, each back-check first rewrites the half message at the end of its queue, with the new count of
+//! checks. So the count survives a restart.
 
 use ractor::{ActorRef, MessagingErr};
 
@@ -19,32 +22,32 @@ use crate::proto::remoting::request;
 use crate::proto::QueueOffset;
 use crate::store::AppendBatch;
 
-/// Transactions that are looked at in one step of a round.
+/// The maximum number of transactions in one step of a round of back-checks.
 const STEP_MAX: usize = 256;
-/// Bytes of records that go to the log writer in one step; the one that passes them is the last.
+/// A step takes no further transaction once its batch has this many bytes.
 const STEP_BYTES: usize = 4 << 20;
-/// A half is given up this many rounds before its record expires.
+/// A transaction is given up this many rounds before its half message expires.
 const ROUNDS_BEFORE_EXPIRY: u64 = 2;
 
-/// A round of back-checks under way: the transactions whose halves lie in this range are still to be looked at. Those that
-/// are put again lie behind it.
+/// A round of back-checks in progress: the range of the half queue that is left to check. Rewritten half messages land
+/// beyond it, so a round checks each transaction once.
 pub(super) struct Pass {
     from: QueueOffset,
     to: QueueOffset,
 }
 
-/// A transaction that is being put again or given up.
+/// A transaction whose half message is being rewritten, or that is being given up.
 struct Step {
     due: Due,
     id: TransactionId,
-    /// The item of its new half, or of its op.
+    /// The index in the batch of the rewritten half message, or of the op record.
     item: usize,
-    /// Whom to ask.
+    /// The producers that could receive the back-check. One of them gets it.
     asked: Vec<ConnectionId>,
 }
 
 impl State {
-    /// Begins a round of back-checks, unless the last one is not over.
+    /// Starts a round of back-checks at a master, unless the previous round is still running.
     pub(super) async fn begin_pass(&mut self, myself: &ActorRef<TransactionMessage>) {
         if self.is_slave() || self.pass.is_some() {
             return;
@@ -54,12 +57,13 @@ impl State {
         self.follow();
         if let Some(ledger) = &self.ledger {
             self.pass = Some(Pass { from: QueueOffset(0), to: ledger.next() });
-            // If the actor is gone nobody is asked.
+            // This fails only if the actor is stopping.
             let _ = myself.cast(TransactionMessage::Ask);
         }
     }
 
-    /// One step of a round; requests that came meanwhile have their turn before the next.
+    /// Runs one step of a round of back-checks. The next step goes through the mailbox, so commits and rollbacks need
+    /// not wait for the whole round.
     pub(super) async fn ask(
         &mut self,
         myself: &ActorRef<TransactionMessage>,
@@ -98,7 +102,7 @@ impl State {
         myself.cast(TransactionMessage::Ask)
     }
 
-    /// Writes the open half messages again whose segments retention wants. Nobody is asked.
+    /// Rewrites the open half messages in segments that retention wants to delete. Sends no back-checks.
     pub(super) async fn roll_wanted(&mut self) {
         let wanted = self.log.store.holds.wanted();
         if self.is_slave() || wanted <= self.log.store.min() || self.load().await.is_err() {
@@ -151,7 +155,8 @@ impl State {
         }
     }
 
-    /// The topic for what is given up has to be there first: a message in a topic that is not saved is not found.
+    /// Creates and saves `TRANS_CHECK_MAX_TIME_TOPIC`, and returns whether that worked. It must precede giving a
+    /// transaction up: a message in an unsaved topic could not be found after a crash.
     async fn ensure_topic(&mut self) -> bool {
         let mut effects = Vec::new();
         let wall = self.node.wall();
@@ -165,7 +170,7 @@ impl State {
         made.is_ok()
     }
 
-    /// Nobody can decide about it any more.
+    /// Reports a half message that is unreadable for good, and drops its transaction.
     fn half_is_lost(&mut self, half: QueueOffset, why: &'static str) {
         let report = Report::HalfMessagesLost { from: half, to: QueueOffset(half.0 + 1), why };
         self.tables.submit(vec![Effect::Report(report)]);
@@ -175,7 +180,7 @@ impl State {
         }
     }
 
-    /// Writes what a transaction needs into the batch; `None` if it needs nothing now.
+    /// Adds the records for a due transaction to `batch`. Returns `None` if there is nothing to write now.
     fn prepare_step(&mut self, due: Due, batch: &mut AppendBatch) -> Result<Option<Step>, Unmoved> {
         let Some(ledger) = &self.ledger else { return Ok(None) };
         let Some(id) = ledger.id_of(due.half).cloned() else { return Ok(None) };
@@ -189,7 +194,7 @@ impl State {
         let counts = self.counts_as_check(&asked);
         crate::sometimes!(!asked.is_empty(), "a producer is asked about a transaction");
         if asked.is_empty() {
-            // TXN-6: what nobody hears is no back-check. Its group may come back, and decide then.
+            // TXN-6: without a connected producer no back-check is counted. The group may reconnect, and decide then.
             crate::sometimes!("nobody was there to be asked about a transaction");
             self.tables.submit(vec![Effect::Report(Report::NobodyToAsk { group: id.group.clone() })]);
         }
@@ -199,7 +204,7 @@ impl State {
         Ok(self.push_again(due.half, &record, counts, batch)?.map(|item| Step { due, id, item, asked }))
     }
 
-    /// Copies a half to the end of its queue, and returns its item. With `counts`, its producer was asked once more.
+    /// Adds a copy of a half message to `batch`, and returns its index. `counts` raises its number of back-checks.
     fn push_again(
         &mut self,
         half: QueueOffset,
@@ -219,7 +224,8 @@ impl State {
         Ok(Some(batch.items.len() - 1))
     }
 
-    /// Copies a half into the topic for what is given up, with the op that ends its transaction.
+    /// Adds to `batch` a copy of the half message for `TRANS_CHECK_MAX_TIME_TOPIC`, and the op record that ends the
+    /// transaction. Returns the op record's index.
     fn push_given_up(
         &mut self,
         half: QueueOffset,
@@ -242,7 +248,7 @@ impl State {
         })
     }
 
-    /// Takes note of what is stored, and asks.
+    /// Updates the ledger with the records that were stored, and sends their back-checks.
     fn take_steps(&mut self, steps: &[Step], outcomes: &Outcomes) {
         let mut outcome = Ok(());
         for step in steps {
@@ -250,7 +256,7 @@ impl State {
             let stored = match outcomes.stored(step.item) {
                 Ok(stored) => stored,
                 Err(error) => {
-                    // The next round tries again: what is given up is never dropped.
+                    // The transaction stays open, and the next round retries it.
                     outcome = Err(error);
                     continue;
                 }
@@ -287,7 +293,8 @@ impl State {
         !producers.is_empty()
     }
 
-    /// The open connections of a transaction's producer group. Any user can join one, and a back-check holds the message.
+    /// The connected producers of a transaction's group that may publish to its topic. The permission matters because
+    /// any user can join a producer group, and a back-check contains the message.
     fn producers(&self, id: &TransactionId) -> Vec<ConnectionId> {
         let clients = self.tables.clients();
         let members = clients.producers.members(&id.group).map(|member| member.connection.id);
@@ -306,7 +313,8 @@ impl State {
         caller.is_some_and(|caller| rules.permit(&caller, request::END_TRANSACTION, &need).is_ok())
     }
 
-    /// Sends a back-check to any one of the producers, or to the next if that one takes no more requests (TXN-6).
+    /// Sends a back-check to a random producer, or to the next if its connection takes no more requests (TXN-6).
+    /// Returns whether one took it.
     fn send_back_check(&self, producers: &[ConnectionId], half: &RecordView<'_>, id: &TransactionId) -> bool {
         let Some(message) = as_sent(half).filter(|_| !producers.is_empty()) else { return false };
         if self.node.env.canary(Canary::BackCheckNotSent) && self.node.env.rng.next_u64() & 1 == 0 {
@@ -332,7 +340,7 @@ fn as_sent(half: &RecordView<'_>) -> Option<Vec<u8>> {
 }
 
 impl Outcomes {
-    /// An item as it was stored.
+    /// Parses the record at index `item` of the appended batch.
     fn record(&self, item: usize) -> Option<RecordView<'_>> {
         let batch = &self.0.as_ref()?.batch;
         let item = batch.items.get(item)?;

@@ -1,4 +1,4 @@
-//! Producers decide; given-up transactions are put into work again.
+//! Stores commits and rollbacks, and resumes transactions that were given up.
 
 use std::sync::Arc;
 
@@ -17,39 +17,40 @@ use crate::proto::message::{sys_flag, system, NewRecord};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::AppendBatch;
 
-/// Bytes of records that go to the log writer at a time; the one that passes them is the last.
+/// A batch takes no further request once it has this many bytes.
 const APPEND_BYTES: usize = 4 << 20;
-/// Requests that share a write, at most.
+/// The maximum number of requests in one batch.
 const REQUESTS_MAX: usize = 1024;
 
-/// Requests that are being written.
+/// A batch for the log writer, and the requests whose records it holds.
 #[derive(Default)]
 struct Writes {
     batch: AppendBatch,
     ends: Vec<Write>,
 }
 
+/// One request's part of a batch.
 struct Write {
-    /// The transaction; `None` for one that begins anew.
+    /// The current half message and the outcome of the transaction that ends; `None` for a resume.
     ends: Option<(QueueOffset, Decision)>,
-    /// The item of its op, or of its half message.
+    /// The index in the batch of the op record, or for a resume of the new half message.
     item: usize,
-    /// The item of its committed message, and what is counted of its topic.
+    /// For a commit: the index of the committed message, and the statistics of its topic.
     committed: Option<(usize, Arc<TopicCounters>)>,
 }
 
-/// What a request comes to.
+/// The result of preparing a request.
 enum Prepared {
-    /// It was written; tell later.
+    /// The request's records are in the batch. It gets its response after the append.
     Written,
-    /// Something about the same transaction is written already: its turn comes behind that.
+    /// The request waits for the next batch, because this one is full or already ends the same transaction.
     Later,
-    /// There is nothing to do.
+    /// The request repeats a durable decision, and succeeds without a write.
     Done,
 }
 
 impl State {
-    /// Does what has gathered.
+    /// Stores all pending requests in batches, and responds to each.
     pub(super) async fn round(&mut self) {
         let mut waiting = std::mem::take(&mut self.pending);
         while !waiting.is_empty() {
@@ -98,8 +99,10 @@ impl State {
         }
     }
 
-    /// The transaction of the half message that a producer names. The checks and their order are RocketMQ's, but for the
-    /// last one: after a power cut another message may lie where the producer's was.
+    /// Validates the half message that a commit or rollback names, and returns its transaction.
+    ///
+    /// The checks and their order are RocketMQ's, except for the last, which compares the transaction id: after a power
+    /// cut, another half message may have the same position.
     fn named(&self, half: Place, group: &str, id: Option<&str>) -> Result<TransactionId, BrokerError> {
         let mut bytes = Vec::new();
         let record = restore::read(&self.log, half.position, &mut bytes).map_err(not_read)?;
@@ -144,7 +147,7 @@ impl State {
         let bytes = writes.batch.bytes.len();
         let items = writes.batch.items.len();
         let group = writes.batch.next_group();
-        // One unit: stored together or not at all, and neighbours in the log.
+        // The committed message and the op record form one unit: adjacent in the log, and appended both or not at all.
         let unit = match decision {
             Decision::Commit => self.push_committed(position, writes).map(Some),
             _ => Ok(None),
@@ -167,7 +170,7 @@ impl State {
         }
     }
 
-    /// A planted bug.
+    /// Whether a bug planted for the simulator commits an ended transaction. Always `false` in production.
     fn decides_again(&self, stands: Option<Decision>, decision: Decision) -> bool {
         let canary = match stands {
             Some(Decision::Rollback) => Canary::CommitAfterRollback,
@@ -176,11 +179,12 @@ impl State {
         decision == Decision::Commit && self.node.env.canary(canary)
     }
 
-    /// The first decision stands.
+    /// Responds to a commit or rollback of an ended transaction. The first decision is final: a repeat succeeds once
+    /// that decision is durable, and anything else is refused.
     fn already_decided(&self, end: &End, wanted: Decision, stands: Option<Decision>) -> Result<Prepared, BrokerError> {
         if stands == Some(wanted) {
             tracing::debug!(id = %end.id.key, group = %end.id.group, "a commit or rollback was repeated");
-            // Who asks again may have been told the first time that slaves or the disk do not have it yet.
+            // The producer may be retrying because the fsync or the replication of its first attempt timed out.
             let confirmed = self.log.store.confirmed();
             let is_safe = self.ledger.as_ref().is_some_and(|ledger| ledger.has_ended_below(&end.id, confirmed));
             if self.node.env.canary(Canary::RepeatedDecisionUnsafe) {
@@ -199,7 +203,7 @@ impl State {
         })
     }
 
-    /// The message that a half message becomes: all as it is there, its properties included.
+    /// Adds the committed message to the batch: a copy of the half message, with its properties, for its real topic.
     fn push_committed(
         &mut self,
         position: PhysicalOffset,
@@ -210,7 +214,8 @@ impl State {
         let DueMessage { topic, queue_id, tags_code } =
             real_destination(&record.properties()).map_err(|_| BrokerError::HalfWithoutDestination)?;
         if self.tables.topic_directory.get(&topic).is_none() {
-            // It was deleted: nobody would find the message there. Open as it is, it goes to the operator in the end.
+            // The topic was deleted, so no consumer would find the message. The transaction stays open until it is
+            // given up, and an operator can find it then.
             return Err(BrokerError::TopicNotExist { topic: topic.into_owned() });
         }
         let text = with_receipt(&record, &self.node.settings().config.broker_name);
@@ -225,7 +230,7 @@ impl State {
             .map_err(not_written)
     }
 
-    /// A message that was given up becomes a half message once more, with all its back-checks ahead.
+    /// Adds a given-up message to the batch as a new half message, with its count of back-checks reset to 0.
     fn prepare_resume(&mut self, position: PhysicalOffset, writes: &mut Writes) -> Result<Prepared, BrokerError> {
         let mut bytes = Vec::new();
         let record = restore::read(&self.log, position, &mut bytes).map_err(not_read)?;
@@ -255,7 +260,7 @@ impl State {
         Ok(Prepared::Written)
     }
 
-    /// Stores what was prepared, takes note of it, and tells those who asked.
+    /// Appends the batch, closes its transactions in the ledger, and responds to the requests.
     async fn write(&mut self, writes: Writes, tell: Vec<Done>) {
         let Writes { batch, ends } = writes;
         if ends.is_empty() {
@@ -272,7 +277,7 @@ impl State {
                     "INV-TXN-1: a decision is stored about an ended transaction"
                 );
                 ledger.on_ended(half, decision, Place { offset: stored.queue_offset, position: stored.physical });
-                // Before the response: the producer's next half message may need the room.
+                // Publish before responding, or `halfMessagesMax` might refuse the producer's next half message.
                 self.half_messages.publish(ledger);
                 match decision {
                     Decision::Commit => self.node.statistics.commits.add(1),
@@ -288,14 +293,14 @@ impl State {
                 }
             }
             outcome = outcome.and(stored.as_ref().map(drop).map_err(ToString::to_string));
-            // Whoever asked may be gone.
+            // The requester may have disconnected.
             let _ = done.send(stored.and_then(|_| outcomes.are_safe()));
         }
         self.writing.note("store commits and rollbacks", &outcome);
     }
 }
 
-/// A half message that cannot be read.
+/// The producer's error for a half message that cannot be read.
 fn not_read(unmoved: Unmoved) -> BrokerError {
     match unmoved {
         Unmoved::Now(error) => store_failure(&error),
@@ -303,7 +308,7 @@ fn not_read(unmoved: Unmoved) -> BrokerError {
     }
 }
 
-/// A record that cannot be written.
+/// The producer's error for a record that cannot be written.
 fn not_written(unmoved: Unmoved) -> BrokerError {
     match unmoved {
         Unmoved::Now(error) => store_failure(&error),

@@ -1,4 +1,5 @@
-//! The account is made of the log: at the start from the progress on, then as half messages come.
+//! Builds the ledger of open transactions from the log. A start or a promotion replays the half queue and the op queue
+//! from the saved progress. After that, only new half messages are read.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
@@ -16,13 +17,13 @@ use crate::store::{AppendBatch, ConsumeQueue, StoreError};
 
 /// Entries of a queue that are read at a time.
 const READ_MAX: usize = 1024;
-/// How many of a queue's last messages are looked at for one that was committed just before a crash. Ours is the last one;
-/// RocketMQ's broker writes ops some seconds later.
+/// How many of a queue's last messages recovery searches for a commit without an op record. In a log that metaq wrote
+/// it is the very last, but RocketMQ's broker writes op records some seconds later.
 const COMMITTED_MAX: u64 = 64;
-/// Halves that one op names when ops are made up for.
+/// The maximum number of half messages in one op record of `store_missing_ops`.
 const HALVES_PER_OP_MAX: usize = 500;
 
-/// An op of the queue.
+/// An op record, with the half messages that it lists.
 struct Op {
     offset: QueueOffset,
     position: PhysicalOffset,
@@ -30,7 +31,7 @@ struct Op {
 }
 
 impl State {
-    /// Makes the account, unless it is there or this is a slave.
+    /// At a master that has no ledger yet: rebuilds it, and stores the missing op records.
     pub(super) async fn load(&mut self) -> Result<(), StoreError> {
         if self.ledger.is_some() || self.is_slave() {
             return Ok(());
@@ -40,7 +41,7 @@ impl State {
         Ok(())
     }
 
-    /// Makes the account of what lies in the log, and writes nothing.
+    /// Rebuilds the ledger from the log. It appends nothing, so a slave can do it during its promotion.
     pub(super) fn read_log(&mut self) -> Result<(), StoreError> {
         let mut ledger = loaded(&self.node, &self.log, &self.tables, &mut self.queues)?;
         find_committed(&self.log, &mut ledger)?;
@@ -59,11 +60,11 @@ impl State {
         Ok(())
     }
 
-    /// Reads the half messages that came since.
+    /// Reads the half messages that were stored since the last call into the ledger.
     pub(super) fn follow(&mut self) {
         let State { node, log, tables, queues, ledger: Some(ledger), followed, .. } = self else { return };
         let now = node.now();
-        // One that is new was stored after the last scan, whatever the wall clock says.
+        // A new half message was stored after the last scan. That bounds its age even if the wall clock has jumped.
         let age_max_ms = now.since(*followed);
         let followed_now = half_queue(log, queues).and_then(|queue| {
             let mut skipped = Vec::new();
@@ -84,7 +85,7 @@ impl State {
         self.reading.note("read half messages", &followed_now);
     }
 
-    /// Stores the ops that a crash took.
+    /// Stores op records for the half messages of ended transactions that lack one, after a crash or a retried send.
     pub(super) async fn store_missing_ops(&mut self) {
         let owed = self.ledger.as_ref().map(HalfLedger::owed).unwrap_or_default();
         for named in owed.chunks(HALVES_PER_OP_MAX) {
@@ -104,8 +105,8 @@ fn half_queue(log: &Log, queues: &mut QueueCache) -> Result<std::sync::Arc<Consu
     Ok(queues.handles(log, system::TRANS_HALF_TOPIC, 0)?.queue)
 }
 
-/// What the two queues say from the saved progress on. Halves and ops are read in the order of the log, so that one which
-/// was sent again under the id of a transaction that had ended is told from one that was put again.
+/// Replays the half queue and the op queue from the saved progress. They are merged in log order, which tells a new
+/// transaction that reuses an ended one's id from a rewritten half message.
 fn loaded(node: &Node, log: &Log, tables: &Tables, queues: &mut QueueCache) -> Result<HalfLedger, StoreError> {
     let halves = half_queue(log, queues)?;
     let ops = queues.handles(log, system::TRANS_OP_HALF_TOPIC, 0)?.queue;
@@ -121,7 +122,7 @@ fn loaded(node: &Node, log: &Log, tables: &Tables, queues: &mut QueueCache) -> R
     let mut ops = read_ops(log, &ops, from.op)?;
     let mut ledger = HalfLedger::new(from, node.env.canaries());
     let mut skipped = Vec::new();
-    // A broker that has become the master may only not have confirmed yet what has happened.
+    // Read the unconfirmed tail too: a newly promoted master keeps it, but may not have confirmed it yet.
     let to = halves.stored_end();
     let end = each_half(node, log, &halves, from.half..to, &mut skipped, &mut |read| {
         while ops.front().is_some_and(|op| op.position < read.half.place.position) {
@@ -135,7 +136,7 @@ fn loaded(node: &Node, log: &Log, tables: &Tables, queues: &mut QueueCache) -> R
     Ok(ledger)
 }
 
-/// A half as it was read, and its age by the wall clock, in milliseconds.
+/// A half message that was read from the log, and its age by the wall clock.
 struct Read {
     half: Half,
     age_ms: u64,
@@ -146,8 +147,8 @@ fn with_age(node: &Node, read: Read, age_max_ms: Option<u64>) -> Half {
     Half { since: node.now().plus(-i64::try_from(age_ms).unwrap_or(i64::MAX)), ..read.half }
 }
 
-/// Reads these halves of their queue and returns where it got to. What is no half message that
-/// anybody could decide about is reported and passed over.
+/// Passes each half message in a range of the queue to `take`, and returns the next offset to read. Missing and invalid
+/// ones are skipped, with a report in `skipped`.
 fn each_half(
     node: &Node,
     log: &Log,
@@ -215,7 +216,7 @@ fn read_ops(log: &Log, queue: &ConsumeQueue, from: QueueOffset) -> Result<VecDeq
                 Ok(view) => {
                     ops.push_back(Op { offset, position: entry.physical, named: named_by_op(view.body()) });
                 }
-                // Its halves are asked about again.
+                // The transactions that this op record ended count as open, and are back-checked again.
                 Err(Unmoved::Ever(why)) => tracing::warn!(offset = offset.0, %why, "cannot read an op record"),
                 Err(Unmoved::Now(error)) => return Err(error),
             }
@@ -224,8 +225,10 @@ fn read_ops(log: &Log, queue: &ConsumeQueue, from: QueueOffset) -> Result<VecDeq
     Ok(ops)
 }
 
-/// Finds the committed message whose op a crash took: it is the last record of the log, so it is among the last messages
-/// of the queue that it was sent to. If the topic had lost that queue, it is the topic's newest message.
+/// Closes the transactions whose committed message survived a crash without its op record.
+///
+/// Such a message is the log's last record, so it is near the end of its destination queue. If the topic no longer had
+/// that queue, it is in the queue with the topic's newest message.
 fn find_committed(log: &Log, ledger: &mut HalfLedger) -> Result<(), StoreError> {
     let mut record = Vec::new();
     let mut queues = BTreeSet::new();

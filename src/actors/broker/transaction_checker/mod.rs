@@ -1,7 +1,11 @@
-//! Decides about transactions: stores what producers decide, asks those that do not, and gives up what nobody decides.
+//! `TransactionChecker`: stores commits and rollbacks, sends back-checks for transactions that stay open, and gives up
+//! those that no producer decides. [`crate::broker::transaction`] has the rules and the terms.
 //!
-//! One actor does all of it, so that an END never meets a back-check under way. ENDs that come while the log is written or
-//! synced gather in its mailbox and share the next write.
+//! A half message is stored like any send, and the actor later reads it from the half queue. A producer responds to a
+//! back-check with an ordinary commit or rollback.
+//!
+//! One actor does all of this, so a decision never races with a back-check. Requests that arrive during an append wait
+//! in the mailbox, and share the next append.
 
 mod checks;
 mod ends;
@@ -34,83 +38,84 @@ use checks::Pass;
 /// The shortest time between two rounds of back-checks, whatever the settings say.
 const CHECK_INTERVAL_MIN_MS: u64 = 100;
 
-/// How often an elected slave that owes op records looks whether it may write them.
+/// How often an elected slave with missing op records checks whether its promotion is over, so that it can write them.
 const ELECTED_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// What somebody wants of a transaction.
+/// A request to end or resume a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TransactionRequest {
-    /// It is decided.
+    /// Commits or rolls back a transaction (END_TRANSACTION).
     End {
-        /// The half message by which it is named.
+        /// The location of the half message, from the send's response or from a back-check.
         half: Place,
         /// The producer group.
         group: String,
-        /// The transaction's id, if the producer says it.
+        /// The transaction's id, if the request has one. It must match the half message's UNIQ_KEY.
         id: Option<String>,
-        /// The decision.
+        /// Commit or rollback.
         decision: Decision,
-        /// The answer to a back-check.
+        /// Whether the request responds to a back-check.
         from_check: bool,
     },
-    /// It was given up, and its producer is to be asked again.
+    /// Reopens a transaction that was given up, so that it is back-checked again.
     Resume {
-        /// Where its message lies.
+        /// The log position of its message in `TRANS_CHECK_MAX_TIME_TOPIC`.
         position: PhysicalOffset,
     },
 }
 
-/// Told what became of a request.
+/// Gets the result of a [`TransactionRequest`].
 type Done = oneshot::Sender<Result<(), BrokerError>>;
 
-/// What the actor is told.
+/// Messages of the `TransactionChecker`.
 pub enum TransactionMessage {
-    /// Somebody wants something.
+    /// A producer's commit or rollback, or an operator's resume. It is queued for the next `Round`.
     Request {
-        /// What.
+        /// The transaction, and what to do with it.
         request: TransactionRequest,
-        /// Told once it is stored, or why it is not.
+        /// Gets `Ok` once the request's records are as durable as an acknowledged send, or else the error.
         done: Done,
     },
-    /// Read the log: this slave becomes the master, and takes no messages yet.
+    /// Rebuilds the open transactions from the log. Sent during a promotion, before the broker accepts sends.
     Load {
-        /// Told when it is done, or why it is not.
+        /// Gets the result once the log is read.
         done: oneshot::Sender<Result<(), StoreError>>,
     },
-    /// Do what has gathered. With nothing, write the half messages again whose segments retention wants.
+    /// Stores the queued requests. If there are none, rewrites the open half messages in segments that retention wants
+    /// to delete.
     Round,
-    /// A round of back-checks begins.
+    /// Starts a round of back-checks. Sent every `transactionCheckInterval`.
     Check,
-    /// The round of back-checks goes on.
+    /// Continues the round of back-checks with the next batch of due transactions.
     Ask,
-    /// Save the progress.
+    /// Commits the offsets from which recovery reads the half queue and the op queue.
     Save,
-    /// Take no more requests, save the progress and answer.
+    /// Stores the queued requests and saves the progress. All later messages are ignored.
     Stop {
-        /// Told when it is done.
+        /// Notified once the progress is handed to the offset table.
         done: oneshot::Sender<()>,
     },
 }
 
-/// Half messages whose producers have not decided: what sends have to know.
+/// Counts the open half messages, so that the send path can enforce `halfMessagesMax` without asking the actor.
 #[derive(Debug, Default)]
 pub struct HalfMessages {
     open: AtomicUsize,
-    /// The next half to be read: those behind it count as open.
+    /// The actor's next offset to read in the half queue. All half messages from there on count as open.
     next: AtomicU64,
 }
 
 impl HalfMessages {
-    /// How many there are, if the half queue ends at `max`.
+    /// The number of open half messages, given that the half queue ends at `max`.
     pub(crate) fn count(&self, max: QueueOffset) -> usize {
         let unread = max.0.saturating_sub(self.next.load(Ordering::Relaxed)) as usize;
         self.open.load(Ordering::Relaxed).saturating_add(unread)
     }
 
-    /// Whether one more may be stored in the half queue, which ends at `max`.
+    /// Checks that another half message may be stored, given that the half queue ends at `max`.
     ///
     /// # Errors
-    /// There are `limit` of them already.
+    /// If `limit` half messages are already open.
     pub fn check_room(&self, max: QueueOffset, limit: usize) -> Result<(), BrokerError> {
         if self.count(max) >= limit {
             return Err(BrokerError::TableFull { what: "half messages", setting: "halfMessagesMax", limit });
@@ -138,7 +143,7 @@ impl TransactionHandle {
         self.ask(|done| TransactionMessage::Load { done }).await?.map_err(|error| error.to_string())
     }
 
-    /// Takes no more requests, and saves the progress.
+    /// Stores the queued requests, saves the progress, and refuses all later requests.
     pub(crate) async fn stop(&self) -> Result<(), Stopping> {
         self.ask(|done| TransactionMessage::Stop { done }).await
     }
@@ -163,14 +168,17 @@ pub struct State {
     peers: Peers,
     half_messages: Arc<HalfMessages>,
     queues: QueueCache,
-    /// `None` on a slave: its master decides.
+    /// The open transactions. `None` until this broker is the master or is being promoted.
     ledger: Option<HalfLedger>,
+    /// The requests that wait for the next `Round`.
     pending: Vec<(TransactionRequest, Done)>,
     /// The round of back-checks under way.
     pass: Option<Pass>,
     /// When the half queue was last read to its end, in monotonic time.
     followed: Millis,
+    /// Holds the progress back until the records that it depends on are durable.
     progress: FlushedProgress<Progress>,
+    /// The progress that was last committed to the offset table.
     saved: Option<Progress>,
     save_armed: bool,
     stopped: bool,
@@ -208,7 +216,7 @@ impl Actor for TransactionChecker {
         };
         let actor = myself.clone();
         state.log.store.holds.on_wanted_halves(Box::new(move || drop(actor.cast(TransactionMessage::Round))));
-        // Before anybody else writes: what a crash cut in two lies at the log's end only now.
+        // Recover before anything else is appended: only now is a commit that lost its op record at the log's end.
         state.load().await?;
         state.arm_check(&myself);
         state.arm_save(&myself);
@@ -240,7 +248,8 @@ impl State {
         match message {
             TransactionMessage::Request { request, done } => {
                 self.pending.push((request, done));
-                // What is in the mailbox already comes before the round and shares it.
+                // The mailbox is FIFO, so all requests that are already in it precede this `Round`, and share its
+                // append.
                 if self.pending.len() == 1 {
                     myself.cast(TransactionMessage::Round)?;
                 }
@@ -248,7 +257,7 @@ impl State {
             TransactionMessage::Load { done } => {
                 let _ = done.send(self.read_log());
                 if self.node.member().is_some() {
-                    // The account rests on the whole log, confirmed or not.
+                    // The ledger was built from the unconfirmed tail too, so its progress must wait for the whole log.
                     self.progress.on_written(self.log.store.end());
                     myself.cast(TransactionMessage::Round)?;
                 }
@@ -282,13 +291,15 @@ impl State {
         Ok(())
     }
 
-    /// A slave holds its master's messages: only the master decides about them.
+    /// Whether this broker is a slave or fenced. Only a master ends or back-checks transactions.
     fn is_slave(&self) -> bool {
         self.node.role.is_slave()
     }
 
-    /// With failover the next master may follow within seconds. It finds a commit without its op only among the last
-    /// messages of the queue, so the op must not wait for a round of back-checks.
+    /// With failover: stores the missing op records as soon as the promotion is over.
+    ///
+    /// They cannot wait for a round of back-checks. Another election may follow within seconds, and the next master
+    /// finds a commit without an op record only among the last messages of its queue.
     async fn store_missing_ops_when_elected(&mut self, myself: &ActorRef<TransactionMessage>) {
         if self.node.member().is_none() || self.ledger.as_ref().is_none_or(|ledger| ledger.owed().is_empty()) {
             return;
@@ -313,7 +324,8 @@ impl State {
         }
     }
 
-    /// Hands the progress to the offset table, which is saved regularly, if the records that it counts on are fsynced.
+    /// Commits the progress to the offset table, once the records that it depends on are durable. The `MetadataFlusher`
+    /// saves that table periodically.
     fn save(&mut self) {
         let Some(ledger) = &mut self.ledger else { return };
         self.progress.stage(|| Some(ledger.progress()));
@@ -340,15 +352,15 @@ impl State {
         self.tables.submit(effects);
     }
 
-    /// The last save, with all that was decided.
+    /// Saves the progress at shutdown, after waiting for the fsync of the last decisions.
     async fn save_last(&mut self) {
         self.progress.wait_for_flush(&self.node, &self.log).await;
-        // First what waited for the log, then what came after it.
+        // The first call may save an older, staged snapshot. The second saves the current progress.
         self.save();
         self.save();
     }
 
-    /// Adds the op that names these halves to a batch, as part of the unit `group`, and returns its item's number.
+    /// Adds an op record that lists `halves` to `batch`, as part of the unit `group`. Returns its index in the batch.
     fn push_op(&mut self, batch: &mut AppendBatch, group: GroupId, halves: &[QueueOffset]) -> Result<usize, Unmoved> {
         let body = op_body(halves);
         let op = NewRecord {
@@ -369,7 +381,7 @@ impl State {
         Ok(batch.items.len() - 1)
     }
 
-    /// Stores a batch. The outcome of each item is asked of what comes back.
+    /// Appends a batch, and waits for the fsync and for slaves as a send does.
     async fn append(&mut self, batch: AppendBatch) -> Outcomes {
         pause_point!(self.node.env, Transaction);
         let appended = self.log.writer.append_at(Point::Transaction, batch).await.ok();
@@ -379,16 +391,16 @@ impl State {
     }
 }
 
-/// For a producer whose decision may stand or be lost.
+/// The error for a commit or rollback that may or may not survive.
 fn outcome_unknown(what: &str) -> BrokerError {
     BrokerError::StoreFailed { what: format!("{what}: the transaction may or may not have ended") }
 }
 
-/// What became of a batch.
+/// The log writer's results for a batch; `None` if the writer has stopped.
 struct Outcomes(Option<Appended>);
 
 impl Outcomes {
-    /// Whether a producer may be told that it is done: it is as safe as a message that is answered with SEND_OK.
+    /// Checks that the batch is as durable as a send that gets SEND_OK. Only then may a producer see a success.
     fn are_safe(&self) -> Result<(), BrokerError> {
         match self.0.as_ref().map(|appended| appended.durability) {
             Some(Durability::ReplicationTimedOut | Durability::NotReplicated) => {
@@ -399,7 +411,8 @@ impl Outcomes {
         }
     }
 
-    /// Where an item was stored. A slow sync is no reason to decide a second time.
+    /// Where the record at index `item` was stored. It counts as stored even if the fsync or the replication timed out,
+    /// so that its transaction is not decided twice.
     fn stored(&self, item: usize) -> Result<Stored, BrokerError> {
         let Some(appended) = &self.0 else { return Err(outcome_unknown("the log writer has stopped")) };
         if appended.durability == Durability::SyncFailed {

@@ -1,7 +1,7 @@
-//! A message that was given up is put into work again once: each further time would be one more transaction to commit.
+//! Ensures that a given-up message is resumed only once. Each further resume could commit a duplicate.
 //!
-//! The half message that it becomes lies right behind a mark in a queue of our own. So the log knows, over restarts and
-//! promotions, and for as long as it has the message itself.
+//! A resume writes a marker record to a system topic of metaq's own, directly before the new half message. Being in the
+//! log, the marker survives restarts and promotions, and is kept at least as long as the given-up message.
 
 use std::collections::BTreeSet;
 
@@ -12,14 +12,14 @@ use crate::proto::message::{system, NewRecord};
 use crate::proto::PhysicalOffset;
 use crate::store::StoreError;
 
-/// The mark before `half`, which comes of the given-up message at `given_up`.
+/// Builds the marker record that precedes `half`. It holds `given_up`, the log position of the resumed message.
 pub(super) fn mark<'a>(half: &NewRecord<'a>, given_up: PhysicalOffset) -> NewRecord<'a> {
     let topic = system::TRANS_RESUMED_TOPIC;
     let prepared_transaction_offset = given_up.0 as i64;
     NewRecord { topic, prepared_transaction_offset, sys_flag: 0, body: b"resumed", ..*half }
 }
 
-/// Positions of the given-up messages that were put into work again. People do that, so there are few.
+/// The log positions of the given-up messages that were resumed. Only operators resume, so there are few.
 ///
 /// # Errors
 /// If the disk cannot be read.
@@ -40,7 +40,7 @@ pub(crate) fn resumed(log: &Log) -> Result<BTreeSet<i64>, StoreError> {
             {
                 positions.insert(mark.prepared_transaction_offset());
             }
-            // A crash has taken the half message.
+            // A marker without its half message does not count: a crash has interrupted that resume.
             (Ok(_) | Err(Unmoved::Ever(_)), Ok(_) | Err(Unmoved::Ever(_))) => {}
         }
     }

@@ -1,7 +1,7 @@
 //! The file `controller/state`: a voter's id, vote, log and snapshot.
 //!
-//! Each save replaces the whole file, which is small and changes seldom. So there is no torn tail to tell from
-//! corruption, and no part can be lost while the id stays (INV-FO-9).
+//! Each save replaces the whole file, which is small and seldom changes. So recovery never has to tell a torn write
+//! from corruption, and a voter cannot lose its vote or log but keep its id (INV-FO-9).
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! What controllers save and send each other. These are our own types, so that openraft's can change.
+//! The controllers' file and wire formats. They use metaq's own types, so that an upgrade of openraft changes neither.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -179,6 +179,7 @@ pub(super) enum Call {
     To { cluster: u64, voter: u64, message: Message },
 }
 
+/// The requests between controllers: Raft's log append, vote, snapshot and leadership transfer, and metaq's `Renew`.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Message {

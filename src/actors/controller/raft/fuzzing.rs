@@ -1,4 +1,4 @@
-//! What has to hold for any bytes from another controller. Each function returns `None` for an invalid body.
+//! Fuzz checks for the decoding of messages between controllers. Each function returns `None` for an invalid body.
 
 use serde::Serialize;
 

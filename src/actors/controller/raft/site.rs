@@ -1,4 +1,4 @@
-//! What a controller keeps for as long as its process runs, also when its voter starts anew.
+//! [`Site`]: a controller's settings and connections, which outlive a restart of its Raft node within the process.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! What a controller concludes from the responses of its peers: when to found a cluster, and what is set up wrongly.
+//! Decides from the peers' responses when to bootstrap a Raft cluster, and detects misconfigured controllers.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! What a voter does besides Raft: it founds the cluster, looks after absent controllers, and says what is wrong.
+//! A controller's background work beside Raft: it bootstraps the cluster, handles absent controllers, and reports
+//! problems.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,4 +1,7 @@
-//! The quorum of a broker with failover: the in-sync set decides.
+//! The [`Quorum`] with automatic failover: a record is confirmed once every member of the in-sync set has it.
+//!
+//! The same holds for changes of the tables, such as topics and groups. The master numbers them with a *stamp*, and
+//! slaves report the stamp that they have saved.
 
 use std::collections::BTreeSet;
 use std::pin::pin;
@@ -16,7 +19,7 @@ use crate::ha::in_sync::{InSyncSet, MasterLog};
 use crate::proto::controller::{Alter, Group};
 use crate::proto::ha::member::Hello;
 
-/// How long a change of a table waits for the set. A silent slave has left it by then.
+/// How long a change of a table waits for the in-sync set. A silent slave has been removed from the set by then.
 const TABLES_LIMIT: Duration = Duration::from_secs(3);
 
 /// The in-sync set has not saved a change in time, or this broker is no longer the master.
@@ -24,16 +27,17 @@ const TABLES_LIMIT: Duration = Duration::from_secs(3);
 #[error("the in-sync set has not confirmed the change, so it may be lost; try again")]
 pub(crate) struct NotConfirmed;
 
+/// The part of a [`Quorum`] that exists only with failover.
 pub(super) struct Elected {
-    /// `haMaxTimeSlaveNotCatchup`.
+    /// How long a slave may lag before it is removed from the in-sync set (`haMaxTimeSlaveNotCatchup`).
     lag_ms_max: u64,
-    /// While this broker is the master.
+    /// The in-sync set; `None` while this broker is not the master.
     set: Mutex<Option<InSyncSet>>,
     /// The highest confirmed stamp; `None` while this broker is not the master.
     tables: Published<Option<u64>>,
-    /// There may be a change of the set to ask for.
+    /// Wakes the `FailoverAgent` when the in-sync set may have to grow or shrink.
     review_due: Notify,
-    /// The tail that is cut next was never confirmed by any master.
+    /// Whether no master has ever confirmed the tail that the next truncation drops.
     tail_is_unconfirmed: AtomicBool,
 }
 
@@ -55,7 +59,7 @@ impl Elected {
 }
 
 impl Quorum {
-    /// From now on nothing is confirmed but by an in-sync set. Before the log writer starts.
+    /// Switches to failover mode, in which only an in-sync set confirms records. Call it before the log writer starts.
     pub(crate) fn set_for_member(&self, lag_ms_max: u64) {
         self.0.elected.get_or_init(|| Elected {
             lag_ms_max,
@@ -72,12 +76,12 @@ impl Quorum {
         self.0.elected.get().is_some()
     }
 
-    /// Whether the next truncation may drop the tail without quarantining it.
+    /// Sets whether the next truncation may drop the tail without quarantining it.
     pub(crate) fn set_tail_is_unconfirmed(&self, is_unconfirmed: bool) {
         self.0.elected.get().inspect(|elected| elected.tail_is_unconfirmed.store(is_unconfirmed, Ordering::Release));
     }
 
-    /// Whether no slave's ack will come to confirm what is written.
+    /// Whether the master is the only member of the in-sync set, and its own copy is enough to confirm a record.
     pub(crate) fn is_alone(&self) -> bool {
         self.with_set(|set| set.is_alone()).unwrap_or(false)
     }
@@ -96,7 +100,7 @@ impl Quorum {
         MasterLog { min: store.min().0, confirmed: store.confirmed().0, end: store.end().0, min_in_sync }
     }
 
-    /// Member `own` is the master of `group`, and its epoch begins where the log ends.
+    /// Starts tracking the in-sync set of `group` as its master, member `own`. The epoch begins at the end of the log.
     pub(crate) fn lead(&self, own: u64, group: Arc<Group>) {
         let Some(elected) = self.0.elected.get() else { return };
         let set = InSyncSet::new(own, group, self.0.store.end().0, elected.lag_ms_max, self.0.env.canaries());
@@ -106,14 +110,14 @@ impl Quorum {
         self.wake_writer();
     }
 
-    /// Nothing is confirmed any more.
+    /// Gives up the in-sync set. From now on this broker confirms no record and no change of a table as a master.
     pub(crate) fn resign(&self) {
         let Some(elected) = self.0.elected.get() else { return };
         *lock(&elected.set) = None;
         elected.tables.send_modify(|known| *known = None);
     }
 
-    /// The controllers have committed this version.
+    /// Applies a version of the replica group that the controllers have committed.
     pub(crate) fn on_group(&self, group: &Arc<Group>) {
         let Some(elected) = self.0.elected.get() else { return };
         if elected.with(|set| set.on_group(Arc::clone(group))).is_some() {
@@ -122,7 +126,7 @@ impl Quorum {
         }
     }
 
-    /// Notes the time, and returns the change of the set that is to be asked for.
+    /// Checks the slaves' lag, and returns the change of the in-sync set to request from the controllers, if any.
     pub(crate) fn desired_change(&self) -> Option<Alter> {
         let own = self.own();
         let now = self.now();
@@ -140,10 +144,10 @@ impl Quorum {
         }
     }
 
-    /// A member has said up to where it has the log. Call [`Quorum::acked`] afterwards.
+    /// Records in the in-sync set that a member has the log up to `acked`. Call [`Quorum::acked`] afterwards.
     pub(crate) fn member_acked(&self, hello: &Hello, connection: u64, acked: u64) {
         let Some(elected) = self.0.elected.get() else { return };
-        // Under load a slave that catches up is level only now and then, so each of its reports is judged.
+        // Under load a slave is caught up only for moments, so check at each acknowledgement whether it may join.
         let joins = elected.with(|set| {
             set.on_acked(hello, connection, acked);
             set.is_outside(hello.id) && set.desired_change(self.own(), self.now()).is_some()
@@ -159,12 +163,12 @@ impl Quorum {
         elected.review_due.notify_one();
     }
 
-    /// For how long an elected master could confirm nothing, in ms.
+    /// For how long this elected master has been unable to confirm anything.
     pub(crate) fn stuck_ms(&self) -> u64 {
         self.with_set(|set| set.stuck_ms(self.now())).unwrap_or(0)
     }
 
-    /// Whether sends would be stored in vain.
+    /// Whether the in-sync set has confirmed nothing for so long that new sends should be refused.
     pub(super) fn is_stuck(&self) -> bool {
         self.0.elected.get().is_some_and(|elected| self.stuck_ms() > 2 * elected.lag_ms_max)
     }
@@ -174,8 +178,8 @@ impl Quorum {
         self.with_set(|set| (set.group().epoch, set.counted().collect()))
     }
 
-    /// The master has saved a change of its tables, and gives it to slaves from now on. Returns the change's stamp; 0 if this
-    /// is no elected master.
+    /// Raises the stamp after the master has saved a change of its tables. Returns the new stamp, or 0 if this broker
+    /// is not an elected master.
     pub(crate) fn tables_changed(&self) -> u64 {
         let stamp = self.with_set(InSyncSet::on_tables_changed).unwrap_or(0);
         self.0.elected.get().inspect(|elected| elected.confirm_tables());
@@ -187,7 +191,7 @@ impl Quorum {
         self.with_set(|set| set.stamp()).unwrap_or(0)
     }
 
-    /// This start of member `id` has saved the tables that the master of `epoch` had at `stamp`.
+    /// Records that member `id`, in its incarnation `start`, has saved the tables of `epoch` up to `stamp`.
     pub(crate) fn tables_saved(&self, id: u64, start: u64, epoch: i32, stamp: u64) {
         let Some(elected) = self.0.elected.get() else { return };
         let is_outside = elected.with(|set| {

@@ -1,4 +1,5 @@
-//! What slaves have said, shared by their sessions, the log writer, and whoever asks.
+//! [`Quorum`]: how far the log is replicated. A master's replication sessions record the slaves' acknowledgements here,
+//! and the log writer reads them to confirm records and complete sends.
 
 mod elected;
 
@@ -18,12 +19,13 @@ use crate::store::{Refusal, Store, StoreError};
 #[derive(Clone)]
 pub struct Quorum(Arc<Inner>);
 
-/// What has to hold for a SYNC_MASTER to take anything.
+/// The limits beyond which a SYNC_MASTER refuses sends.
 #[derive(Clone, Copy, Debug)]
 pub struct QuorumLimits {
-    /// A slave that lacks more bytes than this is not in sync, and no more may wait for slaves (`haMaxGapNotInSync`).
+    /// How many bytes a slave may lag and still be in sync (`haMaxGapNotInSync`). It also limits the master's
+    /// unconfirmed bytes.
     pub gap_max: u64,
-    /// Nodes that have to be in sync, the master included (`minInSyncReplicas`).
+    /// How many replicas must be in sync, the master included (`minInSyncReplicas`).
     pub in_sync_min: usize,
 }
 
@@ -31,20 +33,20 @@ struct Inner {
     env: Env,
     store: Arc<Store>,
     replicas: Mutex<Replicas>,
-    /// The [`QuorumLimits`].
+    /// This field and the next hold the current [`QuorumLimits`].
     gap_max: AtomicU64,
     in_sync_min: AtomicUsize,
-    /// Sends wait for slaves.
+    /// Whether sends wait for slaves.
     waits: AtomicBool,
-    /// The log writer has been told and has not looked yet.
+    /// Whether the log writer has yet to handle a `Replicated` message. No second one is sent meanwhile.
     told: AtomicBool,
     writer: OnceLock<ActorRef<LogMessage>>,
-    /// With failover it decides, and `replicas` only lists the slaves.
+    /// Set with failover. The in-sync set then decides what is replicated, and `replicas` only lists the slaves.
     elected: OnceLock<Elected>,
 }
 
 impl Quorum {
-    /// No slave is there yet; `needed` nodes have to hold what is replicated, the master included.
+    /// Creates a quorum without slaves. A record is replicated once `needed` replicas have it, the master included.
     pub fn new(env: &Env, store: Arc<Store>, needed: usize, limits: QuorumLimits) -> Quorum {
         let replicas = Replicas::new(needed, limits.gap_max, env.canaries());
         Quorum(Arc::new(Inner {
@@ -60,18 +62,18 @@ impl Quorum {
         }))
     }
 
-    /// Who answers sends once they are replicated.
+    /// Sets the log writer that acknowledgements wake.
     pub(super) fn set_writer(&self, writer: ActorRef<LogMessage>) {
         // Only the start of a broker calls this, once.
         let _ = self.0.writer.set(writer);
     }
 
-    /// Whether sends wait for slaves, and consumers with them.
+    /// Whether a record has to be replicated before its send succeeds and consumers can read it.
     pub fn waits(&self) -> bool {
         self.0.waits.load(Ordering::Relaxed)
     }
 
-    /// Nodes that have to hold what is replicated, the master included.
+    /// How many replicas must have a record, the master included.
     pub fn needed(&self) -> usize {
         match self.0.elected.get() {
             Some(elected) => elected.with(|set| set.counted().count().max(set.group().min_in_sync)).unwrap_or(1),
@@ -79,26 +81,27 @@ impl Quorum {
         }
     }
 
-    /// From now on so many nodes have to hold what is replicated.
+    /// Changes how many replicas must have a record. Ignored with failover, where the in-sync set decides.
     pub fn set_needed(&self, needed: usize) {
         if self.is_for_member() {
             return;
         }
         self.replicas().set_needed(needed);
         self.0.waits.store(needed > 1, Ordering::Relaxed);
-        // A writer whose sends waited for nobody has not reset this.
+        // The log writer does not clear this flag while sends do not wait for slaves.
         self.0.told.store(false, Ordering::Release);
         self.wake_writer();
     }
 
-    /// These limits hold from now on.
+    /// Changes the limits at run time.
     pub(crate) fn set_limits(&self, limits: QuorumLimits) {
         self.replicas().set_gap_max(limits.gap_max);
         self.0.gap_max.store(limits.gap_max, Ordering::Relaxed);
         self.0.in_sync_min.store(limits.in_sync_min, Ordering::Relaxed);
     }
 
-    /// Up to where enough nodes hold the log; `None` if too few are there.
+    /// The position up to which enough replicas have the log. `None` if there are too few or, with failover, if this
+    /// broker is not the master. After this call, the next acknowledgement wakes the log writer again.
     pub fn replicated(&self) -> Option<u64> {
         self.0.told.store(false, Ordering::Release);
         let end = self.0.store.end().0;
@@ -108,28 +111,28 @@ impl Quorum {
         }
     }
 
-    /// Whether enough nodes are there for what is stored now to be replicated.
+    /// Whether there are enough replicas for a new send to wait for them.
     pub fn is_enough(&self) -> bool {
         match self.0.elected.get() {
-            // A slave that is missing may be back, or out of the set, before the send's time is over.
+            // An elected master always waits: a missing slave may return, or leave the set, before the send times out.
             Some(elected) => elected.with(|_| ()).is_some(),
             None => self.replicas().is_enough(self.0.store.end().0),
         }
     }
 
-    /// Whether enough nodes have said anything within these milliseconds; always, where sends do not wait for slaves.
+    /// Whether enough slaves have reported in the last `within_ms`. Always `true` if sends do not wait for slaves.
     pub fn hears_enough(&self, within_ms: u64) -> bool {
         let now = self.now();
         self.replicas().hears_enough(within_ms, now)
     }
 
-    /// Whether any slave but a learner has said anything within these milliseconds.
+    /// Whether any slave other than a learner has reported in the last `within_ms`.
     pub(crate) fn hears_a_slave(&self, within_ms: u64) -> bool {
         let now = self.now();
         self.replicas().heard(within_ms, now) > 0
     }
 
-    /// Slaves in sync and the master.
+    /// How many replicas are in sync, the master included.
     pub fn in_sync(&self) -> usize {
         match self.0.elected.get() {
             Some(elected) => elected.with(|set| set.group().trusted().count()).unwrap_or(1),
@@ -137,7 +140,7 @@ impl Quorum {
         }
     }
 
-    /// Why a SYNC_MASTER takes nothing at present, before anything is written.
+    /// The error with which new sends are refused, without being written, because replication cannot keep up.
     pub fn refusal(&self) -> Option<StoreError> {
         if !self.waits() {
             return None;
@@ -161,24 +164,24 @@ impl Quorum {
         Some(StoreError::Refused { refusal: Refusal::NotReplicated, reason: reason.into() })
     }
 
-    /// A slave has connected.
+    /// Records a slave's new connection. `counts` is `false` for a learner, whose acknowledgements confirm nothing.
     pub fn connected(&self, id: SlaveId, connection: u64, address: String, counts: bool) {
         self.replicas().on_connected(id, connection, address, counts, self.now());
     }
 
-    /// A slave has said up to where it has the log.
+    /// Records that a slave has the log up to `acked`, and wakes the log writer if sends wait for slaves.
     pub fn acked(&self, id: SlaveId, connection: u64, acked: u64) {
         let end = if self.0.env.canary(Canary::SlaveOffsetTrusted) { u64::MAX } else { self.0.store.end().0 };
         self.replicas().on_acked(id, connection, acked, end, self.now());
         self.tell();
     }
 
-    /// See [`Replicas::knows`].
+    /// Whether the slave has a registered connection.
     pub fn knows(&self, id: SlaveId) -> bool {
         self.replicas().knows(id)
     }
 
-    /// See [`Replicas::is_current`].
+    /// Whether `connection` is the slave's registered connection, and no newer one has replaced it.
     pub fn is_current(&self, id: SlaveId, connection: u64) -> bool {
         self.replicas().is_current(id, connection)
     }
@@ -190,7 +193,7 @@ impl Quorum {
         self.tell();
     }
 
-    /// All slaves.
+    /// The status of each slave, for operators and metrics.
     pub fn views(&self) -> Vec<SlaveView> {
         let now = self.now();
         let mut views = self.replicas().views(self.0.store.end().0, now);
@@ -201,7 +204,7 @@ impl Quorum {
         views
     }
 
-    /// One message to the log writer for all that is said before it looks.
+    /// Wakes the log writer if sends wait for slaves. One message covers all acknowledgements until it is handled.
     fn tell(&self) {
         if self.waits() {
             self.wake_writer();
@@ -211,7 +214,7 @@ impl Quorum {
     fn wake_writer(&self) {
         let Some(writer) = self.0.writer.get() else { return };
         if !self.0.told.swap(true, Ordering::AcqRel) {
-            // A writer that is gone answers nobody any more.
+            // This fails only if the writer has stopped.
             let _ = writer.cast(LogMessage::Replicated);
         }
     }

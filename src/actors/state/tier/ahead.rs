@@ -1,4 +1,5 @@
-//! Loads the blocks that a reader will need next. Those that follow each other in a pack come with one GET.
+//! Read-ahead from the bucket: loads the blocks that a reader will need next. Adjacent blocks of an object share one
+//! GET.
 
 use std::sync::Arc;
 

@@ -24,25 +24,20 @@ const READ_FAILURE_MS: u64 = 600_000;
 const ORDER_MS: i64 = 70_000;
 const LAST_BACKUP_LIMIT: Duration = Duration::from_secs(3);
 
+/// Messages of the `TierActor`.
 pub(crate) enum TierMessage {
+    /// Replays new catalog records and, at a master, starts the next job that is due. Schedules the next `Tick`.
     Tick,
-    /// Look at once: an order has come.
+    /// Does the work of a `Tick` at once, for example after an operator's command.
     Wake,
-    /// A job has ended, with what it has changed in the bucket so far.
-    Ended {
-        work: Work,
-        changes: Vec<Change>,
-        result: Result<(), TierError>,
-    },
-    /// `tier check` has made a catalog from the objects.
-    Rebuilt {
-        catalog: Box<Catalog>,
-        done: oneshot::Sender<Result<(), TierError>>,
-    },
+    /// A job has finished. `changes` are to be appended to the catalog, even if the job failed part way.
+    Ended { work: Work, changes: Vec<Change>, result: Result<(), TierError> },
+    /// Replaces a corrupt catalog with one that `tier check` has rebuilt from the bucket's objects.
+    Rebuilt { catalog: Box<Catalog>, done: oneshot::Sender<Result<(), TierError>> },
+    /// Makes this store the owner of the bucket (`tier take-over`).
     TakeOver,
-    Stop {
-        done: oneshot::Sender<()>,
-    },
+    /// Stops starting jobs and changing the catalog. All later messages are ignored.
+    Stop { done: oneshot::Sender<()> },
 }
 
 pub(crate) type TierHandle = Address<TierMessage>;

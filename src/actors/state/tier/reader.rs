@@ -1,6 +1,7 @@
 //! Loads blocks from the bucket into the store's cache.
 //!
-//! A load is a task of its own and holds no thread. Its reader waits only so long, and finds the block at its next attempt.
+//! Each load runs in its own task, and blocks no thread. It continues if its reader times out, so a retry finds the
+//! block in the cache.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;

@@ -1,4 +1,4 @@
-//! Reads that see a whole queue, in the log and in the bucket.
+//! Reads and searches that span both parts of a queue: the local log and the bucket.
 
 use std::future::Future;
 use std::ops::Range;

@@ -1,4 +1,5 @@
-//! With failover a drain is the group's: a slave takes the write bit of its master's `brokerPermission`.
+//! With failover, a drain applies to the whole replica group: a slave copies the write bit of its master's
+//! `brokerPermission`.
 
 use anyhow::Result;
 

@@ -1,4 +1,4 @@
-//! One question of a slave to its elected master, and the whole tables that the response makes it fetch.
+//! One long poll of a slave at its elected master, and the fetching of whole tables where the response requires it.
 
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
-//! A slave's side of [`table_copy`](crate::broker::table_copy): one task makes the tables equal to those of the master that
-//! the broker's standing names, saves them, and reports that with its next question.
+//! With failover, a slave's side of [`table_copy`](crate::broker::table_copy). One task copies the elected master's
+//! tables, saves them, and acknowledges that in its next long poll.
 //!
-//! An elected master has every acknowledged change, so nothing of the slave's own is kept against it.
+//! An elected master has every acknowledged change, so its tables replace the slave's.
 
 mod drain;
 mod fetch;

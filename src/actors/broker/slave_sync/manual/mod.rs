@@ -1,8 +1,8 @@
 //! A slave's side of [`metadata_sync`](crate::broker::metadata_sync): long-polls the master for changes, fetches the tables
 //! that have changed, and applies them.
 //!
-//! One poll is under way at a time, in a task of its own. The actor applies its result, in turn with
-//! [`MetadataSyncMessage::Stop`]: nothing of the old master counts after a promotion.
+//! One poll runs at a time, in its own task. The actor applies the result, so nothing from the old master is applied
+//! after a promotion's [`MetadataSyncMessage::Stop`].
 
 pub(super) mod poll;
 

@@ -1,4 +1,4 @@
-//! One poll of a slave at its master: what has changed, and the tables that have.
+//! One poll of a slave without failover: asks the master which tables have changed, and fetches them.
 
 use std::time::Duration;
 
