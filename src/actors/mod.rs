@@ -1,4 +1,36 @@
-//! The actors: thin ractor shells that carry out what the rules decide. DESIGN.md lists them, and draws their messages.
+//! The actors: thin ractor shells that do the I/O for what the rules decide. DESIGN.md draws their messages.
+//!
+//! Five actors do the system's main jobs. Paths are relative to `src/`.
+//!
+//! | actor | path | job |
+//! | --- | --- | --- |
+//! | `NameServerActor` | `actors/nameserver/` | keeps the registered brokers, the routes and the KV config |
+//! | `Broker` | `actors/broker/role/` | owns the role (master, slave or fenced), and supervises a broker's actors |
+//! | `Replica` | `actors/ha/replica.rs` | at a slave, replicates the master's commit log |
+//! | `TransactionChecker` | `actors/broker/transaction_checker/` | stores commits and rollbacks, sends back-checks |
+//! | `RebalanceActor` | `client/consumer/rebalance.rs` | in the client library, assigns a consumer its queues |
+//!
+//! The others support them:
+//!
+//! | actor | path | job |
+//! | --- | --- | --- |
+//! | `ListenerActor` | `net/listener.rs` | accepts connections, and starts their sessions |
+//! | `LogWriterActor` | `actors/log_writer/` | assigns offsets, appends to the commit log, runs group commit |
+//! | `LogMaintenance` | `actors/log_maintenance.rs` | builds the key index, and deletes expired segments |
+//! | `LogRepair` | `actors/broker/log_repair.rs` | repairs corrupt records from other replicas |
+//! | `HaMaster` | `actors/ha/master.rs` | at a master, streams the commit log to the slaves |
+//! | `MetadataSync` | `actors/broker/slave_sync/` | at a slave, copies the master's topics, groups and offsets |
+//! | `MetadataFlusher` | `actors/broker/metadata_flusher/` | saves topics, groups and offsets, and notifies consumers |
+//! | `Registrar` | `actors/broker/registration/` | registers the broker with every NameServer |
+//! | `ControllerActor` | `actors/controller/actor.rs` | with failover, elects masters; runs in a NameServer |
+//! | `FailoverAgent` | `actors/broker/failover_agent/` | with failover, acts on the controllers' decisions |
+//! | `PromotionActor` | `actors/broker/role/promotion.rs` | runs the slow steps of a slave's promotion |
+//! | `DelayActor` | `actors/broker/delayed/` | delivers the messages of the delay levels |
+//! | `TimerActor` | `actors/broker/timed/` | delivers timed messages |
+//! | `PopJournal` | `actors/broker/pop_journal/` | stores and replays the state of POP consumers |
+//! | `TierActor` | `actors/broker/tier/` | uploads the log to object storage, and keeps the catalog |
+//!
+//! `BrokerActor` in `compat/` only keeps a released API working. A server runs `Broker`.
 
 pub(crate) mod address;
 pub mod broker;
