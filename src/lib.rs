@@ -1,4 +1,5 @@
-//! A client library for RocketMQ and metaq clusters, and a metaq cluster to embed in tests.
+//! metaq is a message broker that speaks RocketMQ's protocols. This crate has its client library, which also works with
+//! Apache RocketMQ, and a cluster that you can embed in tests.
 //!
 //! - [`client`] has producers, push and pull consumers, transactions and administration. Start at [`client::Client`].
 //! - [`Embedded`] runs a NameServer and a broker inside your process.
@@ -9,7 +10,7 @@
 //! use metaq::client::{Client, Message};
 //!
 //! let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-//! // Lines of broker.conf. With this one, a disk that is nearly full will do.
+//! // The last argument holds broker.conf settings. This one allows sends on a nearly full disk.
 //! let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
 //! let client = Client::new(&env, cluster.nameserver())?;
 //! client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
@@ -21,11 +22,17 @@
 //!
 //! With `default-features = false, features = ["client"]` the crate leaves out the command line.
 //!
-//! The other modules serve these two: [`mod@env`] is the clock, network and disk that both run on, [`config`] has a server's
-//! settings, [`proto`] RocketMQ's wire and record formats, and [`audit`] checks recorded histories against the delivery
-//! guarantees. The broker's internals are hidden here; DESIGN.md in the repository describes them.
+//! The supporting modules are:
+//!
+//! - [`mod@env`]: the clock, network, disk and randomness that clients and servers run on, real or simulated.
+//! - [`config`]: the settings of brokers and NameServers, under RocketMQ's keys.
+//! - [`proto`]: RocketMQ's wire and record formats.
+//! - [`audit`]: checks recorded client histories against the delivery guarantees.
+//!
+//! The servers' internals are hidden from this documentation. To read them, start with DESIGN.md in the repository,
+//! then `src/actors/mod.rs`.
 
-// In reading order: each module uses only those above it, which tests/tidy.rs checks.
+// The modules are in layers: each uses only those above it. tests/tidy.rs checks that.
 pub mod env;
 pub mod proto;
 #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "some private items serve only the command line"))]

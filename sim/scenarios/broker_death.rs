@@ -1,4 +1,5 @@
-//! A broker dies while producers send and a group consumes.
+//! A broker is killed or loses power while producers send and a consumer group reads. No acknowledged message may be
+//! lost.
 //!
 //! A scenario only drafts a plan: the machines, what the clients do, and the faults. Each seed draws other values from the
 //! ranges below; `sim plan broker_death 0` prints the result. [`crate::stage::play`] runs the plan, heals all faults, and
@@ -18,10 +19,10 @@ pub const SCENARIO: Scenario = Scenario::new(
         d.flush(&[SyncFlush]);
         // One to three producers send 80 to 160 messages in all, with pauses of up to 10, 50 or 200 ms.
         d.consumer(GROUP, 0).producers(1..=3, 80..=160, &[10, 50, 200]);
-        // At random times. A kill keeps the page cache; a power cut loses or tears what was not synced.
+        // One or two faults at random times. A kill keeps the page cache; a power cut loses or tears unsynced writes.
         d.faults(1..=2, &["kill", "power_cut"]);
-        // Random times seldom hit the moments that matter, so these wait for an event at the broker: a write that is
-        // not synced yet, a new segment, the beginning of a recovery.
+        // Random times seldom hit the critical moments, so events at the broker trigger these power cuts: a write that
+        // is not fsynced yet, a roll to a new segment, and the start of recovery.
         d.before_sync(1..=2, &["power_cut"]);
         d.aimed(1..=2, &["power_cut"], &[Moment::SegmentRoll, Moment::Restart]);
     },

@@ -1,8 +1,9 @@
 //! A slave falls behind its master and catches up.
 //!
-//! The master is a SYNC_MASTER: it responds with SEND_OK only when `inSyncReplicas` machines have the message. Each SEND_OK
-//! and each delivery is compared with the simulated disks at that moment. After the faults every slave must have its master's
-//! log, byte for byte. In half of the runs a slave then replaces its master, and must have every acknowledged message.
+//! The master is a SYNC_MASTER: it responds with SEND_OK only when `inSyncReplicas` brokers have the message. At each
+//! SEND_OK and each delivery, a checker counts the copies on the simulated disks. After the faults, every slave must
+//! have its master's log, byte for byte. In half of the runs a slave is then promoted, and must have every acknowledged
+//! message.
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
@@ -23,10 +24,10 @@ pub const SCENARIO: Scenario = Scenario {
         d.slaves(1..=2).flush(&[SyncFlush, SyncFlush, AsyncFlush]);
         d.consumer(GROUP, 0).producers(2..=3, 60..=100, &[200]);
         settings::any_quorum(d);
-        // Faults at any time, and one right after a slave has written to its log.
+        // The link to a slave stalls at random times. A slave may also be killed right after it has written to its log.
         d.fault(1..=2, "clog", clogged_link);
         d.aimed_fault(0..=1, "kill", &[Moment::LogWrite], slave_killed);
-        // The slave reconnects while its fsync is stalled, so it has records that it must not report yet.
+        // A slave reconnects while its fsync is stalled, so it has records that it must not acknowledge yet.
         d.chained(1..=2, "reconnect", [stalled_disk, connection_reset], 500_000);
     },
     play: |world, plan| copies::play(world, plan).boxed_local(),

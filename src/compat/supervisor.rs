@@ -1,12 +1,16 @@
-//! The released supervisor, which takes no messages.
+//! `BrokerActor`, which is kept only for programs written against earlier releases. The real broker actor is `Broker`,
+//! in `src/actors/broker/role/mod.rs`.
 
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use tokio::sync::watch;
 
-/// Supervises the actors that a broker cannot do without.
+/// A bare supervisor, kept for compatibility. It reports a child's failure through a `watch` channel.
+///
+/// No server starts it. The actor that owns a broker's role and supervises its other actors is `Broker`, in
+/// `src/actors/broker/role/mod.rs`.
 pub struct BrokerActor;
 
-/// The supervisor is told nothing; it only hears of its children's ends.
+/// [`BrokerActor`] takes no messages; it handles only supervision events.
 pub enum BrokerMessage {}
 
 impl Actor for BrokerActor {

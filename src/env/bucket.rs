@@ -1,4 +1,4 @@
-//! Object storage.
+//! The [`Bucket`] trait: object storage, such as an S3 bucket or a folder.
 
 use std::ops::Range;
 
@@ -10,13 +10,13 @@ use super::Millis;
 /// Why a call to a [`Bucket`] failed. A failed PUT or DELETE may still take effect, even later.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BucketError {
-    /// The bucket is there, and has no such object.
+    /// The bucket exists, but has no such object.
     #[error("it is missing")]
     Missing,
-    /// The same call may succeed soon.
+    /// A transient failure: a retry may succeed.
     #[error("{0}")]
     Unavailable(String),
-    /// It fails until an operator acts.
+    /// A permanent failure: retries fail until an operator fixes the cause.
     #[error("{0}")]
     Refused(String),
 }
@@ -24,7 +24,7 @@ pub enum BucketError {
 /// An object, as a listing shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listed {
-    /// Its whole name.
+    /// The object's full name, including the prefix.
     pub name: String,
     /// Its size in bytes.
     pub len: u64,
@@ -32,18 +32,18 @@ pub struct Listed {
     pub modified: Millis,
 }
 
-/// The result of a call. It may never come, so the caller sets a time limit.
+/// A running call to a [`Bucket`]. It may never complete, so the caller sets a timeout.
 pub type BucketCall<'a, T> = BoxFuture<'a, Result<T, BucketError>>;
 
-/// Objects that are written whole, and never changed. A name consists of letters, digits and `-._~/`.
+/// A store of immutable objects, each written in one call. A name consists of letters, digits and `-._~/`.
 pub trait Bucket: Send + Sync + 'static {
     /// Stores an object durably.
     fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BucketCall<'a, ()>;
-    /// A part of an object, which is not empty. The result may be short or corrupt.
+    /// Reads a non-empty byte range of an object. The result may be short or corrupt.
     fn get<'a>(&'a self, name: &'a str, part: Range<u64>) -> BucketCall<'a, Bytes>;
-    /// Succeeds also if there is no such object.
+    /// Deletes an object. Deleting a missing object succeeds.
     fn delete<'a>(&'a self, name: &'a str) -> BucketCall<'a, ()>;
-    /// One page of the objects below `prefix`, which ends in `/`, and the token of the next page. They come in any order, and
-    /// new ones may be absent.
+    /// Lists one page of the objects below `prefix`, which ends in `/`, and returns the token of the next page. Objects
+    /// come in any order, and recent ones may be missing.
     fn list<'a>(&'a self, prefix: &'a str, token: Option<String>) -> BucketCall<'a, (Vec<Listed>, Option<String>)>;
 }

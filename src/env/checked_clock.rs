@@ -1,7 +1,7 @@
-//! A broker's clock, which does not take its machine's word alone.
+//! Protects a broker against a wrong wall clock, which could make retention delete messages early.
 //!
-//! INV-CLK-1: a member whose clock differs from a majority of the controllers goes by theirs.
-//! INV-CLK-2: a clock that is set forward lets nothing expire for an hour.
+//! - INV-CLK-1: if a majority of the controllers disagrees with the machine's clock, the broker uses their time.
+//! - INV-CLK-2: when the clock jumps forward by more than an hour, expiry ignores the jump for one hour.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -13,39 +13,41 @@ use super::{BoxFuture, Clock, Millis};
 
 /// Clocks that differ by no more than this agree.
 pub(crate) const SKEW_MS_MAX: u64 = 30_000;
-/// A larger step forward is doubted.
+/// Expiry ignores a larger forward jump for [`DOUBT_MS`].
 const STEP_MS_MAX: i64 = 3_600_000;
 const DOUBT_MS: u64 = 3_600_000;
 const UNKNOWN: i64 = i64::MIN;
 
-/// An *offset* is a wall-clock time minus [`Clock::steady`]. It changes only when a clock is set.
+/// The machine's [`Clock`], corrected by the controllers' time.
+///
+/// An *offset* here is a wall-clock time minus [`Clock::steady`]. It changes only when a clock is set.
 pub(crate) struct CheckedClock {
     machine: Arc<dyn Clock>,
     first_offset: i64,
-    /// That of the last majority of controllers.
+    /// The offset on which a majority of the controllers last agreed, or [`UNKNOWN`].
     agreed_offset: AtomicI64,
     state: Mutex<State>,
 }
 
 struct State {
-    /// By controller.
+    /// The latest time report of each controller, by its name.
     readings: BTreeMap<String, Reading>,
-    /// What deletions go by.
+    /// The offset that expiry uses.
     trusted_offset: i64,
-    /// A higher offset, and the monotonic time at which it was first seen.
+    /// The offset after a forward jump that is not trusted yet, and the monotonic time at which it was first seen.
     doubt: Option<(i64, Millis)>,
 }
 
 #[derive(Clone, Copy)]
 struct Reading {
-    /// Where the controller's name has led.
+    /// The address that the controller's name resolved to.
     peer: SocketAddr,
     offset: i64,
-    /// The machine's clock disagreed with it then.
+    /// Whether the machine's clock disagreed with this reading when it arrived.
     differed: bool,
 }
 
-/// A step forward that deletions do not follow yet.
+/// A forward jump of the clock that expiry still ignores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Doubt {
     pub step_ms: i64,
@@ -59,7 +61,8 @@ impl CheckedClock {
         CheckedClock { machine, first_offset, agreed_offset: UNKNOWN.into(), state: Mutex::new(state) }
     }
 
-    /// One of `controllers` has just said that it is `time`. A single one outvotes nobody, also while two names lead to it.
+    /// Records the `time` that a controller has just reported; `controllers` is their total number. Overruling the
+    /// machine's clock takes a majority of at least two. Names that resolve to one address have one vote.
     pub(crate) fn on_reading(&self, controller: &str, peer: SocketAddr, time: Millis, controllers: usize) {
         let offset = time.0.saturating_sub(self.machine.steady().0);
         let differed = !agree(time.0, self.machine.now().0);
@@ -72,13 +75,14 @@ impl CheckedClock {
         }
     }
 
-    /// The broker hears no controllers any more.
+    /// Drops the controllers' readings, and falls back to the machine's clock.
     pub(crate) fn forget_readings(&self) {
         self.state().readings.clear();
         self.agreed_offset.store(UNKNOWN, Ordering::Relaxed);
     }
 
-    /// How far the machine's clock is ahead of the controllers', if they have outvoted it. They may yet follow a step of it.
+    /// How far the machine's clock is ahead of the controllers' time, if they overrule it. Readings from before a local
+    /// jump do not count, because the controllers' clocks may have jumped too.
     pub(crate) fn skew_ms(&self) -> Option<i64> {
         let agreed = self.agreed_offset.load(Ordering::Relaxed);
         let votes = self.state().readings.values().filter(|it| it.differed && agree(it.offset, agreed)).count();
@@ -86,13 +90,13 @@ impl CheckedClock {
         (votes >= 2 && !agree(skew, 0)).then_some(skew)
     }
 
-    /// The time by which things expire.
+    /// The wall-clock time for expiry: the current time without a forward jump that is not trusted yet.
     pub(crate) fn expiry_time(&self) -> Millis {
         let now = self.now();
         self.doubt_at(now).map_or(now, |doubt| now.plus(-doubt.step_ms))
     }
 
-    /// The time, or what it would be if nobody had set the clock back.
+    /// The current time or, if that is later, what it would be had the clock not been set since the start.
     pub(crate) fn latest_time(&self) -> Millis {
         self.now().max(self.machine.steady().plus(self.first_offset))
     }
@@ -101,7 +105,7 @@ impl CheckedClock {
         self.doubt_at(self.now())
     }
 
-    /// An operator has said that the clock is right.
+    /// Trusts a forward jump at once, because an operator has confirmed the time.
     pub(crate) fn confirm(&self) {
         let offset = self.now().0.saturating_sub(self.machine.steady().0);
         self.state().trusted_offset = offset;

@@ -1,10 +1,11 @@
-//! Time.
+//! The [`Clock`] trait, and the timestamp type [`Millis`].
 
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 
-/// A wall-clock time: milliseconds since 1970-01-01 UTC. RocketMQ's formats hold it as a signed 64-bit integer.
+/// A time in milliseconds: since 1970-01-01 UTC for the wall clock, or since an arbitrary start for the other clocks.
+/// It is signed, as in RocketMQ's formats.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 #[serde(transparent)]
 pub struct Millis(pub i64);
@@ -21,13 +22,13 @@ impl Millis {
     }
 }
 
-/// The time of one node.
+/// The clocks and timers of one node.
 pub trait Clock: Send + Sync + 'static {
     /// Wall-clock time. It may jump in both directions; measure waits with [`Clock::monotonic`].
     fn now(&self) -> Millis;
 
-    /// A time that runs like [`Clock::now`], also while the machine sleeps, and does not jump when somebody sets the clock. Its
-    /// start is arbitrary. With the default, every jump counts as time that has passed.
+    /// Time since an arbitrary start that includes system suspend, and does not jump when the wall clock is set, like
+    /// Linux's `CLOCK_BOOTTIME`. The default returns [`Clock::now`], so it takes every jump for elapsed time.
     fn steady(&self) -> Millis {
         self.now()
     }
@@ -35,7 +36,7 @@ pub trait Clock: Send + Sync + 'static {
     /// Time since an arbitrary start; never goes backwards.
     fn monotonic(&self) -> Duration;
 
-    /// [`Clock::monotonic`] as state machines take it.
+    /// [`Clock::monotonic`] in milliseconds, the form that the state machines take.
     fn monotonic_ms(&self) -> Millis {
         Millis(self.monotonic().as_millis() as i64)
     }
@@ -53,7 +54,8 @@ pub trait Clock: Send + Sync + 'static {
     /// Completes once `duration` of monotonic time has passed. Resolution 1 ms.
     fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()>;
 
-    /// Completes once connections with something to say have had their turn; at once where work takes no time.
+    /// Yields to the executor, so that ready connections are served during long work. The default returns at once,
+    /// which suits a simulation, where work takes no time.
     fn yield_now(&self) -> BoxFuture<'static, ()> {
         Box::pin(std::future::ready(()))
     }

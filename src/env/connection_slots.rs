@@ -1,7 +1,8 @@
-//! Who keeps a connection when a process has no room for more (INV-TEAM-1).
+//! Shares the connection limit fairly, so that no user can lock the others out (INV-TEAM-1).
 //!
-//! A new connection is unknown until its first request, so it is *provisional*, and enters a small reserve. Then it
-//! [claims](ConnectionSlot::claim) a slot from whoever holds the most.
+//! Each client connection takes a slot. When none is free, a new connection waits in a small reserve as *provisional*,
+//! until its first request identifies its user. It then [claims](ConnectionSlot::claim) a slot, which can evict the
+//! newest connection of the party that holds the most.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -12,7 +13,7 @@ use std::task::Waker;
 
 use futures::task::AtomicWaker;
 
-/// Whom a connection counts for.
+/// The owner that a connection is accounted to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Party {
     /// The servers of the cluster.
@@ -33,7 +34,7 @@ impl fmt::Display for Party {
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SlotBounds {
-    /// From [`ConnectionSlots::add_server`].
+    /// The server's index, from [`ConnectionSlots::add_server`].
     pub server: usize,
     pub of_process: usize,
     pub provisional: usize,
@@ -48,7 +49,7 @@ struct Table {
     last_id: u64,
     all: BTreeMap<u64, Entry>,
     provisional: BTreeSet<u64>,
-    /// Those that are not provisional, by server and party.
+    /// The connections that hold a slot, by server and party.
     held: BTreeMap<(usize, Party), BTreeSet<u64>>,
     servers: Vec<Server>,
 }
@@ -79,11 +80,11 @@ pub struct ConnectionSlot {
     eviction: Arc<Eviction>,
 }
 
-/// How full a process or one of its servers is.
+/// How many slots of a process, or of one of its servers, are in use.
 pub(crate) struct Occupancy {
     pub in_use: usize,
     pub max: usize,
-    /// The bound is that of the open files.
+    /// Whether `max` comes from the process's limit of open files, and not from a server's `sessionsMax`.
     pub is_process: bool,
     pub largest: (Party, usize),
 }
@@ -97,15 +98,15 @@ impl fmt::Display for Occupancy {
 }
 
 impl ConnectionSlots {
-    /// For the listeners that share a bound of `max` connections.
+    /// Registers a server whose listeners share a limit of `max` connections, and returns its index.
     pub(crate) fn add_server(&self, max: usize) -> usize {
         let servers = &mut self.table().servers;
         servers.push(Server { in_use: 0, max });
         servers.len() - 1
     }
 
-    /// Also says whether the new connection is provisional. If the reserve is full, the address with the most
-    /// provisional connections loses its oldest.
+    /// Registers an accepted connection, and returns its slot and whether it is provisional. If the reserve is full,
+    /// the address with the most provisional connections loses its oldest.
     pub(crate) fn enter(self: &Arc<Self>, address: IpAddr, bounds: SlotBounds) -> (ConnectionSlot, bool) {
         let mut table = self.table();
         table.last_id += 1;
@@ -123,7 +124,7 @@ impl ConnectionSlots {
     /// A slot for a connection that this process opens for `party`, by the rule of [`ConnectionSlot::claim`].
     pub(crate) fn take(self: &Arc<Self>, party: Party, bounds: SlotBounds) -> Option<ConnectionSlot> {
         let mut table = self.table();
-        // With its own connections, or it would push those out.
+        // Count the party's slots at all servers, or it could evict its own incoming connections.
         let own = table.held.iter().filter(|((_, holder), _)| *holder == party).map(|(_, held)| held.len()).sum();
         if !table.has_room(bounds) && !table.make_room(bounds, own, false) {
             return None;
@@ -135,7 +136,7 @@ impl ConnectionSlots {
         Some(ConnectionSlot { slots: Arc::clone(self), id, bounds, eviction })
     }
 
-    /// The first bound of which at least `percent` are in use.
+    /// The occupancy of the first limit that is at least `percent` used: the process's, then each server's.
     pub(crate) fn occupancy(&self, of_process: usize, percent: usize) -> Option<Occupancy> {
         let table = self.table();
         let servers = table.servers.iter().enumerate().map(|(at, server)| (Some(at), server.in_use, server.max));
@@ -151,8 +152,10 @@ impl ConnectionSlots {
 }
 
 impl ConnectionSlot {
-    /// Says whose connection this is. `false` if it stays provisional: its party holds as many as any other, and
-    /// `has_priority` is not set.
+    /// Accounts this connection to `party`. If it is provisional and no slot is free, it evicts a connection of the
+    /// largest party, provided that one holds at least two more slots or `has_priority` is set.
+    ///
+    /// Returns whether the connection may be served.
     pub(crate) fn claim(&self, party: Party, has_priority: bool) -> bool {
         let mut table = self.slots.table();
         let was_provisional = table.provisional.contains(&self.id);
@@ -168,7 +171,7 @@ impl ConnectionSlot {
         self.eviction.is_ordered.load(Ordering::Acquire)
     }
 
-    /// Has the task woken at an eviction.
+    /// Registers the task to wake when this connection is evicted.
     pub(crate) fn watch(&self, waker: &Waker) {
         self.eviction.waker.register(waker);
     }
@@ -191,13 +194,15 @@ impl Table {
         self.in_use() < bounds.of_process && !self.is_full(bounds.server)
     }
 
-    /// Among one server's, or all. The cluster's own connections are never taken.
+    /// The party with the most slots at `server`, or at any server. The cluster's own connections are never evicted, so
+    /// they are left out.
     fn largest(&self, server: Option<usize>) -> Option<(&(usize, Party), &BTreeSet<u64>)> {
         let is_candidate = |(at, party): &(usize, Party)| server.is_none_or(|it| it == *at) && *party != Party::Cluster;
         self.held.iter().filter(|(key, _)| is_candidate(key)).max_by_key(|(_, held)| held.len())
     }
 
-    /// For a party that holds `own` slots.
+    /// Evicts the largest party's newest connection in favour of a party that holds `own` slots, if that is fair or the
+    /// party has priority. Returns whether a slot was freed.
     fn make_room(&mut self, SlotBounds { server, .. }: SlotBounds, own: usize, has_priority: bool) -> bool {
         let largest = self.largest(self.is_full(server).then_some(server));
         let newest = largest.filter(|(_, held)| has_priority || held.len() > own + 1).and_then(|(_, held)| held.last());

@@ -15,22 +15,23 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use super::file_cache::{FileCache, FileKey};
 use super::{ConnectionSlots, SlotBounds};
 
-/// For standard streams, the runtime, and a NameServer's listener and files.
+/// Descriptors reserved for standard streams, the runtime, and a NameServer's listener and files.
 const PROCESS_RESERVE: usize = 32;
-/// For one broker's listeners, outgoing connections, locks, checkpoint, config files, index, timer log and newest segments.
+/// Descriptors reserved for one broker's listeners, outgoing connections, locks, checkpoint, config files, index, timer
+/// log and newest segments.
 const STORE_RESERVE: usize = 48;
-/// Old segments that stay open under any limit.
+/// The most old segments that stay open, however high the limit is.
 const SEGMENTS_MAX: usize = 1024;
-/// Queue files that one store syncs at once under any limit.
+/// The most queue files that one store fsyncs at once, however high the limit is.
 const SYNCS_MAX: usize = 32;
 /// Replication connections for each store. Slaves are few, and other peers are closed within seconds.
 const REPLICATION_MAX: usize = 256;
-/// Connections that wait in the reserve for their first request, under any limit.
+/// The most provisional connections, however high the limit is.
 const PROVISIONAL_MAX: usize = 64;
 
 /// The file descriptors of one process.
 pub(crate) struct Descriptors {
-    /// Asked again for each decision: a server raises its limit when it starts.
+    /// Reads the limit of open files. It is not cached, because a server raises the limit when it starts.
     limit: Box<dyn Fn() -> usize + Send + Sync>,
     stores: Mutex<Vec<Member>>,
     segments: Arc<FileCache>,
@@ -39,7 +40,7 @@ pub(crate) struct Descriptors {
     replication: Arc<AtomicUsize>,
     /// The connections among `clients` that this process has opened to other brokers.
     pub(crate) forwarding: Arc<AtomicUsize>,
-    /// Their number among the servers of `slots`.
+    /// The server index under which `slots` accounts the `forwarding` connections.
     forwarding_server: OnceLock<usize>,
     pub(crate) slots: Arc<ConnectionSlots>,
 }
@@ -53,7 +54,7 @@ struct Member {
 /// The descriptors that one store has for its consume queues. Dropping it gives them to the other stores.
 pub(crate) struct QueueDescriptors {
     process: Arc<Descriptors>,
-    /// Queue files that it would keep open without a limit.
+    /// How many queue files the store would keep open without a limit.
     pub(crate) wanted: usize,
     /// Its open queue files.
     pub(crate) files: Arc<FileCache>,
@@ -86,7 +87,8 @@ impl Descriptors {
         (self.limit)()
     }
 
-    /// Counts one more store, which keeps at most `queue_files_wanted` queue files open. The others close files for it.
+    /// Registers a store that keeps at most `queue_files_wanted` queue files open, and shrinks the other stores'
+    /// shares.
     pub(crate) fn add_store(self: &Arc<Self>, queue_files_wanted: usize) -> QueueDescriptors {
         let files = Arc::new(FileCache::new("consume queue files"));
         let mut stores = self.stores();
@@ -95,7 +97,8 @@ impl Descriptors {
         QueueDescriptors { process: Arc::clone(self), wanted: queue_files_wanted, files }
     }
 
-    /// The cache of old segments, which all stores share and which holds at most `wanted`, and an unused key in it.
+    /// Returns the cache of open old segments, which all stores share, and a new key in it. Limits the cache to at most
+    /// `wanted` files.
     pub(crate) fn add_segment(&self, wanted: usize) -> (Arc<FileCache>, FileKey) {
         self.segments.set_max(segments_max(self.limit()).min(wanted));
         (Arc::clone(&self.segments), (0, self.last_segment.fetch_add(1, Ordering::Relaxed)))
@@ -125,14 +128,15 @@ impl Descriptors {
         limit.saturating_sub(others).max(limit / 4)
     }
 
-    /// The clients' share without the provisional connections, and as many that are still closing.
+    /// The connection limits of `server`. The provisional reserve is taken off the clients' share twice: once more for
+    /// evicted connections that are still closing.
     pub(crate) fn slot_bounds(&self, server: usize) -> SlotBounds {
         let share = self.sockets_max(SocketUse::Client);
         let provisional = (share / 16).clamp(2, PROVISIONAL_MAX);
         SlotBounds { server, of_process: share.saturating_sub(2 * provisional), provisional }
     }
 
-    /// The same for [`Descriptors::forwarding`], which has no bound of its own.
+    /// The connection limits for [`Descriptors::forwarding`], to which only the process's limit applies.
     pub(crate) fn forwarding_bounds(&self) -> SlotBounds {
         self.slot_bounds(*self.forwarding_server.get_or_init(|| self.slots.add_server(usize::MAX)))
     }

@@ -1,4 +1,4 @@
-//! The steps that open a connection: the look-up of the name, TCP and TLS. An error says which one failed.
+//! Opens outgoing connections: DNS lookup, TCP connect and TLS handshake. An error names the step that failed.
 
 use std::future::{pending, Future};
 use std::io::{self, ErrorKind};
@@ -19,7 +19,7 @@ impl Env {
         self.open(address, &mut pending().boxed()).await
     }
 
-    /// The same within `limit`.
+    /// Like [`Env::connect`], but fails with `TimedOut` after `limit`.
     pub(crate) async fn connect_within(&self, address: &str, limit: Duration) -> io::Result<Box<dyn Stream>> {
         self.open(address, &mut self.clock.sleep(limit)).await
     }

@@ -1,9 +1,10 @@
-//! Files and directories.
+//! The [`Disk`], [`File`] and [`Mapping`] traits, and their durability contract.
 //!
-//! What a caller may rely on after a power cut: bytes of a file for which [`File::sync`] returned `Ok` after they were
-//! written, under a name for which [`Disk::sync_dir`] returned `Ok` after it was made. Nothing else. After a process
-//! crash alone, everything written is there. After a failed sync the state of the unsynced bytes is unknown, and a
-//! later sync that succeeds proves nothing about them.
+//! Bytes are sure to survive a power cut only if [`File::sync`] succeeded after they were written, and
+//! [`Disk::sync_dir`] succeeded after the file got its name. A mere process crash loses nothing that was written.
+//!
+//! After a failed fsync, the state of the unsynced bytes is unknown. A later fsync that succeeds proves nothing about
+//! them.
 
 use std::future::Future;
 use std::io;
@@ -17,19 +18,19 @@ use super::Millis;
 /// How [`Disk::open`] treats a missing or present file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenMode {
-    /// For reading; the file must be there.
+    /// Opens an existing file for reading.
     Read,
-    /// For reading and writing; the file must be there.
+    /// Opens an existing file for reading and writing.
     Write,
-    /// For reading and writing; made empty if it is missing.
+    /// Opens a file for reading and writing, and creates it if it is missing.
     CreateOrOpen,
-    /// For reading and writing; it must not be there.
+    /// Creates a file for reading and writing, and fails if it exists.
     CreateNew,
-    /// For reading and writing; made empty whether it was there or not.
+    /// Creates a file for reading and writing, or truncates an existing one.
     Truncate,
 }
 
-/// What [`Disk::metadata`] tells.
+/// The result of [`Disk::metadata`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Metadata {
     /// Length in bytes; unspecified for a directory.
@@ -52,14 +53,16 @@ pub struct DirEntry {
 /// Space of the partition that holds a path, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Space {
-    /// What is used and what this process may still use, together.
+    /// The used bytes plus `available`.
     pub total: u64,
-    /// What this process may still use.
+    /// The free bytes that this process may use.
     pub available: u64,
 }
 
-/// The disk of one node. Paths are used as given. Syncs and allocations are futures. Reading what is not in the page cache
-/// and freeing a large file block the calling thread: that belongs into [`Disk::offload`].
+/// The file system of one node. Paths are used as given.
+///
+/// Fsyncs and allocations are asynchronous. A read that misses the page cache, or the removal of a large file, blocks
+/// the calling thread, so run those in [`Disk::offload`].
 pub trait Disk: Send + Sync + 'static {
     /// Runs `work` on a thread that serves no connection, so that it may wait for the device. Dropping the future ends the
     /// work at its next await. The default is for a disk that never blocks.
@@ -67,7 +70,7 @@ pub trait Disk: Send + Sync + 'static {
         work
     }
 
-    /// Opens or makes a file.
+    /// Opens or creates a file.
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>>;
 
     /// [`OpenMode::CreateNew`] for a file that only its owner may read. The default is for a disk with one user.
@@ -75,11 +78,11 @@ pub trait Disk: Send + Sync + 'static {
         self.open(path, OpenMode::CreateNew)
     }
 
-    /// Makes a directory and all missing ones above it.
+    /// Creates a directory and its missing parents.
     fn create_dir_all(&self, path: &Path) -> io::Result<()>;
 
-    /// The same for a directory that other users may not enter; one that exists is closed to them. The default is for a disk with
-    /// one user.
+    /// Like [`Disk::create_dir_all`], but denies other users access, also if the directory exists. The default is for a
+    /// disk with one user.
     fn create_private_dir(&self, path: &Path) -> io::Result<()> {
         self.create_dir_all(path)
     }
@@ -105,7 +108,7 @@ pub trait Disk: Send + Sync + 'static {
     /// Space of the partition that holds `path`.
     fn space(&self, path: &Path) -> io::Result<Space>;
 
-    /// Memory of this machine or container in bytes: about what of its files it can hold.
+    /// The memory of this machine or container in bytes, as an estimate of the page cache's capacity.
     fn memory(&self) -> u64 {
         10 << 30
     }
@@ -122,7 +125,7 @@ pub trait Disk: Send + Sync + 'static {
         Ok(Box::new(OnlyUser))
     }
 
-    /// The file that a path leads to, its symbolic links followed, also one that is not there yet.
+    /// Follows the symbolic links of a path. The target need not exist yet.
     fn resolve(&self, path: &Path) -> io::Result<PathBuf> {
         Ok(path.to_owned())
     }
@@ -164,10 +167,10 @@ pub(crate) async fn offload<T: Send + 'static>(disk: &dyn Disk, work: impl Futur
     }
 }
 
-/// Rows of a table from which work on all of them would hold up sends.
+/// The table size from which a pass over all rows would delay sends noticeably.
 pub(crate) const MANY_ROWS: usize = 1024;
 
-/// Does work on all `rows` of a table, on another thread if they are [many](MANY_ROWS).
+/// Runs `work`, a pass over a table of `rows` rows: inline, or on a blocking thread from [`MANY_ROWS`] on.
 pub(crate) async fn offload_if_many<T: Send + 'static>(
     disk: &dyn Disk,
     rows: usize,
@@ -187,7 +190,7 @@ pub trait File: Send + Sync + 'static {
     /// Length in bytes.
     fn len(&self) -> io::Result<u64>;
 
-    /// True if it holds no byte.
+    /// Whether the file's length is 0.
     fn is_empty(&self) -> io::Result<bool> {
         Ok(self.len()? == 0)
     }
@@ -206,8 +209,8 @@ pub trait File: Send + Sync + 'static {
     /// Writes all of `bytes` at position `at`, making the file longer if needed. A failed call may have written a part.
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()>;
 
-    /// Makes the pages of a range within the file, so that writes to it are cheap. It must hold zeros only, for they may be
-    /// written once more.
+    /// Allocates page cache pages for a range within the file, so that later writes to it are cheap. The range must
+    /// hold only zeros, because this may overwrite it with zeros.
     fn make_pages(&self, _at: u64, _len: u64) -> io::Result<()> {
         Ok(())
     }
@@ -218,10 +221,10 @@ pub trait File: Send + Sync + 'static {
         false
     }
 
-    /// Sets the length: cuts, or adds zeros without taking space for them.
+    /// Truncates the file, or extends it with a sparse range of zeros.
     fn set_len(&self, len: u64) -> io::Result<()>;
 
-    /// Sets the length and takes the space for it, so that later writes within it cannot fail for want of space.
+    /// Sets the length and preallocates the blocks (`fallocate`), so that writes within it cannot run out of space.
     fn allocate(&self, len: u64) -> BoxFuture<'static, io::Result<()>>;
 
     /// Makes everything written so far, the length included, survive a power cut. Covers writes made through
@@ -232,7 +235,7 @@ pub trait File: Send + Sync + 'static {
     fn map(&self, len: u64) -> io::Result<Arc<dyn Mapping>>;
 }
 
-/// Bytes of a file in memory, shared with [`File::read_at`] and [`File::write_at`] at once.
+/// A memory-mapped file. It is coherent with [`File::read_at`] and [`File::write_at`].
 ///
 /// Reading a range while another thread writes into the same range gives unspecified bytes; the store never does, since
 /// readers stay below the published end and the writer above it. Positions beyond the mapping are a bug and panic.
@@ -240,30 +243,32 @@ pub trait Mapping: Send + Sync + 'static {
     /// Length in bytes.
     fn len(&self) -> usize;
 
-    /// True if it maps no byte.
+    /// Whether the mapping's length is 0.
     fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// How many of the `len` bytes from `at` on are in the page cache, up to the first that is not. Reading any other blocks.
+    /// The length of the range's prefix that is in the page cache. Reading beyond it blocks.
     fn cached_len(&self, _at: usize, len: usize) -> usize {
         len
     }
 
-    /// Copies out.
+    /// Fills `into` with the bytes from position `at`.
     fn read(&self, at: usize, into: &mut [u8]);
 
     /// Copies `len` bytes to the end of `out`.
     fn append_to(&self, at: usize, len: usize, out: &mut Vec<u8>);
 
-    /// Copies in.
+    /// Copies `bytes` to position `at`.
     fn write(&self, at: usize, bytes: &[u8]);
 
-    /// Maps pages that [`File::make_pages`] has made for writing, all at once. Changes no byte.
+    /// Maps the pages from [`File::make_pages`] as writable in one call, to save a page fault for each. Changes no
+    /// byte.
     fn prefault(&self, _at: usize, _len: usize) {}
 
-    /// Hands a range that is written for good to the device, so that the next sync has less to do. Promises nothing, and waits
-    /// only for a place in the device's queue or the file system's journal. A failure is told by the next sync.
+    /// Starts writeback of a range that will not change again, so that the next fsync has less to do. It promises no
+    /// durability, and blocks only on the device's queue or the file system's journal. The next fsync reports a
+    /// failure.
     fn write_back(&self, _at: usize, _len: usize) {}
 
     /// Brings a range into memory for reading, off the calling thread.
@@ -272,7 +277,7 @@ pub trait Mapping: Send + Sync + 'static {
     /// If the device cannot read it, or the system cannot tell (Linux before 5.14).
     fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>>;
 
-    /// Says that a range will not be used for a while, off the calling thread. Its bytes stay as they are; a sync
-    /// that follows is cheaper, for it need not make each page read-only for this process.
+    /// Drops a range from this process's page table, off the calling thread. Its bytes are unchanged. The next fsync is
+    /// cheaper, because it need not write-protect each page.
     fn release(&self, at: usize, len: usize) -> BoxFuture<'static, ()>;
 }

@@ -1,4 +1,4 @@
-//! The background work of one node that fails at present.
+//! Tracks which background jobs of a node are failing now, for its health reports.
 
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
@@ -23,13 +23,13 @@ impl Failures {
         what
     }
 
-    /// The failures that last, oldest first.
+    /// The descriptions of the current failures, oldest first.
     pub(crate) fn current(&self) -> Vec<String> {
         let listed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         listed.iter().filter_map(|failure| failure.what.upgrade()).map(|what| what.to_string()).collect()
     }
 
-    /// Whether one lasts that makes writes fail.
+    /// Whether any current failure makes writes fail.
     pub(crate) fn block_writes(&self) -> bool {
         let listed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         listed.iter().any(|failure| failure.blocks_writes && failure.what.strong_count() > 0)

@@ -1,10 +1,12 @@
-//! Faults that simulations inject into the product itself.
+//! Hooks by which the simulator changes the product's behaviour: planted bugs ([`Canary`]), and rare but legal choices
+//! ([`BuggifySite`]). Both are off without the `sim` feature.
 
 use std::sync::Arc;
 
 use super::Point;
 
-/// A bug planted on purpose: a checker counts once it has found one of these. Never on in the shipped build.
+/// A bug planted on purpose, to prove that the simulator's checkers find it. Each variant describes the *wrong*
+/// behaviour. None is ever on in the shipped build.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[cfg_attr(feature = "sim", derive(Debug, serde::Serialize, serde::Deserialize))]
 #[non_exhaustive]
@@ -15,9 +17,9 @@ pub enum Canary {
     NoDirectorySync,
     /// Recovery trusts the file's length instead of checking records.
     TrustFileLength,
-    /// Recovery builds queues of deleted topics from what the log still holds of them.
+    /// Recovery rebuilds the queues of deleted topics from their records in the log.
     ReviveDeletedTopics,
-    /// A sync that failed counts as one that did not.
+    /// A failed fsync is treated as a success.
     IgnoreSyncError,
     /// Recovery does not compare bodies with their checksums.
     SkipChecksums,
@@ -25,139 +27,139 @@ pub enum Canary {
     QueuesAheadOfLog,
     /// Under SYNC_FLUSH consumers see messages that are not synced yet.
     ShowUnsynced,
-    /// A sync that takes too long is answered as one that has ended.
+    /// A send whose fsync times out is acknowledged as flushed.
     AcknowledgeOnTimeOut,
-    /// A batch that continues in a new segment is written there as a whole.
+    /// A batch that spans two segments is written again from its first record in the new segment.
     RewriteBatch,
-    /// Files are deleted long before their time.
+    /// Retention deletes segments long before they expire.
     DeleteYoungFiles,
-    /// Recovery takes a record whose properties were never written for whole.
+    /// Recovery accepts a torn record whose properties were never written.
     TornPropertiesKept,
-    /// The progress of transactions is saved before the ops that it counts on are synced.
+    /// The progress of transactions is saved before the op records that it covers are fsynced.
     ProgressBeforeSync,
     /// A back-check is counted, and every second one is not sent.
     BackCheckNotSent,
     /// A NameServer keeps the queue counts and permissions that a broker registered first.
     ChangedQueuesIgnored,
-    /// A slave that is promoted, or a broker that starts, passes over the half messages that wait already.
+    /// After a promotion or a restart, a broker skips the half messages of open transactions.
     PromotedForgetsHalves,
     /// Under ASYNC_FLUSH the log is never synced.
     NeverSynced,
-    /// A SYNC_MASTER that hears nobody gives out and renews locks all the same.
+    /// A SYNC_MASTER that is partitioned from the cluster still grants and renews queue locks.
     CutOffMasterLocks,
-    /// A promoted slave does not tell the old master, and a master that starts asks nobody whether it still is one.
+    /// A promoted slave does not fence the old master, and a restarting master does not check whether it was replaced.
     OldMasterNotTold,
-    /// A slave that hears of a deleted topic deletes whatever it has of that name.
+    /// A slave deletes a topic up to its own log's end, not up to the position at which the master deleted it.
     SlaveDeletesByItsOwnEnd,
-    /// A master that lost what its slaves have confirmed goes on.
+    /// A master keeps serving although it has lost acknowledged messages that a slave has.
     LostMasterGoesOn,
     /// A master that comes back does not ask its slaves for the offsets that groups committed there.
     KeptOffsetsForgotten,
-    /// A damaged record is passed over, although another broker has it.
+    /// A corrupt record is skipped, although another broker has an intact copy.
     DamageSkipped,
-    /// A slave waits for ever for damage in its master's log to be mended, although nobody has what was there.
+    /// A slave waits forever for the repair of a corrupt record in its master's log, although no intact copy exists.
     SlaveStopsAtDamage,
-    /// A slave deletes files by its own rules alone, whatever its master still needs of them.
+    /// A slave's retention deletes segments that its master still needs.
     SlaveDeletesFirst,
-    /// A disk that has space again is still taken for full.
+    /// A disk is still treated as full after space was freed.
     FullForEver,
-    /// A pull that begins to wait while another one waits is not told of messages.
+    /// A long poll that starts while another one waits is not woken by new messages.
     LostWakeUp,
-    /// A pull that found messages but none that matches goes on at the end of its queue.
+    /// A pull whose filter matches nothing that it read skips to the end of the queue.
     UnmatchedSkipsAhead,
-    /// A reply is handed to the one who sent it.
+    /// In request-reply, the reply is pushed to its sender instead of the requester.
     ReplyGoesBack,
-    /// A pull that has waited forgets its filter.
+    /// A long poll ignores its filter when it is woken.
     WokenUnfiltered,
-    /// A member that lost a queue still commits offsets of it.
+    /// The broker accepts a late offset commit from a member that has lost the queue.
     LateCommitCounts,
     /// Consumer offsets are not saved.
     OffsetsNotSaved,
-    /// Who asks for a group's offset is told where it began its last pull.
+    /// A query for a group's offset returns its pull offset instead of its committed offset.
     PullsForCommits,
-    /// After a crash or a promotion offsets above the end of their queue stay.
+    /// After a crash or a promotion, committed offsets beyond the end of their queue are not lowered.
     OffsetsAboveEnd,
-    /// A slave does not learn the numbers of queues whose records it never got.
+    /// A slave does not learn the end offsets of queues whose records expired before it copied them.
     ExpiredQueuesForgotten,
-    /// A new group begins at the end of a young queue.
+    /// A new group starts at the end of a queue that still has its first message.
     NewGroupAtEnd,
     /// A topic is acknowledged before it is saved.
     TopicNotSaved,
-    /// What has changed since `topics.json` was written is not looked at when a broker starts.
+    /// A starting broker does not replay the journal of `topics.json`.
     TopicChangesForgotten,
     /// A start does not replay the journal of `subscriptionGroup.json`.
     GroupChangesForgotten,
     /// A request that changes nothing is answered at once, though it repeats one whose save has failed.
     RepeatedChangeNotSaved,
-    /// A goodbye on an old connection removes what was registered since on a newer one.
+    /// A late UNREGISTER_BROKER on an old connection removes a registration from a newer one.
     LateGoodbye,
-    /// A NameServer goes by a changed kv config that it could not save.
+    /// A NameServer applies a change of its KV config that it could not save.
     UnsavedKvCounts,
-    /// A broker that registers again is still tied to its old connection, and goes with it.
+    /// A broker that has registered on a new connection is dropped when its old connection closes.
     OldConnectionCounts,
-    /// Brokers that register in time are taken for dead.
+    /// A NameServer expires brokers that register on time.
     LivingBrokerExpires,
-    /// A message that could not be taken back is acknowledged all the same.
+    /// A send-back is acknowledged although its message could not be stored.
     HandBackErrorIgnored,
-    /// Handing a message back does not count as a try.
+    /// A send-back does not increase the message's retry count.
     RetryForEver,
-    /// A message that was tried as often as it may goes nowhere.
+    /// A message that has used up its retries is dropped instead of dead-lettered.
     NoDeadLetter,
     /// Delayed messages are delivered a second early.
     DelayedTooEarly,
-    /// After a start nobody knows which delayed messages were delivered, and those that are there are taken for it.
+    /// A starting broker treats all stored delayed messages as delivered.
     DelayForgotten,
-    /// Messages with a time of their own are delivered a second early.
+    /// Timed messages are delivered a second early.
     TimerTooEarly,
-    /// After a crash the timer does not look which messages it has delivered.
+    /// After a crash, the timer does not scan the commit log for the messages that it has delivered.
     TimerForgetsCopies,
-    /// Segments are deleted although messages wait in them.
+    /// Retention deletes segments that hold undelivered timed messages.
     RetentionTakesTimers,
-    /// A message comes although it was taken back.
+    /// A recalled message is delivered.
     TimerForgetsRecalls,
     /// A message that the timer could not deliver at once is not tried again.
     TimerGivesUp,
-    /// A queue that somebody has locked is granted to another one too.
+    /// A locked queue is granted to a second client.
     LockNotExclusive,
     /// Renewing a lock does not make it last longer.
     LockNotRenewed,
-    /// A lock of a client that is gone stays for ever.
+    /// The queue lock of a dead client never expires.
     LockForEver,
-    /// Anybody can give anybody's queue back.
+    /// A client can unlock a queue that another client holds.
     AnybodyUnlocks,
-    /// A lock ends with its connection, while its client trusts in it.
+    /// A queue lock is released when its connection closes, while the client still relies on the lease.
     LockEndsWithConnection,
-    /// A start does not look which messages were sent lately.
+    /// A starting broker does not rebuild its deduplication table.
     DuplicatesForgotten,
-    /// Who holds which queue is not saved.
+    /// The holders of queue locks are not saved.
     LocksNotSaved,
-    /// A slave that becomes the master gives out locks at once.
+    /// A promoted slave grants queue locks without waiting for the old master's leases to expire.
     PromotedLocksAtOnce,
-    /// A start does not know of resets that groups have not taken up.
+    /// A restart loses the offset resets that consumers have not applied yet.
     ResetsForgotten,
-    /// Whoever lost a queue still commits in it.
+    /// A client can commit offsets of a queue whose lock another client holds.
     FencingOff,
-    /// What the old master still says is taken over after a promotion.
+    /// A promoted slave still applies late table updates from the old master.
     StaleOffsetsPushed,
     /// A slave is not told of changed groups.
     SlaveMissesChanges,
     /// A client whose connection ended stays a member of its groups.
     DeadMemberStays,
-    /// What a slave says it has is believed, however much that is.
+    /// A master believes any log position that a slave reports, however high.
     SlaveOffsetTrusted,
-    /// A slave that is gone counts as one that has everything.
+    /// A disconnected slave counts as fully caught up.
     AbsentSlaveCounts,
-    /// A start forgets which half and timed messages were sent lately.
+    /// A starting broker leaves half messages and timed messages out of its deduplication table.
     WaitingDuplicatesForgotten,
-    /// A slave that begins anew gets the master's last file only, as an Apache slave does by itself.
+    /// An empty slave copies only the master's last segment, as an Apache slave does.
     FreshSlaveFromLastFile,
-    /// Sends in the order of a key go to whichever queue comes next.
+    /// Ordered sends choose their queue round-robin instead of by key.
     OrderedSendsSpread,
     /// A SYNC_MASTER answers before slaves have the message.
     AcknowledgeBeforeSlaves,
     /// Consumers of a SYNC_MASTER see messages that slaves do not have.
     ShowUnreplicated,
-    /// A slave with SYNC_FLUSH says that it has what is not synced there.
+    /// Under SYNC_FLUSH, a slave acknowledges records before it has fsynced them.
     SlaveReportsUnsynced,
     /// Under SYNC_FLUSH the first report on a slave's new connection includes what it has not synced.
     SlaveBeginsUnsynced,
@@ -169,71 +171,71 @@ pub enum Canary {
     NoNewEpoch,
     /// A transaction that was rolled back can still be committed (#8158).
     CommitAfterRollback,
-    /// Two half messages of one transaction are decided about apart (#10199).
+    /// Two half messages of one transaction are committed or rolled back independently (#10199).
     HalvesApart,
-    /// A transaction can be committed as often as its producer says so (#1517).
+    /// Each repeated commit of a transaction delivers its message again (#1517).
     CommitAgain,
-    /// A decision that is told again is answered as done while no slave has it.
+    /// A repeated commit or rollback is acknowledged before any slave has the first one.
     RepeatedDecisionUnsafe,
-    /// A transaction whose producer was asked often enough goes nowhere.
+    /// A transaction that has used up its back-checks is not copied to `TRANS_CHECK_MAX_TIME_TOPIC`.
     NoGivenUpTopic,
-    /// A back-check that nobody was there to hear counts as one.
+    /// A back-check counts although no producer was connected to receive it.
     UnaskedCounts,
-    /// What waited for its time is delivered although its topic was deleted meanwhile.
+    /// A delayed or timed message is delivered although its topic was deleted meanwhile.
     DueIntoDeletedTopic,
     /// A promoted slave remembers a topic's deletion at a position that its log has not reached.
     DeletionBeyondTheLog,
-    /// The same of a slave that follows the promoted one.
+    /// A slave that follows a new master remembers a topic's deletion at a position that its log has not reached.
     DeletionOfAnotherEpoch,
-    /// A slave takes its master's progress with delayed messages and transactions before it has the log that bears it out.
+    /// A slave applies its master's delay and transaction progress before it has the records that this progress covers.
     ProgressAheadOfLog,
-    /// The delay scheduler looks at its levels once a minute.
+    /// The delay scheduler scans its levels only once a minute.
     DelayScannedSeldom,
-    /// The timer sleeps seconds too long.
+    /// The timer wakes up seconds late.
     TimerOversleeps,
     /// Some runs fail although nothing is wrong.
     FailOnPurpose,
     /// Random numbers come from the machine that runs the simulation: no run can be repeated.
     RealEntropy,
-    /// A consumer of the client library commits what it has pulled.
+    /// The client library commits the offsets of messages that are pulled but not consumed yet.
     ClientCommitsPulled,
-    /// A call of the client library's orderly listener goes on after its lock's lease.
+    /// The client library lets an orderly listener's call run on after the queue lock's lease has expired.
     ClientOutlivesLock,
-    /// The client library takes a message for handed back though nobody took it.
+    /// The client library treats a failed send-back as a success.
     ClientForgetsFailures,
     /// The client library calls a listener again only when its last call is over, whatever the concurrency.
     ClientCallsOneByOne,
-    /// The client library commits how far it was, not where a seek goes on.
+    /// On a seek, the client library commits its old position instead of the target.
     ClientSeeksAlone,
-    /// The client library gives a queue back without committing how far it got.
+    /// The client library releases a queue without committing its offset.
     ClientPartsWithoutCommit,
     /// The client library does not rebalance when a broker notifies it of a change of its group.
     ClientIgnoresNotices,
     /// A heartbeat of a known member does not put off its expiry.
     MemberHeartbeatIgnored,
-    /// The client library keeps a route whose brokers have no master until it asks for routes by itself.
+    /// The client library keeps a route without a master until its next periodic refresh.
     StaleRouteKept,
-    /// A promotion asks only the slaves that run.
+    /// A promotion ignores slaves that are down.
     AbsentSlaveIgnored,
-    /// The slave of a SYNC_MASTER becomes a master that waits for nobody.
+    /// The promoted slave of a SYNC_MASTER acknowledges sends without waiting for slaves.
     PromotedForgetsQuorum,
-    /// What is cut off the log is not parked.
+    /// A truncated tail of the log is not quarantined in `parked/`.
     SurplusDropped,
-    /// A slave cuts its log below what is confirmed.
+    /// A slave truncates its log below the confirmed position.
     ConfirmedTruncated,
-    /// Queue entries that recovery makes again lack the hash of their tag.
+    /// Consume queue entries that recovery rebuilds lack their tag hash.
     RebuiltWithoutTag,
     /// An expired segment is removed and stays open.
     ExpiredSegmentsHeld,
     /// A slave whose master cannot be reached tries again at once.
     SlaveNeverRests,
-    /// The answer to a send names the first queue, whichever has the message.
+    /// The response to a send names the first queue, regardless of where the message was stored.
     AnswerNamesFirstQueue,
     /// The items of a batch get into the index without their own keys.
     BatchItemsUnindexed,
     /// A search by time finds the last of the messages of one millisecond, not the first.
     SearchFindsLastOfEqual,
-    /// No space is held back for the writes that a deletion waits for.
+    /// No disk space is reserved for the writes that must precede a segment's deletion.
     NoBallast,
     /// A queue's file expires with its first entry, not with its last.
     QueueFileExpiresEarly,
@@ -241,7 +243,7 @@ pub enum Canary {
     DueKeepsDiskFull,
     /// Retention deletes a file in which messages wait in a delay level.
     RetentionTakesDelayed,
-    /// A message that waited is stored in the queue it was sent to, although that queue is no longer read.
+    /// A delayed or timed message is delivered to its original queue, although consumers no longer read that queue.
     DueIntoRemovedQueue,
     /// Delay progress is saved before the deliveries that it counts are synced.
     DelayProgressUnsynced,
@@ -253,7 +255,7 @@ pub enum Canary {
     ColdPullBlocks,
     /// One connection may use all reader threads.
     ColdReadsUnfair,
-    /// A pull waits for each of its records in turn.
+    /// A pull that misses the page cache reads its records one by one, without prefetching.
     ColdReadsInTurn,
     /// A change of users is put in force and acknowledged, but not saved.
     UsersNotSaved,
@@ -261,9 +263,9 @@ pub enum Canary {
     SlaveKeepsOldUsers,
     /// A master acknowledges a change of users without waiting for its slaves.
     RevocationNotAwaited,
-    /// A connection keeps the rules of the time when it was opened.
+    /// A connection keeps the access rules from when it was opened.
     ConnectionKeepsOldRights,
-    /// A long poll is not checked again when the rules change.
+    /// A long poll is not authorized again when the access rules change.
     WaitingPullKeepsRight,
     /// A request for a stored message is not checked against that message's topic.
     MessageOfAnyTopic,
@@ -271,17 +273,17 @@ pub enum Canary {
     ReplicationForAll,
     /// An ack of a POP message is answered before the journal has it.
     PopAckEarly,
-    /// So is an ack that repeats an earlier one.
+    /// A repeated ack of a POP message is answered before the journal has the first one.
     PopRepeatedAckEarly,
     /// Messages are handed out before the journal has their lease.
     PopLeaseEarly,
     /// A receipt handle acts on whichever delivery its offset has now.
     PopHandleUnchecked,
-    /// A replay takes the messages of a lost lease for done.
+    /// A replay of the POP journal treats messages as acknowledged if the record of their lease is lost.
     PopGapNotOpened,
-    /// A replay takes a message for dead although a crash took its dead letter.
+    /// A replay of the POP journal treats a message as dead-lettered although a crash lost the dead letter.
     PopDeadLetterUnchecked,
-    /// Retention deletes segments that hold States of the POP journal.
+    /// Retention deletes segments that hold ledger snapshots of the POP journal.
     RetentionTakesPopJournal,
     /// A receipt handle fits a delivery of another epoch that has the same time.
     PopTokenWithoutEpoch,
@@ -297,25 +299,25 @@ pub enum Canary {
     LiteEndsEarly,
     /// A lite consumer keeps the names that it has unsubscribed from.
     LiteRemovalIgnored,
-    /// An exclusive lite group shares its names.
+    /// In an exclusive lite group, two members can subscribe to one lite topic.
     LiteNobodyDisplaced,
-    /// A replay forgets how far a group is in the lite topics that have nothing open.
+    /// A replay of the POP journal loses the compact offsets of idle lite topics.
     LiteShelfNotReplayed,
-    /// A receive does not look beyond a lite topic that has a batch out.
+    /// A lite topic with an unacknowledged batch blocks a receive from the other lite topics.
     LiteBlockedNameDelays,
-    /// A POP group's offset passes its open messages.
+    /// A POP group's committed offset passes unacknowledged messages.
     PopOffsetPassesOpen,
-    /// The POP journal grows without new States, and so does a replay.
+    /// The POP journal gets no new ledger snapshots, so replays grow without bound.
     PopStatesNotRewritten,
-    /// A replay passes over acks.
+    /// A replay of the POP journal skips acks.
     PopAcksNotReplayed,
     /// A cancelled receive keeps its messages invisible.
     PopCancelKeepsLease,
-    /// A cancelled receive frees a batch that its repetition has got.
+    /// A cancelled receive releases a batch that a retry with the same attempt id has received.
     PopCancelEndsRepeatedLease,
     /// A lease is renewed although its response came after the gRPC client's deadline.
     PopLateResponseRenewed,
-    /// A FIFO queue gives out its next batch while one is out.
+    /// A FIFO queue delivers its next batch while the previous one is unacknowledged.
     PopFifoNotBlocked,
     /// A promoted broker ends FIFO leases by its own wall clock.
     PopFifoTrustsClock,
@@ -331,11 +333,11 @@ pub enum Canary {
     ShrinkAtOnce,
     /// The in-sync set shrinks below `minInSyncReplicas`, and the master goes on alone.
     ShrinkBelowMin,
-    /// A member that has crashed is not doubted.
+    /// The controllers assume that a member which has crashed still has its whole log.
     CrashedTrusted,
-    /// Of doubted members, the first one that is back is elected.
+    /// When the whole in-sync set has crashed, the first member to return is elected.
     FirstBackWins,
-    /// A change of the in-sync set is taken whatever version it was made for.
+    /// A change of the in-sync set is accepted although it is based on an outdated version.
     StaleAlterTaken,
     /// A slave joins the in-sync set with the confirmed log, although the epoch began later.
     JoinBeforeEpochStart,
@@ -359,11 +361,11 @@ pub enum Canary {
     CutOffMemberKeepsClients,
     /// A forwarded gRPC call waits for a master that has been replaced.
     ForwardOutlivesMaster,
-    /// Each attempt to connect looks the name up anew, and drops an answer that is late.
+    /// Each connection attempt starts its own DNS lookup, and discards a late result.
     LookUpEndsWithAttempt,
-    /// A controller keeps a connection by name at which another controller answers.
+    /// A controller keeps a connection although the host name resolved to the wrong controller.
     MisledControllerStays,
-    /// A broker keeps a connection to a NameServer although its name leads elsewhere.
+    /// A broker keeps a connection to a NameServer whose host name now resolves to another address.
     MisledBrokerStays,
     /// A slave copies its master's tables without looking at the history of its log.
     TablesBeforeHistory,
@@ -375,53 +377,53 @@ pub enum Canary {
     PopRenewalUndoesChange,
     /// A gRPC client's leases end with any connection that it has used.
     PopLeaseEndsWithConnection,
-    /// A batch is given again to its attempt id without end.
+    /// Receives that repeat an attempt id get the same batch again without limit.
     PopRepeatsForEver,
     /// A receive reads only the queues that its topic has now.
     PopRemovedQueuesForgotten,
-    /// Retries stay where the group's earlier way of consuming has put them.
+    /// Retries are not moved when their group switches between pulling and POP.
     RetriesStayBehind,
     /// gRPC sends go on to a master that does not respond.
     SendsKeepSilentMaster,
-    /// A master reports the mark of a topic as served without copying the topic.
+    /// A master reports a topic's pending change as applied without copying the topic.
     MarkNotCopied,
     /// A broker serves a user whose change it has missed.
     MarkedUserServed,
-    /// Routes leave out the list of queues that an ordered topic carries.
+    /// Routes omit the key queues of an ordered topic.
     KeysFollowLiveBrokers,
     /// A broker that gets a topic later gives the topic's groups no offsets.
     LateQueuesUnseeded,
-    /// A master is moved although the two hosts differ by only one.
+    /// A master is moved although the two hosts' numbers of masters differ by only one.
     MastersNeverSettle,
-    /// A replacement gives groups no offsets at the new broker.
+    /// `broker replace` gives consumer groups no offsets at the new broker.
     MoveSeedsNoOffsets,
-    /// A replacement moves a paused topic before its groups have finished it.
+    /// `broker replace` moves a paused topic before its consumer groups have caught up.
     MovePausesWithLag,
     /// A broker counts as empty while timed messages wait in it.
     RemainingSkipsTimers,
-    /// A replacement drains the old broker without opening the topics at the new one.
+    /// `broker replace` drains the old broker without opening the topics at the new one.
     MoveOpensNothing,
     /// Retention deletes segments that the bucket does not have.
     UnpackedSegmentsDeleted,
-    /// Ranges and backups take the log up to its end, confirmed or not.
+    /// Uploads to the bucket include the unconfirmed tail of the log.
     UnconfirmedUploaded,
-    /// A pull that the bucket fails is told that its messages have expired.
+    /// A pull whose read from the bucket fails is told that its messages have expired.
     BucketFailureMovesOffset,
     /// Dropped objects are deleted although kept backups need them.
     ObjectsDeletedEarly,
-    /// A broker goes by its machine's clock alone.
+    /// A broker trusts its machine's clock without any check.
     OwnClockTrusted,
     /// A shorter retention is in force in the bucket at once.
     ShortenedAtOnce,
-    /// When connections are used up, all users of one address share its fate.
+    /// Connection slots are accounted by address only, so one user can lock out the others at that address.
     NoReserve,
     /// A user's limits have no effect.
     LimitsIgnored,
-    /// The deletion of a topic is not recorded.
+    /// The deletion of a topic is missing from the record of changes.
     ChangeNotRecorded,
     /// `message explain` says of an open transaction that it was rolled back.
     OpenCalledRolledBack,
-    /// A backup takes the offsets after the log's end.
+    /// A backup captures the consumer offsets later than the log's end, so they can be ahead of its log.
     BackupOffsetsLate,
     /// A broker's start waits until the bucket responds.
     StartWaitsForBucket,
@@ -435,15 +437,15 @@ pub enum Canary {
     PopPickNotRechecked,
     /// A change of the catalog releases segments before it is confirmed and fsynced.
     CatalogReleasesEarly,
-    /// A replacement opens the new queues without giving clients the time to learn of them.
+    /// `broker replace` opens the new queues without giving clients the time to learn of them.
     MoveOpensAtOnce,
-    /// A slave holds a copied offset against a later, lower commit, and gives it back to its master.
+    /// A slave prefers its copy of an offset to a later, lower commit, and returns the copy to its master.
     RewindUndone,
     /// A heartbeat creates its group's retry topic at a slave too.
     SlaveCreatesRetryTopic,
     /// The index by key stays as it is when lost segments are put back.
     FetchedNotIndexed,
-    /// The checkpoint goes on vouching for a tail that the log has lost.
+    /// The checkpoint still covers a tail that the log has lost.
     CheckpointAheadOfLog,
     /// The directory entry of a new config journal is not synced.
     JournalNameNotSynced,
@@ -465,7 +467,8 @@ pub enum Canary {
     ReceiversIgnorePullers,
 }
 
-/// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.
+/// Tells which planted bugs are on, for state machines that have no [`Env`](super::Env). None is on in the shipped
+/// build.
 #[derive(Clone, Default)]
 pub struct Canaries(Option<Arc<dyn Faults>>);
 
@@ -502,15 +505,15 @@ impl std::fmt::Debug for Canaries {
 #[cfg_attr(feature = "sim", derive(Debug, serde::Serialize, serde::Deserialize))]
 #[non_exhaustive]
 pub enum BuggifySite {
-    /// The log writer commits a batch on its own instead of gathering more.
+    /// The log writer commits a batch alone, without group commit.
     ShortBatch,
     /// The log writer waits some milliseconds before it commits.
     LateFlush,
-    /// Queue entries and the checkpoint are written right behind a batch.
+    /// Consume queue entries and the checkpoint are written right after a batch.
     EarlyUpkeep,
     /// A pull gets one message, however many there are.
     ShortPull,
-    /// A waiting pull wakes for nothing.
+    /// A long poll is woken although no message has arrived.
     SpuriousWakeUp,
     /// Only two queue files stay open, as if there were thousands.
     FewOpenQueueFiles,
@@ -524,7 +527,7 @@ pub trait Faults: Send + Sync + 'static {
     /// True if the rare behaviour at `site` happens this time.
     fn buggify(&self, site: BuggifySite) -> bool;
 
-    /// How long a task stands still at `point` this time.
+    /// How long the calling task pauses at `point` this time, if at all.
     #[cfg(feature = "sim")]
     fn pause(&self, _point: Point) -> Option<std::time::Duration> {
         None

@@ -1,4 +1,4 @@
-//! A bounded set of open files.
+//! An LRU cache of open files, which bounds the descriptors that stores use.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,7 +11,7 @@ pub(crate) type FileKey = (u32, u64);
 /// Keeps files open for their next use and closes the least recently used one when it is full. A caller that still holds
 /// a file keeps it open.
 pub(crate) struct FileCache {
-    /// What the files are, for the log.
+    /// Names the kind of files in log lines.
     kind: &'static str,
     files: Mutex<Files>,
 }

@@ -1,4 +1,4 @@
-//! Who a process is to the servers that it connects to.
+//! The credentials and TLS with which a process connects to other servers.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ impl Credentials {
     }
 }
 
-/// A secret, with the part of its signatures that is the same for all requests.
+/// A secret key, with its HMAC state computed once for all signatures.
 #[derive(Clone)]
 pub(crate) struct Secret {
     text: String,
@@ -41,17 +41,18 @@ impl Secret {
         Secret { mac: Hmac::new_from_slice(text.as_bytes()).expect("HMAC takes a key of any length"), text }
     }
 
-    /// For files that only their owner can read, and for the request that sets it.
+    /// The secret as plain text. Use it only for files that their owner alone can read, and for the request that sets
+    /// it.
     pub(crate) fn reveal(&self) -> &str {
         &self.text
     }
 
-    /// The start of a request's signature.
+    /// A new HMAC-SHA1 with this key, to sign one request.
     pub(crate) fn mac(&self) -> Hmac<Sha1> {
         self.mac.clone()
     }
 
-    /// A key for another `purpose`. It uses another hash function, so that no signature reveals anything about it.
+    /// Derives a key for another `purpose`. It uses SHA-256 instead of SHA-1, so that no request signature reveals it.
     pub(crate) fn derive(&self, purpose: &str) -> ring::hmac::Key {
         use ring::hmac::{sign, Key, HMAC_SHA256};
         Key::new(HMAC_SHA256, sign(&Key::new(HMAC_SHA256, self.text.as_bytes()), purpose.as_bytes()).as_ref())
@@ -73,16 +74,16 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// The caller that a server makes requests for.
+/// The client on whose behalf a server sends requests.
 #[derive(Clone, Debug)]
 pub(crate) struct OnBehalf {
     pub address: SocketAddr,
-    /// The server's inner credentials, which vouch for the address.
+    /// The server's inner credentials, which the cluster's servers use among themselves. They vouch for `address`.
     pub inner: Option<Arc<Credentials>>,
 }
 
 impl Env {
-    /// For the requests that the server with this `Env` makes for a caller at `address`.
+    /// Identifies the client at `address` in the requests that this server sends on its behalf.
     pub(crate) fn on_behalf_of(&self, address: SocketAddr) -> OnBehalf {
         OnBehalf { address, inner: self.identity.as_ref().and_then(|identity| identity.credentials()) }
     }
@@ -93,9 +94,9 @@ pub(crate) trait Identity: Send + Sync + 'static {
     /// Starts TLS on a new connection to `host:port`, if that is configured.
     fn secure<'a>(&'a self, stream: Box<dyn Stream>, address: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Stream>>>;
 
-    /// The credentials that sign its requests now.
+    /// The current credentials for signing requests.
     fn credentials(&self) -> Option<Arc<Credentials>>;
 
-    /// The caller that all its requests are made for.
+    /// The client on whose behalf all requests are sent, if any.
     fn on_behalf(&self) -> Option<&OnBehalf>;
 }

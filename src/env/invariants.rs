@@ -1,7 +1,7 @@
 //! Assertions of the invariants in docs/internals/invariants.md.
 //!
-//! Each has one condition, and its message begins with the invariant's id. Only a bug may fire one: what a client, a peer,
-//! a file, a clock or a disk can cause is an error.
+//! Each checks one condition, and its message begins with the invariant's id. Only a bug may make one fail. Anything
+//! that a client, a peer, a file, a clock or a disk can cause must return an error instead.
 
 #[cfg(feature = "sim")]
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -36,8 +36,8 @@ macro_rules! invariant {
     };
 }
 
-/// The same in builds with debug assertions only, which include the simulator's sweeps. It is for costlier conditions, and
-/// where stopping a broker would be worse than going on.
+/// Like `invariant!`, but only in builds with debug assertions, which include the simulator's sweeps. It is for
+/// costlier conditions, and where stopping a broker would be worse than going on.
 macro_rules! debug_invariant {
     ($condition:expr, $($message:tt)+) => {
         if cfg!(debug_assertions) {

@@ -1,25 +1,25 @@
-//! Saying the same thing not too often.
+//! Rate limiting for repeated log lines.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Millis;
 
-/// Kinds that are told apart; what is new beyond them is counted for none.
+/// The most kinds of line that are tracked. Lines of further kinds are dropped uncounted.
 const KINDS_MAX: usize = 1024;
 
-/// Lets one log line of each kind through in a period and counts those it holds back, so that whoever can cause a line
-/// cannot fill the log. Time is monotonic.
+/// Allows one log line of each kind per period and counts the suppressed ones, so that no client can flood the log.
+/// Times are monotonic.
 #[derive(Debug)]
 pub struct LogLimit<K> {
     period_ms: u64,
     kinds: BTreeMap<K, LastLogged>,
 }
 
-/// A line that may be written.
+/// Permission to write one log line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Pass {
-    /// Lines of its kind that were held back before it, if there were any.
+    /// How many lines of this kind were suppressed since the last one, if any.
     pub held_back: Option<u64>,
 }
 
@@ -30,12 +30,12 @@ struct LastLogged {
 }
 
 impl<K: Ord + Clone> LogLimit<K> {
-    /// One line of each kind in `period`.
+    /// Creates a limit of one line of each kind per `period`.
     pub fn new(period: Duration) -> LogLimit<K> {
         LogLimit { period_ms: period.as_millis() as u64, kinds: BTreeMap::new() }
     }
 
-    /// Whether a line of this kind is to be written now.
+    /// Returns `Some` if a line of this kind may be written now.
     pub fn pass(&mut self, kind: K, now: Millis) -> Option<Pass> {
         if let Some(said) = self.kinds.get_mut(&kind) {
             if now.since(said.at) < self.period_ms {
@@ -53,15 +53,15 @@ impl<K: Ord + Clone> LogLimit<K> {
         Some(Pass { held_back: None })
     }
 
-    /// The kinds whose period is over, with how many lines of each were held back since: nothing of them came after it
-    /// that would tell. They are forgotten.
+    /// Forgets the kinds whose period has ended. Returns their counts of suppressed lines, which no later line has
+    /// reported.
     pub fn on_tick(&mut self, now: Millis) -> Vec<(K, u64)> {
         let over = |said: &LastLogged| now.since(said.at) >= self.period_ms;
         let over: Vec<K> = self.kinds.iter().filter(|(_, said)| over(said)).map(|(kind, _)| kind.clone()).collect();
         self.take(over)
     }
 
-    /// All kinds of which lines are held back, at the end.
+    /// Forgets all kinds at shutdown, and returns their counts of suppressed lines.
     pub fn finish(&mut self) -> Vec<(K, u64)> {
         let all = self.kinds.keys().cloned().collect();
         self.take(all)

@@ -1,9 +1,10 @@
-//! Marks: rare states of the product that simulations must reach. A sweep that never got there proves nothing about it.
+//! Coverage marks: rare states of the product that simulations must reach. Runs that never reach a state prove nothing
+//! about it.
 
 use std::sync::OnceLock;
 
-/// All marks. [`crate::sometimes!`] takes no others, which the compiler checks, so a sweep also knows those it never
-/// reached.
+/// The names of all coverage marks, so that the simulator can report those that no run reached. [`crate::sometimes!`]
+/// rejects any other name at compile time.
 pub const MARKS: &[&str] = &[
     "the store took no more writes",
     "a batch went on in another segment",
@@ -74,19 +75,19 @@ pub const MARKS: &[&str] = &[
 
 static LISTENER: OnceLock<fn(&'static str)> = OnceLock::new();
 
-/// Lets `listener` hear of each mark that is reached. The first call counts; without one nobody hears.
+/// Sets the function that is called whenever a mark is reached. Only the first call has an effect.
 pub fn listen(listener: fn(&'static str)) {
     let _ = LISTENER.set(listener);
 }
 
-/// What [`crate::sometimes!`] calls.
+/// Reports a mark to the listener, if there is one. [`crate::sometimes!`] calls this.
 pub fn reached(name: &'static str) {
     if let Some(listener) = LISTENER.get() {
         listener(name);
     }
 }
 
-/// True if `name` stands in `list`.
+/// Whether `list` contains `name`. Usable at compile time.
 pub const fn is_listed(list: &[&str], name: &str) -> bool {
     let mut index = 0;
     while index < list.len() {
@@ -112,8 +113,8 @@ const fn same(a: &[u8], b: &[u8]) -> bool {
     true
 }
 
-/// Notes that a rare state was reached, if the condition holds: `sometimes!("a batch went on in another segment")` or
-/// `sometimes!(late > 0, "…")`. Names stand in [`MARKS`]. It is not there in the shipped build.
+/// Tells the simulator that a rare state was reached: `sometimes!("a batch went on in another segment")`, or with a
+/// condition, `sometimes!(late > 0, "…")`. The name must be in [`MARKS`]. It compiles to nothing in the shipped build.
 #[macro_export]
 macro_rules! sometimes {
     ($name:literal) => {{

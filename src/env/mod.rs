@@ -1,8 +1,11 @@
-//! The doors to the world: time, network, disk, randomness and, in simulations, injected faults.
+//! Time, network, disk and randomness as traits: [`Clock`], [`Net`], [`Disk`] and [`Rng`].
 //!
-//! Everything outside `env::real` reaches the operating system through one [`Env`] value that is handed down at start.
-//! The simulator hands down another one, so the same source runs over TCP and in simulated clusters. [`LogLimit`] keeps
-//! what is written to the log within bounds.
+//! Each server and client gets one [`Env`] at its start, and reaches the operating system only through it.
+//! `real::env()` returns the one for production. The simulator passes its own, so the same source runs over TCP and in
+//! a deterministic simulation.
+//!
+//! The module also has the simulator's hooks ([`Faults`], [`crate::sometimes!`]), and [`LogLimit`], a rate limit for
+//! log lines.
 
 mod bucket;
 mod checked_clock;
@@ -59,27 +62,27 @@ pub(crate) use points::Point;
 pub use rng::Rng;
 pub(crate) use task::spawn;
 
-/// All doors of one node, cheap to clone.
+/// One node's access to the operating system, real or simulated. Cheap to clone.
 #[derive(Clone)]
 pub struct Env {
-    /// Time of this node.
+    /// The node's clocks and timers.
     pub clock: Arc<dyn Clock>,
-    /// Network of this node.
+    /// The node's network.
     pub net: Arc<dyn Net>,
-    /// Disk of this node.
+    /// The node's file system.
     pub disk: Arc<dyn Disk>,
-    /// Random numbers of this node.
+    /// The node's source of random numbers.
     pub rng: Arc<dyn Rng>,
     faults: Option<Arc<dyn Faults>>,
-    /// Stands in for the server that `tieredStoreUrl` names.
+    /// A simulated bucket, used instead of the S3 server that `tieredStoreUrl` names.
     bucket: Option<Arc<dyn Bucket>>,
-    /// What fails at present. Each broker has a list of its own.
+    /// The background jobs that are failing now. Each broker has its own list.
     pub(crate) failures: Failures,
-    /// At a broker, this is `clock`.
+    /// At a broker, the same object as `clock`, with its concrete type. `None` elsewhere.
     pub(crate) checked_clock: Option<Arc<CheckedClock>>,
     descriptors: Arc<Descriptors>,
     names: Arc<names::Names>,
-    /// Without one, connections are plain and requests unsigned.
+    /// TLS and credentials for outgoing connections. With `None`, they are plaintext and requests are unsigned.
     pub(crate) identity: Option<Arc<dyn Identity>>,
 }
 
@@ -143,7 +146,8 @@ impl Env {
         Env { clock: clock.clone(), checked_clock: Some(clock), ..self }
     }
 
-    /// The wall-clock time by which things expire. It lags behind a clock that was set forward.
+    /// The wall-clock time that retention and other expiry use. At a broker, it ignores a large forward jump for an
+    /// hour.
     pub(crate) fn expiry_time(&self) -> Millis {
         self.checked_clock.as_ref().map_or_else(|| self.clock.now(), |clock| clock.expiry_time())
     }
@@ -160,12 +164,12 @@ impl Env {
         cfg!(feature = "sim") && self.faults.as_ref().is_some_and(|faults| faults.canary(canary))
     }
 
-    /// The planted bugs, for rules that have no doors.
+    /// A handle to the planted bugs, for state machines that have no `Env`.
     pub fn canaries(&self) -> Canaries {
         Canaries::new(self.faults.clone())
     }
 
-    /// What [`pause_point!`] does.
+    /// Sleeps if the simulator injects a pause at `point`. [`pause_point!`] calls this.
     #[cfg(feature = "sim")]
     pub(crate) async fn pause_at(&self, point: Point) {
         if let Some(pause) = self.faults.as_ref().and_then(|faults| faults.pause(point)) {

@@ -1,7 +1,8 @@
-//! Host names. Every look-up for a connection or an advertised address happens here.
+//! Resolves and caches host names, for all outgoing connections and advertised addresses.
 //!
-//! A look-up can take longer than any attempt to connect: 5 s if the first DNS server is silent. So it outlives the attempt
-//! that began it, all callers share it, and its answer is kept for the times when the next one is slow or fails.
+//! A DNS lookup can take longer than a connect timeout: 5 s if the first DNS server does not respond. So a lookup
+//! outlives the attempt that started it, and all callers share it. Its result is the fallback when the next lookup is
+//! slow or fails.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
@@ -15,17 +16,17 @@ use super::{spawn, BoxFuture, Canary, Clock, Env, Net};
 
 /// How long a look-up may take. glibc tries up to three servers twice, for 5 s each.
 const LOOK_UP_LIMIT: Duration = Duration::from_secs(30);
-/// For this long after a look-up began, its answer is used without another one.
+/// How long a result is used without a new lookup, counted from the start of its lookup.
 const FRESH_FOR: Duration = Duration::from_secs(1);
-/// For this long after a look-up began, callers wait for it although there is an earlier answer.
+/// How long a lookup may run before callers fall back to the previous result.
 const USE_STALE_AFTER: Duration = Duration::from_millis(200);
-/// Names that are kept, at most.
+/// The most host names in the cache.
 const NAMES_MAX: usize = 1024;
 
 /// At least one address, or the kind of the error and its text.
 type Outcome = Result<Vec<IpAddr>, (ErrorKind, String)>;
 
-/// What a process knows of names.
+/// The DNS cache of one process.
 #[derive(Default)]
 pub(super) struct Names(Mutex<BTreeMap<String, Name>>);
 
@@ -33,12 +34,12 @@ pub(super) struct Names(Mutex<BTreeMap<String, Name>>);
 struct Name {
     look_up: Shared<BoxFuture<'static, Outcome>>,
     began: Duration,
-    /// The last answer before this look-up.
+    /// The result of the last successful lookup before this one.
     kept: Option<Vec<IpAddr>>,
 }
 
 impl Names {
-    /// The look-up that counts at `now`, and whether it is a new one from `begin`.
+    /// Returns the running or fresh lookup of `host`, or starts one with `begin`. The flag is true if it started one.
     fn ask(&self, host: &str, now: Duration, begin: impl FnOnce() -> BoxFuture<'static, Outcome>) -> (Name, bool) {
         let mut names = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let kept = match names.get(host).map(|name| (name, name.look_up.peek())) {
@@ -58,8 +59,8 @@ impl Names {
 }
 
 impl Env {
-    /// The addresses of a host name: at least one. If the look-up is slow or fails, they are those of the last that succeeded.
-    /// A caller may give up early; the look-up goes on for the next.
+    /// Resolves a host name to at least one address. If the lookup is slow or fails, returns the last successful
+    /// result. If the caller is cancelled, the lookup continues for later callers.
     pub(crate) async fn resolve(&self, host: &str) -> io::Result<Vec<IpAddr>> {
         let begin = || look_up(Arc::clone(&self.net), Arc::clone(&self.clock), host.to_owned()).boxed();
         let now = self.clock.monotonic();
@@ -118,7 +119,7 @@ mod tests {
 
     use super::*;
 
-    /// Asks at second `at`. Returns whether a look-up began, and what is kept from before it.
+    /// Looks `host` up at second `at`. Returns whether a new lookup started, and the fallback result.
     fn ask(names: &Names, host: &str, at: u64, outcome: Option<Outcome>) -> (bool, Option<Vec<IpAddr>>) {
         let begin = || outcome.map_or_else(|| pending().boxed(), |outcome| ready(outcome).boxed());
         let (name, is_new) = names.ask(host, Duration::from_secs(at), begin);

@@ -1,4 +1,4 @@
-//! Network connections.
+//! The [`Net`], [`Listener`] and [`Stream`] traits: TCP, real or simulated.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -6,7 +6,7 @@ use std::task::{Context, Poll};
 
 use futures::future::BoxFuture;
 
-/// Names a connection for the life of the process; never used again. A later connection has a greater one.
+/// Identifies a connection within a process. Ids increase, and are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnectionId(pub u64);
 
@@ -25,7 +25,7 @@ pub trait Net: Send + Sync + 'static {
         String::new()
     }
 
-    /// The IP addresses of a host name. By default this is `Unsupported`, and [`Net::connect`] gets the names.
+    /// Resolves a host name. The default returns `Unsupported`, and host names are then passed to [`Net::connect`].
     fn resolve<'a>(&'a self, host: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>> {
         let _ = host;
         Box::pin(async { Err(io::ErrorKind::Unsupported.into()) })
@@ -47,7 +47,7 @@ pub trait Net: Send + Sync + 'static {
 
 /// A thread of [`Net::start_thread`]. Dropping it ends the thread and its tasks.
 pub trait Executor: Send + Sync + 'static {
-    /// Runs a task there.
+    /// Runs a task on this thread.
     fn spawn(&self, task: BoxFuture<'static, ()>);
 }
 
@@ -60,7 +60,7 @@ pub trait Listener: Send + 'static {
     fn accept(&mut self) -> BoxFuture<'_, io::Result<(Box<dyn Stream>, SocketAddr)>>;
 }
 
-/// One connection: bytes in order in both directions, sent at once (no delay to coalesce).
+/// One connection: an ordered byte stream in each direction. Writes are sent at once (`TCP_NODELAY`).
 ///
 /// `0` from `poll_read` into a non-empty buffer is the peer's end of stream. Dropping closes the connection.
 pub trait Stream: Send + Unpin + 'static {
@@ -70,12 +70,12 @@ pub trait Stream: Send + Unpin + 'static {
     /// Address of this side.
     fn local_addr(&self) -> io::Result<SocketAddr>;
 
-    /// From now on the calling thread polls for this connection's events, not the one that accepted it.
+    /// Moves this connection from the event loop of the thread that accepted it to that of the calling thread.
     fn adopt(&mut self) -> io::Result<()> {
         Ok(())
     }
 
-    /// Of a client's connection, as its listener has accepted it.
+    /// The connection slot that the listener gave this stream, if it is an accepted client connection.
     #[doc(hidden)]
     fn seat(&self) -> Option<super::ConnectionSlot> {
         None
@@ -88,6 +88,6 @@ pub trait Stream: Send + Unpin + 'static {
     /// bytes: TLS may have encrypted them already.
     fn poll_write(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>>;
 
-    /// Ends this side's stream; the peer may still send.
+    /// Shuts down the write half. The peer may still send.
     fn poll_shutdown(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>>;
 }

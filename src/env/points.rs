@@ -1,6 +1,8 @@
-//! Short windows and error branches that a simulation can force. The shipped build has neither the pauses nor the refusals.
+//! Injection points at which the simulator can pause a task to widen a race, or make an append fail. The shipped build
+//! does neither.
 
-/// A place between a check and its use, or an append that the broker makes by itself.
+/// An injection point: a window between a check and its use, or an append to the commit log that the broker itself
+/// starts.
 #[derive(Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "sim", derive(Debug, serde::Serialize, serde::Deserialize), serde(rename_all = "snake_case"))]
 #[cfg_attr(not(feature = "sim"), allow(dead_code, reason = "only a simulation has pauses"))]
@@ -10,15 +12,15 @@ pub enum Point {
     ReceiveChosen,
     /// A receive has read its messages, and has not leased them.
     ReceiveRead,
-    /// A reset has found its targets, and has not moved the group.
+    /// An offset reset has computed its targets, and has not applied them.
     Reset,
     /// The broker knows that it is still the master, and has not granted the lock.
     Lock,
     /// With failover, a topic has left the table, and its queues are still there.
     TopicDeletion,
-    /// A slave has fetched its master's tables, and has not taken them over.
+    /// A slave has fetched its master's tables, and has not applied them.
     TableCopy,
-    /// A truncation has lowered the checkpoint, and has not cut the queues.
+    /// A truncation has lowered the checkpoint, and has not truncated the consume queues.
     Truncation,
     /// A POP message has been copied for its dead letter.
     DeadLetter,
@@ -30,11 +32,11 @@ pub enum Point {
     Reply,
     /// The append of a send that creates its topic.
     FirstSend,
-    /// The append of retries that follow their group between pulling and POP.
+    /// The append of retries that are moved because their group switched between pulling and POP.
     RetryMove,
     /// The append of delayed or timed messages that are due.
     Delivery,
-    /// The append of a transaction's op, committed message or given-up copy.
+    /// The append of a transaction's op record, its committed message, or its copy after the last back-check.
     Transaction,
     /// The append to the POP journal.
     PopJournal,
@@ -42,13 +44,13 @@ pub enum Point {
     Catalog,
     /// The append to the record of changes.
     Change,
-    /// A slave is about to read on in the log for its timer. Only a scenario's own code pauses it.
+    /// A slave's timer is about to scan more of the log. Only a scenario's own code pauses here.
     TimerScan,
 }
 
 #[cfg(feature = "sim")]
 impl Point {
-    /// Those at which a task can be paused.
+    /// The points at which a task can be paused.
     pub const PAUSES: &[Point] = &[
         Point::ReceiveChosen,
         Point::ReceiveRead,
@@ -67,7 +69,7 @@ impl Point {
         Point::Catalog,
     ];
 
-    /// Those whose append can be refused.
+    /// The points whose append can be made to fail.
     pub const APPENDS: &[Point] = &[
         Point::SendBack,
         Point::Recall,

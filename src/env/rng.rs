@@ -1,4 +1,4 @@
-//! Random numbers.
+//! The [`Rng`] trait: the source of random numbers.
 
 /// Random numbers of one node: from the operating system in production, from the seed in a simulation.
 pub trait Rng: Send + Sync + 'static {

@@ -1,4 +1,4 @@
-//! Taking queues and giving them back.
+//! Carries out a rebalance: acquires newly assigned queues, and releases revoked ones.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,18 +17,20 @@ use crate::client::MessageQueue;
 use crate::env::{spawn, Canary};
 use crate::proto::message::names::is_retry_topic;
 
-/// How long a queue that is taken away waits for its listener before it is left for later.
+/// How long a release waits for a running listener call. After that, a later rebalance completes the release.
 const LISTENER_LIMIT: Duration = Duration::from_millis(500);
 
-/// A queue that was taken away while its listener still runs, and the offset to keep for it, if not the one it got to.
+/// A revoked queue whose release is not complete. `offset`, if set, is committed instead of the consumed offset.
 pub(super) struct Leaving {
     pub owned: Arc<OwnedQueue>,
     pub offset: Option<i64>,
 }
 
 impl State {
-    /// Takes queues: locks them if they are consumed in order, finds where to begin, and begins. False if some could not
-    /// be had; nothing begins before its start is known for certain (OFF-1).
+    /// Starts consuming `queues`: locks them for an orderly consumer, finds their start offsets, and spawns their
+    /// tasks.
+    ///
+    /// Returns false if a queue could not be acquired. A start offset is never guessed (OFF-1).
     pub async fn acquire(&mut self, queues: Vec<MessageQueue>) -> bool {
         let wanted = queues.len();
         let locked = if self.core.needs_locks() { self.locked(&queues).await } else { unlocked(queues) };
@@ -82,7 +84,7 @@ impl State {
         self.core.owned().insert(owned.queue.clone(), Arc::clone(&owned));
         let core = Arc::clone(&self.core);
         let MessageQueue { topic, broker_name: broker, queue_id } = &owned.queue;
-        // It outlives the rebalance that it comes of.
+        // The span has no parent, because the queue's tasks outlive this rebalance.
         let span = tracing::debug_span!(parent: None, "queue", group = core.group, topic, broker, queue_id);
         if let Handler::Scheduled(_) = self.core.handler {
             spawn(scheduled::run(core, owned).instrument(span));
@@ -95,7 +97,9 @@ impl State {
         spawn(pull::run(core, owned).instrument(span));
     }
 
-    /// Gives queues back: nothing begins in them any more; where a listener still runs in order, the rest waits for it.
+    /// Revokes queues, commits their offsets and unlocks them. An offset given with a queue is committed instead of the
+    /// consumed one. If an orderly or scheduled call runs beyond [`LISTENER_LIMIT`], its queue waits in
+    /// `Core::leaving`.
     pub async fn release(&mut self, queues: Vec<(Arc<OwnedQueue>, Option<i64>)>) {
         let mut leaving = Vec::new();
         for (owned, offset) in queues {
@@ -110,7 +114,7 @@ impl State {
         self.part(leaving, LISTENER_LIMIT).await;
     }
 
-    /// Tries again to give back queues whose listener ran on; false if some still do.
+    /// Completes the releases that waited for a listener call. Returns false if some calls still run.
     pub async fn finish_leaving(&mut self) -> bool {
         let leaving = std::mem::take(&mut *self.core.leaving()).into_values().collect();
         self.part(leaving, Duration::ZERO).await;
@@ -143,8 +147,8 @@ impl State {
         }
     }
 
-    /// Ends the consumer: waits for calls of the listener that run, at most `grace`, then drops them, commits what is done,
-    /// gives the locks back and leaves the group (OFF-10, REB-4).
+    /// Shuts the consumer down. Waits up to `grace` for running listener calls and cancels the rest. Then commits
+    /// offsets, unlocks the queues and leaves the group (OFF-10, REB-4).
     pub async fn stop(&mut self, grace: Duration) {
         let core = Arc::clone(&self.core);
         core.listener_calls.stop();
@@ -153,7 +157,7 @@ impl State {
                 group = core.group,
                 "cancelled listeners that were still running; their messages will be redelivered"
             );
-            // A broker frees the locks of a member that leaves: nothing may run on.
+            // The broker frees the locks of a member that leaves, so no call may continue.
             core.listener_calls.end_calls();
         }
         let owned: Vec<_> = core.owned().values().cloned().collect();
@@ -171,7 +175,8 @@ impl State {
 }
 
 impl Core {
-    /// Whether what this consumer did in a queue counts: always, but for a queue whose lock it lost.
+    /// Whether this consumer may still commit or unlock the queue. False only if it needs the queue's lock and has lost
+    /// it.
     pub fn may_act(&self, owned: &OwnedQueue) -> bool {
         !self.needs_locks() || owned.is_locked(self.now())
     }
@@ -185,7 +190,7 @@ impl Core {
         }
     }
 
-    /// Commits how far all owned queues are.
+    /// Commits the consumed offsets of all owned queues, if auto-commit is on.
     pub async fn commit_owned(&self) {
         if !self.commits() {
             return;
@@ -208,8 +213,9 @@ fn unlocked(queues: Vec<MessageQueue>) -> Vec<(MessageQueue, Option<Duration>)> 
     queues.into_iter().map(|queue| (queue, None)).collect()
 }
 
-/// Where to begin in a queue, and what is committed for it. A start that was chosen just now is committed at once: what
-/// comes in between now and the first commit would be skipped by the next start (OFF-8).
+/// Returns a queue's start offset and its committed offset. With auto-commit, a start at the queue's end or at a time
+/// is committed at once. Otherwise a restart before the first commit could skip the messages that arrived meanwhile
+/// (OFF-8).
 async fn find_start(core: &Core, queue: &MessageQueue) -> Result<(i64, Option<i64>), Error> {
     let committed = core.offsets.read(&core.client, &core.group, queue, core.settings.consume_from).await?;
     if let Some(recorder) = core.recorder() {

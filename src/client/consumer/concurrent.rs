@@ -1,8 +1,8 @@
-//! Consuming many messages at a time, in no order.
+//! Concurrent consumption: listener calls run in parallel, in no particular order.
 //!
-//! Batches wait in a row for workers, as many as calls of the listener may run at a time. A worker that takes a batch sees
-//! to it that another one begins if there is more, so that a listener that blocks its thread holds up no other thread, and
-//! a quick one costs no task a message.
+//! Batches of all queues wait in one pending queue, served by up to `concurrency` worker tasks. A worker that takes a
+//! batch starts another worker if more are waiting. So a listener that blocks its thread does not stall other threads,
+//! and a fast listener does not cost a task per message.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -20,41 +20,41 @@ use crate::client::timing::within;
 use crate::client::trace::ConsumeCode;
 use crate::env::{spawn, Canary};
 
-/// When a message that could be neither consumed nor handed back is tried again here.
+/// The pause before a local retry of a message whose listener call and send-back both failed.
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(5);
 /// The delay level of a message whose listener took too long: 10 s.
 const LEVEL_AFTER_TIMEOUT: i32 = 3;
-/// After so many calls, or so long a one, a worker lets other tasks go on.
+/// A worker yields to other tasks after this many calls, or after a call longer than [`LONG_CALL`].
 const CALLS_IN_A_ROW: usize = 32;
 const LONG_CALL: Duration = Duration::from_millis(1);
 
-/// What waits for the listener, and who calls it.
+/// The pending queue of batches for a concurrent listener, and the count of its workers.
 #[derive(Default)]
 pub(super) struct Row(Mutex<State>);
 
 #[derive(Default)]
 struct State {
     waiting: VecDeque<Batch>,
-    /// Workers that look for batches or call the listener.
+    /// The number of workers that take batches or call the listener.
     workers: usize,
-    /// One of them has not begun yet.
+    /// Whether a worker was spawned and has not run yet.
     begins: bool,
 }
 
-/// Messages of one call, and the queue they are of.
+/// The messages of one listener call, and their queue.
 struct Batch {
     owned: Arc<OwnedQueue>,
     messages: Vec<Arc<Received>>,
 }
 
-/// Gives messages to the listener, as many calls at a time as the settings allow.
+/// Splits pulled messages into batches, and queues them for the workers.
 pub(super) fn dispatch(core: &Arc<Core>, owned: &Arc<OwnedQueue>, messages: Vec<Arc<Received>>) {
     let batches = messages.chunks(core.settings.consume_batch.max(1));
     let batches = batches.map(|messages| Batch { owned: Arc::clone(owned), messages: messages.to_vec() });
     change(core, |row| row.waiting.extend(batches));
 }
 
-/// Changes the row, and has a worker begin if it takes one more.
+/// Applies `change` to the pending queue, then spawns a worker if batches wait and the concurrency allows it.
 fn change<T>(core: &Arc<Core>, change: impl FnOnce(&mut State) -> T) -> T {
     let mut row = core.row.0.lock().expect("no holder panics");
     let changed = change(&mut row);
@@ -68,7 +68,7 @@ fn change<T>(core: &Arc<Core>, change: impl FnOnce(&mut State) -> T) -> T {
     changed
 }
 
-/// Consumes batches until none waits.
+/// A worker: consumes batches until none is pending or one fails.
 async fn work(core: Arc<Core>) {
     change(&core, |row| row.begins = false);
     let mut calls = 0;
@@ -85,9 +85,9 @@ async fn work(core: Arc<Core>) {
         }
         let Some(Called { verdict, took, running }) = call(&core, &owned, &messages).await else { continue };
         if verdict != Verdict::Done {
-            // Handing back may take long: the place is another worker's meanwhile.
+            // A send-back can take long, so let another worker replace this one.
             change(&core, |row| row.workers -= 1);
-            // What waits for another try does so packed.
+            // Messages stay compressed while they wait for a local retry.
             let mut again = if packed.is_empty() { messages.clone() } else { packed };
             let failed = settle(&core, &owned, messages, verdict).await;
             again.retain(|message| failed.contains(&message.offset));
@@ -95,7 +95,7 @@ async fn work(core: Arc<Core>) {
             return try_again(&core, &owned, again).await;
         }
         if let Some(recorder) = core.recorder() {
-            // Before anything can be committed.
+            // Record the messages before their offsets can be committed.
             recorder.consumed(&core.group, &messages);
         }
         owned.done(messages.iter().map(|message| message.offset));
@@ -107,7 +107,7 @@ async fn work(core: Arc<Core>) {
     }
 }
 
-/// The next batch; with none the worker ends.
+/// Takes the next batch. If there is none, the calling worker is no longer counted, and must end.
 fn next(core: &Arc<Core>) -> Option<Batch> {
     change(core, |row| {
         let batch = row.waiting.pop_front();
@@ -129,14 +129,14 @@ async fn yield_to_other_tasks() {
     .await;
 }
 
-/// What a call of the listener led to, and that it is not over yet.
+/// The result of a listener call. A shutdown waits for the call until `running` is dropped.
 struct Called<'a> {
     verdict: Verdict,
     took: Duration,
     running: Running<'a>,
 }
 
-/// Calls the listener; `None` if what it says does not count.
+/// Calls the listener. Returns `None` if the queue was revoked, or a shutdown prevented or cancelled the call.
 async fn call<'a>(core: &'a Core, owned: &OwnedQueue, batch: &[Arc<Received>]) -> Option<Called<'a>> {
     let Handler::Concurrent(listener) = &core.handler else { return None };
     let running = core.listener_calls.begin();
@@ -146,8 +146,8 @@ async fn call<'a>(core: &'a Core, owned: &OwnedQueue, batch: &[Arc<Received>]) -
     let clock = &*core.client.env.clock;
     let began = core.now();
     let traced = core.client.trace_consuming(&core.group, batch);
-    // A call that takes too long is dropped at its next await, so its messages are never in two hands (RTY-4). Only the
-    // call itself counts, not the wait for its turn (RTY-5).
+    // A call that times out is cancelled at its next await, so it cannot overlap with its retry (RTY-4). The timeout
+    // excludes the time in the pending queue (RTY-5).
     let call = within(clock, core.settings.consume_timeout, listener(batch.to_vec()));
     let verdict = core.listener_calls.unless_ended(call).await?;
     let took = core.now().saturating_sub(began);
@@ -156,11 +156,11 @@ async fn call<'a>(core: &'a Core, owned: &OwnedQueue, batch: &[Arc<Received>]) -
     }
     let verdict = verdict.unwrap_or(Verdict::Retry(LEVEL_AFTER_TIMEOUT));
     core.counters.consumed(&batch[0].topic, verdict == Verdict::Done, batch.len(), took);
-    // The new owner of a queue that was taken away gets its messages again.
+    // Ignore the result if the queue was revoked: its new owner consumes these messages again.
     (!owned.is_dropped()).then_some(Called { verdict, took, running })
 }
 
-/// Gives what could be neither consumed nor handed back to the listener again, later.
+/// Queues messages whose send-back failed for the listener again, after [`TRY_AGAIN_AFTER`].
 async fn try_again(core: &Arc<Core>, owned: &Arc<OwnedQueue>, mut failed: Vec<Arc<Received>>) {
     if failed.is_empty() {
         return;
@@ -171,7 +171,8 @@ async fn try_again(core: &Arc<Core>, owned: &Arc<OwnedQueue>, mut failed: Vec<Ar
     change(core, |row| row.waiting.push_back(batch));
 }
 
-/// Does what the listener wants done; returns the offsets of the messages with which that failed.
+/// Sends a failed batch back to the broker, for a retry or as dead letters; a broadcasting consumer drops it. Returns
+/// the offsets of the messages whose send-back failed.
 async fn settle(core: &Core, owned: &OwnedQueue, batch: Vec<Arc<Received>>, verdict: Verdict) -> Vec<i64> {
     let level = match verdict {
         Verdict::Retry(level) => level,

@@ -1,4 +1,4 @@
-//! What all parts of one consumer share.
+//! The settings and state that a consumer's `RebalanceActor`, pull loops and workers share.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -32,26 +32,26 @@ use crate::env::{debug_invariant, spawn, Canary, Millis};
 use crate::proto::filter::SubscriptionData;
 use crate::proto::message::names::retry_topic;
 
-/// What a consumer does. The defaults are those of RocketMQ's clients.
+/// A consumer's options. The defaults are those of RocketMQ's clients.
 #[derive(Clone)]
 pub(super) struct Settings {
     pub consume_from: ConsumeFrom,
     pub allocation: Allocation,
     pub limits: Limits,
-    /// Messages and bytes wanted of one pull.
+    /// The most messages that one pull requests.
     pub pull_batch: i32,
     pub pull_bytes: i32,
-    /// How long a broker may hold a pull.
+    /// The long-polling timeout of a pull.
     pub hold: Duration,
-    /// Messages of one call of the listener.
+    /// The most messages in one listener call.
     pub consume_batch: usize,
-    /// Calls of the listener at a time.
+    /// The most listener calls that run at once.
     pub concurrency: usize,
     pub consume_timeout: Duration,
-    /// `None`: 16 times concurrently, without end in order.
+    /// Retries before dead-lettering. `None` means 16, or no limit for an orderly consumer.
     pub max_reconsume_times: Option<i32>,
     pub suspend: Duration,
-    /// Whether offsets are committed every 5 s and at the end, without being asked.
+    /// Whether offsets are committed automatically: every 5 s, and when a queue is released.
     pub auto_commit: bool,
 }
 
@@ -75,7 +75,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// That every option lies in its range.
+    /// Checks that every option is in its range.
     pub fn check(&self) -> Result<(), Error> {
         let millisecond = Duration::from_millis(1);
         in_range("concurrency", self.concurrency, 1..=10_000)?;
@@ -91,51 +91,51 @@ impl Settings {
     }
 }
 
-/// Who gets the messages.
+/// How pulled messages reach the application.
 pub(super) enum Handler {
     /// A listener, many calls at a time.
     Concurrent(Listener),
     /// A listener, one call at a time for each queue, in order.
     Orderly(Listener),
-    /// Whoever polls; told that there is something.
+    /// The application polls. The `Notify` wakes a waiting poll when messages arrive.
     Poll(Notify),
-    /// A task, called with what each pull of a queue brought; it says when the next one is.
+    /// A callback gets the result of each pull, and returns when to pull that queue next.
     Scheduled(Task),
 }
 
 impl Handler {
-    /// Whether the application asks for messages, instead of having them brought to a listener.
+    /// Whether this is a pull consumer (`CONSUME_ACTIVELY`), as opposed to a push consumer.
     pub fn asks(&self) -> bool {
         matches!(self, Handler::Poll(_) | Handler::Scheduled(_))
     }
 }
 
-/// One consumer.
+/// The shared state of one consumer.
 pub(super) struct Core {
     pub client: Arc<Shared>,
     pub group: String,
     pub settings: Settings,
     pub handler: Handler,
-    /// Whether members share the messages, or each gets all.
+    /// True in broadcasting mode, where each member gets all messages. False in clustering mode.
     pub broadcasting: bool,
     pub offsets: Offsets,
     pub subscriptions: Mutex<BTreeMap<String, SubscriptionData>>,
-    /// Queues that were given by hand instead of shared among members.
+    /// The queues that the application has assigned manually. `None` if rebalancing assigns them.
     pub assigned: Mutex<Option<Vec<MessageQueue>>>,
     pub owned: Mutex<BTreeMap<MessageQueue, Arc<OwnedQueue>>>,
-    /// Queues that were taken away while their listener still runs.
+    /// Revoked queues whose release waits for a running listener call.
     pub leaving: Mutex<BTreeMap<MessageQueue, Leaving>>,
     pub listener_calls: ListenerCalls,
-    /// What waits for a concurrent listener.
+    /// The batches that wait for a concurrent listener.
     pub row: Row,
     pub actor: OnceLock<ActorRef<RebalanceMessage>>,
-    /// Its place in the group; none for one that reads queues whatever the members read.
+    /// The consumer's membership of its group. Unset if it has no group, or its queues are assigned manually.
     pub membership: OnceLock<Membership>,
-    /// Nothing more is pulled of any queue.
+    /// Whether the application has paused pulling for all queues.
     pub paused: AtomicBool,
-    /// See [`super::PullConsumer::take_refusal`].
+    /// The latest permanent refusal of a pull, for [`super::PullConsumer::take_refusal`].
     pub refusal: std::sync::Mutex<Option<Error>>,
-    /// A rebalance is asked for and has not begun.
+    /// Whether a `Rebalance` message is already in the actor's mailbox.
     pub rebalance_pending: AtomicBool,
     pub counters: Counters,
     pub started_at: Millis,
@@ -180,13 +180,14 @@ impl Core {
         self.settings.max_reconsume_times.unwrap_or(default)
     }
 
-    /// Told of what this consumer does and sees, if somebody wants to know and it shares its messages with a group: what one
-    /// member of many gets says nothing about the others.
+    /// The recorder for `metaq audit`, if the client has one and the brokers keep this consumer's offsets. What a
+    /// broadcasting or groupless consumer receives says nothing about a group's progress.
     pub fn recorder(&self) -> Option<&Recorder> {
         self.client.recorder.get().filter(|_| matches!(self.offsets, Offsets::Brokers))
     }
 
-    /// Tells the recorder how it consumes; `moved` says that it was told to go on elsewhere.
+    /// Records the consumer's configuration for the audit. `moved` means that a seek or a reset has changed its
+    /// position.
     pub fn record_setup(&self, filtered: bool, moved: bool) {
         if let Some(recorder) = self.recorder() {
             recorder.consumer(audit::file::Consumer {
@@ -203,14 +204,14 @@ impl Core {
         self.listener_calls.is_stopping()
     }
 
-    /// Tells the rebalance actor; after its end, nobody.
+    /// Sends a message to the `RebalanceActor`. Does nothing if the actor is not running.
     pub fn tell(&self, message: RebalanceMessage) {
         if let Some(actor) = self.actor.get() {
             let _ = actor.cast(message);
         }
     }
 
-    /// Asks for a rebalance. Many asking at once get one.
+    /// Requests a rebalance. Requests are merged until the actor starts it.
     pub fn rebalance(&self) {
         if !self.rebalance_pending.swap(true, Ordering::AcqRel) {
             self.tell(RebalanceMessage::Rebalance);
@@ -229,17 +230,17 @@ impl Core {
         });
     }
 
-    /// Keeps how far a queue is. Waits for an earlier commit of this queue, and skips one that would change nothing.
+    /// Commits a queue's consumed offset, unless it is unchanged. Waits for an earlier commit of the queue first.
     pub async fn commit(&self, owned: &OwnedQueue) -> Result<(), Error> {
         let committed = owned.committed.lock().await;
-        // Whoever took the queue away commits where it goes on, and may have done so by now.
+        // The release of a revoked queue commits its final offset, which must not be overwritten.
         if owned.is_dropped() {
             return Ok(());
         }
         self.commit_under(owned, None, committed).await
     }
 
-    /// Keeps how far a queue is that was taken away; `to` instead, if given.
+    /// Commits the final offset of a revoked queue: `to` if given, otherwise its consumed offset.
     pub async fn commit_last(&self, owned: &OwnedQueue, to: Option<i64>) -> Result<(), Error> {
         self.commit_under(owned, to, owned.committed.lock().await).await
     }
@@ -273,7 +274,7 @@ impl Core {
         Ok(())
     }
 
-    /// Keeps an offset of the group.
+    /// Writes an offset to the group's offset store, and records that for the audit.
     pub async fn write_offset(&self, queue: &MessageQueue, offset: i64) -> Result<(), Error> {
         if let Some(recorder) = self.recorder() {
             recorder.committing(&self.group, queue, offset);

@@ -1,5 +1,5 @@
-//! Giving back a message that could not be consumed: it comes again through its group's retry topic, or goes to the dead
-//! letters.
+//! Send-back: returns a message that the listener failed on to the broker, for the group's retry topic or dead-letter
+//! queue.
 
 use super::core::Core;
 use crate::client::compression::{pack, CompressionType};
@@ -13,17 +13,17 @@ use crate::proto::message::sys_flag;
 use crate::proto::remoting::requests::{ConsumerSendMsgBack, SendHeader, SendNames};
 use crate::proto::remoting::{request, response, Command, Text};
 
-/// The delay level that means never.
+/// The delay level that sends a message straight to the dead-letter queue.
 pub(super) const TO_DEAD_LETTERS: i32 = -1;
-/// The group in whose name consumers send.
+/// The producer group that consumers use to send to a retry topic.
 const INNER_PRODUCER: &str = "CLIENT_INNER_PRODUCER";
-/// The level of a first retry; each further one is a level higher.
+/// The delay level of the first retry. Each further retry is one level higher.
 const FIRST_LEVEL: i32 = 3;
-/// Bodies from so many bytes on travel compressed.
+/// Bodies of at least this many bytes are sent compressed.
 const COMPRESS_ABOVE: usize = 4096;
 
-/// Hands a message back to the broker it came from, which keeps its bytes; if that fails, sends it to the retry topic as a
-/// message of its own. After `Ok` it is safe there (RTY-1, RTY-6).
+/// Asks the message's broker to retry its stored copy (CONSUMER_SEND_MSG_BACK). If that fails, sends a copy to the
+/// retry topic. After `Ok`, the offset may pass the message (RTY-1, RTY-6).
 pub(super) async fn hand_back(core: &Core, message: &Received, level: i32) -> Result<(), Error> {
     let Some(recorder) = core.recorder() else { return give_back(core, message, level).await };
     recorder.handing_back(&core.group, message);
@@ -50,8 +50,8 @@ async fn give_back(core: &Core, message: &Received, level: i32) -> Result<(), Er
     send_to_retry(core, message, is_exhausted, (level > 0).then_some(level)).await
 }
 
-/// Sends a copy of a message to its group's retry topic. An exhausted one, or one that failed too often, is moved to the dead
-/// letters by the broker.
+/// Sends a copy of a message to its group's retry topic. The broker dead-letters it if `is_exhausted` is set, or if it
+/// has used up its retries.
 pub(super) async fn send_to_retry(
     core: &Core,
     message: &Received,
@@ -61,7 +61,7 @@ pub(super) async fn send_to_retry(
     let topic = core.retry_topic();
     let route = core.client.route(&topic).await;
     let queue = route.ok().and_then(|route| {
-        // The message's own broker first: it is there.
+        // Prefer the broker that delivered the message, which was reachable a moment ago.
         let own = route.writable.iter().find(|queue| queue.broker_name == message.queue.broker_name);
         own.or(route.writable.first()).cloned()
     });
@@ -87,13 +87,13 @@ pub(super) async fn send_to_retry(
             Edit::Remove(properties::TRANSACTION_PREPARED),
         ],
     );
-    // A body that could not be unpacked goes on as it came, with the bits that say so.
+    // A body that could not be decompressed is sent unchanged, with its compression flags.
     let came_packed = if message.body_error.is_some() {
         message.sys_flag & (sys_flag::COMPRESSED | sys_flag::COMPRESSION_MASK)
     } else {
         0
     };
-    // Whoever read it the first time reads its compression.
+    // Keep the original compression type, which the group's consumers can read.
     let kind = CompressionType::of(message.sys_flag);
     let packs = came_packed == 0 && message.body.len() >= COMPRESS_ABOVE;
     let packed = packs.then(|| pack(kind, &message.body)).flatten();
@@ -116,7 +116,7 @@ pub(super) async fn send_to_retry(
     let command = Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body);
     let answer = core.client.connections.call(&address, command, ANSWER_LIMIT).await?;
     match answer.code {
-        // With a copy that is less safe than the broker promises, the offset may not pass the message.
+        // A flush or slave timeout counts as a failure: the copy may be lost, so the offset must not pass the message.
         response::SUCCESS => Ok(()),
         _ => Err(refusal(&address, answer)),
     }

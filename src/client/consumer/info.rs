@@ -1,4 +1,5 @@
-//! What brokers and tools may ask of a consumer.
+//! A consumer's heartbeat data, and its handling of brokers' requests: membership changes, offset resets, running info
+//! and direct consumption.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, Weak};
@@ -18,7 +19,7 @@ use crate::proto::body::{to_vec, ConsumeMessageDirectlyResult, ConsumeType, Cons
 use crate::proto::filter::SubscriptionData;
 use crate::proto::remoting::version;
 
-/// What a consumer has done, by topic.
+/// A consumer's counts of consumed and failed messages and its time in the listener, by topic.
 #[derive(Default)]
 pub(super) struct Counters(Mutex<BTreeMap<String, Counted>>);
 
@@ -30,7 +31,7 @@ struct Counted {
 }
 
 impl Counters {
-    /// The listener was called with `count` messages.
+    /// Counts a listener call with `count` messages. `done` says whether it succeeded.
     pub fn consumed(&self, topic: &str, done: bool, count: usize, took: Duration) {
         let mut table = self.0.lock().expect("no holder panics");
         if !table.contains_key(topic) {
@@ -43,7 +44,7 @@ impl Counters {
     }
 }
 
-/// A consumer as a member of its group.
+/// The handle through which the client gets a consumer's heartbeat, and passes brokers' requests to it.
 pub(super) struct Member(pub Weak<Core>);
 
 impl GroupMember for Member {
@@ -121,7 +122,7 @@ struct RunningInfo {
     subscription_set: Vec<SubscriptionData>,
 }
 
-/// `droped` is RocketMQ's spelling.
+/// One queue in a [`RunningInfo`]. `droped` is RocketMQ's spelling.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct QueueInfo {

@@ -1,4 +1,4 @@
-//! What applications do with messages.
+//! Message listeners: the actions that they return, and wrappers that turn a panic into a failure.
 
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
@@ -38,13 +38,13 @@ pub enum OrderlyAction {
     DeadLetter,
 }
 
-/// What became of a batch.
+/// The result of a listener call, concurrent or orderly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Done,
-    /// 0: the broker chooses when; negative: never.
+    /// Retry after this delay level. With 0 the broker chooses it; a negative one dead-letters the messages.
     Retry(i32),
-    /// `None`: as long as the consumer's settings say.
+    /// Pause the queue for this long, then retry. `None` means the consumer's `suspend` option.
     Suspend(Option<Duration>),
     DeadLetter,
 }
@@ -72,7 +72,7 @@ impl From<OrderlyAction> for Verdict {
 }
 
 impl ConsumeCode {
-    /// What became of a call; `None`: it took too long.
+    /// The message trace's code for a listener's result. `None` means that the call timed out.
     pub(super) fn of(verdict: Option<Verdict>) -> ConsumeCode {
         match verdict {
             Some(Verdict::Done) => ConsumeCode::Success,
@@ -85,13 +85,14 @@ impl ConsumeCode {
 /// An application's listener.
 pub(super) type Listener = Arc<dyn Fn(Vec<Arc<Received>>) -> BoxFuture<'static, Verdict> + Send + Sync>;
 
-/// A call of the application that may panic, at once or later. Only `Some(Ok(_))` is what it gives.
+/// Calls application code and catches its panics. Yields `None` if `call` panics, and `Some(Err(_))` if its future
+/// does.
 pub(super) fn guarded<F: Future>(call: impl FnOnce() -> F) -> OptionFuture<CatchUnwind<AssertUnwindSafe<F>>> {
     let future = std::panic::catch_unwind(AssertUnwindSafe(call)).ok();
     future.map(|future| AssertUnwindSafe(future).catch_unwind()).into()
 }
 
-/// A listener of batches. One that panics has failed to consume.
+/// Wraps a listener that takes batches. A panic becomes the action `failed`.
 pub(super) fn of_batches<F, A>(listen: impl Fn(Vec<Arc<Received>>) -> F + Send + Sync + 'static, failed: A) -> Listener
 where
     F: Future<Output = A> + Send + 'static,
@@ -109,7 +110,7 @@ where
     })
 }
 
-/// A listener of single messages.
+/// Wraps a listener that takes single messages.
 pub(super) fn of_messages<F, A>(listen: impl Fn(Arc<Received>) -> F + Send + Sync + 'static, failed: A) -> Listener
 where
     F: Future<Output = A> + Send + 'static,

@@ -1,4 +1,4 @@
-//! Calls of the listener: how many run, and how they end with the consumer.
+//! Tracks a consumer's running listener calls, so that a shutdown can wait for them or cancel them.
 
 use std::future::{poll_fn, Future};
 use std::pin::pin;
@@ -12,11 +12,11 @@ use crate::client::unpacking::UnpackBudget;
 /// Bounds the calls of the listener that run at one time, and ends them when the consumer stops.
 pub(super) struct ListenerCalls {
     permits: Semaphore,
-    /// For the bodies that calls hold.
+    /// The memory budget for the decompressed bodies that calls hold.
     pub unpacked: UnpackBudget,
-    /// Nothing new begins; what runs may end.
+    /// Set at shutdown: no new call starts, but running calls may finish.
     stopping: AtomicBool,
-    /// Calls that still run are dropped.
+    /// Set when the running calls are cancelled.
     ended: AtomicBool,
     end: Notify,
     running: AtomicUsize,
@@ -37,13 +37,13 @@ impl ListenerCalls {
         }
     }
 
-    /// Waits for a call's turn; `None` once the consumer stops.
+    /// Waits for a concurrency permit. Returns `None` once the consumer is stopping.
     pub async fn turn(&self) -> Option<SemaphorePermit<'_>> {
         self.permits.acquire().await.ok()
     }
 
-    /// Counts a call, and what has to be done after it, until it is dropped. Whoever stops the consumer either waits for
-    /// it or is seen by it: look at [`ListenerCalls::is_stopping`] after this.
+    /// Counts a call as running until the guard is dropped. Check [`ListenerCalls::is_stopping`] afterwards: then a
+    /// shutdown either waits for the call or is seen by it.
     pub fn begin(&self) -> Running<'_> {
         self.running.fetch_add(1, Ordering::AcqRel);
         Running(self)
@@ -53,33 +53,33 @@ impl ListenerCalls {
         self.stopping.load(Ordering::Acquire)
     }
 
-    /// Nothing new begins from now on.
+    /// Prevents new calls from starting.
     pub fn stop(&self) {
         self.stopping.store(true, Ordering::Release);
         self.permits.close();
     }
 
-    /// Completes once no call runs. For one waiter.
+    /// Waits until no call runs. Only one task may wait here.
     pub async fn idle(&self) {
         while self.running.load(Ordering::Acquire) > 0 {
             self.idle.notified().await;
         }
     }
 
-    /// Drops all calls that still run, at their next await.
+    /// Cancels all running calls at their next await.
     pub fn end_calls(&self) {
         self.ended.store(true, Ordering::Release);
         self.end.notify_waiters();
     }
 
-    /// Whether no call runs any more, nor ever will.
+    /// Whether [`ListenerCalls::end_calls`] has been called.
     pub fn has_ended(&self) -> bool {
         self.ended.load(Ordering::Acquire)
     }
 
-    /// What a call gives; `None` if it was dropped.
+    /// Runs `call`. Returns `None` if [`ListenerCalls::end_calls`] cancels it.
     pub async fn unless_ended<T>(&self, call: impl Future<Output = T>) -> Option<T> {
-        // From here on no notification is missed.
+        // Subscribe before checking the flag, so that no notification is missed.
         let mut end = pin!(self.end.notified());
         let mut call = pin!(call);
         poll_fn(|cx| {
@@ -95,7 +95,7 @@ impl ListenerCalls {
     }
 }
 
-/// See [`ListenerCalls::begin`].
+/// The guard of a running call, from [`ListenerCalls::begin`].
 pub(super) struct Running<'a>(&'a ListenerCalls);
 
 impl Drop for Running<'_> {

@@ -1,4 +1,4 @@
-//! Locks of queues that are consumed in order.
+//! Acquires, renews and releases an orderly consumer's queue locks (LOCK_BATCH_MQ, UNLOCK_BATCH_MQ).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -23,8 +23,8 @@ const RENEWAL: Duration = Duration::from_secs(10);
 /// How long a broker may take to answer.
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
 
-/// Keeps the locks of a consumer for as long as it has calls that need them. A task of its own: whatever holds up a
-/// rebalance must not cost locks.
+/// Renews a consumer's locks until it has shut down. This is a separate task, so that a slow rebalance cannot let them
+/// expire.
 pub(super) async fn keep(core: Weak<Core>, clock: Arc<dyn Clock>) {
     loop {
         clock.sleep(RENEWAL).await;
@@ -36,8 +36,8 @@ pub(super) async fn keep(core: Weak<Core>, clock: Arc<dyn Clock>) {
 }
 
 impl Core {
-    /// Asks for the locks of queues; returns those granted and until when they may be relied on. An error stands for the
-    /// queues of its broker.
+    /// Requests the locks of `queues` from their masters. Returns, for each broker, the requested queues and the
+    /// result.
     pub async fn lock(&self, queues: &[MessageQueue]) -> Vec<(BTreeSet<MessageQueue>, Result<Granted, Error>)> {
         let mut by_broker: BTreeMap<&str, BTreeSet<MessageQueue>> = BTreeMap::new();
         for queue in queues {
@@ -59,7 +59,7 @@ impl Core {
         Ok(Granted { queues: granted, until: asked_at + LEASE })
     }
 
-    /// Gives locks back.
+    /// Releases the locks of `queues`. If that fails, they expire at the broker.
     pub async fn unlock(&self, queues: &[MessageQueue]) {
         let mut by_broker: BTreeMap<&str, BTreeSet<MessageQueue>> = BTreeMap::new();
         for queue in queues {
@@ -84,8 +84,8 @@ impl Core {
         })
     }
 
-    /// Renews the locks of all these queues. One that is refused is lost at once; a broker that does not answer changes
-    /// nothing: the lease runs on, and out.
+    /// Renews the locks of these queues. A refused lock is lost at once. If a broker does not respond, its leases stay
+    /// valid until they expire.
     pub async fn renew(&self, owned: Vec<Arc<OwnedQueue>>) {
         let queues: Vec<_> = owned.iter().map(|owned| owned.queue.clone()).collect();
         for (asked, answer) in self.lock(&queues).await {
@@ -97,7 +97,7 @@ impl Core {
                 }
             };
             for owned in owned.iter().filter(|owned| asked.contains(&owned.queue)) {
-                // A lease that ran out is not taken up again: somebody else may have had the queue in between.
+                // An expired lease is not extended: another member may have owned the queue in between.
                 if granted.queues.contains(&owned.queue) && owned.is_locked(self.now()) {
                     owned.set_locked(Some(granted.until));
                 } else {
@@ -111,7 +111,7 @@ impl Core {
     }
 }
 
-/// Locks that a broker has given.
+/// The queues that a broker has locked for this consumer, and the monotonic time at which their lease ends.
 pub(super) struct Granted {
     pub queues: BTreeSet<MessageQueue>,
     pub until: Duration,

@@ -1,5 +1,4 @@
-//! Where offsets are kept: by the brokers for a group whose members share its messages, in a file of this machine for one
-//! whose members each get all.
+//! A consumer's offset store: the brokers in clustering mode, a local file in broadcasting mode.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -17,13 +16,13 @@ use crate::store::config_file::{ConfigFile, Loaded};
 /// The longest offsets file that is read.
 const FILE_LEN_MAX: u64 = 64 * 1024 * 1024;
 
-/// Offsets of one group.
+/// Where a consumer's offsets are committed.
 pub(super) enum Offsets {
-    /// At the brokers.
+    /// At the brokers, in clustering mode.
     Brokers,
-    /// Nowhere: whoever reads without a group begins anew each time.
+    /// Nowhere: a reader without a group commits no offsets.
     Nowhere,
-    /// In a file. Queues whose broker is away keep theirs (OFF-9).
+    /// In a local file, in broadcasting mode. It keeps the offsets of queues whose broker is down (OFF-9).
     Local(LocalOffsets),
 }
 
@@ -55,7 +54,7 @@ impl LocalOffsets {
 }
 
 impl Offsets {
-    /// The offset at which the group goes on; `None` if it never was in the queue. An error is no answer.
+    /// Reads the group's committed offset, or `None` if it has none. Callers must not treat an error as `None`.
     pub async fn read(
         &self,
         client: &Shared,
@@ -70,7 +69,7 @@ impl Offsets {
         }
     }
 
-    /// Keeps an offset; a local one is written by [`Offsets::save`].
+    /// Commits an offset. A local one stays in memory until [`Offsets::save`].
     pub async fn write(&self, client: &Shared, group: &str, queue: &MessageQueue, offset: i64) -> Result<(), Error> {
         match self {
             Offsets::Brokers => client.commit(group, queue, offset).await,

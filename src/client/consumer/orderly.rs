@@ -1,8 +1,9 @@
-//! Consuming a queue in order: one worker, one call of the listener at a time, under a lock of the queue's broker.
+//! Orderly consumption: each queue has one worker, which makes one listener call at a time under the broker's queue
+//! lock.
 //!
-//! The lock lasts 60 s at the broker and 30 s here, counted from when it was asked for. A call that outlives it is dropped
-//! at its next await, and what it did is neither committed nor counted: the queue is somebody else's by then, or comes back
-//! as another one.
+//! The broker keeps a lock for 60 s. The client relies on it for 30 s from when it sent the request. A call that
+//! outlives this lease is cancelled at its next await and its result is ignored, because another member may own the
+//! queue by then.
 
 use std::future::{poll_fn, Future};
 use std::pin::pin;
@@ -20,23 +21,23 @@ use crate::client::timing::within;
 use crate::client::trace::ConsumeCode;
 use crate::env::Canary;
 
-/// Bounds of a pause between two attempts.
+/// The bounds of the pause before a failed batch is retried.
 pub(super) const SUSPEND_MIN: Duration = Duration::from_millis(10);
 pub(super) const SUSPEND_MAX: Duration = Duration::from_secs(30);
 
-/// What a turn of the worker led to.
+/// What the worker does after a batch.
 enum Turn {
-    /// There may be more.
+    /// Continue with the next batch.
     Next,
-    /// The queue stands still so long.
+    /// Suspend the queue for this long, then retry the batch.
     Pause(Duration),
-    /// The lock is lost.
+    /// Report that the queue's lock is lost, and end.
     Lost,
-    /// The queue was taken away, or the consumer stops.
+    /// End, because the queue was revoked or the consumer is stopping.
     End,
 }
 
-/// Consumes until the queue is taken away.
+/// The worker of one queue. It runs until the queue is revoked, its lock is lost or the consumer stops.
 pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
     loop {
         while !owned.is_dropped() && !owned.process().has_more() {
@@ -65,7 +66,7 @@ async fn turn(core: &Core, owned: &OwnedQueue) -> Turn {
     let Some(_permit) = core.listener_calls.turn().await else { return Turn::End };
     let taken = owned.take_unpacked(core.settings.consume_batch.max(1), &core.listener_calls.unpacked);
     let Some((batch, _room)) = core.listener_calls.unless_ended(taken).await else { return Turn::End };
-    // Whoever takes the queue away waits for this, then commits what is done.
+    // A release of the queue waits for this mutex before it commits the final offset.
     let _busy = owned.busy.lock().await;
     let _running = core.listener_calls.begin();
     if owned.is_dropped() || core.is_stopping() {
@@ -94,13 +95,13 @@ async fn turn(core: &Core, owned: &OwnedQueue) -> Turn {
     settle(core, owned, &batch, verdict).await
 }
 
-/// What a call gives; `None` if the lock expired before.
+/// Runs `call`. Cancels it and returns `None` if the queue's lock expires first.
 async fn while_locked<T>(core: &Core, owned: &OwnedQueue, call: impl Future<Output = T>) -> Option<T> {
     let needs_lock = core.needs_locks() && !core.client.env.canary(Canary::ClientOutlivesLock);
     let mut call = pin!(call);
     let mut expiry = pin!(lock_expiry(core, owned));
     poll_fn(|cx| {
-        // The lease first: a process that stood still meanwhile must not go on with the call.
+        // Check the lease first: a process that was paused beyond it must not resume the call.
         if needs_lock && !owned.is_locked(core.now()) {
             return Poll::Ready(None);
         }
@@ -125,7 +126,7 @@ async fn settle(core: &Core, owned: &OwnedQueue, batch: &[Arc<Received>], verdic
     let pause = match verdict {
         Verdict::Done => {
             if let Some(recorder) = core.recorder() {
-                // Before anything can be committed.
+                // Record the messages before their offsets can be committed.
                 recorder.consumed(&core.group, batch);
             }
             owned.taken_done();
@@ -163,7 +164,7 @@ async fn to_dead_letters(core: &Core, batch: &[Arc<Received>]) -> Result<(), cra
         send_to_retry(core, message, true, None).await?;
         if let Some(recorder) = core.recorder() {
             recorder.handed_back(&core.group, message, true);
-            // The group goes on behind it.
+            // The offset will pass the dead letter, so the audit counts it as consumed.
             recorder.consumed(&core.group, [message]);
         }
     }

@@ -1,4 +1,5 @@
-//! One queue, from the moment it is given to this consumer until it is taken away. If it comes back, it is another one.
+//! A consumer's state for one queue, from assignment to revocation. A queue that is assigned again gets a new
+//! [`OwnedQueue`].
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -15,27 +16,29 @@ use crate::client::MessageQueue;
 pub(super) struct OwnedQueue {
     pub queue: MessageQueue,
     process: Mutex<ProcessQueue>,
-    /// Taken away: nothing may be begun any more, and nothing moves its offset.
+    /// Set when the queue is revoked. No pull or listener call starts afterwards, and only the release commits its
+    /// offset.
     dropped: AtomicBool,
     paused: AtomicBool,
-    /// Wakes the pull loop: room, resumed, dropped.
+    /// Wakes the pull loop when buffer space is freed, the subscription changes, or the queue is resumed or revoked.
     pub room: Notify,
-    /// Wakes the worker: messages, dropped.
+    /// Wakes the orderly worker when messages arrive or the queue is revoked.
     pub arrived: Notify,
-    /// Wakes whoever must know that the lock is lost.
+    /// Wakes the orderly worker when the queue's lock is lost.
     pub lost: Notify,
-    /// Held by an orderly worker while a batch is with the application.
+    /// Held during an orderly or scheduled call, so that a release can wait for it.
     pub busy: tokio::sync::Mutex<()>,
-    /// Held while an offset is on its way to the broker, so that a later one cannot arrive before; the last that did.
+    /// The last committed offset. The mutex is held during a commit, so that commits reach the broker in order.
     pub committed: tokio::sync::Mutex<Option<i64>>,
-    /// The broker was not reached since: it may have died before it saved that offset.
+    /// Set when a failed pull suggests that the broker crashed and may have lost `committed`. The next commit is then
+    /// sent even if the offset is unchanged.
     pub commit_in_doubt: AtomicBool,
-    /// Until when this client may act as the owner of the broker's lock, by its monotonic clock.
+    /// The end of the lease on the broker's queue lock, by this client's monotonic clock.
     locked_until: Mutex<Option<Duration>>,
 }
 
 impl OwnedQueue {
-    /// `committed` is what the broker has already.
+    /// Creates the state of a queue that is pulled from `start`. `committed` is the offset that is already stored.
     pub fn new(queue: MessageQueue, start: i64, committed: Option<i64>, locked_until: Option<Duration>) -> OwnedQueue {
         OwnedQueue {
             queue,
@@ -56,7 +59,7 @@ impl OwnedQueue {
         self.dropped.load(Ordering::Acquire)
     }
 
-    /// Takes the queue away; true if it was there until now.
+    /// Marks the queue as revoked, and wakes its tasks. Returns false if it was revoked before.
     pub fn revoke(&self) -> bool {
         let first = !self.dropped.swap(true, Ordering::AcqRel);
         self.room.notify_one();
@@ -77,7 +80,7 @@ impl OwnedQueue {
         self.process.lock().expect("no holder panics")
     }
 
-    /// Messages came, and the next pull begins at `next`.
+    /// Buffers pulled messages, and sets the offset of the next pull.
     pub fn put(&self, messages: Vec<Arc<Received>>, next: i64) {
         let any = !messages.is_empty();
         self.process().put(messages, next);
@@ -86,7 +89,8 @@ impl OwnedQueue {
         }
     }
 
-    /// Takes up to `max` messages in order, as many as fit one unpacked batch. The permit is held while they are.
+    /// Takes and decompresses up to `max` messages in order, as many as fit one batch of `budget`. Hold the permit for
+    /// as long as the messages.
     pub async fn take_unpacked<'a>(
         &self,
         max: usize,
@@ -101,7 +105,7 @@ impl OwnedQueue {
         (batch, room)
     }
 
-    /// Messages are consumed. Those of a queue that was taken away are their new owner's.
+    /// Marks the messages at `offsets` as consumed, and wakes the pull loop.
     pub fn done(&self, offsets: impl IntoIterator<Item = i64>) {
         let mut process = self.process();
         offsets.into_iter().for_each(|offset| process.done(offset));
@@ -109,7 +113,7 @@ impl OwnedQueue {
         self.room.notify_one();
     }
 
-    /// The application has consumed what it took.
+    /// Marks all messages that the application has taken as consumed, and wakes the pull loop.
     pub fn taken_done(&self) {
         self.process().taken_done();
         self.room.notify_one();
@@ -120,7 +124,7 @@ impl OwnedQueue {
         *self.locked_until.lock().expect("no holder panics")
     }
 
-    /// The broker renewed the lock, or refused to.
+    /// Sets the lease's end after a renewal. `None` means that the lock is lost.
     pub fn set_locked(&self, until: Option<Duration>) {
         *self.locked_until.lock().expect("no holder panics") = until;
         if until.is_none() {

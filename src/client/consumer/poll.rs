@@ -1,4 +1,4 @@
-//! Consumers that ask for their messages.
+//! [`PullConsumer`], which the application polls, and its builder.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -58,7 +58,7 @@ const STREAM_POLL: Duration = Duration::from_secs(30);
 pub struct PullConsumer {
     core: Held,
     poll_max: usize,
-    /// The queue that gave messages last: the next ones come from another, if there is one.
+    /// The queue of the last batch. Polls take the queues round-robin.
     last: Option<MessageQueue>,
 }
 
@@ -190,8 +190,8 @@ impl PullConsumer {
         Ok(std::mem::take(&mut batch.messages).into())
     }
 
-    /// The latest refusal of a pull since the last call, if it lasts until a person acts: a missing right, for example.
-    /// The consumer goes on trying.
+    /// Takes the latest refusal of a pull that needs an operator to fix it, such as a missing permission. The consumer
+    /// keeps retrying meanwhile.
     pub fn take_refusal(&self) -> Option<Error> {
         self.core.refusal.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take()
     }
@@ -298,7 +298,7 @@ impl PullConsumer {
         self.owned().into_iter().map(position).collect()
     }
 
-    /// Whether it has every queue of its share. Until then [`PullConsumer::positions`] lacks some, or all.
+    /// Whether the last rebalance acquired every assigned queue. Until then, [`PullConsumer::positions`] is incomplete.
     pub(crate) async fn has_share(&self) -> bool {
         let (done, answer) = oneshot::channel();
         self.core.tell(RebalanceMessage::HasShare { done });
@@ -335,7 +335,7 @@ impl PullConsumer {
         queues.iter().filter_map(|queue| owned.get(queue)).for_each(|owned| owned.set_paused(paused));
     }
 
-    /// The next messages of the queue after the last one that has some.
+    /// Takes a batch from the next queue, round-robin, that has messages and is not paused.
     fn take(&mut self) -> Option<Batch> {
         let mut queues = self.owned();
         if let Some(last) = &self.last {
@@ -353,7 +353,7 @@ impl PullConsumer {
         Some(Batch { owned: Some(owned), messages: messages.into() })
     }
 
-    /// Tells the recorder, if there is one, what the application gets, before it can be committed.
+    /// Records delivered messages for the audit, before their offsets can be committed.
     fn record<'a>(&self, messages: impl IntoIterator<Item = &'a Arc<Received>>) {
         if let Some(recorder) = self.core.recorder() {
             recorder.consumed(&self.core.group, messages);
@@ -361,7 +361,7 @@ impl PullConsumer {
     }
 }
 
-/// Messages of one queue on their way to the application. Dropped, those that it did not get go back.
+/// Messages taken from one queue for the application. On drop, the undelivered ones return to the queue's buffer.
 #[derive(Default)]
 struct Batch {
     owned: Option<Arc<OwnedQueue>>,

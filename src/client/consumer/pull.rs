@@ -21,28 +21,28 @@ use crate::proto::filter::{ExpressionType, SubscriptionData};
 use crate::proto::remoting::requests::{PullHeader, PullResponse};
 use crate::proto::remoting::{request, response, Command};
 
-/// A broker may hold a pull as long as it is asked to and, being Apache's, a few seconds more.
+/// Added to the long-polling time for a pull's timeout: Apache's broker may respond a few seconds late.
 const HOLD_SLACK: Duration = Duration::from_secs(15);
 /// The pause after an error.
 const AFTER_ERROR: Duration = Duration::from_secs(1);
-/// The pause after a broker asked for one.
+/// The pause after a FLOW_CONTROL response.
 const AFTER_FLOW_CONTROL: Duration = Duration::from_millis(20);
-/// Refusals that last until a person does something.
+/// The response codes that persist until an operator fixes their cause.
 const LASTING: [i32; 3] =
     [response::NO_PERMISSION, response::SUBSCRIPTION_GROUP_NOT_EXIST, response::SUBSCRIPTION_PARSE_FAILED];
-/// Bits of a pull's flags.
+/// Bits of a pull's `sysFlag`: the broker may suspend the pull, and the pull carries its subscription.
 const MAY_BE_HELD: i32 = 2;
 pub(super) const HAS_SUBSCRIPTION: i32 = 4;
 
-/// What a pull brought.
+/// The result of a pull.
 pub(super) enum Pulled {
-    /// Go on at `next`, and read from `broker_id` then.
+    /// Zero or more messages. The next pull starts at offset `next`, at the replica `broker_id`.
     Messages { messages: Vec<Arc<Received>>, next: i64, broker_id: i64 },
-    /// The queue goes on elsewhere: what is held is void.
+    /// PULL_OFFSET_MOVED: discard the buffered messages, and continue at offset `next`.
     Moved { next: i64 },
 }
 
-/// Pulls until the queue is taken away.
+/// Pulls until the queue is revoked, the broker moves its offset, or the consumer stops.
 pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
     let mut broker_id = 0;
     let mut refused = None;
@@ -88,7 +88,7 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
     }
 }
 
-/// Waits while too much is held, or the queue is paused.
+/// Flow control: waits while the queue's buffer is full, or pulling is paused.
 async fn wait_for_room(core: &Core, owned: &OwnedQueue) {
     let paused = || owned.is_paused() || core.paused.load(Ordering::Acquire);
     while !owned.is_dropped() && (paused() || owned.process().is_full(&core.settings.limits)) {
@@ -96,15 +96,16 @@ async fn wait_for_room(core: &Core, owned: &OwnedQueue) {
     }
 }
 
-/// Completes once the queue is taken away. Wake-ups for room are passed over: whoever waits for room looks first.
+/// Waits until the queue is revoked. It swallows wake-ups of `room`, which is safe because [`wait_for_room`] checks
+/// before it waits.
 pub(super) async fn revoked(owned: &OwnedQueue) {
     while !owned.is_dropped() {
         owned.room.notified().await;
     }
 }
 
-/// Completes once a pull under way is no longer of use: the queue is taken away, or other messages are subscribed to, and a
-/// held pull would pass over them (SUB-3).
+/// Completes when a running pull must be abandoned: the queue is revoked, or the subscription has changed. A long poll
+/// with the old filter would skip messages that the new one wants (SUB-3).
 async fn interrupted(core: &Core, owned: &OwnedQueue, version: i64) {
     let current = || core.subscriptions().get(&owned.queue.topic).map_or(0, |subscription| subscription.sub_version);
     while !owned.is_dropped() && current() == version {
@@ -112,7 +113,7 @@ async fn interrupted(core: &Core, owned: &OwnedQueue, version: i64) {
     }
 }
 
-/// Hands messages on.
+/// Buffers pulled messages, and notifies the workers or the waiting poll.
 fn deliver(core: &Arc<Core>, owned: &Arc<OwnedQueue>, messages: Vec<Arc<Received>>, next: i64) {
     let any = !messages.is_empty();
     owned.put(messages.clone(), next);
@@ -137,7 +138,7 @@ pub(super) async fn pull(
     read_answer(&core.client, queue, subscription, &address, answer)
 }
 
-/// What the broker at `address` has answered to a pull.
+/// Decodes the response to a pull from the broker at `address`.
 pub(super) fn read_answer(
     client: &Arc<Shared>,
     queue: &MessageQueue,
@@ -157,7 +158,7 @@ pub(super) fn read_answer(
     let broker_id = fields.suggest_which_broker_id;
     let known = || client.routes().reader(&queue.broker_name, broker_id).is_some_and(|(id, _)| id == broker_id);
     if answer.code == response::PULL_RETRY_IMMEDIATELY && !known() {
-        // A slave that knows of a master again sends this client there.
+        // A slave redirects to a master that the cached route does not have yet.
         client.refresh_soon(&queue.topic);
     }
     match answer.code {
@@ -177,7 +178,7 @@ pub(super) fn read_answer(
     }
 }
 
-/// Brokers compare hashes of tags; two tags may have the same (SUB-2).
+/// Whether a message has a subscribed tag. Brokers compare only tag hashes, which can collide (SUB-2).
 pub(in crate::client) fn wants(subscription: &SubscriptionData, message: &Received) -> bool {
     subscription.expression_type != ExpressionType::Tag
         || subscription.tags_set.is_empty()
@@ -185,7 +186,8 @@ pub(in crate::client) fn wants(subscription: &SubscriptionData, message: &Receiv
 }
 
 fn pull_command(core: &Core, owned: &OwnedQueue, subscription: &SubscriptionData) -> Command {
-    // Members of a group have told their subscriptions by heartbeat; a poller may be in no group.
+    // A push consumer sends its subscriptions in heartbeats. A pull consumer may have no group, so each pull carries
+    // one.
     let tells = core.handler.asks();
     let waits = !matches!(core.handler, Handler::Scheduled(_));
     let header = PullHeader {
@@ -207,7 +209,8 @@ fn pull_command(core: &Core, owned: &OwnedQueue, subscription: &SubscriptionData
     Command::request(request::PULL_MESSAGE).with_ext(&header)
 }
 
-/// How long to wait after an error, and what may help meanwhile.
+/// Handles a failed pull: starts a heartbeat or a route refresh if that may help, and returns the pause before the
+/// retry.
 pub(super) fn after_error(core: &Arc<Core>, owned: &OwnedQueue, error: &Error) -> Duration {
     tracing::debug!(queue = ?owned.queue, %error, "a pull failed");
     match error.code() {

@@ -1,7 +1,11 @@
-//! The actor that decides which queues this consumer has.
+//! [`RebalanceActor`]: client-side rebalancing, like `RebalanceService` and `RebalanceImpl` in RocketMQ's Java client.
 //!
-//! It runs at start, every 20 s, when a broker tells of members that came or went, when a route changed, and a second after
-//! something could not be done. Members that see the same queues and the same members come to shares without overlap.
+//! No coordinator assigns queues. For each topic, a consumer takes the queues from the route, and the group's members
+//! from a broker. It applies the allocation strategy to both lists, releases the queues that it has lost, and acquires
+//! its new ones. Members that see the same lists compute assignments that do not overlap.
+//!
+//! A rebalance runs at the start, every 20 s, when a broker reports a membership change, when a route or a subscription
+//! changes, and one second after an incomplete rebalance.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -26,46 +30,47 @@ use crate::proto::body::TopicRouteData;
 use crate::proto::remoting::requests::GetConsumerListByGroup;
 use crate::proto::remoting::{request, Command};
 
-/// How often shares are computed anew without a reason.
+/// The interval of the periodic rebalance.
 const PERIOD: Duration = Duration::from_secs(20);
 /// How often offsets are committed.
 const COMMIT_PERIOD: Duration = Duration::from_secs(5);
-/// How soon what could not be done is tried again.
+/// The pause before the rebalance that follows an incomplete one, or a lost lock.
 const AGAIN_AFTER: Duration = Duration::from_secs(1);
 
-/// What the actor is told.
+/// Messages of the [`RebalanceActor`].
 pub(super) enum RebalanceMessage {
-    /// Compute the shares anew.
+    /// Rebalances because members, routes or subscriptions have changed, or as a retry. At most one is in the mailbox.
     Rebalance,
-    /// 20 s have passed.
+    /// Runs the periodic rebalance.
     Tick,
-    /// Commit how far all queues are.
+    /// Commits the consumed offsets of all owned queues, if auto-commit is on.
     Commit,
-    /// A queue goes on at another offset: the broker says so.
+    /// A pull got PULL_OFFSET_MOVED. The queue is released, and acquired again at offset `next`.
     Moved { owned: Arc<OwnedQueue>, next: i64 },
-    /// A tool has set offsets.
+    /// An operator has reset the group's offsets. Those of the queues that this consumer owns continue at `offsets`.
     Reset { offsets: BTreeMap<MessageQueue, i64> },
-    /// The lock of a queue is lost.
+    /// An orderly consumer's queue lock has expired or was refused. The queue is released, and a rebalance follows.
     LockLost { owned: Arc<OwnedQueue> },
-    /// Read a queue from another offset. The answer says whether the queue is here.
+    /// The application seeks to `offset`. `done` gets whether this consumer owns the queue.
     Seek { queue: MessageQueue, offset: i64, done: oneshot::Sender<bool> },
-    /// Other queues are assigned by hand, or topics subscribed to: take them up.
+    /// Rebalances, then signals `done`. Sent at the consumer's start, and when the application assigns queues manually.
     Assign { done: oneshot::Sender<()> },
-    /// Say whether the last rebalance took every queue of this consumer's share.
+    /// Asks whether the last rebalance acquired every queue that is assigned to this consumer.
     HasShare { done: oneshot::Sender<bool> },
-    /// Give back all queues, waiting for calls of the listener that run.
+    /// Waits up to `grace` for running listener calls, releases all queues, leaves the group, and stops the actor.
     Stop { grace: Duration, done: oneshot::Sender<()> },
 }
 
-/// The actor that computes this consumer's share of the queues, and acquires and releases them.
+/// Computes which queues are assigned to a consumer, and acquires and releases them. Each consumer has one.
 pub(super) struct RebalanceActor;
 
 pub(super) struct State {
     pub core: Arc<Core>,
     began: Duration,
-    /// The last rebalance left nothing to try again.
+    /// Whether the last rebalance left nothing to retry.
     complete: bool,
-    /// Where queues that were taken away go on, for as long as they are this consumer's.
+    /// The offsets at which queues restart after a seek, a reset or a moved offset. An entry is removed when its queue
+    /// is acquired again, or assigned to another member.
     pub seeks: BTreeMap<MessageQueue, SeekTarget>,
 }
 
@@ -96,7 +101,8 @@ impl Actor for RebalanceActor {
             RebalanceMessage::Commit => state.commit_all(),
             RebalanceMessage::Moved { owned, next } => {
                 tracing::info!(queue = ?owned.queue, next, "the broker moved the consumer offset");
-                // Who commits finds the new place as its committed offset.
+                // With auto-commit, the release commits `next` and the queue restarts there. Without it, remember
+                // `next`.
                 if !state.core.commits() && !owned.is_dropped() {
                     state.seeks.insert(owned.queue.clone(), SeekTarget { offset: next, paused: owned.is_paused() });
                 }
@@ -132,7 +138,8 @@ impl Actor for RebalanceActor {
 }
 
 impl State {
-    /// Computes the share of each topic and makes it so.
+    /// Computes this consumer's assignment for each subscribed topic, and applies it. Schedules a retry if a step
+    /// fails.
     pub async fn rebalance(&mut self) {
         let span = tracing::debug_span!("rebalance", group = self.core.group);
         self.reallocate().instrument(span).await;
@@ -150,7 +157,8 @@ impl State {
         for topic in topics {
             match self.share(&topic).await {
                 Ok(share) => complete &= self.apply(&topic, share).await,
-                // A topic may come to be later; that is looked for every period.
+                // A missing topic waits for the periodic rebalance. Only a new consumer's retry topic is expected
+                // sooner.
                 Err(Error::NoRoute { .. }) if topic != self.core.retry_topic() || self.is_old() => {}
                 Err(error) => {
                     tracing::debug!(topic, %error, "cannot compute the queue assignment of a topic");
@@ -164,12 +172,13 @@ impl State {
         }
     }
 
-    /// Whether the broker has had its time to make the group's retry topic; a group may be set to have none.
+    /// Whether the broker has had enough time to create the group's retry topic. A group can be configured to have
+    /// none.
     fn is_old(&self) -> bool {
         self.core.now().saturating_sub(self.began) > PERIOD
     }
 
-    /// The queues of a topic that are this consumer's.
+    /// Computes the queues of `topic` that are assigned to this consumer.
     async fn share(&self, topic: &str) -> Result<Vec<MessageQueue>, Error> {
         let core = &self.core;
         let assigned = core.assigned.lock().expect("no holder panics").clone();
@@ -183,7 +192,8 @@ impl State {
         }
         let members = self.members(&route.data).await?;
         if !members.contains(&core.client.id) {
-            // The broker has not heard of this client yet, or not again after a restart: that says nothing about others.
+            // The broker has no heartbeat from this client, perhaps after a restart. Its list may lack other members
+            // too, so keep the current queues and retry.
             core.client.heartbeat_all().await;
             return Err(Error::Invalid("the broker does not list this client as a member yet".into()));
         }
@@ -191,7 +201,7 @@ impl State {
         share.map_err(|error| Error::Invalid(error.to_string()))
     }
 
-    /// The members of the group, as the first broker says that answers; which one is asked first is random.
+    /// Fetches the client ids of the group's members. Tries the topic's brokers in turn, starting at a random one.
     async fn members(&self, route: &TopicRouteData) -> Result<Vec<String>, Error> {
         let addresses: Vec<&String> =
             route.broker_datas.iter().filter_map(|broker| broker.broker_addrs.values().next()).collect();
@@ -208,10 +218,11 @@ impl State {
         Err(last)
     }
 
-    /// Gives back what is not in the share, takes what is new; false if not all of it could be done yet.
+    /// Releases the owned queues of `topic` that are not in `share`, and acquires the new ones. Returns false if some
+    /// could not be acquired yet.
     async fn apply(&mut self, topic: &str, share: Vec<MessageQueue>) -> bool {
         let share: BTreeSet<MessageQueue> = share.into_iter().collect();
-        // What goes to another member goes on where that one finds it, and here too, should it come back.
+        // Forget the seeks of queues that go to another member. If one returns, it starts at its committed offset.
         self.seeks.retain(|queue, _| queue.topic != topic || share.contains(queue));
         let owned = self.core.owned().clone();
         let lost: Vec<_> = owned.values().filter(|o| o.queue.topic == topic && !share.contains(&o.queue)).collect();
@@ -224,7 +235,7 @@ impl State {
         self.acquire(new).await && leaving.is_empty()
     }
 
-    /// Commits in a task of its own: a broker that does not answer holds up nothing else.
+    /// Commits offsets in a separate task, so that an unresponsive broker does not block the actor.
     fn commit_all(&self) {
         let core = Arc::clone(&self.core);
         spawn(async move { core.commit_owned().await });

@@ -1,4 +1,5 @@
-//! Single pulls of stored messages, for tools. Nothing is prefetched, so the caller decides what is held.
+//! Reads stored messages for admin commands, one pull at a time. Nothing is prefetched, so the caller controls the
+//! memory use.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use crate::proto::filter::{ExpressionType, SubscriptionData};
 use crate::proto::remoting::requests::PullHeader;
 use crate::proto::remoting::{request, response, Command};
 
-/// How long a pull is repeated, which outlasts an election.
+/// How long a failing pull is retried. It is long enough to outlast an election.
 const RETRY_LIMIT: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -33,8 +34,9 @@ impl Scanner {
         Ok(Scanner { client: Arc::clone(&client.shared), subscription })
     }
 
-    /// The first matches among `offsets`, still compressed, and a later offset at which to go on. Only the first message
-    /// may exceed `bytes_max`. `None` if the broker keeps answering that the queue ends earlier.
+    /// Pulls the first matching messages in `offsets`, still compressed, and returns them with the next offset. Only
+    /// the first message may exceed `bytes_max`. Returns `None` if the broker keeps responding that the queue ends
+    /// earlier.
     pub async fn pull(
         &self,
         queue: &MessageQueue,

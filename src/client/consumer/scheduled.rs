@@ -1,4 +1,4 @@
-//! Pulls on a schedule: the application says after each when the next one of that queue is.
+//! [`ScheduledConsumer`]: after each pull of a queue, the application's callback says when to pull it next.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::client::timing::within;
 use crate::client::MessageQueue;
 use crate::env::BoxFuture;
 
-/// When messages come again whose call panicked.
+/// The pause before messages are redelivered after the callback panicked.
 const AFTER_PANIC: Duration = Duration::from_secs(1);
 
 /// What a scheduled pull's task returns.
@@ -30,7 +30,7 @@ pub enum NextPull {
     Again(Duration),
 }
 
-/// An application's part in it.
+/// The application's callback, which gets the result of each pull.
 pub(super) type Task = Arc<dyn Fn(MessageQueue, Vec<Arc<Received>>) -> BoxFuture<'static, NextPull> + Send + Sync>;
 
 /// A member of a consumer group whose task decides when each queue is pulled next. Created by
@@ -124,7 +124,7 @@ impl ScheduledConsumer {
     }
 }
 
-/// Pulls and calls until the queue is taken away.
+/// The loop of one queue: pulls, calls the application and pauses, until the queue is revoked.
 pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
     let mut broker_id = 0;
     loop {
@@ -141,14 +141,13 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
     }
 }
 
-/// Why there is nothing to call the task with.
+/// Why [`fetch`] has no result for the application.
 enum Stop {
     Moved { next: i64 },
     Failed(Error),
 }
 
-/// Brings the next messages, unless some are left of an earlier pull: as many as one pull gives, or none at the queue's
-/// end.
+/// Pulls until the queue's buffer has messages, or the queue's end is reached.
 async fn fetch(core: &Arc<Core>, owned: &OwnedQueue, broker_id: &mut i64) -> Result<(), Stop> {
     while !owned.is_dropped() && !owned.process().has_more() {
         let before = owned.process().pulled_to();
@@ -158,7 +157,8 @@ async fn fetch(core: &Arc<Core>, owned: &OwnedQueue, broker_id: &mut i64) -> Res
             Pulled::Messages { messages, next, broker_id: id } => {
                 *broker_id = id;
                 owned.put(messages, next);
-                // A pull may pass over messages that are not wanted, and there may be others behind them.
+                // An empty pull that advanced has only skipped filtered messages. One that did not is at the queue's
+                // end.
                 if next <= before {
                     return Ok(());
                 }
@@ -168,14 +168,14 @@ async fn fetch(core: &Arc<Core>, owned: &OwnedQueue, broker_id: &mut i64) -> Res
     Ok(())
 }
 
-/// Calls the task with what is there; how long until the next pull. `None`: the queue was taken away, or the consumer
-/// stops.
+/// Calls the application with the buffered messages, and returns the pause until the next pull. Returns `None` if the
+/// queue was revoked or the consumer is stopping.
 async fn turn(core: &Core, owned: &OwnedQueue) -> Option<Duration> {
     let Handler::Scheduled(task) = &core.handler else { return None };
     let _permit = core.listener_calls.turn().await?;
     let taken = owned.take_unpacked(core.settings.pull_batch as usize, &core.listener_calls.unpacked);
     let (messages, _room) = core.listener_calls.unless_ended(taken).await?;
-    // Whoever takes the queue away waits for this, then commits what is done.
+    // A release of the queue waits for this mutex before it commits the final offset.
     let _busy = owned.busy.lock().await;
     let _running = core.listener_calls.begin();
     if owned.is_dropped() || core.is_stopping() {
@@ -185,7 +185,7 @@ async fn turn(core: &Core, owned: &OwnedQueue) -> Option<Duration> {
     match next {
         NextPull::After(pause) => {
             if let Some(recorder) = core.recorder().filter(|_| !messages.is_empty()) {
-                // Before anything can be committed.
+                // Record the messages before their offsets can be committed.
                 recorder.consumed(&core.group, &messages);
             }
             owned.taken_done();

@@ -1,7 +1,7 @@
-//! Going on at another place of a queue, because the application or a tool says so.
+//! Moves a consumer's position in a queue, for the application's seek or an operator's offset reset.
 //!
-//! The queue is taken away and taken again at the new place, as another [`OwnedQueue`](super::owned::OwnedQueue): what is still
-//! under way holds the old one, which moves no offset any more.
+//! The queue is released, and acquired again at the new offset as a new [`OwnedQueue`](super::owned::OwnedQueue).
+//! Running pulls and listener calls still hold the old one, which can no longer move the offset.
 
 use std::collections::BTreeMap;
 
@@ -37,9 +37,9 @@ use crate::env::Millis;
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Position {
-    /// Its first message.
+    /// The queue's oldest stored message.
     Begin,
-    /// After its last message.
+    /// After the queue's last message.
     End,
     /// This offset.
     Offset(i64),
@@ -47,16 +47,16 @@ pub enum Position {
     Time(Millis),
 }
 
-/// Where a queue goes on once it is taken again.
+/// The state in which a released queue restarts when it is acquired again.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SeekTarget {
     pub offset: i64,
-    /// Whether the application has paused it.
+    /// Whether the application has paused the queue.
     pub paused: bool,
 }
 
 impl Core {
-    /// Goes on at another place of a queue that this consumer has.
+    /// Moves the position in an owned queue, and waits until the `RebalanceActor` has handled that.
     pub async fn seek(&self, queue: &MessageQueue, to: Position) -> Result<(), Error> {
         if !self.has(queue) {
             return Err(not_assigned(queue));
@@ -68,12 +68,12 @@ impl Core {
         here.then_some(()).ok_or_else(|| not_assigned(queue))
     }
 
-    /// Whether a queue is with this consumer, if only for a call of its listener that still runs.
+    /// Whether this consumer owns the queue, or is still releasing it.
     fn has(&self, queue: &MessageQueue) -> bool {
         self.owned().contains_key(queue) || self.leaving().contains_key(queue)
     }
 
-    /// The offset of a place.
+    /// Asks the broker for the offset of a position. An explicit offset must be within the queue's range.
     async fn find(&self, queue: &MessageQueue, place: Position) -> Result<i64, Error> {
         let client = &self.client;
         match place {
@@ -97,7 +97,7 @@ fn not_assigned(queue: &MessageQueue) -> Error {
 }
 
 impl State {
-    /// Has queues go on at these offsets; false if none of them is with this consumer.
+    /// Restarts queues at these offsets. Returns false if this consumer has none of the queues.
     pub async fn resume_at(&mut self, offsets: BTreeMap<MessageQueue, i64>) -> bool {
         self.core.record_setup(true, true);
         let mut taken = Vec::new();
@@ -107,7 +107,8 @@ impl State {
             let paused = match (&owned, self.core.leaving().get_mut(&queue)) {
                 (Some(owned), _) => owned.is_paused(),
                 (None, Some(leaving)) => {
-                    // Its listener still runs; what it said before does not count either.
+                    // The release still waits for a listener call. Make it commit the new offset, whatever that call
+                    // returns.
                     leaving.offset = Some(offset);
                     leaving.owned.is_paused()
                 }

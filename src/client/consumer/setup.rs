@@ -1,4 +1,4 @@
-//! How a consumer is put together and started.
+//! Starts a consumer from its builder's options, and manages its subscriptions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -25,13 +25,13 @@ use crate::proto::filter::{ExpressionType, SubscriptionData};
 use crate::proto::message::names::{retry_topic, validate_group, validate_topic, NameFault};
 use crate::proto::remoting::{request, Command};
 
-/// The group in whose name those read who are in none.
+/// The group name in the pulls of readers that have no group.
 pub(super) const NO_GROUP: &str = crate::proto::message::system::TOOLS_GROUP;
 
-/// What the builders of both consumers collect.
+/// The options that the builders of push and pull consumers collect.
 pub(super) struct Setup {
     pub client: Client,
-    /// `None`: in no group, and no offset is kept.
+    /// The consumer group. `None` for a reader, which commits no offsets.
     pub group: Option<String>,
     pub settings: Settings,
     pub subscriptions: Vec<(String, ExpressionType, String)>,
@@ -42,7 +42,7 @@ pub(super) struct Setup {
 
 impl Setup {
     pub fn new(client: Client, group: Option<String>) -> Setup {
-        // As the Java client has it: of one machine's programs of a group only one should run.
+        // The Java client's default folder. It suits only one broadcasting member of a group on each machine.
         let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
         let address = client.env().net.own_address();
         Setup {
@@ -56,7 +56,7 @@ impl Setup {
         }
     }
 
-    /// Starts the consumer; when it returns, brokers know of it and its first queues are taken.
+    /// Starts the consumer. Returns after its first rebalance and, for a group member, its first heartbeat.
     pub async fn start(self, handler: Handler) -> Result<Held, Error> {
         let group = self.group.clone().unwrap_or_else(|| NO_GROUP.to_owned());
         validate_group(&group).map_err(|error| Error::Invalid(error.to_string()))?;
@@ -106,7 +106,7 @@ impl Setup {
             settings,
         });
         core.record_setup(filtered, false);
-        // From here on whoever gives the start up ends the consumer.
+        // From here on, a failed or cancelled start drops `held`, which stops the consumer.
         let held = Held(core);
         if member {
             let membership = shared.join_consumers(&held.group, Arc::new(Member(Arc::downgrade(&held.0)))).await?;
@@ -143,7 +143,7 @@ impl Setup {
         SubscriptionData::new(topic, kind, expression, version).map_err(|error| Error::Invalid(error.to_string()))
     }
 
-    /// Has a broker check an expression that only brokers understand.
+    /// Asks a broker to validate a filter that is not a tag expression (CHECK_CLIENT_CONFIG).
     pub(super) async fn check_expression(&self, group: &str, subscription: &SubscriptionData) -> Result<(), Error> {
         if subscription.expression_type == ExpressionType::Tag {
             return Ok(());
@@ -172,7 +172,7 @@ impl Core {
             spawn(locks::keep(Arc::downgrade(self), Arc::clone(&self.client.env.clock)));
         }
         for topic in &topics {
-            // What has no route yet is looked for again.
+            // A missing route is no error: each rebalance asks for it again.
             let _ = self.client.fresh_route(topic).await;
         }
         if member {
@@ -191,7 +191,7 @@ impl Core {
             let mut subscriptions = self.subscriptions();
             match tags {
                 Some(tags) => {
-                    // Brokers take a change only if its version is larger, so it must be, whatever the clock says.
+                    // Brokers ignore a subscription unless its version is higher, even if the clock went back.
                     let before = subscriptions.get(topic).map_or(0, |subscription| subscription.sub_version);
                     let version = self.client.env.clock.now().0.max(before + 1);
                     let subscription = SubscriptionData::new(topic, ExpressionType::Tag, tags, version)
@@ -208,7 +208,7 @@ impl Core {
         Ok(())
     }
 
-    /// Wants all messages of queues whose topic is not subscribed to.
+    /// Subscribes with `*` to the topics of `queues` that have no subscription yet.
     pub fn subscribe_to_all_of(&self, queues: &[MessageQueue]) {
         let mut subscriptions = self.subscriptions();
         for queue in queues.iter().filter(|queue| !queue.topic.is_empty()) {
@@ -217,18 +217,19 @@ impl Core {
         }
     }
 
-    /// Topics to have queues of.
+    /// The subscribed topics, including a push consumer's retry topic.
     pub fn topics(&self) -> BTreeSet<String> {
         self.subscriptions().keys().cloned().collect()
     }
 
-    /// Whether offsets are committed without being asked.
+    /// Whether auto-commit is on.
     pub fn commits(&self) -> bool {
         self.settings.auto_commit
     }
 }
 
-/// Rules for names apply to creating a topic. One that an older broker created under another name can still be read.
+/// Rejects only a blank topic name. The naming rules apply to new topics, and an older broker may have topics that
+/// break them.
 pub(in crate::client) fn check_subscribed(topic: &str) -> Result<(), Error> {
     match validate_topic(topic) {
         Err(error) if error.fault == NameFault::Blank => Err(Error::Invalid(error.to_string())),

@@ -1,4 +1,4 @@
-//! Ending a consumer.
+//! Shuts a consumer down, explicitly or when the application drops it.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 use super::core::Core;
 use super::rebalance::RebalanceMessage;
 
-/// A consumer as its application has it: dropped, it ends without waiting for what its listener has begun.
+/// The application's handle to a consumer. Dropping it stops the consumer without waiting for running listener calls.
 pub(super) struct Held(pub Arc<Core>);
 
 impl Deref for Held {
@@ -29,22 +29,22 @@ impl Drop for Held {
 }
 
 impl Core {
-    /// Gives back all queues, waiting at most `grace` for calls of the listener that run, and leaves the group.
+    /// Waits up to `grace` for running listener calls, releases all queues, and leaves the group.
     pub async fn stop(&self, grace: Duration) {
         let (done, stopped) = oneshot::channel();
         self.tell(RebalanceMessage::Stop { grace, done });
-        // An actor that is gone has nothing left to give back.
+        // An error means that the actor has stopped already.
         let _ = stopped.await;
     }
 
-    /// The same, without waiting for it.
+    /// Starts a shutdown without a grace period, and does not wait for it.
     fn abandon(&self) {
         self.listener_calls.stop();
         if self.actor.get().is_some() {
             let (done, _) = oneshot::channel();
             self.tell(RebalanceMessage::Stop { grace: Duration::ZERO, done });
         } else if let Some(membership) = self.membership.get() {
-            // Its start was given up before it had begun.
+            // The start was cancelled before the actor was spawned.
             self.client.forget_consumer(&self.group, *membership);
         }
     }

@@ -1,8 +1,8 @@
-//! Gathers messages into batches.
+//! Accumulates a producer's messages into batches, each until it is full or its linger time ends.
 
 use std::collections::BTreeMap;
 
-/// Open batches by what their messages have in common.
+/// The open batches. Messages with the same key `K` can share one.
 #[derive(Debug)]
 pub struct Accumulator<K, T> {
     open: BTreeMap<K, Open<T>>,
@@ -17,12 +17,12 @@ struct Open<T> {
     bytes: usize,
 }
 
-/// What a new item led to.
+/// What the caller must do after [`Accumulator::push`].
 #[derive(Debug, PartialEq, Eq)]
 pub struct Pushed<T> {
     /// Batches that are full now: send them.
     pub full: Vec<Vec<T>>,
-    /// A batch was opened with this number: take it once it has been held long enough.
+    /// The number of a newly opened batch. Pass it to [`Accumulator::take`] when the linger time ends.
     pub opened: Option<u64>,
 }
 
@@ -52,7 +52,7 @@ impl<K: Ord + Clone, T> Accumulator<K, T> {
         pushed
     }
 
-    /// Takes a batch that has been held long enough; `None` if it was full before.
+    /// Takes a batch whose linger time has ended. Returns `None` if it filled up and was returned earlier.
     pub fn take(&mut self, key: &K, number: u64) -> Option<Vec<T>> {
         if self.open.get(key)?.number != number {
             return None;

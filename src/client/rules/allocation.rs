@@ -1,5 +1,7 @@
-//! Who of a group gets which queue. Every member computes it for itself from the same sorted lists, so the answers have
-//! to be those of every other client; `tests/vectors/allocations` has those of the official Java client.
+//! The strategies that allocate a topic's queues to a group's members (RocketMQ's `AllocateMessageQueueStrategy`).
+//!
+//! Each member computes its own assignment from the same sorted lists, so the results must equal those of every other
+//! client. `tests/vectors/allocations` has the results of the official Java client.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -38,7 +40,7 @@ pub enum Allocation {
     MachineRoomNearby {
         /// How the queues of a room are shared.
         inner: Box<Allocation>,
-        /// Where brokers and members are.
+        /// The machine room of each broker and member.
         rooms: Arc<dyn MachineRooms>,
     },
     /// By consistent hashing: few queues move when a member comes or goes.
@@ -85,7 +87,7 @@ pub enum AllocationError {
 }
 
 impl Allocation {
-    /// RocketMQ's name for it.
+    /// RocketMQ's name for this strategy.
     pub fn name(&self) -> String {
         match self {
             Allocation::Average => Strategy::Average.name().into(),
@@ -113,7 +115,7 @@ impl Allocation {
         Ok(share.into_iter().cloned().collect())
     }
 
-    /// The same with sorted lists without repetitions.
+    /// Like [`Allocation::allocate`], for lists that are sorted and have no duplicates.
     fn share<'q>(
         &'q self,
         id: &str,

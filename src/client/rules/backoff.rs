@@ -1,4 +1,4 @@
-//! When a server that could not be reached is tried again.
+//! Exponential backoff for reconnecting to a server.
 
 use std::time::Duration;
 
@@ -15,12 +15,12 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// It was reached.
+    /// Resets the backoff after a successful attempt.
     pub fn on_success(&mut self) {
         self.failures = 0;
     }
 
-    /// It was not.
+    /// Records a failed attempt.
     pub fn on_failure(&mut self, now: Duration) {
         self.failures = self.failures.saturating_add(1);
         self.failed_at = now;

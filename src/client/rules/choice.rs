@@ -1,4 +1,4 @@
-//! Which queue a message goes to when its sender does not say.
+//! Chooses the queue for a send: round-robin, or by the hash of a key.
 
 use std::time::Duration;
 
@@ -6,20 +6,20 @@ use super::latency::LatencyTable;
 use crate::proto::body::MessageQueue;
 use crate::proto::message::hash::java_hash;
 
-/// Takes one queue after the other. The counter may begin and end anywhere.
+/// Chooses queues in turn. The counter wraps around.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RoundRobin {
     next: u32,
 }
 
 impl RoundRobin {
-    /// Begins at a random place, so that many producers do not all begin with the same queue.
+    /// Starts at `next`, which should be random, so that producers do not all begin with the same queue.
     pub fn starting_at(next: u32) -> RoundRobin {
         RoundRobin { next }
     }
 
-    /// The next queue, if possible of a broker that is available and not `failed`; else of any but the failed one; else
-    /// any. `None` only if there is no queue.
+    /// Picks the next queue. Prefers an available broker other than `failed`, then any broker other than `failed`.
+    /// Returns `None` only if there is no queue.
     pub fn pick<'q>(
         &mut self,
         queues: &'q [MessageQueue],
@@ -38,7 +38,7 @@ impl RoundRobin {
     }
 }
 
-/// The place of a key among `queues` queues: equal keys, equal places.
+/// The index of a key's queue among `queues` queues, by Java's string hash.
 pub fn by_key(key: &str, queues: usize) -> usize {
     (i64::from(java_hash(key)).unsigned_abs() % queues.max(1) as u64) as usize
 }

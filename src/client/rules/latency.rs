@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// An answer that took as long as the first makes its broker avoided for the second; the last row that fits counts.
+/// Pairs of a latency and the time for which a broker that slow is avoided. The last row that the latency reaches
+/// applies.
 const AVOIDED_MS: [(u64, u64); 7] =
     [(50, 0), (100, 0), (550, 2_000), (1_800, 5_000), (3_000, 6_000), (5_000, 10_000), (15_000, 30_000)];
 /// A failure counts as an answer that took this long.

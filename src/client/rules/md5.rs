@@ -1,5 +1,4 @@
-//! MD5 (RFC 1321): not for security, but every member of a group has to find the same place on the ring of
-//! consistent hashing.
+//! MD5 (RFC 1321), which RocketMQ's consistent-hash allocation uses. It is not used for security.
 
 use md5::{Digest, Md5};
 

@@ -1,12 +1,13 @@
-//! Who is in a group for this client: one at a time.
+//! The groups that a client belongs to. Brokers identify a member by client id and group, so a client has at most one
+//! member in each group.
 
 use std::collections::BTreeMap;
 
-/// A place in a group. Whoever gives it up names it, for another one may have the group's place by then.
+/// A token for one membership. Leaving requires it, so that a late leave cannot remove the member's successor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Membership(u64);
 
-/// The places of one client.
+/// One client's members, by group.
 #[derive(Debug)]
 pub struct Memberships<T> {
     taken: BTreeMap<String, Taken<T>>,
@@ -16,7 +17,7 @@ pub struct Memberships<T> {
 #[derive(Debug)]
 struct Taken<T> {
     membership: Membership,
-    /// `None`: it leaves, and its brokers are being told.
+    /// The member. `None` while it is unregistering from the brokers.
     who: Option<T>,
 }
 
@@ -27,7 +28,7 @@ impl<T> Default for Memberships<T> {
 }
 
 impl<T> Memberships<T> {
-    /// Takes the place in a group; `None` if it is taken, if only by one that leaves.
+    /// Adds `who` as the group's member. Returns `None` if the group has one, even one that is leaving.
     pub fn take(&mut self, group: &str, who: T) -> Option<Membership> {
         if self.taken.contains_key(group) {
             return None;
@@ -38,24 +39,25 @@ impl<T> Memberships<T> {
         Some(membership)
     }
 
-    /// Nobody is there any more, but nobody else may come yet; false if it was somebody else's place.
+    /// Removes the member, but keeps the group reserved until [`Memberships::free`]. Returns false if the token is
+    /// stale, or the member is already removed.
     pub fn vacate(&mut self, group: &str, membership: Membership) -> bool {
         let taken = self.taken.get_mut(group).filter(|taken| taken.membership == membership);
         taken.and_then(|taken| taken.who.take()).is_some()
     }
 
-    /// Gives the place up; false if it was somebody else's.
+    /// Ends a membership, so that another member can join. Returns false if the token is stale.
     pub fn free(&mut self, group: &str, membership: Membership) -> bool {
         let own = self.taken.get(group).is_some_and(|taken| taken.membership == membership);
         own && self.taken.remove(group).is_some()
     }
 
-    /// Who is in a group.
+    /// The group's member, unless it is leaving.
     pub fn get(&self, group: &str) -> Option<&T> {
         self.taken.get(group)?.who.as_ref()
     }
 
-    /// Everybody, by group.
+    /// All members that are not leaving, with their groups.
     pub fn iter(&self) -> impl Iterator<Item = (&String, &T)> {
         self.taken.iter().filter_map(|(group, taken)| Some((group, taken.who.as_ref()?)))
     }

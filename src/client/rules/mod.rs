@@ -1,4 +1,5 @@
-//! What the client decides, as plain structs: time comes in as a number, nothing here waits.
+//! The client's decisions, without I/O: queue allocation, routes, retries, batching and start offsets. Callers pass the
+//! time in.
 
 pub mod accumulator;
 pub mod allocation;

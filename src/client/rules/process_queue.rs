@@ -1,18 +1,19 @@
-//! Messages of one queue that were pulled and are not consumed yet.
+//! A consumer's buffer for one queue, like RocketMQ's `ProcessQueue`. It determines the offset to commit, and flow
+//! control.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::client::message::Received;
 
-/// How much of a queue may be held here. One more batch may be on its way when a limit is reached.
+/// The flow control limits of one queue's buffer. The buffer can exceed them by one pull.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Messages.
+    /// The most buffered messages.
     pub count: usize,
-    /// Bytes of their records.
+    /// The most bytes of buffered records.
     pub bytes: usize,
-    /// Offsets between the first and the last; does not count where messages are consumed in order.
+    /// The largest distance between the first and the last buffered offset. `None` if messages are consumed in order.
     pub span: Option<i64>,
 }
 
@@ -21,7 +22,7 @@ pub struct Limits {
 pub struct ProcessQueue {
     messages: BTreeMap<i64, Arc<Received>>,
     bytes: usize,
-    /// Where the next pull begins: everything before is here, or consumed, or was not wanted.
+    /// The offset of the next pull. Each message below it is buffered, consumed or filtered out.
     pulled_to: i64,
     taken: usize,
 }
@@ -32,7 +33,8 @@ impl ProcessQueue {
         ProcessQueue { pulled_to: start, ..ProcessQueue::default() }
     }
 
-    /// A pull brought `messages` and goes on at `next`. Messages from before where this queue stands are ignored.
+    /// Buffers pulled `messages`, and advances the pull offset to `next`. Ignores messages below the current pull
+    /// offset.
     pub fn put(&mut self, messages: impl IntoIterator<Item = Arc<Received>>, next: i64) {
         for message in messages {
             if message.offset >= self.pulled_to {
@@ -48,7 +50,7 @@ impl ProcessQueue {
         self.pulled_to
     }
 
-    /// A message is consumed.
+    /// Removes a consumed message.
     pub fn done(&mut self, offset: i64) {
         if let Some(message) = self.messages.remove(&offset) {
             self.bytes -= message.size;
@@ -76,7 +78,7 @@ impl ProcessQueue {
         next
     }
 
-    /// The application has consumed what it took.
+    /// Removes all messages that the application has taken, as consumed.
     pub fn taken_done(&mut self) {
         for _ in 0..std::mem::take(&mut self.taken) {
             if let Some((_, message)) = self.messages.pop_first() {
@@ -85,12 +87,12 @@ impl ProcessQueue {
         }
     }
 
-    /// The application did not look at the last `count` messages that it took: they come next.
+    /// Returns the last `count` taken messages, which the application has not seen. They are taken next.
     pub fn untake(&mut self, count: usize) {
         self.taken = self.taken.saturating_sub(count);
     }
 
-    /// The application failed to consume what it took: the same messages come next.
+    /// Returns all taken messages after a failure, and increments their retry counts. They are taken next.
     pub fn put_back(&mut self) {
         for message in self.messages.values_mut().take(std::mem::take(&mut self.taken)) {
             Arc::make_mut(message).reconsume_times += 1;
@@ -102,22 +104,22 @@ impl ProcessQueue {
         self.messages.len() > self.taken
     }
 
-    /// The offset that the application gets next, or that is waited for.
+    /// The offset of the next message for the application, or the pull offset if none is buffered.
     pub fn position(&self) -> i64 {
         self.messages.keys().nth(self.taken).copied().unwrap_or(self.pulled_to)
     }
 
-    /// Messages held.
+    /// The number of buffered messages.
     pub fn count(&self) -> usize {
         self.messages.len()
     }
 
-    /// Bytes held.
+    /// The bytes of the buffered records.
     pub fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// First and last offset held.
+    /// The first and the last buffered offset.
     pub fn ends(&self) -> Option<(i64, i64)> {
         Some((*self.messages.first_key_value()?.0, *self.messages.last_key_value()?.0))
     }

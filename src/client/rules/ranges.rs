@@ -1,11 +1,11 @@
-//! What options may be.
+//! Range checks for the options of producers and consumers.
 
 use std::fmt::Debug;
 use std::ops::RangeInclusive;
 
 use crate::client::error::Error;
 
-/// That the option `name` lies in its range.
+/// Checks that the option `name` is within `range`.
 ///
 /// # Errors
 /// [`Error::Invalid`] with the option, its value and its range.

@@ -1,15 +1,15 @@
-//! Whether, and how long, a send is tried again.
+//! The retry policy of a send: whether to retry, after which pause, and with which timeout.
 
 use std::time::Duration;
 
 use crate::proto::remoting::response;
 
-/// The pause before the same broker is tried again; the n-th takes n of them.
+/// The pause before a retry at the same broker. The n-th retry waits n times as long.
 const PAUSE: Duration = Duration::from_millis(100);
-/// With less time left, a failed send ends. Attempts that do not count would go on halving it.
+/// A failed send is not retried with less time left. Otherwise refunded attempts would halve the rest forever.
 const TIME_MIN: Duration = Duration::from_millis(1);
 
-/// What went wrong with an attempt, as far as it matters here.
+/// What a failed attempt says about its message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failure {
     /// The message was certainly not stored.
@@ -40,7 +40,8 @@ pub struct Attempts {
     left: u32,
     made: u32,
     deadline: Duration,
-    /// The queue is given: a second copy there could overtake or repeat.
+    /// Whether the send must go to one queue. It is then not retried after an unknown outcome, which could duplicate or
+    /// reorder it.
     fixed: bool,
 }
 
@@ -50,8 +51,8 @@ impl Attempts {
         Attempts { left: retries.saturating_add(1), made: 0, deadline, fixed }
     }
 
-    /// Begins an attempt and says how long it may take: all that is left for the last one and where there is only one
-    /// broker, else half, so that a broker that hangs leaves time for another (PRO-1). `None`: no time or attempt left.
+    /// Starts an attempt and returns its timeout, or `None` if no time or attempt is left. If a retry could go to
+    /// another broker, the attempt gets only half of the remaining time, in case this broker hangs (PRO-1).
     pub fn begin(&mut self, now: Duration, other_brokers: bool) -> Option<Duration> {
         let time = self.deadline.saturating_sub(now);
         if self.left == 0 || time.is_zero() {
@@ -62,7 +63,7 @@ impl Attempts {
         Some(if self.left > 0 && other_brokers && !self.fixed { time / 2 } else { time })
     }
 
-    /// The last attempt does not count: it met a group that is changing its master, and stored nothing.
+    /// Stops counting the last attempt, which stored nothing because the replica group is changing its master.
     pub(crate) fn refund(&mut self) {
         self.left = self.left.saturating_add(1);
         self.made = self.made.saturating_sub(1);

@@ -1,4 +1,4 @@
-//! Where a topic's queues are, seen from producers and from consumers.
+//! The client's cache of topic routes, with the writable and readable queues of each.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,19 +7,19 @@ use std::time::Duration;
 use crate::proto::allocation::{numbered, readable_queues};
 use crate::proto::body::{permission, BrokerData, MessageQueue, TopicRouteData};
 
-/// The id of a broker that takes messages.
+/// The broker id of a master.
 pub const MASTER_ID: i64 = 0;
-/// The topic whose route stands in for one that the broker makes at the first send.
+/// The template for automatic topic creation. Producers use its route for a topic that does not exist yet.
 pub const TEMPLATE_TOPIC: &str = "TBW102";
-/// Topics that a client keeps routes of; beyond, the one used longest ago is forgotten.
+/// The most routes in the cache. The least recently used one is evicted.
 const TOPICS_MAX: usize = 10_000;
-/// Routes that nobody asked for as long as this are forgotten.
+/// A route that is unused for this long is evicted.
 const UNUSED_MAX: Duration = Duration::from_secs(600);
 
 /// The route of one topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Route {
-    /// What the NameServer said.
+    /// The route as the NameServer returned it, sorted.
     pub data: TopicRouteData,
     /// Queues that producers send to, by broker name and number.
     pub writable: Vec<MessageQueue>,
@@ -45,16 +45,16 @@ impl Route {
         Route::new(topic, template)
     }
 
-    /// Whether there is nowhere to send to, perhaps only because a broker of the topic has no master now. The permission
-    /// proves nothing meanwhile: NameServers take what a slave registers for read-only.
+    /// Whether no queue is writable while a replica group of the topic has no master. Permissions prove nothing then,
+    /// because NameServers show a slave's queues as read-only.
     pub fn lacks_master(&self) -> bool {
         let masterless = |broker: &BrokerData| !broker.broker_addrs.contains_key(&MASTER_ID);
         self.writable.is_empty() && self.data.broker_datas.iter().any(masterless)
     }
 }
 
-/// The queues a producer may choose from. A topic with key queues lists those whether or not their broker is there:
-/// sends to it fail, and its keys stay where they are.
+/// The queues that a producer may choose from. A topic's key queues are listed even while their broker is down: sends
+/// to it fail, but no key moves to another queue.
 fn writable(topic: &str, data: &TopicRouteData) -> Vec<MessageQueue> {
     if let Some(order) = data.order_topic_conf.as_deref().filter(|order| !order.is_empty()) {
         let entries = order.split(';').filter_map(|entry| entry.split_once(':'));
@@ -91,7 +91,7 @@ struct Entry {
 }
 
 impl RouteTable {
-    /// The route of a topic, which is in use from now on.
+    /// Returns a topic's route, and marks it as used.
     pub fn get(&mut self, topic: &str, now: Duration) -> Option<Arc<Route>> {
         let entry = self.topics.get_mut(topic)?;
         entry.used_at = now;
@@ -113,12 +113,12 @@ impl RouteTable {
         self.topics.get(topic).map(|entry| entry.fetched_at)
     }
 
-    /// Takes a fetched route; true if it differs from the one before.
+    /// Stores a fetched route. Returns whether it has changed.
     pub fn put(&mut self, topic: &str, route: Route, now: Duration) -> bool {
         if let Some(entry) = self.topics.get_mut(topic) {
             entry.fetched_at = now;
             if *entry.route == route {
-                // Another topic's route may have said something else of its brokers meanwhile.
+                // Another topic's route may have changed these brokers' addresses meanwhile.
                 learn(&mut self.brokers, &route.data);
                 return false;
             }
@@ -135,14 +135,14 @@ impl RouteTable {
         true
     }
 
-    /// The topic is gone.
+    /// Removes the route of a topic that no longer exists.
     pub fn remove(&mut self, topic: &str) {
         if self.topics.remove(topic).is_some() {
             self.collect_brokers();
         }
     }
 
-    /// Forgets routes that nobody used lately, and names the others.
+    /// Evicts unused routes, and returns the remaining topics.
     pub fn in_use(&mut self, now: Duration) -> Vec<String> {
         self.topics.retain(|_, entry| now.saturating_sub(entry.used_at) < UNUSED_MAX);
         self.collect_brokers();
@@ -177,7 +177,7 @@ impl RouteTable {
     }
 }
 
-/// Takes what a route says of brokers for the newest that is known.
+/// Overwrites the known broker addresses with those in `route`.
 fn learn(brokers: &mut BTreeMap<String, BTreeMap<i64, String>>, route: &TopicRouteData) {
     for broker in &route.broker_datas {
         if brokers.get(&broker.broker_name) != Some(&broker.broker_addrs) {
@@ -259,8 +259,8 @@ mod tests {
         assert_eq!(table.master("a"), Some("a:1"));
     }
 
-    /// A master was restarted. The topics' routes were fetched at different moments, and the one that says what it said
-    /// before was not heard: sends failed until the next difference.
+    /// After a master's restart, an unchanged route must restore the address that another topic's route has removed.
+    /// Otherwise sends fail until a route changes.
     #[test]
     fn a_route_that_says_the_same_as_before_is_the_newest_word_on_its_brokers() {
         let mut table = RouteTable::default();

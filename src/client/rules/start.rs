@@ -1,4 +1,4 @@
-//! Where a group begins in a queue that it was just given.
+//! Chooses the offset at which a consumer starts in a newly assigned queue.
 
 use crate::env::Millis;
 use crate::proto::body::ConsumeFromWhere;
@@ -17,7 +17,7 @@ pub enum ConsumeFrom {
 }
 
 impl ConsumeFrom {
-    /// What heartbeats say.
+    /// The value of `consumeFromWhere` in heartbeats.
     pub fn in_heartbeat(self) -> ConsumeFromWhere {
         match self {
             ConsumeFrom::Last => ConsumeFromWhere::ConsumeFromLastOffset,
@@ -27,19 +27,19 @@ impl ConsumeFrom {
     }
 }
 
-/// A place in a queue, perhaps one that the broker has to be asked for.
+/// A start position. The broker resolves `End` and `Search` to an offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Start {
     /// This offset. One below the queue's first is corrected by the broker.
     At(i64),
     /// The queue's end.
     End,
-    /// The first message of a time.
+    /// The first message stored at this time or later.
     Search(Millis),
 }
 
-/// Where to begin. A committed offset always wins; a retry queue is read from its beginning whatever the policy, since
-/// what failed before its group knew of the queue must come again (RTY-7).
+/// Chooses the start position. A committed offset always wins. Without one, a retry queue starts at its beginning under
+/// any policy, so that messages which failed before the group knew the queue are redelivered (RTY-7).
 pub fn start(policy: ConsumeFrom, committed: Option<i64>, is_retry_queue: bool) -> Start {
     match (committed, policy) {
         (Some(offset), _) if offset >= 0 => Start::At(offset),

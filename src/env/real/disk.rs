@@ -1,4 +1,4 @@
-//! Files of the operating system.
+//! [`Disk`] and [`File`] on the operating system's file systems.
 
 mod lock;
 
@@ -49,7 +49,7 @@ impl Disk for FileDisk {
 
     fn create_private_dir(&self, path: &Path) -> io::Result<()> {
         fs::create_dir_all(path)?;
-        // One that only its group shares was made so on purpose.
+        // Keep a mode that grants access only to the owner and the group: an operator chose it.
         match fs::metadata(path)?.mode() & 0o007 {
             0 => Ok(()),
             _ => fs::set_permissions(path, fs::Permissions::from_mode(0o700)),
@@ -102,7 +102,7 @@ impl Disk for FileDisk {
             }
             stat
         };
-        // Blocks that only root may use are neither used nor available, and count for nobody.
+        // Blocks reserved for root count neither as used nor as available.
         #[allow(clippy::useless_conversion)] // on macOS the counts have 32 bits
         let used = u64::from(stat.f_blocks - stat.f_bfree);
         #[allow(clippy::useless_conversion)] // the same
@@ -135,7 +135,7 @@ impl Disk for FileDisk {
         let from = fs::metadata(from)?;
         let now = fs::metadata(to)?;
         if (from.uid(), from.gid()) != (now.uid(), now.gid()) {
-            // Only root may give a file away; for anybody else it stays their own.
+            // Only root may change a file's owner. For other users this fails, and the file stays theirs.
             let _ = chown(to, Some(from.uid()), Some(from.gid()));
         }
         fs::set_permissions(to, from.permissions())
@@ -190,13 +190,13 @@ impl File for OpenFile {
     }
 
     fn make_pages(&self, at: u64, len: u64) -> io::Result<()> {
-        // As a constant they would stand in the binary. Never written to, they all are the kernel's one page of zeros.
+        // A constant would enlarge the binary. This buffer is never written, so it maps to the kernel's zero page.
         static ZEROS: LazyLock<Vec<u8>> = LazyLock::new(|| vec![0; 1 << 20]);
         let mut from = at;
         let end = at + len;
         let most = ZEROS.len() as u64;
         while from < end {
-            // A folio is as large as the write that makes it is long and aligned.
+            // Long, aligned writes make the kernel allocate large folios.
             let to = end.min((from + 1).next_multiple_of(most));
             self.file.write_all_at(&ZEROS[..(to - from) as usize], from)?;
             from = to;
@@ -246,13 +246,13 @@ fn is_copy_on_write(file: &fs::File) -> bool {
     matches!(kind, None | Some(BTRFS | ZFS | BCACHEFS | NILFS))
 }
 
-/// True of APFS, and the safe answer for any other file system.
+/// Assumes copy-on-write, which is right for APFS and safe for any other file system.
 #[cfg(not(target_os = "linux"))]
 fn is_copy_on_write(_: &fs::File) -> bool {
     true
 }
 
-/// Takes no space, so a later write may fail on a full disk.
+/// Sets the length without preallocating, so a later write may fail on a full disk.
 #[cfg(not(target_os = "linux"))]
 fn allocate(file: &fs::File, len: u64) -> io::Result<()> {
     file.set_len(len)
@@ -269,7 +269,7 @@ fn allocate(file: &fs::File, len: u64) -> io::Result<()> {
     }
 }
 
-/// Runs `work` where it may wait for the device.
+/// Runs `work` on tokio's blocking pool.
 pub(super) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {

@@ -1,4 +1,4 @@
-//! Mapped files.
+//! [`Mapping`] with `mmap` and `madvise`.
 
 use std::fs::File;
 use std::io;
@@ -11,13 +11,14 @@ use memmap2::{Advice, MmapOptions, MmapRaw};
 use super::disk::blocking;
 use crate::env::{BoxFuture, Mapping};
 
-/// Pages are 4 KiB on every machine we run on; a larger page only makes the walk touch each one more than once.
+/// The page size to which ranges are aligned for `madvise`. With larger pages the advice may fail, which only costs
+/// speed.
 const PAGE: usize = 4096;
 
 /// A shared, writable mapping of the first bytes of a file.
 pub(super) struct SharedMapping {
     raw: Arc<MmapRaw>,
-    /// A mapping needs no descriptor, and does not keep one open.
+    /// The file, for starting writeback. The reference is weak, so that a mapping keeps no descriptor open.
     file: Weak<File>,
 }
 
@@ -105,28 +106,28 @@ fn start_writing(file: &File, at: usize, len: usize) {
     let _ = unsafe { libc::sync_file_range(file.as_raw_fd(), at as _, len as _, libc::SYNC_FILE_RANGE_WRITE) };
 }
 
-/// The next sync does all the work.
+/// Does nothing: without `sync_file_range`, the next fsync writes everything.
 #[cfg(not(target_os = "linux"))]
 fn start_writing(_: &File, _: usize, _: usize) {}
 
 #[cfg(target_os = "linux")]
 fn load(raw: &MmapRaw, at: usize, len: usize) -> io::Result<()> {
-    // Where the file system has huge pages they cost a tenth of the processor time, else reading ahead still halves
-    // it. From the beginning on, since each range with advice of its own counts against `vm.max_map_count`.
+    // Huge pages cut the CPU time to a tenth where the file system has them; otherwise read-ahead halves it. The advice
+    // starts at 0, since each range with its own advice counts against `vm.max_map_count`.
     let _ = raw.advise_range(Advice::HugePage, 0, at + len);
     let _ = raw.advise_range(Advice::Sequential, 0, at + len);
     raw.advise_range(Advice::PopulateRead, at, len)
 }
 
-/// Asks for the range, but cannot tell whether it can be read.
+/// Starts read-ahead, and returns `Unsupported`, because this system cannot tell whether the range is readable.
 #[cfg(not(target_os = "linux"))]
 fn load(raw: &MmapRaw, at: usize, len: usize) -> io::Result<()> {
     raw.advise_range(Advice::WillNeed, at, len)?;
     Err(io::ErrorKind::Unsupported.into())
 }
 
-/// Takes the whole pages of a range out of the process's page table. The mapping is shared, so what was written is the
-/// page cache's by then and nothing is lost; who reads them here again finds them there.
+/// Drops the whole pages of a range from the process's page table. Nothing is lost: the mapping is shared, so the
+/// written bytes stay in the page cache.
 fn unmap(raw: &MmapRaw, at: usize, len: usize) {
     let first = at.next_multiple_of(PAGE);
     let end = (at + len) / PAGE * PAGE;
@@ -137,8 +138,8 @@ fn unmap(raw: &MmapRaw, at: usize, len: usize) {
     }
 }
 
-/// Maps pages of the file that are in memory for writing, by a system call where the kernel has one for it (5.14); else
-/// the writer faults once for each.
+/// Prefaults a range for writing with one system call. Before Linux 5.14 the call fails, and the writer takes one page
+/// fault for each page.
 #[cfg(target_os = "linux")]
 fn populate(raw: &MmapRaw, from: usize, to: usize) {
     const MADV_POPULATE_WRITE: libc::c_int = 23;

@@ -1,4 +1,4 @@
-//! The real world: the only code that touches sockets, files, mappings and the operating system's clock.
+//! The production [`Env`]: the only code that touches real sockets, files, mappings and clocks.
 //!
 //! Needs a tokio runtime. Work that may wait for the device runs on tokio's blocking threads.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -19,7 +19,7 @@ use std::sync::{Arc, LazyLock};
 pub(crate) use self::zone::zone_problem;
 use super::{Descriptors, Env};
 
-/// The environment of this process.
+/// Returns an [`Env`] with the operating system's clocks, TCP, files and random numbers.
 pub fn env() -> Env {
     // The limit belongs to the process, so all its servers share one budget.
     static DESCRIPTORS: LazyLock<Arc<Descriptors>> = LazyLock::new(|| Descriptors::new(open_files_max));

@@ -1,4 +1,4 @@
-//! TCP.
+//! [`Net`] on tokio's TCP sockets.
 
 mod interfaces;
 
@@ -117,7 +117,7 @@ impl Stream for Connection {
     }
 
     fn adopt(&mut self) -> io::Result<()> {
-        // Through a second descriptor, so that the connection stays whole if this fails.
+        // Register a duplicate of the descriptor, so that the connection stays usable if this fails.
         self.0 = TcpStream::from_std(self.0.as_fd().try_clone_to_owned()?.into())?;
         Ok(())
     }

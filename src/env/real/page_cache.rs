@@ -1,4 +1,4 @@
-//! Asks the kernel what is in the page cache.
+//! Asks the kernel which pages are in the page cache, so that a read can avoid blocking.
 
 use std::fs::File;
 use std::io;
@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 
 use memmap2::{MmapOptions, MmapRaw};
 
-/// The page size is two to the power of this.
+/// The base-2 logarithm of the page size.
 // SAFETY: reads a constant of the system.
 static PAGE_BITS: LazyLock<u32> = LazyLock::new(|| unsafe { libc::sysconf(libc::_SC_PAGESIZE) }.trailing_zeros());
 
@@ -52,7 +52,7 @@ pub(super) fn read(file: &File, at: u64, into: &mut [u8]) -> io::Result<usize> {
         Ok(_) => Err(io::ErrorKind::WouldBlock.into()),
         Err(_) => match io::Error::last_os_error() {
             error if error.kind() == io::ErrorKind::WouldBlock => Err(error),
-            // Most likely the file system or the kernel does not know the flag. Any other error comes again.
+            // Most likely the kernel or the file system lacks `RWF_NOWAIT`. Any other error recurs in the fallback.
             _ => read_after_asking(file, at, into),
         },
     }
@@ -61,7 +61,7 @@ pub(super) fn read(file: &File, at: u64, into: &mut [u8]) -> io::Result<usize> {
 #[cfg(not(target_os = "linux"))]
 pub(super) use read_after_asking as read;
 
-/// Maps the range only to ask for its pages.
+/// The fallback without `RWF_NOWAIT`: checks the range with `mincore`, and reads it only if it is all cached.
 pub(super) fn read_after_asking(file: &File, at: u64, into: &mut [u8]) -> io::Result<usize> {
     let len = file.metadata()?.len().saturating_sub(at).min(into.len() as u64) as usize;
     let is_cached = |raw: MmapRaw| cached_len(&raw, 0, len) == len;
@@ -74,7 +74,7 @@ pub(super) fn read_after_asking(file: &File, at: u64, into: &mut [u8]) -> io::Re
 /// See [`File::prefetch`](crate::env::File::prefetch).
 #[cfg(target_os = "linux")]
 pub(super) fn prefetch(file: &File, at: u64, len: u64) {
-    /// The kernel cuts a request to the device's read-ahead, which is this by default.
+    /// The default read-ahead of a device. The kernel shortens longer requests to it.
     const PIECE: u64 = 128 << 10;
     for from in (at..at + len).step_by(PIECE as usize) {
         let piece = PIECE.min(at + len - from);

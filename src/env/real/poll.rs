@@ -1,5 +1,5 @@
-//! Sockets without a runtime, for the bench: a measuring client must cost less than what it measures, and the ceiling
-//! probe shows what the machine gives to a server that does nothing else.
+//! Non-blocking sockets without an async runtime, for `metaq bench`. Its load generator must cost less than the broker
+//! that it measures, and its baseline server, the ceiling probe, must add no overhead.
 
 #[cfg_attr(target_os = "linux", path = "poll/epoll.rs")]
 #[cfg_attr(not(target_os = "linux"), path = "poll/unsupported.rs")]
@@ -14,7 +14,7 @@ pub use poller::Poller;
 
 use crate::env::Stream;
 
-/// A connection that never waits.
+/// A non-blocking TCP connection.
 pub struct Socket(TcpStream);
 
 impl Socket {
@@ -29,18 +29,18 @@ impl Socket {
         Ok(Socket(stream))
     }
 
-    /// What has come, at most `into.len()` bytes; `None` if nothing has. 0 bytes are the peer's end.
+    /// Reads available bytes, and returns their number. `None` if it would block, 0 at the end of the stream.
     pub fn read(&mut self, into: &mut [u8]) -> io::Result<Option<usize>> {
         unless_waiting(self.0.read(into))
     }
 
-    /// Writes what there is room for; `None` if there is none.
+    /// Writes as many bytes as fit the socket's buffer, and returns their number. `None` if it would block.
     pub fn write(&mut self, bytes: &[u8]) -> io::Result<Option<usize>> {
         unless_waiting(self.0.write(bytes))
     }
 }
 
-/// It wakes no task: `Pending` means to wait at a [`Poller`].
+/// Registers no waker: after `Pending`, the caller must wait on a [`Poller`].
 impl Stream for Socket {
     fn peer_addr(&self) -> io::Result<SocketAddr> {
         self.0.peer_addr()
@@ -63,7 +63,7 @@ impl Stream for Socket {
     }
 }
 
-/// A listening socket that never waits.
+/// A non-blocking TCP listener.
 pub struct Acceptor(TcpListener);
 
 impl Acceptor {
@@ -79,7 +79,7 @@ impl Acceptor {
         self.0.local_addr()
     }
 
-    /// The next connection that has come.
+    /// Accepts a pending connection, if there is one.
     pub fn accept(&mut self) -> io::Result<Option<Socket>> {
         match unless_waiting(self.0.accept())? {
             Some((stream, _)) => Socket::new(stream).map(Some),

@@ -1,4 +1,5 @@
-//! Processes of this machine: what the bench wants to know of servers, and how it starts its own.
+//! Process-level calls: resource usage, limits, allocator tuning, signals and child processes. Servers and
+//! `metaq bench` use them.
 //!
 //! Most of it needs Linux. Elsewhere those functions return an error or nothing.
 
@@ -50,7 +51,8 @@ pub(crate) async fn on_blocking_thread<T: Send + 'static>(work: impl FnOnce() ->
     tokio::task::spawn_blocking(work).await.ok()
 }
 
-/// What a program prints, which has to fit a pipe. `command` is split at blanks, and no shell runs it.
+/// Runs a program and returns its standard output, which must fit a pipe's buffer. Kills it after `limit`. `command` is
+/// split at white space, and no shell runs it.
 #[cfg(feature = "tokio")]
 pub(crate) async fn output_of(command: String, limit: Duration) -> io::Result<Vec<u8>> {
     const PAUSE: Duration = Duration::from_millis(10);
@@ -72,33 +74,34 @@ pub(crate) async fn output_of(command: String, limit: Duration) -> io::Result<Ve
     on_blocking_thread(run).await.unwrap_or_else(|| Err(io::Error::other("it could not be started")))
 }
 
-/// Files, sockets and the like that a process has open.
+/// The number of file descriptors that a process has open.
 pub fn open_files(process: u32) -> io::Result<usize> {
     fs::read_dir(format!("/proc/{process}/fd")).map(Iterator::count)
 }
 
-/// Memory that holds nothing, not even a file's pages, in bytes.
+/// The machine's unused memory in bytes (`MemFree`). The page cache counts as used.
 pub fn free_memory() -> io::Result<u64> {
     let text = fs::read_to_string("/proc/meminfo")?;
     bytes_of(&text, "MemFree:")
 }
 
-/// The line `name` of one of the kernel's lists, which counts in KiB.
+/// Parses the line `name` of a `/proc` file, and converts its KiB to bytes.
 fn bytes_of(list: &str, name: &str) -> io::Result<u64> {
     let line = list.lines().find_map(|line| line.strip_prefix(name));
     let kib = line.and_then(|line| line.split_whitespace().next()).and_then(|kib| kib.parse::<u64>().ok());
     kib.map(|kib| kib * 1024).ok_or_else(|| io::ErrorKind::InvalidData.into())
 }
 
-/// Has this process give large buffers back to the system once they are freed. By default the C library's allocator
-/// takes every large buffer that is freed for a sign that more of its size will be wanted and keeps up to twice as much:
-/// 40 connections with frames of 15 MB left 300 MB behind, with this 2 to 7 MB. Buffers of the usual work are smaller
-/// and stay.
+/// Makes glibc's allocator return large buffers to the system when they are freed.
+///
+/// By default, freeing a large buffer raises the allocator's thresholds, and it keeps up to twice that size. 40
+/// connections with frames of 15 MB left 300 MB behind; with this call, 2 to 7 MB. Ordinary buffers are smaller, and
+/// are still reused.
 pub fn give_back_large_buffers() {
-    /// From this size on a buffer is a mapping of its own.
+    /// Allocations of at least this size get their own `mmap`.
     #[cfg(target_env = "gnu")]
     const LARGE_BYTES: libc::c_int = 4 << 20;
-    /// Free bytes at the heap's end above which they go back.
+    /// The heap is trimmed when more than this is free at its end.
     #[cfg(target_env = "gnu")]
     const FREE_BYTES_MAX: libc::c_int = 8 << 20;
     // SAFETY: changes two numbers of the allocator; either call may be refused, which only leaves things as they are.
@@ -123,12 +126,13 @@ pub(crate) async fn keep_trimming_heap() {
     }
 }
 
-/// Lets this process open as many files as the system allows it to; returns how many that is. Shells and service managers
-/// mostly start programs with 1,024, for the sake of those that use `select`, and allow hundreds of thousands. A broker
-/// has one open for each connection, each gigabyte of its log, and up to a thousand of its queues.
+/// Raises the soft limit of open files to the hard limit, and returns it.
+///
+/// The soft limit is usually 1,024, for the sake of programs that use `select`. A broker needs a descriptor for each
+/// connection, each gigabyte of its log, and up to a thousand of its queues.
 ///
 /// # Errors
-/// The system's; the limit is then what it was.
+/// If the system refuses. The limit is then unchanged.
 pub fn raise_open_files() -> io::Result<u64> {
     let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: the kernel fills the structure, which outlives the call.
@@ -169,7 +173,7 @@ pub fn listening_on(port: u16) -> Option<u32> {
     })
 }
 
-/// How long the disk takes to make 4 KiB of a preallocated file survive a power cut, `count` times one after the other.
+/// Measures `count` consecutive 4 KiB writes to a preallocated file, each with its fsync.
 pub fn sync_times(path: &Path, count: usize) -> io::Result<Vec<Duration>> {
     const PIECE: usize = 4096;
     let file = fs::OpenOptions::new().create(true).truncate(true).write(true).open(path)?;
@@ -187,15 +191,15 @@ pub fn sync_times(path: &Path, count: usize) -> io::Result<Vec<Duration>> {
     Ok(times)
 }
 
-/// Does `work` while a thread hands the device `bytes_per_second`, as cheaply as that can be done: from one buffer to the end of
-/// a new file at `path`, past the page cache, without a sync.
+/// Runs `work` under background disk load. A thread appends `bytes_per_second` to a new file at `path`, with direct I/O
+/// and no fsync, which costs the least CPU.
 ///
 /// # Errors
-/// The disk's; some file systems have no way past the page cache.
+/// If a write fails, or the file system has no direct I/O.
 pub fn beside_writes<T>(path: &Path, bytes_per_second: f64, work: impl FnOnce() -> T) -> io::Result<T> {
     const PIECE: usize = 512 << 10;
     let file = fs::OpenOptions::new().create_new(true).write(true).custom_flags(system::direct_flag()?).open(path)?;
-    // A mapping begins with a page, as direct writes need it.
+    // An anonymous mapping is page-aligned, as direct I/O requires.
     let mut piece = memmap2::MmapMut::map_anon(PIECE)?;
     piece.fill(1);
     let start = Instant::now();
@@ -223,7 +227,7 @@ pub(crate) fn every(period: Duration, mut work: impl FnMut() + Send + 'static) {
     });
 }
 
-/// Asks a process that we started to end.
+/// Sends SIGTERM to a child process.
 pub fn terminate(child: &Child) {
     // SAFETY: no memory is passed. The child has not been waited for, so its number is still its own.
     unsafe { libc::kill(child.id() as libc::pid_t, libc::SIGTERM) };

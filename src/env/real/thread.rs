@@ -1,4 +1,4 @@
-//! Threads beside the one that runs the actors.
+//! Session threads, and offloading of async work to the blocking pool.
 
 use std::io;
 
@@ -18,7 +18,7 @@ impl Thread {
     pub(super) fn start(name: String) -> io::Result<Thread> {
         let (running, dropped) = oneshot::channel::<()>();
         let (started, handle) = std::sync::mpsc::channel();
-        // The runtime is built there: dropping one inside another's task panics.
+        // Build the runtime on the new thread: dropping a runtime inside another one's task panics.
         std::thread::Builder::new().name(name).spawn(move || {
             match Builder::new_current_thread().enable_all().build() {
                 Ok(runtime) => {

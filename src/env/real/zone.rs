@@ -1,8 +1,8 @@
-//! Whether the C library reads `TZ` as its author meant it.
+//! Detects values of `TZ` that the C library does not know, or reads differently from Java.
 
 use std::path::{Path, PathBuf};
 
-/// Why local times of this process may be hours off.
+/// Returns a warning if `TZ` may put this process's local time hours off.
 pub(crate) fn zone_problem() -> Option<String> {
     let database = std::env::var_os("TZDIR").map_or_else(|| "/usr/share/zoneinfo".into(), PathBuf::from);
     problem_of(&std::env::var("TZ").ok()?, &database)

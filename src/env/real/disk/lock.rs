@@ -24,7 +24,7 @@ impl RecordLock {
 
 impl FileLock for RecordLock {}
 
-/// Closing is not enough: a child process shares the open file between its fork and its exec.
+/// Unlocks explicitly. Closing is not enough, since a child process shares the open file between its fork and its exec.
 impl Drop for RecordLock {
     fn drop(&mut self) {
         let _ = set_record_lock(&self.0, libc::F_UNLCK as libc::c_short);
@@ -68,7 +68,7 @@ impl DirectoryLock {
 
 impl FileLock for DirectoryLock {}
 
-/// As for [`RecordLock`].
+/// Unlocks explicitly, since a forked child may still share the open directory.
 impl Drop for DirectoryLock {
     fn drop(&mut self) {
         // SAFETY: the descriptor is open for the whole call; no memory is passed.

@@ -1,4 +1,4 @@
-//! The poller on Linux.
+//! [`Poller`] on Linux's epoll.
 
 use std::io;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use super::{Acceptor, Socket};
 
-/// Events taken with one call.
+/// The most events that one wait returns.
 const EVENTS: usize = 256;
 
-/// Waits for sockets. Edge-triggered: a socket is told of once when something comes or room appears, so read until a
-/// read gives less than asked for.
+/// Waits until sockets are ready. Connections are edge-triggered: each is reported once when it becomes readable or
+/// writable, so read until a read is short.
 pub struct Poller {
     epoll: OwnedFd,
     events: Vec<libc::epoll_event>,
@@ -19,7 +19,7 @@ pub struct Poller {
 }
 
 impl Poller {
-    /// A poller of this thread. Its waits end within a few microseconds of their time.
+    /// Creates a poller, and lowers the calling thread's timer slack, so that timeouts are exact to a few microseconds.
     pub fn new() -> io::Result<Self> {
         // SAFETY: takes no memory; the descriptor that comes back is owned by nobody else.
         let epoll = unsafe {
@@ -34,12 +34,12 @@ impl Poller {
         Ok(Poller { epoll, events: vec![libc::epoll_event { events: 0, u64: 0 }; EVENTS], has_pwait2: true })
     }
 
-    /// Tells of this connection as `token` from now on, until it is dropped.
+    /// Registers a connection until it is dropped. Its events are reported as `token`.
     pub fn watch(&self, socket: &Socket, token: u64) -> io::Result<()> {
         self.add(socket.0.as_raw_fd(), token, libc::EPOLLIN | libc::EPOLLOUT | libc::EPOLLET)
     }
 
-    /// Tells of connections that wait to be accepted.
+    /// Registers a listener. Pending connections are reported as `token`.
     pub fn watch_acceptor(&self, acceptor: &Acceptor, token: u64) -> io::Result<()> {
         self.add(acceptor.0.as_raw_fd(), token, libc::EPOLLIN)
     }
@@ -53,8 +53,8 @@ impl Poller {
         }
     }
 
-    /// Waits until something has come or `limit` has passed, and gives the tokens of those concerned. A signal ends the
-    /// wait too.
+    /// Waits until a socket is ready, `limit` has passed or a signal arrives. Fills `tokens` with those of the ready
+    /// sockets.
     pub fn wait(&mut self, limit: Option<Duration>, tokens: &mut Vec<u64>) -> io::Result<()> {
         tokens.clear();
         let limit = limit.map(|limit| libc::timespec {

@@ -1,4 +1,4 @@
-//! The poller where there is no epoll.
+//! A [`Poller`] that cannot be created, so that the crate compiles on systems without epoll.
 
 use std::convert::Infallible;
 use std::io;
@@ -15,17 +15,17 @@ impl Poller {
         Err(io::Error::new(io::ErrorKind::Unsupported, "the bench runs on Linux only"))
     }
 
-    /// Tells of this connection as `token`.
+    /// Registers a connection under a token.
     pub fn watch(&self, _socket: &Socket, _token: u64) -> io::Result<()> {
         match self.0 {}
     }
 
-    /// Tells of connections that wait to be accepted.
+    /// Registers a listener under a token.
     pub fn watch_acceptor(&self, _acceptor: &Acceptor, _token: u64) -> io::Result<()> {
         match self.0 {}
     }
 
-    /// Waits until something has come or `limit` has passed.
+    /// Waits until a socket is ready or the time limit has passed.
     pub fn wait(&mut self, _limit: Option<Duration>, _tokens: &mut Vec<u64>) -> io::Result<()> {
         match self.0 {}
     }

@@ -1,4 +1,4 @@
-//! What the system knows about a server's files: which pages are in memory, what was read, what is still held.
+//! Inspects a server's files for `metaq bench`: cached pages, device reads, and deleted files that are still open.
 
 use std::fs;
 use std::io;

@@ -1,4 +1,5 @@
-//! The calls that only Linux has.
+//! The process-level calls that need Linux: page cache eviction, memory limits, CPU affinity, and children that end
+//! with their parent.
 
 use std::fs;
 use std::io;
@@ -9,14 +10,14 @@ use std::process::{Child, Command};
 
 use super::{bytes_of, cgroup};
 
-/// Takes the pages of all files below `folder` out of memory, but for those that are mapped.
+/// Evicts all files below `folder` from the page cache, except for pages that are mapped.
 pub fn evict(folder: &Path) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
             evict(&entry.path())?;
         } else if let Ok(file) = fs::File::open(entry.path()) {
-            // The kernel keeps pages that are still to be written.
+            // The kernel does not evict dirty pages.
             let _ = file.sync_data();
             // SAFETY: the descriptor is open for the whole call; no memory is passed.
             unsafe { libc::posix_fadvise(file.as_raw_fd(), 0, 0, libc::POSIX_FADV_DONTNEED) };
@@ -31,7 +32,7 @@ pub fn memory() -> io::Result<u64> {
     Ok(cgroup::memory_limit(Path::new("/")).map_or(machine, |limit| limit.min(machine)))
 }
 
-/// The flag that opens a file past the page cache.
+/// The `open` flag for direct I/O, which bypasses the page cache.
 pub(super) fn direct_flag() -> io::Result<libc::c_int> {
     Ok(libc::O_DIRECT)
 }
@@ -67,7 +68,7 @@ pub fn pin(process: u32, cpu: usize) -> io::Result<()> {
     }
 }
 
-/// Starts a process that is told to end when this one ends, whatever ends it.
+/// Starts a child process that gets SIGTERM when this one ends, even by a crash.
 pub fn spawn(command: &mut Command) -> io::Result<Child> {
     // SAFETY: between fork and exec only these two system calls are made, which take no memory.
     unsafe {

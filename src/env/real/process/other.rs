@@ -1,10 +1,10 @@
-//! Stand-ins for the calls that only Linux has.
+//! Fallbacks for the process-level calls that need Linux.
 
 use std::io;
 use std::path::Path;
 use std::process::{Child, Command};
 
-/// Takes the pages of all files below a folder out of memory. Not on this system.
+/// Returns `Unsupported`: evicting files from the page cache needs Linux.
 pub fn evict(_folder: &Path) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
@@ -28,12 +28,12 @@ pub fn cpus() -> Vec<usize> {
     Vec::new()
 }
 
-/// Runs a process on one CPU only. Not on this system.
+/// Returns `Unsupported`: pinning a process to a CPU needs Linux.
 pub fn pin(_process: u32, _cpu: usize) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-/// Starts a process. On this system it goes on if this one is killed.
+/// Starts a child process. On this system, it keeps running if its parent is killed.
 pub fn spawn(command: &mut Command) -> io::Result<Child> {
     command.spawn()
 }
