@@ -1,4 +1,4 @@
-//! Access control as rules without I/O: who a caller is, what a request needs, and what a user may do.
+//! Access control (ACL): authentication and authorization, as rules without I/O.
 //!
 //! A front end calls [`Rules::authenticate`] for each request, and [`Rules::permit`] for each [`Need`] of it.
 

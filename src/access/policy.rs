@@ -1,4 +1,4 @@
-//! A user's policy, and which of its entries decides.
+//! A user's ACL policy: entries that allow or deny actions on resources, and their precedence.
 
 use std::fmt;
 use std::net::IpAddr;

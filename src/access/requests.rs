@@ -1,4 +1,4 @@
-//! The one table of what each request code needs, at a broker and at a NameServer.
+//! The rights that each request code requires, at a broker and at a NameServer.
 //!
 //! It decodes a request with the types that its handler uses, so both see the same names.
 

@@ -1,4 +1,4 @@
-//! Actions, resources, and what a request needs of them.
+//! The ACL's actions and resource types, and the rights that a request can require.
 
 use std::borrow::Cow;
 use std::fmt;

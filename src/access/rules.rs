@@ -1,4 +1,4 @@
-//! Who a caller is, and whether it has a right.
+//! Authenticates a caller and checks its rights, against a snapshot of the users and the access settings.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

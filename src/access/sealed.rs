@@ -1,5 +1,5 @@
-//! The table of users on its way to a slave. It holds secrets and the connection may be plain, so it is encrypted with a
-//! key derived from the inner credentials.
+//! Encrypts the user table for copying it to another broker. The table holds secrets and the connection may lack TLS.
+//! The key is derived from the inner credentials, which the cluster's servers share.
 
 use ring::aead::{Aad, LessSafeKey, Nonce, UnboundKey, CHACHA20_POLY1305, NONCE_LEN};
 use ring::hmac;

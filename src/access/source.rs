@@ -1,4 +1,4 @@
-//! Where a request comes from.
+//! The source addresses of a request, against which policies are checked.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;

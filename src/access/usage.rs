@@ -1,4 +1,5 @@
-//! What each user takes of a broker, or each address without access control, and the limits on that (INV-TEAM-2).
+//! Meters and limits each user's connections and send rate (INV-TEAM-2). Without access control, usage is counted by
+//! address.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};

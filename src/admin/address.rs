@@ -1,4 +1,4 @@
-//! Addresses as operators write them.
+//! Resolves the listen addresses that operators give in flags and settings.
 
 use std::net::{SocketAddr, ToSocketAddrs};
 

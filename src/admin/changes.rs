@@ -1,4 +1,4 @@
-//! Who has changed what.
+//! `metaq cluster changes`: lists the recorded administrative changes, and who made each.
 
 use std::collections::BTreeSet;
 

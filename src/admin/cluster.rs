@@ -1,4 +1,4 @@
-//! The cluster that an operation works with, and the caller that it works for.
+//! [`Cluster`], the context of an admin operation: its client, the brokers in scope, its caller and its limits.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;

@@ -1,4 +1,5 @@
-//! Asks brokers side by side. One whose data is missing is named, never left out silently.
+//! Queries several brokers concurrently. A broker that does not respond causes a warning or an error, never a silent
+//! gap.
 
 use std::future::Future;
 

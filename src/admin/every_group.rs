@@ -1,8 +1,8 @@
-//! A result is about every replica group, and a change reaches every one, or the command fails.
+//! Makes an admin command cover every replica group, or fail.
 //!
-//! A change goes to the masters that run. For each other group the controllers store a pending change, and that group
-//! copies the row when it returns. A group that still has a pending change of the row is not written to, but gets a new
-//! one.
+//! A change of a topic, consumer group or user goes to the running masters. For each other replica group, the
+//! controllers store a pending change, and the group copies that table row when it returns. A replica group that still
+//! has a pending change of the row is not written to, but gets a new one.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! What went wrong, of which kind that is, and what to try next.
+//! The errors of admin operations. Each has a kind, which decides the exit code or HTTP status, and may have hints.
 
 use std::io;
 

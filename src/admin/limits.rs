@@ -1,4 +1,4 @@
-//! A user's limits, as people write them.
+//! Parses and prints a user's limits (quotas).
 
 use anyhow::Result;
 use clap::Args;

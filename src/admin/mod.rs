@@ -1,4 +1,4 @@
-//! What an operator can ask of a cluster, or change in it. The command line and the HTTP API are its two users.
+//! The admin operations, which inspect or change a cluster. The command line and the HTTP API are their two users.
 //!
 //! An operation is an `async fn` that takes a [`Cluster`] and one struct of arguments, and prints nothing. It returns records
 //! (see [`record!`]), or a [`Plan`] if it destroys or moves something. Warnings and hints go to the caller through [`note!`].

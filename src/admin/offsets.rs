@@ -1,4 +1,4 @@
-//! Places in queues.
+//! `metaq offset`: finds offsets by time, and shows consume queue entries.
 
 use anyhow::Result;
 use clap::Args;

@@ -1,4 +1,5 @@
-//! Results that are more than data.
+//! Two special results of admin operations: a [`Plan`] of destructive changes to confirm, and [`Partial`] data with a
+//! failure.
 
 use std::future::Future;
 

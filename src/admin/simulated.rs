@@ -1,4 +1,4 @@
-//! The operations by their command lines, for the simulator.
+//! Runs admin operations from their command lines, for the simulator.
 
 use std::future::Future;
 use std::rc::Rc;

@@ -1,4 +1,4 @@
-//! Who uses what.
+//! `metaq user top`: each user's rates, connections and topics.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Who may connect.
+//! Admin operations on users: list, create, update, delete, and rotate secrets.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;

@@ -1,10 +1,10 @@
-//! The file in which one process keeps what it did and saw.
+//! The history file, in which one process records its events.
 //!
 //! ```text
 //! block | block | …        each a snapshot: magic 8 | version 4 | length 4 | content | CRC-32 4
 //! ```
-//! Blocks are only ever added at the end, so of a process that was killed the last block may be cut: what stands before it
-//! counts. A history that ends without [`Entry::End`] says that its process may have done more.
+//! The file is append-only. If the process was killed, the last block may be torn, and the blocks before it still
+//! count. A history without [`Entry::End`] may lack the last operations of its process.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! What clients did and saw, in the order it happened.
+//! The events of a history: the operations of clients and their results, in order.
 
 use std::cmp::Ordering;
 use std::fmt;

@@ -1,6 +1,6 @@
-//! Which checkers judge a merged history: those whose promise holds for what was recorded and configured.
+//! Runs the checkers whose guarantees apply to a merged history and its configuration.
 //!
-//! A checker that is not asked is named with the reason, so that a verdict claims nothing that nobody looked at.
+//! The verdict lists each skipped checker with the reason, so that it claims nothing that was not checked.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What a recorded message carries, so that everybody who gets it knows which one it is, and whether it is whole.
+//! The fingerprint that each recorded message carries. It identifies the message, and has its body's checksum.
 
 use super::history::Message;
 

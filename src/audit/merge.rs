@@ -1,8 +1,7 @@
-//! Histories of several processes as one.
+//! Merges the histories of several processes by their timestamps.
 //!
-//! Assumed is that their clocks agree well enough that nothing is seen before it was done: on one machine always, between
-//! machines if their clocks are closer to each other than a message is fast. What hangs on the order of moments that
-//! nothing connects is asked of each process's own history only ([`Merged::of_each`]).
+//! This assumes that clock skew is smaller than message latency, which always holds on one machine. Checks that depend
+//! on the order of causally unrelated events use each process's own history ([`Merged::of_each`]).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Is what was promised what happened? Histories of what clients did and saw, and the checkers that judge them.
+//! Checks delivery guarantees, in the style of Jepsen. A *history* records the operations of clients and their results,
+//! and *checkers* search it for violations.
 //!
 //! ```text
 //! metaq::client, Recorder ── file ──┐

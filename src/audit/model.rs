@@ -1,8 +1,8 @@
-//! What a broker does, written down once more in the simplest way: one thread, no disk, no network, no concurrency.
+//! The reference model: a minimal broker without disk, network or concurrency.
 //!
-//! It shares no code with the broker. Two things compare the two: the checker [`follow`](super::checkers::follow) plays
-//! the sends and reads of a history on it, that of every simulated run and real ones; and the simulator's scenario `model`
-//! sends one request of any kind after the other to both and compares every answer.
+//! It shares no code with the real broker. The checker [`follow`](super::checkers::follow) replays a history's sends
+//! and reads on it. The simulator's scenario `model` sends the same requests to the model and to a broker, and compares
+//! every response.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The handful of events that matter for a finding.
+//! Selects the events that explain a violation: those of its messages, and the brokers' faults around them.
 
 use std::collections::BTreeSet;
 

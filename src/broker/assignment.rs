@@ -1,4 +1,4 @@
-//! Which queues a member gets when it leaves the assignment to the broker.
+//! Broker-side rebalancing (QUERY_ASSIGNMENT): computes the queues of one member of a consumer group.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

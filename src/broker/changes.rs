@@ -1,4 +1,4 @@
-//! The entries of a table that changed last, so that a journal or a NameServer need not get all others each time.
+//! Tracks a table's recently changed entries, so that saves and registrations can be incremental.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Lookups that sessions make for every request, shared without a lock being held across anything.
+//! Lets sessions look up topics and consumer groups for every request without locking their tables.
 //!
 //! The owner of a table publishes each entry here as an immutable handle. A session keeps the handles it uses in a
 //! [`Cache`] and asks the directory again only when its version has moved, so that the usual lookup is one load and one

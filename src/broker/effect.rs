@@ -1,4 +1,4 @@
-//! What the rules want done.
+//! [`Effect`]: the I/O that the broker's state machines ask their callers to perform.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! The recorded changes that are still kept, and where the log has each (INV-TEAM-3).
+//! The index of the record of changes: which administrative changes are retained, and where each is in the log
+//! (INV-TEAM-3).
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,7 @@
-//! Progress of a master that a slave may take over only together with the log that bears it out.
+//! Holds back a master's delay and transaction progress at a slave, until the slave has the log that it covers.
 //!
-//! That a delayed message is delivered, or a transaction decided, is true of a log that holds the copy or the decision. Tables
-//! travel apart from the log and may be ahead of it: a slave that believed them would, once promoted, pass over messages that
-//! still wait in its own log.
+//! Tables are replicated separately from the log, and may be ahead of it. If a slave applied them early and was then
+//! promoted, it would skip delayed messages and half messages that are still open in its own log.
 
 use std::collections::BTreeMap;
 

@@ -5,7 +5,7 @@
 //! with every message at most once in [`PROGRESS_EVERY_MS`]. An Apache master does not know that request, and its slave
 //! copies all tables every [`ASK_EVERY_MS`].
 //!
-//! Nothing that a slave has goes back because a master has forgotten it: see [`take_over`] for topics and groups, and
+//! A slave does not lose data merely because its master has: see [`take_over`] for topics and groups, and
 //! [`OffsetTable::follow`](super::offsets::OffsetTable::follow) for offsets.
 
 use std::collections::BTreeMap;

@@ -1,9 +1,9 @@
-//! The broker's rules: topics, groups, clients, offsets, locks, holds, delays, and what may be sent and pulled.
+//! The broker's rules: topics, consumer groups, clients, offsets, queue locks, delayed messages, transactions, POP, and
+//! the validation of sends and pulls. The `Broker` actor is in `actors/broker/role/`.
 //!
-//! Plain state machines. None of them waits, reads a clock or touches a file: time comes in as `Millis`, what is to be
-//! done goes out as an [`Effect`]. Two clocks are told apart by name: `now` is monotonic time and decides about leases
-//! and time-outs, so that a corrected wall clock expires nothing; `wall` is wall-clock time and only where a format asks
-//! for it.
+//! The rules are state machines without I/O: time comes in as `Millis`, and work goes out as an [`Effect`]. A parameter
+//! named `now` is monotonic time, used for leases and timeouts, so that setting the clock expires nothing. One named
+//! `wall` is wall-clock time, used only where a format requires it.
 
 pub mod admin;
 pub(crate) mod assignment;

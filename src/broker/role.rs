@@ -1,8 +1,8 @@
-//! What a broker is to its group, as everybody in it may ask at any time.
+//! A broker's role in its replica group: master, slave or fenced.
 //!
-//! A [`Role`] is a few atomics behind one handle: sessions ask it for every send and pull, and neither wait nor lock.
-//! Whatever depends on being the master (taking messages, delivering delayed ones, resetting offsets) asks it each time
-//! and remembers nothing, so that a change of the role counts at once.
+//! A [`Role`] is a few atomics behind one handle, so sessions read it for every send and pull without a lock. Work that
+//! only a master may do (storing sends, delivering delayed messages, resetting offsets) checks it each time, so a
+//! change takes effect at once.
 //!
 //! A slave becomes the master in [`Step`]s, one after the other:
 //!
@@ -13,8 +13,8 @@
 //!                                         master ◀─ Register ◀─ TakeWrites ◀─ Supersede ┘
 //! ```
 //!
-//! Sends are refused, with an answer that has them tried elsewhere or again, until the last but one (ROL-10). A [`Promotion`]
-//! only says which step is next. `ha::leadership` drives it, and nothing else changes a [`Role`].
+//! Until `TakeWrites`, sends are refused with a code that makes clients retry (ROL-10). A [`Promotion`] only says which
+//! step is next. `ha::leadership` drives it, and nothing else changes a [`Role`].
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Messages that a consumer hands back (CONSUMER_SEND_MSG_BACK): again later, or to the dead letters.
+//! The rules of CONSUMER_SEND_MSG_BACK: a failed message goes to its group's retry topic after a delay, or to the
+//! dead-letter queue.
 
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::record::PROPERTIES_MAX;

@@ -1,8 +1,9 @@
-//! With failover: what a slave and its elected master say to each other about their tables (INV-FO-8).
+//! The protocol by which a slave copies its master's tables under automatic failover (INV-FO-8).
 //!
-//! The master gives each change that must survive it a *stamp*. A slave's [`Question`] names the stamp up to which it has
-//! saved the tables, and waits for [`News`]. Topics and groups come as their last changes where the master still knows those.
-//! Offsets and delay progress move with every message, so they get no stamp, and the slave sets their pace.
+//! The master numbers each change that must survive a failover with a *stamp*. A slave's long poll, a [`Question`],
+//! names the stamp up to which it has saved the tables, and the response is [`News`]. Topics and groups come as deltas
+//! while the master still has those. Offsets and delay progress change with every message, so they get no stamp, and
+//! the slave decides how often to fetch them.
 
 use std::collections::BTreeMap;
 

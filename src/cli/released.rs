@@ -1,4 +1,4 @@
-//! The commands and flags of every release still parse. tests/released/README.md says how to add a release.
+//! Tests that the commands and flags of every release still parse. tests/released/README.md says how to add a release.
 //!
 //! A line of a list is a command with what it requires, then after each ` | ` more arguments that it took.
 

@@ -1,4 +1,4 @@
-//! Bodies that travel compressed.
+//! Compresses message bodies for sending.
 
 use std::io::Write;
 

@@ -1,4 +1,4 @@
-//! Connections by address, made when they are needed and made again when they broke.
+//! The client's connection pool. A connection is opened on first use, and again after it breaks.
 //!
 //! Frames, the table of requests that wait for answers, and requests of the server are carried by
 //! `crate::net`.

@@ -1,4 +1,4 @@
-//! Why something did not work, and whether trying again can help.
+//! The client's error type, which also tells whether a retry can help.
 
 use crate::proto::remoting::response;
 

@@ -1,7 +1,8 @@
-//! Follows the masters of broker groups with automatic failover. Other groups are not touched.
+//! Detects a change of master quickly, in replica groups with automatic failover.
 //!
-//! A master that hangs or is cut off closes no connection, and a long poll there would wait for its timeout. So while a
-//! member leaves requests without a response, the client asks for routes, and gives the member up once they drop it.
+//! A master that hangs or is partitioned closes no connection, so a long poll would wait for its full timeout. While a
+//! broker leaves requests unanswered, the client refreshes its routes, and abandons the connection once they no longer
+//! list that broker.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{MutexGuard, Weak};

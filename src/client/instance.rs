@@ -1,4 +1,5 @@
-//! One client: its connections, its routes and the groups it is a member of.
+//! [`Client`]: the connections, routes and group memberships that its producers and consumers share, like Java's
+//! `MQClientInstance`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,4 @@
-//! The unique keys of a client's messages.
+//! Generates message ids (`UNIQ_KEY`) that never repeat, even if the clock is set back.
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};

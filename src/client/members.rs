@@ -1,4 +1,4 @@
-//! The groups a client is a member of, and how brokers learn of them.
+//! Registers a client's producers and consumers with brokers by heartbeats, and unregisters them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Messages as applications see them.
+//! The message types of the API: [`Message`] for sending, and [`Received`] for consuming.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

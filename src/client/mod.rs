@@ -11,7 +11,7 @@
 //! # #[tokio::main(flavor = "current_thread")]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-//! // Lines of broker.conf. With this one, a disk that is nearly full will do.
+//! // The last argument holds broker.conf settings. This one allows sends on a nearly full disk.
 //! let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
 //! let client = Client::new(&env, cluster.nameserver())?;
 //!

@@ -1,4 +1,4 @@
-//! What the client asks of NameServers.
+//! Fetches routes and cluster information from the NameServers, trying the next if one fails or is slow.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};

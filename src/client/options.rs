@@ -1,4 +1,4 @@
-//! How a client secures its connections.
+//! A client's credentials and TLS options.
 
 use std::path::PathBuf;
 

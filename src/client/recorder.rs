@@ -1,7 +1,7 @@
 //! Keeps what producers and consumers did and saw in a history file, for `metaq audit`.
 //!
-//! Events gather in memory, at most [`GATHERED_MAX`] of them. A task writes them every 100 ms; whoever fills the buffer
-//! writes it at once, and so does a commit, so that nobody's progress is known to a broker and not to the history.
+//! Up to [`GATHERED_MAX`] events are buffered. They are written every 100 ms, when the buffer is full, and before each
+//! offset commit. So no broker knows of progress that the history lacks.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};

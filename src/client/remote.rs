@@ -1,4 +1,4 @@
-//! What the client asks of brokers about queues and their offsets.
+//! Requests to a queue's broker: its minimum and maximum offsets, a search by time, and committed offsets.
 
 use std::time::Duration;
 

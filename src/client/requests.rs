@@ -1,4 +1,4 @@
-//! Replies that are waited for.
+//! Request-reply: the client's requests that still wait for their replies.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};

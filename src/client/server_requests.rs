@@ -1,4 +1,4 @@
-//! What brokers ask of this client.
+//! Serves the requests that brokers send to a client, such as back-checks, rebalance notices and offset resets.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

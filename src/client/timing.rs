@@ -1,4 +1,4 @@
-//! Waits that end.
+//! Timeouts and deadlines on the `Env` clock.
 
 use std::future::{poll_fn, Future};
 use std::pin::pin;

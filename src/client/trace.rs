@@ -1,6 +1,7 @@
-//! Traces: what this client sends and consumes, noted in a topic as RocketMQ's clients note it.
+//! Message tracing: records sends and consumption in the trace topic, in the format of RocketMQ's clients.
 //!
-//! Notes gather beside the work and never hold it up: if more come than can be written, they are left out.
+//! Entries are written in the background, and never delay a send or a listener. If the buffer is full, new ones are
+//! dropped.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};

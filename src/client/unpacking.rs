@@ -1,5 +1,5 @@
-//! Bounds the memory of unpacked bodies. A body of 60 KB can become 60 MiB, so messages stay packed while they wait, and
-//! are unpacked a bounded batch at a time when the application gets them.
+//! Bounds the memory of decompressed bodies. A body of 60 KB can expand to 60 MiB. So messages stay compressed in the
+//! buffer, and are decompressed one bounded batch at a time for the application.
 
 use std::borrow::Cow;
 use std::sync::Arc;

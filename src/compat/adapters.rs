@@ -1,4 +1,4 @@
-//! Actors and functions that take a [`Shared`]. Each passes the parts on to today's.
+//! Released actors and functions that take a [`Shared`]. Each delegates to its current counterpart.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

@@ -1,4 +1,4 @@
-//! The value of `tieredStoreUrl`.
+//! Parses `tieredStoreUrl`, the location of a broker's object storage.
 
 use std::path::PathBuf;
 

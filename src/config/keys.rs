@@ -1,4 +1,5 @@
-//! Settings structs by the names of their keys. Serde knows the names and types, so no key is listed twice.
+//! Reads and sets the fields of a settings struct by key name. Serde supplies the names and types, so no key is listed
+//! twice.
 
 use std::collections::BTreeSet;
 

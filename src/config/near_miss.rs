@@ -1,4 +1,4 @@
-//! An unknown key gets a warning, unless it was meant to protect the server.
+//! Refuses an unknown key that looks like a misspelt security setting. Other unknown keys only get a warning.
 
 use super::apache::{Server, PROXY_SECURITY};
 use super::broker::BrokerSettings;

@@ -1,4 +1,4 @@
-//! What a key's row in a `settings!` table says besides its type and default.
+//! The attributes of a key in a `settings!` table, such as its range and whether it can change without a restart.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;

@@ -1,4 +1,4 @@
-//! Checks of single values that their types do not make: addresses, paths, lengths, and the range in a key's row.
+//! Validates setting values beyond their types: addresses, paths, lengths and ranges.
 
 use std::net::{IpAddr, Ipv4Addr};
 

@@ -1,5 +1,5 @@
-//! How the controllers take over a group that they do not know: a new one, one that ran without failover, or one whose
-//! controllers have lost their files.
+//! Adoption: how the controllers start to manage a replica group that they do not know. It may be new, have run without
+//! failover, or its controllers may have lost their files.
 
 use std::collections::{BTreeMap, BTreeSet};
 

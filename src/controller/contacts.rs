@@ -1,4 +1,4 @@
-//! The last heartbeat of each broker process.
+//! The last heartbeat of each broker process, from which a controller tells which are alive.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! When a group needs another master, and who that is.
+//! Master election: decides when a replica group needs a new master, and which member is elected.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

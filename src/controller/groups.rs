@@ -1,4 +1,4 @@
-//! The replicated state of all groups, and the changes to it.
+//! The state machine that Raft replicates: each replica group's members, master, epoch and in-sync set.
 
 use std::collections::{BTreeMap, BTreeSet};
 

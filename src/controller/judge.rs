@@ -1,4 +1,5 @@
-//! What a controller makes of heartbeats and requests.
+//! Turns brokers' heartbeats and requests, and operators' orders, into changes that the leading controller proposes to
+//! Raft.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! How pending changes come and go (INV-CL-1). Each replica group holds its own, so heartbeat responses bring them.
+//! Adds and clears pending changes: changes of topics, consumer groups or users that a replica group has missed
+//! (INV-CL-1). They are part of that group's state, so heartbeat responses deliver them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

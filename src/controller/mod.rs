@@ -1,4 +1,4 @@
-//! The rules of a controller: who is the master of each broker name, and who may take its place.
+//! The rules of a controller, which elects each replica group's master and keeps its in-sync set.
 //!
 //! [`Groups`] is the state machine that Raft replicates, and a [`Change`] is one entry of its log. The [`Judge`] knows what is
 //! not replicated, the brokers' heartbeats, and at the leader proposes changes. A change names the version of the group that

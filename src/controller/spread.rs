@@ -1,5 +1,5 @@
-//! Which master moves next, so that all hosts take writes. Each move lowers the sum of the squares of the hosts' loads, so the
-//! moves come to an end (INV-CL-5).
+//! Balances masters across hosts, one move at a time. Each move lowers the sum of the squares of the hosts' master
+//! counts, so balancing terminates (INV-CL-5).
 
 use std::collections::BTreeMap;
 

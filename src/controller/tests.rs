@@ -1,4 +1,4 @@
-//! The state machine and the judge together, with brokers that are only heartbeats.
+//! Tests of the controller's rules, with brokers that are modelled by their heartbeats.
 
 use super::*;
 use crate::env::{Canaries, Millis};

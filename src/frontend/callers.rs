@@ -1,4 +1,5 @@
-//! Who is on one connection. Each user counts there from its first request on; without access control, the address does.
+//! Accounts a connection to the users that send requests on it, and applies their limits. Without access control, it is
+//! accounted to its address.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! How a request is passed on to another broker for its caller.
+//! Prepares a client's request for forwarding, so that the other broker authorizes it by the client's user and address.
 
 use crate::access::Caller;
 use crate::env::Env;

@@ -1,4 +1,4 @@
-//! The protocols that clients speak to a broker.
+//! A broker's front ends. `remoting` and `grpc` decode clients' requests and call `ops`; `metrics` serves Prometheus.
 
 mod callers;
 mod forwarding;

@@ -1,4 +1,4 @@
-//! The catalog of a bucket, and the names of its objects.
+//! Fuzz checks for a bucket's catalog, and the names of its objects.
 
 use crate::broker::tier::{self, Expiry, LogFacts};
 use crate::env::Millis;

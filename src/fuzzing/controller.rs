@@ -1,4 +1,4 @@
-//! The bodies of a controller's requests and responses.
+//! Fuzz checks for the bodies of a controller's requests and responses.
 
 use std::fmt::Debug;
 

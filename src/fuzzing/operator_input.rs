@@ -1,4 +1,4 @@
-//! Files that an operator hands to a command.
+//! Fuzz checks for the files that an operator passes to commands.
 
 use base64::prelude::{Engine, BASE64_STANDARD};
 use serde_json::json;

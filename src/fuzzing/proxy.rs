@@ -1,4 +1,4 @@
-//! The PROXY header.
+//! Fuzz checks for the PROXY protocol's header.
 
 use crate::proto::proxy::{parse, Beginning};
 

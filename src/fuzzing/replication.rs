@@ -1,4 +1,4 @@
-//! Frames between a master and a slave, in both protocols.
+//! Fuzz checks for the frames between a master and a slave, in both HA protocols.
 
 use crate::env::Millis;
 use crate::ha::follower::{FollowError, Follower, Protocol};

@@ -1,4 +1,4 @@
-//! The responses of a server that speaks S3.
+//! Fuzz checks for an S3 server's responses.
 
 use bytes::Bytes;
 use http::{Response, StatusCode};

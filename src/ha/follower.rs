@@ -1,4 +1,5 @@
-//! A slave's end of the connection to its master.
+//! The slave's side of the replication protocol, as a state machine: takes the master's bytes, and yields log data and
+//! acknowledgements.
 
 use super::part_buffer::PartBuffer;
 use super::Pulse;

@@ -1,7 +1,7 @@
-//! What the brokers of one name remember of each other.
+//! A replica group's known members and required number of copies, saved in `config/replicaGroup.json`.
 //!
-//! NameServers know only who runs. Who is to become the master also has to know who does not, and what its master has
-//! promised: so a master writes both down, and its slaves copy it.
+//! NameServers know only the running brokers. A safe promotion must also know which slaves are down, and how many
+//! copies the master required. So the master saves both, and its slaves copy them.
 
 use std::collections::BTreeSet;
 

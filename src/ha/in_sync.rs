@@ -1,7 +1,9 @@
-//! An elected master's view of its in-sync set: what is confirmed, and which change to ask the controllers for.
+//! An elected master's view of its in-sync set (Kafka's ISR): the confirmed position, and when to ask the controllers
+//! to grow or shrink the set.
 //!
-//! The master counts the committed set and every member that it has asked to add, until it sees a higher version. So it
-//! counts every set that the controllers can hold for its epoch (INV-FO-5), and whoever they elect has all that it confirmed.
+//! The master waits for the committed set, and for every member that it has asked to add, until it sees a newer
+//! version. That covers every set that the controllers can hold for its epoch (INV-FO-5), so any member that they elect
+//! has all confirmed records.
 //!
 //! Tables are a second log here. Each saved change gets a *stamp*, and slaves report the stamp up to which they have saved them.
 

@@ -1,7 +1,7 @@
-//! A master's end of one slave's connection.
+//! The master's side of the replication protocol for one slave, as a state machine.
 //!
-//! The port serves both protocols: the first bytes tell which one the slave speaks. Nothing is sent before the slave has
-//! said where its log ends; then the log follows without waiting for reports.
+//! The HA port serves DefaultHA and AutoSwitchHA, and the slave's first bytes select one. The master sends no log data
+//! until the slave has reported its log's end. It then streams without waiting for acknowledgements.
 
 use super::{LogView, Pulse};
 use crate::env::{invariant, Canaries, Canary, Millis};

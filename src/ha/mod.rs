@@ -1,4 +1,5 @@
-//! The rules of replication: what a master sends and believes, what a slave takes, and what counts as replicated.
+//! The rules of replication (RocketMQ's HA): streaming the log to slaves, counting their acknowledgements, and changing
+//! roles.
 //!
 //! [`link`] is a master's view of one slave's connection, [`replicas`] of all of them, [`follower`] a slave's view of its
 //! master. `leadership` decides who is the master, and `member` what a broker with failover does.

@@ -1,4 +1,4 @@
-//! Whether a copy has caught up with a log that keeps growing.
+//! Decides whether a replica has caught up with a log that keeps growing.
 
 use crate::env::Millis;
 

@@ -1,4 +1,4 @@
-//! Bytes of a master's log on their way into this one.
+//! A slave's reusable receive buffer for bytes of its master's log.
 
 /// A buffer that is read into and emptied from the front, again and again, and is never filled with zeros twice.
 #[derive(Debug, Default)]

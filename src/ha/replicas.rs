@@ -1,4 +1,5 @@
-//! A master's slaves: who has what, who is in sync, and what counts as replicated.
+//! Tracks each slave's acknowledged position at a master, and derives which slaves are in sync and how far the log is
+//! replicated.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

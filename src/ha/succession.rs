@@ -1,4 +1,5 @@
-//! When a master that is unfit hands over, and for how long retention waits for that.
+//! Decides when an unfit master, such as one with a full disk, hands over to another member, and how long forced
+//! cleaning waits for that.
 //!
 //! Elections stay bounded: a master hands over only to a member that is clearly better off, and one that has tried does not
 //! count as better off for a minute.

@@ -1,4 +1,4 @@
-//! An operation's result as JSON of bounded size.
+//! Serializes an admin operation's result as JSON of bounded size.
 
 use std::marker::PhantomData;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Keeps other web sites from using a visitor's browser against the port.
+//! Protects the HTTP port from cross-site requests and DNS rebinding, by checking `Origin` and `Host`.
 
 use std::net::{IpAddr, SocketAddr};
 

@@ -1,4 +1,5 @@
-//! Who a request comes from. The port keeps no users: it signs with the visitor's secret, and the brokers decide.
+//! Authenticates HTTP requests. The port has no user table: it signs with the visitor's secret, and the brokers verify
+//! that.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};

@@ -1,4 +1,4 @@
-//! What the probes say of a node with automatic failover. It is ready when it can stand in for another, so that a rolling
+//! The readiness of a node with automatic failover. It is ready once it could take over from another, so that a rolling
 //! update may stop the next one.
 
 use crate::actors::controller::Status;

@@ -1,4 +1,4 @@
-//! Which path leads where.
+//! Dispatches an HTTP request by its path: to the API, the probes or the console.
 
 use std::sync::Arc;
 

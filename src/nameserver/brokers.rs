@@ -1,4 +1,4 @@
-//! Which broker processes are there, grouped by broker name.
+//! The registered broker processes, grouped by broker name.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

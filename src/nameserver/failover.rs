@@ -1,4 +1,4 @@
-//! What routes say about broker groups with automatic failover.
+//! Adds epochs and standby entries to the routes of replica groups with automatic failover.
 
 use std::collections::BTreeMap;
 

@@ -1,10 +1,10 @@
-//! The NameServer: which brokers are there and which queues they hold, told to whoever asks.
+//! The NameServer's rules: brokers register their topics, and clients ask for routes.
 //!
-//! NameServers know nothing of each other. Each learns everything from the registrations that every broker sends to all of
-//! them, forgets what is silent for too long, and starts empty; only the small kv config is kept in a file.
+//! NameServers do not share routes. Each starts empty, learns from the registrations that every broker sends to all of
+//! them, and expires brokers whose heartbeats stop. Only the KV config is saved.
 //!
-//! [`NameServer`] answers requests; the rules are in [`RouteTable`] (brokers and topics) and [`KvConfig`]. Nothing here
-//! waits: time comes in, and what is to be done outside comes out as [`Effect`]s.
+//! [`NameServer`] handles requests, with [`RouteTable`] (brokers and topics) and [`KvConfig`]. None of them does I/O:
+//! time comes in as an argument, and work goes out as [`Effect`]s, which `NameServerActor` applies.
 
 mod brokers;
 mod failover;

@@ -1,4 +1,4 @@
-//! What brokers ask of a NameServer: to be known, to be forgotten, to be remembered.
+//! Handles brokers' requests to a NameServer: register, unregister, heartbeat, and query the data version.
 
 use crate::env::{ConnectionId, Millis};
 use crate::proto::body::{self, DataVersion, KvTable, QueueData, RegisterBrokerBody, TopicConfig, TopicRouteData};

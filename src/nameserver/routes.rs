@@ -1,8 +1,7 @@
-//! The route table: who registered, what for, and who is gone.
+//! The route table: the registered brokers and their topics, like RocketMQ's `RouteInfoManager`.
 //!
-//! One state machine for brokers and topics. Registrations are told apart by the connection they came on: connection ids
-//! grow in the order of accepting, so whatever an older connection still says about a broker that has since spoken on a
-//! newer one is late and changes nothing.
+//! Connection ids increase in the order of accepting. So once a broker has used a newer connection, a request on an
+//! older one is known to be stale, and is ignored.
 
 use std::sync::Arc;
 use std::time::Duration;

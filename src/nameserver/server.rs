@@ -1,4 +1,4 @@
-//! The NameServer as a whole: a request comes in, its answer and effects go out.
+//! [`NameServer`]: dispatches each request, and returns its response and effects.
 
 use crate::config::nameserver::{ChangeError, NameServerSettings};
 use crate::env::{Canaries, ConnectionId, Millis};

@@ -1,4 +1,5 @@
-//! One address for a whole broker group. A route that names it stays true when the master changes.
+//! Puts a replica group's service address, such as a load balancer's, into routes. They then stay valid when the master
+//! changes.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! When a NameServer sends its clients on to another one.
+//! Decides when and how a NameServer with possibly stale routes makes its clients switch to another one.
 //!
 //! | client | leaves its NameServer |
 //! | --- | --- |

@@ -1,4 +1,4 @@
-//! No producer creates a topic in a cluster while one of its replica groups is down.
+//! Disables automatic topic creation in a cluster while one of its replica groups is down.
 //!
 //! A producer that finds no route asks for that of the template `TBW102`, and its send creates the topic there. But the topic may
 //! exist at the missing group, with a type and with keys in its queues.

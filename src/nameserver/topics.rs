@@ -1,4 +1,4 @@
-//! Which broker names hold how many queues of which topic.
+//! The NameServer's topic table: each topic's queue counts and permissions, by broker name.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

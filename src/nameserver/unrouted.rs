@@ -1,4 +1,5 @@
-//! Brokers that should be in the routes and are not, or that run although another process has their place.
+//! Tracks brokers that are missing from the routes: those that vanished, and those that still run although another
+//! process has replaced them.
 //!
 //! Only `metaq cluster health` reads this. No route depends on it.
 

@@ -1,4 +1,4 @@
-//! What the route table looks like to those who ask.
+//! Queries of the route table: a topic's route, cluster information, and topic lists.
 
 use std::collections::{BTreeMap, BTreeSet};
 

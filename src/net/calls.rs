@@ -1,4 +1,4 @@
-//! Requests of ours to the peer that wait for their answers.
+//! A connection's outgoing requests that wait for their responses, and their timeouts.
 
 use std::collections::BTreeMap;
 use std::task::Context;

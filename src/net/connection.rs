@@ -1,4 +1,4 @@
-//! How the rest of the process reaches a connected peer.
+//! [`ConnectionHandle`], through which other tasks send requests to a connected peer.
 
 use std::fmt;
 use std::ops::Deref;

@@ -1,4 +1,4 @@
-//! What an accepted connection passes before its protocol begins: a load balancer's PROXY header, then TLS.
+//! Handles the start of an accepted connection: a load balancer's PROXY header, then the TLS handshake.
 
 use std::io;
 use std::net::SocketAddr;

@@ -1,4 +1,5 @@
-//! Connections: a listener actor accepts, one plain task per connection moves bytes, a [`Service`] decides.
+//! The remoting transport. A listener actor accepts connections, one task (a *session*) does the I/O of each, and a
+//! [`Service`] handles its requests.
 
 pub(crate) mod admission;
 mod budget;

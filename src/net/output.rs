@@ -1,4 +1,4 @@
-//! What a session has yet to write, and the answers it still waits for.
+//! A session's output buffer, and the responses that are not ready yet.
 
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;

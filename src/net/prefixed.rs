@@ -1,4 +1,4 @@
-//! A connection whose first bytes can be looked at before they are read.
+//! A stream whose first bytes can be peeked at without consuming them.
 
 use std::future::poll_fn;
 use std::io;

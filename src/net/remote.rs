@@ -1,4 +1,4 @@
-//! One connection to another server, opened when it is needed and again when it is of no more use.
+//! A connection to another server that opens on demand, and reconnects after a failure.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

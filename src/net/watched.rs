@@ -1,4 +1,5 @@
-//! Values that are replaced while a process runs, and that can follow files: certificates, credentials, `plain_acl.yml`.
+//! Values that can be replaced at run time, and reloaded when their files change: certificates, credentials,
+//! `plain_acl.yml`.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};

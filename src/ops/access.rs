@@ -1,4 +1,5 @@
-//! Rights that must be checked later than a request's arrival, and changes of users.
+//! Authorization after a request's arrival, for stored messages and for long polls whose rights may be revoked. Also
+//! applies changes of users.
 
 use std::pin::pin;
 use std::sync::Arc;

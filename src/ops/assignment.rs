@@ -1,4 +1,4 @@
-//! Assignment of queues by the broker, and the modes that it follows.
+//! Broker-side queue assignment, and setting whether a consumer group pulls a topic or receives it by POP.
 
 use super::admin::changes::find_or_create_group;
 use super::only_on_master;

@@ -1,4 +1,5 @@
-//! A group reads each queue in one way at a time: a member that pulls it goes before those that receive by POP (INV-OFF-4).
+//! Handles consumer groups that mix pulling and POP. A queue is read in one way at a time, and pulling takes precedence
+//! (INV-OFF-4).
 
 use std::sync::Arc;
 

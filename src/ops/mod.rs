@@ -1,4 +1,5 @@
-//! What a broker does for its clients, whatever protocol they speak.
+//! The broker's operations, independent of the wire protocol: send, pull, POP, offsets, groups, transactions and
+//! administration.
 //!
 //! An operation takes the parts of the broker's state that it needs and typed values. It returns a typed result or a
 //! [`BrokerError`]. It names no frame, header or response, and it holds no lock while it waits.

@@ -1,4 +1,4 @@
-//! Consumer offsets, and the offsets that queues hold.
+//! Queries and commits consumer offsets, and looks up a queue's offsets.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Tools move the offsets of a whole group.
+//! Resets a consumer group's offsets, or clones another group's.
 
 use std::collections::BTreeMap;
 use std::future::Future;

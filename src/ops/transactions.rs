@@ -1,4 +1,4 @@
-//! Producers end transactions, and tools resume those that were given up.
+//! Passes commits, rollbacks and operators' resumes of transactions to the `TransactionChecker`.
 
 use crate::actors::broker::transaction_checker::{TransactionHandle, TransactionRequest};
 use crate::actors::state::Node;

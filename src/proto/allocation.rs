@@ -1,4 +1,4 @@
-//! How the members of a group share a topic's queues. Clients and brokers of all makes have to agree on it.
+//! The queue allocation strategies that clients and brokers share. Their results must equal RocketMQ's.
 
 use std::collections::BTreeSet;
 

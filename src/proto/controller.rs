@@ -1,7 +1,7 @@
 //! What brokers and tools tell a controller, and what it responds: JSON bodies of metaq's own requests.
 //!
-//! A missing field takes its default and an unknown one is skipped, so releases can be mixed. Drawn numbers have 53 bits,
-//! which every JSON reader keeps.
+//! A missing field takes its default and an unknown one is skipped, so releases can be mixed. Random ids have 53 bits,
+//! so that every JSON reader keeps them exact.
 
 use std::collections::{BTreeMap, BTreeSet};
 

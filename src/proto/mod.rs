@@ -1,4 +1,4 @@
-//! RocketMQ's wire and record formats: bytes in, values out. Nothing here waits, and nothing here knows who calls it.
+//! Encodes and decodes RocketMQ's wire and record formats. Nothing here does I/O.
 
 pub(crate) mod addresses;
 pub(crate) mod allocation;

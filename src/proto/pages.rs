@@ -1,9 +1,11 @@
-//! Tables of brokers in pages, which RocketMQ hands over whole (21, 43, 201): two million offsets are more than a frame holds.
+//! Pagination for the requests that return a broker's whole table (21, 43, 201). Two million offsets do not fit one
+//! frame.
 //!
-//! Who asks names the page's size (`pageBytes`) and the key that the last page ended with (`after`); an answer that is not the
-//! last one names its own (`nextKey`). Brokers that do not know these fields answer with all, without `nextKey`, which
-//! is the last page too. Between two pages the table may change: each page is of its own moment, and the version is
-//! that of the first one, so whoever copies by versions copies again.
+//! A request names the page size (`pageBytes`) and the last key of the previous page (`after`). Every response but the
+//! last has a `nextKey`. A broker that does not know these fields returns the whole table as one last page.
+//!
+//! The table may change between pages. The copy takes the version of its first page, so a reader that compares versions
+//! will fetch it again.
 
 use std::borrow::Borrow;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Numbers that must not be mixed up.
+//! Distinct types for commit log positions and queue offsets, so that they cannot be mixed up.
 
 /// A byte position in the whole commit log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]

@@ -1,5 +1,5 @@
-//! Searching short texts eight bytes at a time. Headers and properties are many pieces of a few dozen bytes, for which the
-//! call of a search made for long texts costs more than the search.
+//! Byte search in short strings, eight bytes at a time (SWAR). Header fields and properties have a few dozen bytes, too
+//! few to repay the overhead of a search that is made for long strings.
 //!
 //! The arithmetic is that of Warren, *Hacker's Delight*, section 6-1.
 

@@ -1,4 +1,4 @@
-//! Starts and stops the children of the `Broker` actor, in the order that they depend on.
+//! Starts and stops the children of the `Broker` actor in dependency order.
 
 use std::sync::Arc;
 

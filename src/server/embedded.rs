@@ -1,4 +1,4 @@
-//! A whole cluster inside a process.
+//! [`Embedded`]: a NameServer and a broker inside the calling process.
 
 use std::net::SocketAddr;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! A broker's listeners and client connections. In failover mode they outlive each run of the broker.
+//! A broker's listeners and client connections. With failover, they stay open while the broker reopens its store.
 
 use std::io;
 use std::net::SocketAddr;

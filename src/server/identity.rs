@@ -1,4 +1,4 @@
-//! Who a broker is to others: its role and its addresses.
+//! Derives a broker's initial role and advertised addresses from its settings.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 

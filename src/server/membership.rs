@@ -1,4 +1,4 @@
-//! Whether a start is that of a member with failover, by the flag and by `config/member.json`.
+//! Decides whether a broker starts with automatic failover, from its flag and `config/member.json`.
 
 use std::path::Path;
 use std::time::Duration;

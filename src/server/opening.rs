@@ -1,4 +1,4 @@
-//! The first half of a broker's start: its files are read and put right, while nobody else can touch them.
+//! The first half of a broker's start: locks and recovers its store, and loads its config files.
 
 use std::net::SocketAddr;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! The present run of a broker, and how one with failover gets from one run to the next.
+//! Holds a broker's current *run*, which lasts from opening its store to closing it. With failover, starts the next run
+//! when one ends.
 
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The operations are enough for a front end: this one has no socket and no frame.
+//! Tests that `ops` is enough to build a front end, with one that has no sockets or frames.
 
 use std::cell::RefCell;
 use std::future::poll_fn;

@@ -1,4 +1,4 @@
-//! Opens a broker's bucket and reads its catalog. Neither makes a request.
+//! Sets up a broker's bucket, and loads its catalog from the log. Neither step contacts the bucket.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

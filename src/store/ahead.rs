@@ -1,7 +1,7 @@
 //! Fetches the records of one pull.
 //!
-//! Recent and preloaded records are copied from the mapping, after one question to the kernel about all their pages. Others
-//! are read from the file, several at once where they lie close together: a read costs more than the bytes between them.
+//! Recent and preloaded records are copied from the mapping, after one check that their pages are cached. Others are
+//! read from the file. Nearby records share one read, since a system call costs more than the bytes between them.
 
 use std::io;
 use std::ops::Range;

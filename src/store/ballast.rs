@@ -1,9 +1,10 @@
-//! Space that the store holds back for making room.
+//! Reserves disk space for the writes that are needed to free a full disk.
 //!
-//! A segment is deleted only once the queues' entries for it are in their files and the timer log says that nothing waits in it,
-//! and a master starts only once its epoch is on disk. On a disk without a free block none of that could happen, so nothing would
-//! ever be deleted. The file `ballast` holds blocks for these writes alone: it shrinks piece by piece while one of them finds no
-//! space, so that the next segment and the index get next to nothing of it. Its content means nothing.
+//! Before a segment is deleted, its consume queue entries and the timer log must be written. Before a master starts,
+//! its epoch must be. On a completely full disk, nothing could therefore ever be deleted.
+//!
+//! The file `ballast` reserves blocks for these writes. It shrinks in small steps while one of them fails for lack of
+//! space, so that new segments and the index get almost none of it. Its content is meaningless.
 
 use std::io;
 use std::sync::atomic::Ordering;

@@ -1,4 +1,4 @@
-//! What sessions hand to the log writer.
+//! [`AppendBatch`]: the encoded records that a session passes to the log writer.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Data that is not in the page cache.
+//! Cold reads: keeps a page cache miss from blocking a thread that serves connections.
 //!
 //! A thread that serves connections reads with [`Wait::Never`]. If that fails with [`StoreError::is_cold`], the read is
 //! repeated on a thread that may block. The store's public functions all wait for the device.

@@ -1,6 +1,7 @@
-//! The commit log as readers see it: a row of segments and three positions.
+//! The read side of the commit log: its segments, and its end, flushed and confirmed positions.
 //!
-//! INV-LOG-1: min ≤ confirmed ≤ end and flushed ≤ end. Bytes below `end` never change, unless a damaged record is mended.
+//! INV-LOG-1: min ≤ confirmed ≤ end and flushed ≤ end. Bytes below `end` never change, unless a corrupt record is
+//! repaired.
 
 use std::collections::VecDeque;
 use std::io;

@@ -1,4 +1,4 @@
-//! Config files that are never half there: topics, groups, offsets.
+//! Saves config files (topics, groups, offsets) atomically, with a backup.
 //!
 //! The content is text made elsewhere. On disk there are up to three names: `<f>` is the newest version, `<f>.bak` the
 //! one before (RocketMQ's names, so either broker reads the other's files) and `<f>.tmp` a version being written.

@@ -1,11 +1,11 @@
-//! Changes of a config file that is too long to be written whole for each of them.
+//! An append-only journal of changes, for a config file that is too large to rewrite for each one.
 //!
 //! ```text
 //! <f>.changes:  block | block | …        each a snapshot, only ever added, synced before anybody is told
 //! ```
 //!
-//! Each block says which content of `<f>` it follows, by length and checksum. So what was added to another content, an
-//! older one or one that RocketMQ has written since, counts as absent, whenever the power was cut.
+//! Each block identifies the version of `<f>` that it applies to, by length and checksum. Blocks for any other version
+//! are ignored. So neither a power cut nor a rewrite of `<f>` by RocketMQ can apply stale changes.
 
 use std::io;
 use std::path::{Path, PathBuf};

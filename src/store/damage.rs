@@ -1,9 +1,9 @@
-//! Damaged records: what is not as it was written any more, and what becomes of it.
+//! Detects corrupt records, and keeps readers from them until they are repaired or given up.
 //!
-//! A record is compared with its checksum when it comes from the device: before this process wrote, or so far back that
-//! memory has lost it. Besides, [`Store::scrub`] reads the log bit by bit. What is damaged is never given to anybody. If
-//! somebody mends ([`Store::on_damage`]), readers wait before such a record until it has been written again from another
-//! broker's log, or until it is known that nobody has it: then they go on behind it.
+//! A record's checksum is verified when it may come from the device: if it predates this process, or is too old for the
+//! page cache. [`Store::scrub`] also scans the log gradually. A corrupt record is never delivered. If repair is enabled
+//! ([`Store::on_damage`]), readers wait until the record is restored from another broker's log, and skip it only if no
+//! broker has it.
 //!
 //! The checksum covers the body. Of the rest, size, position, topic, queue and number are compared with what the queue
 //! says; damage to other fields (flags, times, hosts, properties) cannot be seen.

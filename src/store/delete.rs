@@ -1,4 +1,4 @@
-//! Deleting topics: by whoever has them, and at a slave, whose log is not where its master's was.
+//! Deletes a topic's consume queues. A slave deletes only up to the log position at which its master deleted the topic.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,11 +1,11 @@
-//! Which records belong to topics that are gone, so that no start brings a deleted topic back.
+//! Tombstones of deleted topics, so that recovery does not bring their messages back.
 //!
-//! Queues derive from the log, and a deleted topic's records stay there until their segments expire. For each deleted
-//! topic this file of ours holds the position at which the log ended when it was deleted: its records below belong to no
-//! queue, those at or above it are a later topic's of the same name. It is saved before a deletion is answered, and an
-//! entry goes when the log begins behind it. RocketMQ has no such file and ignores it: there a deleted topic's messages
-//! come back with the next unclean start.
-//! The file is a [`snapshot`].
+//! Consume queues derive from the log, where a deleted topic's records stay until their segments expire. A tombstone
+//! holds the log's end at the deletion. The topic's records below it belong to no queue; later ones belong to a new
+//! topic of the same name. It is saved before the deletion is acknowledged, and dropped once retention has passed it.
+//!
+//! The file is a [`snapshot`]. RocketMQ ignores it: there, a deleted topic's messages return with the next unclean
+//! start.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

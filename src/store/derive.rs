@@ -1,5 +1,4 @@
-//! What follows from a record: its consume-queue entry. The one place for both the log writer, which knows the message
-//! before it is stored, and recovery, which finds it in the log, so that both make the same entries.
+//! Derives a record's consume queue entry. The log writer and recovery both use this, so they produce the same entries.
 
 use super::batch::TagsCode;
 use super::consume_queue::QueueEntry;

@@ -1,4 +1,4 @@
-//! The log-derived dispatcher: follows the confirmed log and builds what derives from it slowly, the index.
+//! Follows the confirmed log in the background, and builds the key index from it.
 //!
 //! Consume-queue entries need no dispatcher while the store runs (the writer makes them), so nothing a consumer waits
 //! for depends on its speed. It works in steps of bounded length, for an actor to drive between other work.

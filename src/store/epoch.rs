@@ -1,16 +1,16 @@
-//! Epochs: which stretch of the log was written by which master, so that two brokers find where their logs part.
+//! Epochs record which master wrote each range of the log, like Kafka's leader epochs. Two brokers compare them to find
+//! where their logs diverge.
 //!
-//! Every start of a master begins an epoch where its log ends, for a crash may have taken what slaves have got already:
-//! what it writes next is another history from there on. Two logs are equal up to the end of their last common epoch.
-//! The file is RocketMQ's `epochFileCheckpoint`:
+//! Every start of a master begins an epoch at its log's end, because a crash may have lost records that slaves already
+//! have. Two logs are equal up to the end of their last common epoch. The file is RocketMQ's `epochFileCheckpoint`:
 //!
 //! ```text
 //! number of entries \n  CRC-32 of the lines below & 0x7FFFFFFF, or 0 \n  { epoch - start \n }
 //! ```
-//! Outside controller mode nobody gives out numbers, so ours cannot be given out twice: the last three digits are the
-//! broker's id, and the first number of a new store is drawn, lest a broker that lost its disk repeat its old numbers.
-//! A master that starts has the id 0, so other digits mark the epoch of a promotion. An empty log keeps one epoch, its own
-//! or its master's first, so that the numbers of one history stay close together.
+//! Without controllers, each broker must choose unique epoch numbers itself. The last three digits are its broker id. A
+//! new store's first number is random, so that a broker that lost its disk does not repeat old ones. A starting master
+//! has id 0, so other digits mark a promotion. An empty log keeps one epoch, its own or its master's first, so that the
+//! numbers of one history stay close together.
 
 use std::cmp::Ordering;
 use std::io;

@@ -1,5 +1,5 @@
-//! What goes wrong in a store. Each text names its cause, so that it can stand alone in a log line or an answer; no error
-//! gives that cause again as its source, for whoever prints the whole chain would print it twice.
+//! The store's errors. Each message includes its cause, so that it can stand alone in a log line or a response. No
+//! error also returns that cause as its `source`, or an error chain would print it twice.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
-//! Segments that a disk has lost and a master has sent again. They wait in a folder inside the commit log's, and the next
-//! start puts them in front of the log: a running store cannot grow at its beginning.
+//! Stages lost segments that were fetched again from the master. They wait in a subfolder of the commit log's, and the
+//! next start prepends them to the log: a running store cannot grow at its beginning.
 
 use std::io;
 use std::path::PathBuf;

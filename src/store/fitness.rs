@@ -1,4 +1,4 @@
-//! Whether this store should be a master's, and what retention leaves undone while a better one can take over.
+//! Rates whether this store is fit to be a master's, and defers forced cleaning while a fitter replica can take over.
 
 use std::sync::PoisonError;
 

@@ -1,4 +1,4 @@
-//! The store as sessions see it: shared, readable at any time, never waiting for the writer.
+//! [`Store`]: the shared handle through which any thread reads, without waiting for the log writer.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};

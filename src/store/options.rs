@@ -1,4 +1,4 @@
-//! What a store is opened with.
+//! The options of a store, such as its folders, file sizes and flush mode.
 
 use std::path::PathBuf;
 

@@ -1,7 +1,7 @@
-//! What was cut off the log is kept in `parked/`, for a person to look at.
+//! The quarantine: a truncated tail of the log is kept in `parked/`, for an operator to inspect.
 //!
-//! A broker cannot know that nobody was promised these records: a slave learns late what is confirmed, and an operator may
-//! have promoted one that lacked them. A file holds the bytes of one segment as they stood in the log, and is named
+//! These records may have been acknowledged: a slave learns late what is confirmed, and an operator may have promoted
+//! one that lacked them. A file holds the raw bytes from one segment, and is named
 //! `<milliseconds since 1970>-<position>`. The broker never deletes one.
 
 use std::io;

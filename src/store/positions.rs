@@ -1,4 +1,5 @@
-//! How the writer tells readers on any thread how far the commit log reaches. Who sees a position sees the bytes below it.
+//! Publishes the commit log's end, flushed and confirmed positions to other threads. A reader that sees a position also
+//! sees the bytes below it.
 
 use crate::env::invariant;
 use crate::sync::{AtomicU64, Ordering};

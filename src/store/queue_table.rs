@@ -1,10 +1,9 @@
-//! metaq's own table of queue lengths, so that a start need not read the log to know that no queue has lost its tail.
+//! A checkpoint of all consume queue lengths, so that recovery need not scan the whole log. Only metaq has it.
 //!
-//! Says: "when the log ended at `log_end`, these were the lengths of the queues; log and queue files have been synced up
-//! to there". Recovery reads the log from `log_end` on only, and a queue that is shorter than it was, or gone, is made
-//! again from the log. An older table is as true as a newer one, only more has to be read. The table is optional:
-//! without it, as in a store that a Java broker wrote, recovery compares all queues with the log.
-//! The file is a [`snapshot`].
+//! It holds each queue's length at the log position `log_end`, up to which the log and the queue files are fsynced.
+//! Recovery reads the log only from there, and rebuilds any queue that is shorter or missing. An old table is still
+//! valid, and only means more reading. Without a table, as in a store that Apache's broker wrote, recovery compares all
+//! queues with the log. The file is a [`snapshot`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

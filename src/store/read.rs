@@ -1,4 +1,4 @@
-//! Reading a queue: what a pull gets.
+//! Reads and filters a queue's messages for a pull.
 
 use std::io;
 use std::sync::atomic::Ordering;

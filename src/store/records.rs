@@ -1,4 +1,4 @@
-//! Reading single records.
+//! Reads single records by their position in the commit log.
 
 use super::cold::Wait;
 use super::commit_log::Segments;

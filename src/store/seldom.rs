@@ -1,4 +1,4 @@
-//! A limit for log lines that clients can cause as often as they like.
+//! A rate limit for log lines that clients can trigger.
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 

@@ -1,4 +1,4 @@
-//! Our own state as bytes: what has no format of RocketMQ's.
+//! The versioned, checksummed format for state that RocketMQ has no format for.
 //!
 //! ```text
 //! magic 8 | version 4 | length 4 | content | CRC-32 of everything before 4        big-endian

@@ -1,4 +1,4 @@
-//! The log as slaves get it: bytes, whatever they are.
+//! Reads raw bytes of the commit log, for replication to slaves.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The NameServers that elect masters.
+//! Lists and changes the controllers: the NameServers that elect masters by Raft.
 
 use anyhow::Result;
 use clap::Args;

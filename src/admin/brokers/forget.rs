@@ -1,4 +1,4 @@
-//! Forgets a broker that vanished.
+//! `metaq cluster forget`: makes the NameServers stop reporting a broker that vanished without unregistering.
 
 use anyhow::Result;
 use clap::Args;

@@ -1,4 +1,4 @@
-//! What is well in a cluster, and what is not.
+//! `metaq cluster health`: checks NameServers, controllers and brokers, and reports the findings for each.
 
 mod compare;
 mod differences;

@@ -1,4 +1,4 @@
-//! Who still uses a broker.
+//! `metaq broker lag` and `metaq broker producers`: the consumer groups and producers that use one broker.
 
 use anyhow::Result;
 use clap::Args;

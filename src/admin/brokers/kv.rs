@@ -1,4 +1,4 @@
-//! The key-value table of the NameServers.
+//! Lists and edits the NameServers' KV config.
 
 use anyhow::Result;
 use clap::Args;

@@ -1,4 +1,4 @@
-//! The registered brokers, and the members of groups with failover that are absent.
+//! `metaq cluster list`: the registered brokers, and the absent members of replica groups with failover.
 
 use anyhow::Result;
 

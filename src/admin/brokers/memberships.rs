@@ -1,4 +1,4 @@
-//! Joins what the controllers know of a group's members to the brokers that are registered.
+//! Matches the controllers' list of each replica group's members with the registered brokers.
 
 use futures::future::join_all;
 

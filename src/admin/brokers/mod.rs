@@ -1,4 +1,4 @@
-//! Brokers and NameServers: whether they are well, what they do, and orders to them.
+//! Admin operations on brokers and NameServers: health, statistics, settings, promotion and draining.
 
 pub mod clean;
 pub mod controllers;

@@ -1,4 +1,5 @@
-//! Orders for a group whose master the controllers elect: promote, forget, and back to promotion by hand.
+//! An operator's orders for a replica group with automatic failover: promote a member, forget one, or return to manual
+//! promotion.
 
 use std::cmp::Reverse;
 use std::time::Duration;

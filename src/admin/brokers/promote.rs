@@ -1,4 +1,4 @@
-//! A slave becomes the master.
+//! `metaq broker promote`: makes a slave the master.
 
 use anyhow::Result;
 use clap::Args;

@@ -1,4 +1,4 @@
-//! The replica groups that the cluster should have, their hosts, and what they lack.
+//! `metaq cluster groups`: the expected replica groups, with their hosts and the changes that they have missed.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! What servers are set to.
+//! Shows the settings of running brokers and NameServers.
 
 pub mod set;
 

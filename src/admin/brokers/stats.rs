@@ -1,4 +1,4 @@
-//! Each broker's throughput, log and disk.
+//! `metaq cluster stats`: each broker's throughput, commit log and disk usage.
 
 use anyhow::Result;
 

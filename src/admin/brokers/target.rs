@@ -1,5 +1,5 @@
-//! The server processes that a command's BROKER argument means. It never leads to an address that is not in the routes or
-//! among the command's NameServers.
+//! Resolves a command's BROKER argument to server addresses. It returns only addresses that are in the routes or among
+//! the command's NameServers.
 
 use anyhow::Result;
 

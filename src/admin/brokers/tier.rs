@@ -1,4 +1,4 @@
-//! The masters' buckets: their state, a backup now, and a check.
+//! `metaq tier status`, `flush` and `check`: the masters' object storage.
 
 use std::time::Duration;
 

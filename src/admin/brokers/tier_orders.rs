@@ -1,4 +1,4 @@
-//! Orders that change what a bucket keeps, or who owns it.
+//! `metaq tier shorten` and `take-over`: change a bucket's retention or its owner.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

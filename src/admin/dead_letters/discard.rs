@@ -1,4 +1,4 @@
-//! Dead letters that nobody wants any more.
+//! `metaq dlq discard`: marks dead letters as discarded.
 
 use std::num::NonZeroUsize;
 

@@ -1,4 +1,4 @@
-//! Which dead letters.
+//! The filters by which the `metaq dlq` commands select dead letters.
 
 use anyhow::Result;
 use clap::Args;

@@ -1,4 +1,4 @@
-//! Which dead letters were redriven or discarded.
+//! Records which dead letters were redriven or discarded. One such record is a *mark*.
 //!
 //! Each broker has the marks of its own letters, as messages in the topic `%DLM%group`. So they are replicated and expire like the
 //! letters, and work at Apache's brokers too. A later mark of a letter replaces an earlier one.

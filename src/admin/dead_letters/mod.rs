@@ -1,4 +1,4 @@
-//! Messages that a group gave up on.
+//! Admin operations on dead-letter queues: list, show, export, redrive and discard.
 
 pub mod discard;
 mod filter;

@@ -1,4 +1,4 @@
-//! Dead letters, consumed again.
+//! `metaq dlq redrive`: delivers dead letters again.
 
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;

@@ -1,4 +1,5 @@
-//! What has to change at one master, so that it has what is wanted. It deletes no topic, group or user.
+//! Computes the changes that bring one master in line with a definition file. They delete no topic, consumer group or
+//! user.
 
 use std::collections::{BTreeMap, BTreeSet};
 

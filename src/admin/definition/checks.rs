@@ -1,4 +1,4 @@
-//! Checks of an entry's values. Each error names the key as the file has it, and what would be right.
+//! Validates the values in a definition file. Each error names the key as the file spells it, and the valid values.
 
 use anyhow::{anyhow, Result};
 

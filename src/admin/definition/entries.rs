@@ -1,4 +1,5 @@
-//! A topic and a group as the file has them. Their keys follow the flags of `topic create` and `group create`.
+//! The topic and consumer group entries of a definition file. Their keys follow the flags of `topic create` and
+//! `group create`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

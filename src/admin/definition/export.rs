@@ -1,4 +1,4 @@
-//! The cluster as a file.
+//! `metaq cluster export`: writes the cluster's topics, consumer groups and users as a definition file.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The file: reads it strictly, writes it, and says what it wants of one broker.
+//! Parses definition files strictly, writes them, and selects the entries that apply to one broker.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

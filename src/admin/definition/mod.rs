@@ -1,4 +1,5 @@
-//! The cluster in a file: topics, groups and users' rights, without secrets.
+//! `metaq cluster apply` and `export`. A *definition* file declares topics, consumer groups and users' rights, without
+//! secrets.
 
 pub(super) mod change;
 pub(in crate::admin) mod checks;

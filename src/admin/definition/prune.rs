@@ -1,4 +1,5 @@
-//! The topics, groups and users that brokers have and the file does not name.
+//! `metaq cluster apply --prune`: finds and deletes the topics, consumer groups and users that the definition does not
+//! name.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Refuses a plan that a broker's tables cannot hold, before anything is changed.
+//! Refuses a definition that would exceed a broker's table limits, before anything is changed.
 
 use anyhow::Result;
 

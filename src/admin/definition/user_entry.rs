@@ -1,4 +1,4 @@
-//! A user and its rights as the file has them.
+//! The entry of a user and its rights in a definition file.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Creates and changes users whose secrets are in no definition.
+//! Creates and updates the users of a definition file, which never holds their secrets.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

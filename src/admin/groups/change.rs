@@ -1,4 +1,4 @@
-//! Making and changing groups.
+//! Creates and updates consumer groups.
 
 use std::collections::{BTreeMap, BTreeSet};
 

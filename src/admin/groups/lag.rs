@@ -1,4 +1,4 @@
-//! How far a group is behind.
+//! `metaq group lag`: a consumer group's lag in each queue.
 
 use anyhow::Result;
 use clap::Args;

@@ -1,4 +1,4 @@
-//! Consumer groups: their members and settings.
+//! Admin operations on consumer groups. This file lists them, and shows their members and settings.
 
 pub mod change;
 pub mod explain;

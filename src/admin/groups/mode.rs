@@ -1,4 +1,4 @@
-//! Whether brokers tell a group to pull or to POP.
+//! `metaq group mode`: shows or sets whether a consumer group pulls a topic or receives it by POP.
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};

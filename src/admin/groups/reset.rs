@@ -1,4 +1,4 @@
-//! Moving a group's offsets: to a place, or to those of another group.
+//! `metaq group reset` and `clone`: move a consumer group's offsets to a position, or copy another group's.
 
 use std::collections::BTreeSet;
 

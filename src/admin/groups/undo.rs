@@ -1,4 +1,5 @@
-//! Where a group was before its last reset, by the record of changes.
+//! Finds a consumer group's offsets from before its last reset, in the record of changes, so that the reset can be
+//! undone.
 
 use std::collections::BTreeMap;
 

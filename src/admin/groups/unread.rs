@@ -1,4 +1,4 @@
-//! A group's lag is that of its whole topics, also of the queues at brokers where it has no offset.
+//! Adds to a consumer group's lag the queues of its topics at brokers where it has no offset yet.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Where a read of several queues goes on, as a word that a caller hands back.
+//! The pagination cursor of a read over several queues: the next offset in each, as one token.
 
 use std::fmt;
 use std::str::FromStr;

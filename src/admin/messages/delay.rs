@@ -1,4 +1,5 @@
-//! `--delay`: a level of the topic's brokers, or a duration.
+//! The `--delay` option of a send. It becomes a delay level if all of the topic's brokers have a matching one, and
+//! otherwise a delivery time.
 
 use std::time::Duration;
 

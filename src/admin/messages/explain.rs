@@ -1,4 +1,5 @@
-//! Where a message is, and how far each group is with it. It needs no tracing.
+//! `metaq message explain`: where a message is stored, and its state in each consumer group. It needs no message
+//! traces.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Several queues read as one, oldest messages first.
+//! Merges several queues into one stream, ordered by store time.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};

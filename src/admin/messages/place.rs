@@ -1,4 +1,4 @@
-//! A place in the queues of a topic: its begin, its end, an offset or a time.
+//! A position in each queue of a topic: the beginning, the end, an offset or a time.
 
 use std::str::FromStr;
 

@@ -1,4 +1,4 @@
-//! From where to where each queue is read.
+//! The offset range to read in each queue of a topic.
 
 use anyhow::Result;
 use futures::future::try_join;

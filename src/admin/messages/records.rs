@@ -1,4 +1,4 @@
-//! Messages as results.
+//! The result types in which admin operations return messages.
 
 use anyhow::Result;
 

@@ -1,4 +1,4 @@
-//! Sending a stored message again, and taking a scheduled one back.
+//! `metaq message resend` and `recall`: send a stored message again, or cancel a timed one.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

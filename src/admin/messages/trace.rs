@@ -1,4 +1,4 @@
-//! What clients noted about a message.
+//! `metaq message trace`: shows the message traces that clients have written.
 
 use anyhow::Result;
 use clap::Args;

@@ -1,4 +1,4 @@
-//! A topic's messages that are not in its queues yet.
+//! `metaq message waiting`: a topic's delayed and timed messages that are not delivered yet.
 
 use anyhow::Result;
 use clap::Args;

@@ -1,4 +1,5 @@
-//! Gives a broker another one's groups and topics, so that no group can skip a message there. Each step can be repeated.
+//! Copies one broker's consumer groups and topics to another, with start offsets, so that no group skips a message
+//! there. Each step is idempotent.
 
 use std::collections::{BTreeMap, BTreeSet};
 

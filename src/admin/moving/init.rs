@@ -1,4 +1,4 @@
-//! Fills a new master with what another broker has.
+//! `metaq broker init`: gives a new master the topics, consumer groups and users of another broker.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The plan of a replacement: what was there before, and how far it is.
+//! The saved state of `metaq broker replace`: the configuration before it began, and the stage that it has reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! Holds the sends of ordered topics while their keys move. The topics are closed, routes show their new lists until every client
-//! has them, and the old queues are consumed. Only then do they open again.
+//! Pauses sends to ordered topics while their keys move to other queues. The topics stay read-only until clients have
+//! the new key queues and the old queues are consumed.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,5 +1,7 @@
-//! Whether a broker can be switched off. Messages move from one kind of waiting to another, so "nothing" needs two empty rounds
-//! with the same queue ends. What cannot be asked is unknown, never 0.
+//! `metaq broker remaining`: checks whether a broker still has messages to deliver, or can be switched off.
+//!
+//! Messages move between queues, delay levels and the timer. So a broker counts as empty only after two empty scans
+//! with the same queue ends. A count that cannot be fetched is unknown, never 0.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,4 +1,4 @@
-//! Moves the traffic of one broker to another. No message is copied, and nothing is deleted.
+//! `metaq broker replace`: moves the traffic of one broker to another. No message is copied, and nothing is deleted.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! What a replacement refuses, and which topics it opens and closes. It does no I/O.
+//! The rules of `metaq broker replace`, without I/O: when it refuses, and which topics take sends at each stage.
 
 use std::collections::BTreeMap;
 

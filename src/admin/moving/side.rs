@@ -1,4 +1,4 @@
-//! One of the two brokers, as its master reports it.
+//! The settings and tables of the old or the new broker, as its master reports them.
 
 use std::collections::BTreeMap;
 

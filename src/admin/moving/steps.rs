@@ -1,5 +1,5 @@
-//! One step of a replacement. It first brings both brokers to what the stage wants of them, so any step can be repeated, and makes up
-//! for a topic that was created meanwhile or a change that an election has lost.
+//! Advances `metaq broker replace` by one step. A step first reconciles both brokers with the current stage. So it is
+//! idempotent, and covers a topic that was created meanwhile or a change that an election has lost.
 
 use anyhow::Result;
 

@@ -1,4 +1,4 @@
-//! Edits a user's entries. A request replaces all entries of a resource, so each edit reads them first.
+//! Edits a user's ACL entries. A request replaces all entries of a resource, so each edit reads them first.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Explains a decision, with the rules that a broker uses.
+//! `metaq acl check`: explains why a request would be allowed or denied, with the rules that a broker uses.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

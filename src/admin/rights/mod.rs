@@ -1,4 +1,4 @@
-//! What users may do.
+//! Admin operations on ACL entries: list, grant, revoke and check.
 
 pub(super) mod change;
 pub mod check;

@@ -1,5 +1,5 @@
-//! A sentence as data: an English pattern, and the values of its places. The console writes it in its own language, and never
-//! has to find a client's text inside a sentence.
+//! A translatable sentence: an English pattern, and the values of its placeholders. The console translates the pattern,
+//! and never has to parse a client's text out of a sentence.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! Making, changing and deleting topics.
+//! Creates, updates and deletes topics.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

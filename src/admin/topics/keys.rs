@@ -1,5 +1,6 @@
-//! The one operation that changes the queues of ordered topics' keys (INV-CL-3). A command says what it wants of each topic,
-//! and makes its own changes inside [`KeyPlan::carry_out`].
+//! Changes the key queues of ordered topics: the list of queues over which their keys are hashed. No other code does
+//! that (INV-CL-3). A command states the desired list of each topic, and makes its own changes inside
+//! [`KeyPlan::carry_out`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

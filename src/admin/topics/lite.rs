@@ -1,4 +1,4 @@
-//! The lite topics of a parent, and how far its lite groups are with them.
+//! `metaq topic lite`: the lite topics of a parent topic, and their consumer groups' progress.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! What topics there are, and changing them.
+//! Admin operations on topics. This file lists and shows them.
 
 pub mod change;
 pub mod keys;

@@ -1,4 +1,4 @@
-//! The key queues of a topic, which stay in its route whatever becomes of their brokers.
+//! `metaq topic order`: shows or sets a topic's key queues, which stay in its route even while their broker is down.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Whether every NameServer tells clients of a broker's topics.
+//! Checks that every NameServer has a broker's queues in its routes.
 
 use anyhow::Result;
 use futures::stream::{self, StreamExt};

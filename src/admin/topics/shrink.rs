@@ -1,4 +1,4 @@
-//! What would be lost if a topic had fewer queues to read (REB-8).
+//! Finds the unread messages that lowering a topic's number of read queues would strand (REB-8).
 
 use std::collections::BTreeMap;
 

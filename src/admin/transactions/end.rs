@@ -1,4 +1,4 @@
-//! Deciding in the place of a producer.
+//! `metaq txn commit` and `rollback`: end a transaction on behalf of its producer.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Transactions that are not decided.
+//! Admin operations on open transactions: list, show, commit and roll back.
 
 mod end;
 mod scan;

@@ -1,5 +1,5 @@
-//! Finds transactions that are not decided, on any RocketMQ broker: what half and op topic say from the broker's own
-//! progress on, and what lies in the topic for those that were given up.
+//! Finds open transactions on any RocketMQ broker. It compares the half topic with the op topic, from the broker's
+//! saved progress on. It also reads `TRANS_CHECK_MAX_TIME_TOPIC`, for those that have used up their back-checks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

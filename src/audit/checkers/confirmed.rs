@@ -1,4 +1,4 @@
-//! Nothing is read before it is safe.
+//! Checks that no consumer read a message that a crash later removed.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! A group of the client library consumes what it is to, before it says so.
+//! Checks that a group of the client library consumes every acknowledged message, and never commits past an unconsumed
+//! one.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Messages that are handed back come as often as the group allows, then lie among the dead letters.
+//! Checks that messages reach the dead-letter queue when their retries are used up.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Delayed messages come, and not too early.
+//! Checks that delayed messages are delivered, and never early.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

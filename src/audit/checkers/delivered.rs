@@ -1,4 +1,4 @@
-//! Consumers get everything.
+//! Checks at-least-once delivery: every consumer group receives every stored message.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

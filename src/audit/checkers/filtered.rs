@@ -1,4 +1,4 @@
-//! Filtered groups get what they asked for.
+//! Checks that a consumer group with a filter receives exactly the matching messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 

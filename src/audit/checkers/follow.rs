@@ -1,4 +1,4 @@
-//! A history played on the reference model.
+//! Replays a history on the reference model, and compares the offsets that clients saw with the model's.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Consumers get whole messages that somebody sent.
+//! Checks that every received message is intact, and was sent by a producer.
 
 use std::collections::BTreeSet;
 

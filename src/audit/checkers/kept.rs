@@ -1,4 +1,4 @@
-//! What was acknowledged is kept; what was refused is not stored.
+//! Checks durability: acknowledged messages stay at their offsets, and refused ones are not stored.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

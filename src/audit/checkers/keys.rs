@@ -1,4 +1,4 @@
-//! Messages of one key come in the order in which they were sent.
+//! Checks that the messages of one key are consumed in the order in which they were sent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Linearizability of small registers that many clients share: whether a topic is there, where a group is in a queue.
+//! Checks the linearizability of small shared registers: a topic's existence, and a group's offset in a queue.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! A queue's lock has one holder, and comes free.
+//! Checks that a queue lock has at most one holder, and eventually becomes available again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

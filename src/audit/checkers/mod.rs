@@ -1,4 +1,4 @@
-//! Judges of a history. Each looks at the whole of it and knows nothing else of what was judged.
+//! The checkers. Each tests one guarantee against a whole history, without access to the cluster.
 //!
 //! A checker is itself tested with histories it must reject and histories it must accept.
 

@@ -1,4 +1,4 @@
-//! Topics, members and routes are what they were said to be.
+//! Checks metadata: created topics persist, and member lists and routes are accurate.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

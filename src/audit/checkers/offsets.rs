@@ -1,4 +1,4 @@
-//! Offsets are dense and unique.
+//! Checks that each queue's offsets have no gaps, and that no offset ever names two messages.
 
 use std::collections::BTreeMap;
 

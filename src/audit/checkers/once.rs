@@ -1,4 +1,4 @@
-//! Each attempt to send stores at most one message.
+//! Checks that each send attempt stores at most one message.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Messages lie in the order in which they were sent.
+//! Checks that each queue stores messages in the order in which they were sent.
 
 use std::collections::BTreeMap;
 

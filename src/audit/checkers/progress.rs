@@ -1,4 +1,4 @@
-//! Consumer offsets are what was committed.
+//! Checks that a group's offset is always one that was committed, and does not go back without cause.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Queues only grow at their end and only shrink at their beginning.
+//! Checks that a queue's minimum and maximum offsets never decrease.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! What was handed back comes again.
+//! Checks that every message that a consumer sends back is redelivered.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Consumers skip nothing.
+//! Checks that consumer groups skip no offset.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What is promised happens in time once all faults have ended.
+//! Checks liveness: after the last fault, sends and deliveries complete within a time limit.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

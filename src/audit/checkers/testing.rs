@@ -1,5 +1,5 @@
-//! Histories in words: `send 1, ack 1 q0:5, unknown 2, at 30, got group 1 q0:5, found 1 q0:5, lock client q0 60, healed`;
-//! times are seconds. [`parse`] knows the words.
+//! A text notation for histories in the checkers' tests, which [`parse`] reads. Times are seconds. For example:
+//! `send 1, ack 1 q0:5, unknown 2, at 30, got group 1 q0:5, found 1 q0:5, lock client q0 60, healed`.
 
 use std::time::Duration;
 

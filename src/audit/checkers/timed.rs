@@ -1,4 +1,4 @@
-//! Messages with a time of their own come, once, in time and not too early, unless they were taken back.
+//! Checks that timed messages are delivered once, neither early nor late, unless they were recalled.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Transactions take effect exactly as they were first decided.
+//! Checks that a transaction's first commit or rollback is final, and that consumers see only committed messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 

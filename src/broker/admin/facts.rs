@@ -1,4 +1,4 @@
-//! How far the actors are that deliver messages later.
+//! The progress of the delay levels and of the timer, for the broker's reports.
 
 /// How far the delivery of one delay level is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,5 +1,5 @@
-//! GET_TIMER_CHECK_POINT (60) and GET_TIMER_METRICS (61): how far a master's timer is, for slaves of RocketMQ, which make
-//! a timer log of their own of the timer topic.
+//! The responses to GET_TIMER_CHECK_POINT (60) and GET_TIMER_METRICS (61). They report a master's timer progress to
+//! Apache's slaves, which build their own timer log from the timer topic.
 
 use std::collections::BTreeMap;
 

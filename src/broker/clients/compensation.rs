@@ -1,4 +1,5 @@
-//! Subscriptions that only pulls tell of: those of consumers that never register.
+//! Remembers the subscriptions that arrive with pulls, so that tools can show them for consumers that send no
+//! heartbeat.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Members of one group that subscribe to different things (SUB-1). Each is given queues of topics it does not read, or
-//! filters away what the others want: messages are missed, and nothing else tells why.
+//! Detects members of one consumer group with different subscriptions (SUB-1). Such a group silently misses messages: a
+//! member is assigned queues of topics that it does not read, or filters out what the others want.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Consumer groups: their members, and what each subscribed to.
 //!
-//! RocketMQ keeps one table of subscriptions per group, which every heartbeat overwrites; members with different
-//! subscriptions make it flap, with a rebalance each time. Here each member keeps its own, and its pulls are filtered by
-//! it. The group's table is their union, of one topic the newest version: with equal members it is the same.
+//! RocketMQ keeps one subscription table per group, which every heartbeat overwrites. Members with different
+//! subscriptions make it flap, with a rebalance each time. Here each member keeps its own, which filters its pulls. The
+//! group's table is their union, with the newest version for each topic.
 
 mod kept;
 mod mixed;

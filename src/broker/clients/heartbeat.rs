@@ -1,4 +1,5 @@
-//! HEART_BEAT: what one message of a client changes in all tables.
+//! Applies a client's HEART_BEAT: registers its producers and consumers, and creates missing consumer groups and retry
+//! topics.
 
 use std::sync::Arc;
 

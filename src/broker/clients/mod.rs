@@ -1,4 +1,4 @@
-//! Producers and consumers that live: who sent a heartbeat, over which connection, subscribed to what.
+//! The connected producers and consumers, with their connections and subscriptions, as their heartbeats report them.
 
 mod compensation;
 mod conflict;

@@ -1,4 +1,4 @@
-//! Which members are to be told that their group changed, and when.
+//! Decides when a consumer group's members get NOTIFY_CONSUMER_IDS_CHANGED, which makes them rebalance.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Producer groups: whom to ask about a transaction, whom to push a reply to.
+//! Producer groups and their connections, which the broker needs for back-checks and request-reply.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What a record of the delay topic becomes when it is due.
+//! Restores a delayed message's real topic and queue when it is due.
 
 use std::borrow::Cow;
 

@@ -1,9 +1,9 @@
-//! Which delayed messages are due.
+//! Decides which delayed messages are due, and tracks their delivery.
 //!
-//! Each level is a queue in which a message's entry holds the time it is due. The scheduler keeps, per level, how far
-//! deliveries got, hands out the next due entries and takes their outcomes. Progress moves over an entry only once it is
-//! delivered or known to be undeliverable; a failed one is tried again, and what was delivered behind it meanwhile is
-//! remembered, so that nothing is skipped (DLY-1) and nothing is repeated but by a crash.
+//! Each delay level is a queue whose entries hold their due times. For each level, the scheduler hands out the due
+//! entries and collects the results. Its offset passes an entry only once that is delivered or undeliverable. A failed
+//! entry is retried, and later deliveries are remembered meanwhile. So nothing is skipped (DLY-1), and only a crash
+//! causes duplicates.
 //!
 //! RocketMQ delivers at once when an entry's time is further away than its level's delay (the clock was set back). That
 //! is early by up to the whole delay. Here such an entry waits for its level's full delay, measured by the monotonic

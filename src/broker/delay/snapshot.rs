@@ -1,4 +1,4 @@
-//! The progress as `delayOffset.json` and GET_ALL_DELAY_OFFSET hold it.
+//! Each delay level's offset, in the format of `delayOffset.json` and GET_ALL_DELAY_OFFSET.
 
 use std::collections::BTreeMap;
 

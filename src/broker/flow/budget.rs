@@ -1,4 +1,4 @@
-//! An account of bytes that threads share.
+//! A budget of bytes in flight, shared between threads.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The groups of a broker with failover: a slave has exactly its master's.
+//! Replicates the consumer group table under automatic failover, where a slave mirrors its master's exactly.
 
 use super::GroupTable;
 use crate::broker::table_copy::{Delta, GroupEntry};

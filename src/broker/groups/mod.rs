@@ -1,4 +1,4 @@
-//! Subscription groups: how each consumer group may consume; `subscriptionGroup.json`.
+//! The table of consumer groups and their settings (`subscriptionGroup.json`).
 
 mod member;
 

@@ -1,4 +1,5 @@
-//! The rules of lite topics: the attributes of parents and groups, and who has subscribed to which name.
+//! The rules of lite topics, which are named queues within a *parent* topic: the attributes of parents and consumer
+//! groups, and subscriptions.
 //!
 //! docs/internals/lite.md explains the design.
 

@@ -1,4 +1,4 @@
-//! The names that one reader should look at, now or later. A scan of a name that has nothing does no harm.
+//! The lite topics that may have messages for one reader, now or at a later time. A false positive costs only a scan.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;

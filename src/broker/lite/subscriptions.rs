@@ -1,6 +1,6 @@
-//! Which members of lite groups have subscribed to which names, and which of those each should look at. It is only in memory.
+//! Each consumer's subscribed lite topics, and which of them may have messages. This is kept only in memory.
 //!
-//! A method that may have given a reader something to look at returns that reader, to be woken.
+//! A method that may have made a lite topic ready returns the reader to wake.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,5 +1,6 @@
-//! The locks of a broker with failover. A slave holds its master's, and they do not run out there, because renewals are not
-//! copied. Once it is elected, each stays with its holder for as long as that client can trust the old master.
+//! Replicates queue locks under automatic failover. A slave copies its master's locks but not their renewals, so they
+//! do not expire there. After an election, each holder keeps its lock for as long as it may rely on the old master's
+//! lease.
 
 use std::ops::Bound::{Included, Unbounded};
 use std::sync::Arc;

@@ -1,18 +1,17 @@
 //! Queue locks of orderly consumers (LOCK_BATCH_MQ, UNLOCK_BATCH_MQ).
 //!
-//! A lock is a lease of one client of a group on one queue. It ends by being given back, or by not being renewed.
-//! RocketMQ's clients renew every 20 s and stop trusting their own lock 30 s after the answer to the last renewal, so the
-//! broker, which waits 60 s, never grants a queue to a second one while the first still works on it.
+//! A lock is one client's lease on one queue for its group. It ends when it is released or not renewed. RocketMQ's
+//! clients renew every 20 s, and stop relying on a lock 30 s after the last renewal. The broker waits 60 s, so it never
+//! grants a queue to a second client while the first still consumes it.
 //!
-//! RocketMQ's broker forgets its locks when it ends, while their clients go on. Here a client is told of a new lock only
-//! once it is saved that it is the holder (`queueLocks.json`); renewals change nothing in the file, and neither do locks
-//! that end have to be saved at once. Whoever may trust a lock when a broker ends is therefore in its file, perhaps with
-//! some that gave theirs back: the next incarnation holds all of them for [`LEASE_WITHOUT_CONNECTION_MS`], as long as any of their
-//! clients can rely on them, and a holder that comes back meanwhile goes on at once (REB-2).
+//! RocketMQ's broker forgets its locks at a restart, while their holders keep consuming. Here a new lock is granted
+//! only once its holder is saved in `queueLocks.json`. Renewals are not saved, and releases are saved lazily. So the
+//! file lists every client that may rely on a lock. A restarted broker reserves these locks for
+//! [`LEASE_WITHOUT_CONNECTION_MS`], and a holder that reconnects meanwhile continues at once (REB-2).
 //!
-//! Where holders are not known, on a slave that becomes the master or without the file, nobody is given a lock for as long, and
-//! 10 s more: a master that is cut off from its group grants for as long as that ([`HEARD_WITHIN_MS`]). With failover,
-//! slaves know the holders.
+//! A promoted slave, or a broker without the file, does not know the holders. It grants no lock for that time plus
+//! 10 s, which is how long a partitioned master keeps granting ([`HEARD_WITHIN_MS`]). With failover, slaves know the
+//! holders.
 
 mod member;
 mod saved;

@@ -1,4 +1,4 @@
-//! Locks on disk: `queueLocks.json`, our own file among RocketMQ's.
+//! Saves and loads the holders of queue locks in `queueLocks.json`, a file that only metaq has.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,10 +1,9 @@
-//! The offsets of a slave: those of its master, and what groups have committed here.
+//! Merges a master's consumer offsets with those that were committed at its slave.
 //!
-//! A group comes to the slave while the master is away, and commits here. When the master returns, its own offsets are
-//! older: RocketMQ's slave writes them over its own, and a group that comes again begins too early. Here the higher offset
-//! stays until the master has it too, or for [`KEEP_MS`] after the master came back: then the group has had the time to tell
-//! the master, and a lower offset is one that somebody wants, by a reset say. Never kept is an offset above the end of
-//! the slave's own queue.
+//! Consumers commit at the slave while the master is down, so a returning master has older offsets. RocketMQ's slave
+//! overwrites its own with those, and messages are consumed again. Here the higher offset stays until the master has it
+//! too, or for [`KEEP_MS`] after the master's return. After that, a lower offset counts as deliberate, as after a
+//! reset. An offset beyond the end of the slave's own queue is never kept.
 //!
 //! A restarted master may have lost its latest offsets, so the slave keeps its copies of them in the same way. A copy is older
 //! than any commit at the restarted master. So it never goes back to the master, and it yields to a rewind there.

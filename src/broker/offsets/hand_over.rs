@@ -1,4 +1,5 @@
-//! What a pulling member passes over in a queue that its group has consumed by POP (INV-OFF-4).
+//! When a queue switches from POP to pulling, lets the pulling member skip the messages that are already acknowledged
+//! (INV-OFF-4).
 //!
 //! Receivers acknowledge in any order, which one offset cannot express. This is kept in memory only.
 

@@ -1,5 +1,5 @@
-//! The messages that retention has lately deleted before a group had read them. A running consumer skips them at once, and
-//! its offsets then tell nothing.
+//! Counts the messages that retention deleted before a consumer group had read them. Offsets cannot show that, because
+//! a running consumer skips the gap at once.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

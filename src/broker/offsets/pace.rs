@@ -1,4 +1,4 @@
-//! How fast a group gets through a queue, and who works on it.
+//! Measures a consumer group's rate in a queue, and tracks which member pulls it.
 
 use std::sync::Arc;
 

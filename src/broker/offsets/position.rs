@@ -1,4 +1,4 @@
-//! Where one group stands in one queue: the rules for one commit, one pull, one reset.
+//! One consumer group's offsets in one queue, and how commits, pulls and resets change them.
 //!
 //! ```text
 //!             reset              pull: answered with the target      pull at the target

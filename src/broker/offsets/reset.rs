@@ -1,4 +1,4 @@
-//! Where a reset leads (INVOKE_BROKER_TO_RESET_OFFSET).
+//! Computes the target offset of a reset (INVOKE_BROKER_TO_RESET_OFFSET).
 
 use crate::broker::BrokerError;
 

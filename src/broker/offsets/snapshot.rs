@@ -1,4 +1,4 @@
-//! The table as `consumerOffset.json` and GET_ALL_CONSUMER_OFFSET hold it.
+//! Converts the offset table to and from the format of `consumerOffset.json` and GET_ALL_CONSUMER_OFFSET.
 
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};

@@ -1,4 +1,4 @@
-//! When a new group begins in a topic (INV-OFF-3).
+//! Decides from which time on a new consumer group receives a topic's messages (INV-OFF-3).
 
 use crate::env::Millis;
 use crate::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};

@@ -1,4 +1,4 @@
-//! The messages that an Apache broker had given out by POP when it left its store.
+//! Recovers the unacknowledged POP messages from a store that an Apache broker has written.
 //!
 //! Apache moves a group's offset when it hands messages out. It writes a check point for each batch and a record for each
 //! ack, as timed messages for its revive topic. A check point without its acks names messages that are open.

@@ -1,4 +1,4 @@
-//! All ledgers of a broker, and the changes that the journal has not taken yet. `now` is monotonic time.
+//! [`Book`]: all POP ledgers of a broker, and their changes that are not in the journal yet. `now` is monotonic time.
 
 mod holders;
 mod leases;

@@ -1,4 +1,4 @@
-//! Which ledgers have their State in the journal, where, and when it is written again.
+//! Tracks where the POP journal has each ledger's snapshot, its *State*, and decides when to write a new one.
 //!
 //! A replay starts at the oldest State. Writing that one again keeps a replay as short as the open messages allow
 //! (INV-POP-10), and lets retention delete its segment.

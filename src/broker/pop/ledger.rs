@@ -1,4 +1,5 @@
-//! One group in one queue: the first offset never given out, and the messages below it that are still open.
+//! A ledger is one POP consumer group's state in one queue: the first offset never delivered, and the unacknowledged
+//! messages below it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

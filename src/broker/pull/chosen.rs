@@ -1,4 +1,4 @@
-//! A filter at work in a queue.
+//! Applies a subscription's filter during a read: to consume queue entries where that suffices, otherwise to records.
 
 use crate::broker::modules::{Module, Modules, FUEL};
 use crate::broker::BrokerError;

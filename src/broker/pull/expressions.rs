@@ -1,4 +1,4 @@
-//! Expressions that pulls bring along, compiled once.
+//! Caches, for each connection, the compiled filter expressions that its pulls carry.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What may be pulled, and what a read becomes as an answer.
+//! The rules of pulls: validates a request, and maps the result of a read to a response.
 
 mod chosen;
 mod expressions;

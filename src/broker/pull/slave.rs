@@ -1,7 +1,7 @@
-//! What a slave answers to pulls: whatever it knows better than to decide alone it leaves to its master.
+//! A slave's responses to pulls. It leaves the correction of offsets to its master.
 //!
-//! A slave's queue may lag behind its master's, and may have lost other files to its age. So an offset that the slave
-//! does not have is not wrong: the group keeps it, and goes on at the master, or here once the messages come (REP-8).
+//! A slave's queue may lag behind its master's, or have expired further. So an offset outside it is not an error: the
+//! group keeps the offset, and continues at the master, or here once the messages arrive (REP-8).
 
 use crate::broker::BrokerError;
 use crate::proto::remoting::codes::response as code;

@@ -1,4 +1,4 @@
-//! What a read becomes as an answer.
+//! Maps the status of a store read to a pull's response code, next offset and suggested broker.
 
 use crate::broker::groups::GroupView;
 use crate::broker::role::MASTER_ID;

@@ -1,4 +1,5 @@
-//! What may be sent, and what becomes of it on its way to the log.
+//! The rules of sends: validates a message, and decides in which topic and queue, and with which properties, it is
+//! stored.
 //!
 //! Pure functions in RocketMQ's order of checks. A session calls [`SendRules::precheck`], looks the topic up (and has it
 //! created, if [`super::topics`] allows), then [`SendRules::plan`] or [`SendRules::plan_batch`], and encodes the record

@@ -1,4 +1,4 @@
-//! What to store for a send, and how its property text changes.
+//! The result of validating a send: the topic and queue of its record, and the edits to its properties.
 
 use smallvec::{smallvec, SmallVec};
 

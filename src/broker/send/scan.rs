@@ -1,4 +1,4 @@
-//! One pass over a property text.
+//! Extracts the properties that affect a send, in one pass over a message's property text.
 
 use crate::broker::timer::TimerAsk;
 use crate::broker::BrokerError;

@@ -1,4 +1,5 @@
-//! Messages expire by their topic's present retention, range by range, and only after they have left the local log.
+//! Expires messages in the bucket by their topic's current retention, range by range, and only after they have left the
+//! local log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Object storage: which range to cut, what to drop, and what to delete. See docs/internals/tiering.md.
+//! The rules of object storage: which range of the log to upload next, what has expired, and which objects to delete.
+//! See docs/internals/tiering.md.
 
 mod retention_policy;
 mod expiry;

@@ -1,7 +1,7 @@
-//! How far each reader of the bucket may be read ahead of.
+//! Sizes the read-ahead for each consumer that reads from the bucket.
 //!
-//! A reader gets as many bytes as it has read in a row, within its share of the cache. So what is downloaded in vain stays in
-//! proportion to what is read, however many read.
+//! A reader gets as much read-ahead as it has read sequentially, within its share of the cache. So wasted downloads
+//! stay proportional to useful ones, however many readers there are.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

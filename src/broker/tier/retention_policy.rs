@@ -1,4 +1,5 @@
-//! INV-TIER-7: a longer retention is in force at once, and a shorter one a day later.
+//! Updates a bucket's retention policy. A longer retention takes effect at once, and a shorter one a day later
+//! (INV-TIER-7).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

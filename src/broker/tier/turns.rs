@@ -1,4 +1,5 @@
-//! One job runs at a time. The kinds take turns, and one that has failed pauses without holding up the others.
+//! Schedules the jobs of object storage, one at a time. The kinds of job take turns, and a failing kind backs off
+//! without blocking the others.
 
 use crate::env::Millis;
 

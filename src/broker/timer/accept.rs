@@ -1,4 +1,4 @@
-//! Which messages wait for a time of their own, and until when.
+//! Validates a timed message's delivery time, and computes the second in which it is due.
 
 use crate::broker::BrokerError;
 use crate::env::Millis;

@@ -1,4 +1,4 @@
-//! One second's records on their way out.
+//! Tracks the delivery of the timed messages that are due in one second, and retries failures.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::io;

@@ -1,11 +1,11 @@
-//! The timer: takes in the records of the timer topic, hands out those whose second has begun, and writes down in the
-//! timer log what is done.
+//! The timer's state machine. It reads the records of the timer topic, hands out those that are due, and records
+//! deliveries in the timer log. A delivery is a *copy* of the record in its real queue.
 //!
 //! INV-TMR-1: at every prefix of the timer log, a record that has neither a unit that is done nor a copy in the commit log
 //! at or above `scan_from` is delivered later, and any other one is not. So a crash may leave any prefix.
 //!
-//! That something is done is written only once the commit log is on disk as far as the copy reaches: a power cut takes
-//! the copy and keeps the record waiting, or keeps both the copy and what is known of it.
+//! A delivery enters the timer log only once the commit log is fsynced past its copy. So if a power cut loses the copy,
+//! the record is still waiting.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,4 +1,4 @@
-//! Messages with a time of delivery of their own: until then they wait in `rmq_sys_wheel_timer`.
+//! Timed messages, which have an arbitrary delivery time. Until then they wait in the topic `rmq_sys_wheel_timer`.
 //!
 //! ```text
 //!  send ─► accept ─► commit log, timer topic ─► record::pending ─► Timer::take_in ─► timer log

@@ -1,4 +1,4 @@
-//! What a record of the timer topic says, and what becomes of it when its time has come.
+//! Parses a record of the timer topic, and builds the copy that is stored when it is due.
 
 use std::borrow::Cow;
 

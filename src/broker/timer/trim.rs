@@ -1,8 +1,8 @@
-//! Moving what waits to the end of the commit log, so that retention can delete its beginning.
+//! Rewrites waiting timed messages at the end of the commit log, so that retention can delete its oldest segments.
 //!
-//! Records wait in the commit log, and far ones are put into it again once a day or two. Where files are kept for a
-//! shorter time, or the disk runs full, the oldest are put again before their segment goes: the timer's units are in the
-//! order of the commit log, so those concerned are the first ones.
+//! Messages with a distant delivery time are rewritten every day or two anyway. If retention is shorter, or the disk
+//! fills up, the oldest are rewritten before their segment is deleted. They are the first units of the timer log, which
+//! is in commit log order.
 
 use std::io;
 

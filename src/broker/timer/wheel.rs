@@ -1,7 +1,7 @@
-//! Who waits for which second: what remains when the units of the timer log are applied in order.
+//! The timer wheel: one slot for each second in which messages are due. Replaying the timer log rebuilds it.
 //!
-//! A second's records are a chain in the log, of which the wheel knows both ends. So its size follows from how many
-//! different seconds are waited for, at most those of the roll window, and not from how many records wait.
+//! A second's records form a chain in the timer log, and its slot holds both ends. So the wheel grows with the number
+//! of distinct seconds, at most those of the roll window, and not with the number of messages.
 
 use std::collections::BTreeMap;
 

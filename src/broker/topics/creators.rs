@@ -1,4 +1,5 @@
-//! Who has created which topic, for the users' limits. A topic names an ordinary user who has created it in an attribute.
+//! Counts the topics that each user has created, to enforce its limit. An attribute of a topic names its creator, if
+//! that is an ordinary user.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Deleting topics.
+//! Deletes topics, with their queues, consumer offsets and POP retry topics.
 
 use std::collections::BTreeSet;
 use std::ops::Bound::{Included, Unbounded};

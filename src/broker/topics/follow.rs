@@ -1,4 +1,4 @@
-//! The topics of a slave: those of its master.
+//! Applies a master's topic table at its slave, without automatic failover.
 
 use std::sync::Arc;
 

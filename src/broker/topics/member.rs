@@ -1,5 +1,5 @@
-//! The topics of a broker with failover: a slave has exactly its master's, and a master knows which of its own the in-sync
-//! set may lack.
+//! Replicates the topic table under automatic failover. A slave mirrors its master's exactly, and a master tracks which
+//! topics the in-sync set has not confirmed yet.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,5 @@
-//! Topics as they were at one moment. Taking them copies no configuration, so the table's lock is held only briefly.
+//! A snapshot of the topic table. It shares the topics' configurations instead of copying them, so the table's lock is
+//! held only briefly.
 
 use std::sync::Arc;
 

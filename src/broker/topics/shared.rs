@@ -1,4 +1,4 @@
-//! What a topic table notes because other replica groups have its topics too.
+//! The state of topics that span replica groups: deletions to catch up on, missing first offsets, and key queues.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! One topic as sessions see it.
+//! [`TopicView`]: an immutable handle to one topic's configuration, which sessions cache.
 
 use std::sync::Arc;
 

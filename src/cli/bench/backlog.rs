@@ -1,4 +1,4 @@
-//! A broker that holds very many messages, beside one that holds few.
+//! `metaq bench backlog`: compares a broker that stores very many messages with one that stores few.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,10 +1,11 @@
-//! Memory for the servers that are measured.
+//! Warms up the machine's memory before a benchmark round.
 //!
-//! Free memory of a virtual machine may be memory that its host has yet to give: the first touch of such a page costs ten
-//! times as much as that of another, and a server that fills fresh pages of its log is measured by little else. A machine
-//! that has run for a while is past that, its memory being full of files' pages. So memory is filled with the pages of a
-//! file of holes, which costs no disk, before each round, and the kernel takes from those what a server needs. Freeing
-//! them ahead of time would not do: within two seconds the host has them back, and the slower one of two pays for it.
+//! In a virtual machine, the host may not have backed free memory yet. The first touch of such a page costs ten times
+//! as much, which would dominate a broker's writes to its log. A long-running machine is past that, since its page
+//! cache is full.
+//!
+//! So each round first fills the page cache from a sparse file, and the kernel reclaims those pages for the server.
+//! Freeing them in advance would not work: the host takes them back within two seconds.
 
 use std::path::PathBuf;
 use std::sync::Arc;

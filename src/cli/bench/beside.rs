@@ -1,4 +1,4 @@
-//! Rounds of the same work in two places in turn, so that whatever else the machine does hits both.
+//! Compares two set-ups in alternating rounds, so that background load affects both alike.
 
 use anyhow::Result;
 use serde_json::{json, Value};

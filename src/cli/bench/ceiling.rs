@@ -1,4 +1,5 @@
-//! A broker beside the ceiling probe: short rounds in turn, so that whatever else the machine does hits both.
+//! Compares a broker with the ceiling probe, a minimal server. Short rounds alternate, so that background load affects
+//! both alike.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Pulls: each slot of a link reads one queue from end to end.
+//! The pull workload: each request slot of a connection reads one queue from end to end.
 
 use anyhow::{bail, Result};
 

@@ -1,4 +1,4 @@
-//! A plain copy of a file's bytes over TCP, from one process into a file of another: what replication is measured by.
+//! The baseline for replication: a plain copy of a file over TCP, from one process to another.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;

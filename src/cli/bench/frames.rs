@@ -1,5 +1,5 @@
-//! Requests encoded once and patched in place, and the few things the bench wants to know of answers. A client that
-//! parses and prints JSON for each message would measure itself.
+//! Requests that are encoded once and patched in place, and a minimal parser of responses. Full JSON handling for each
+//! message would make the client the bottleneck.
 
 use std::time::Duration;
 

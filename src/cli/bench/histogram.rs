@@ -1,4 +1,4 @@
-//! Counts of durations, exact to 1 %, in fixed memory.
+//! A latency histogram of fixed size, accurate to 1 %.
 
 /// Longer durations count as this one, a little over an hour.
 const NANOS_MAX: u64 = 1 << 42;

@@ -1,4 +1,4 @@
-//! What the client library costs: CPU time for a message, beside the bench's own loop, which does as little as can be.
+//! Measures the client library's CPU time per message, against the bench's minimal client.
 
 use std::future::Future;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,4 +1,4 @@
-//! Servers that the bench starts for itself: this same binary on free ports, its data in a folder that goes with it.
+//! Starts the bench's own servers: this binary, on free ports, with a temporary data folder.
 
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;

@@ -1,4 +1,4 @@
-//! What a run found out.
+//! The results of one benchmark run: throughput, latencies, errors and CPU time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

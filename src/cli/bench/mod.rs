@@ -1,8 +1,8 @@
-//! `metaq bench`: how fast a broker is, measured so that the numbers can be trusted.
+//! `metaq bench`: measures a broker's throughput and latency.
 //!
-//! The client is one thread with its own small loop ([`client`]) that sends requests encoded once ([`frames`]).
-//! [`probe`] shows what the machine gives at most, [`ceiling`] puts a broker beside it, [`table`] does so for all that
-//! has a goal. [`neighbour`] shows what one client's disk work costs another.
+//! The load generator is a single-threaded event loop ([`client`]) that sends pre-encoded requests ([`frames`]).
+//! [`probe`] is a minimal server that shows the machine's upper limit. [`ceiling`] compares a broker with it, and
+//! [`table`] does so for every performance target. [`neighbour`] measures how one client's disk load slows another.
 
 mod backlog;
 mod ballast;

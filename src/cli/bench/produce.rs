@@ -1,4 +1,4 @@
-//! Sends: as fast as the answers come, or at a given rate.
+//! The send workload: as fast as responses arrive, or at a fixed rate.
 
 use anyhow::Result;
 

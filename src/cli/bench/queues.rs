@@ -1,4 +1,4 @@
-//! A broker with very many queues, beside one queue's topic on the same broker.
+//! `metaq bench queues`: compares very many queues with one topic of four queues on the same broker.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

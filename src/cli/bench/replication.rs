@@ -1,5 +1,5 @@
-//! `metaq bench replication`: how fast a fresh slave copies its master's log, beside a plain copy of the same bytes over
-//! TCP, and what waiting for a slave adds to a send, beside the loopback's round trip.
+//! `metaq bench replication`: compares a new slave's catch-up rate with a plain TCP copy, and the latency of
+//! synchronous replication with a loopback round trip.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! How long a broker takes to stop and to start again on what it holds.
+//! Measures how long a broker takes to stop, to restart, and to recover from a crash.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! From a send to its delivery by a pull that waits for it.
+//! Measures end-to-end latency, from a send to its delivery by a waiting long poll.
 
 use anyhow::{bail, Result};
 

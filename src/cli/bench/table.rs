@@ -1,4 +1,4 @@
-//! `metaq bench ceiling`: everything that has a goal, in one run.
+//! `metaq bench ceiling`: measures every performance target in one run.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Which server a bench talks to.
+//! Finds the broker and the topic that a benchmark uses.
 
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::Arc;

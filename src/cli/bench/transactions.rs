@@ -1,4 +1,5 @@
-//! Transactions: half message, local transaction that does nothing, commit, each answered before the next.
+//! `metaq bench transactions`: sends a half message, runs an empty local transaction and commits, waiting for each
+//! response.
 
 use std::cell::RefCell;
 use std::process::ExitCode;

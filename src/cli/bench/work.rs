@@ -1,4 +1,4 @@
-//! Kinds of work and how each is run and measured once.
+//! Runs and measures one round of a workload: sends, pulls, both, or round trips.
 
 use std::sync::Arc;
 use std::time::Duration;

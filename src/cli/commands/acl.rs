@@ -1,4 +1,4 @@
-//! `metaq acl`.
+//! `metaq acl`: lists, grants, revokes and checks users' rights.
 
 use std::process::ExitCode;
 

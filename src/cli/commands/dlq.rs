@@ -1,4 +1,4 @@
-//! `metaq dlq`.
+//! `metaq dlq`: lists, shows, exports, redrives and discards dead letters.
 
 use std::process::ExitCode;
 

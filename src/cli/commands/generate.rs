@@ -1,4 +1,4 @@
-//! `metaq completions` and `metaq man`: what shells and readers of manuals need, made from the commands themselves.
+//! `metaq completions` and `metaq man`: generate shell completions and man pages from the command definitions.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,4 +1,4 @@
-//! `metaq message`.
+//! `metaq message`: finds, explains, resends and recalls messages.
 
 use std::process::ExitCode;
 

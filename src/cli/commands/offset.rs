@@ -1,4 +1,4 @@
-//! `metaq offset`.
+//! `metaq offset`: finds offsets by time, and shows consume queue entries.
 
 use std::process::ExitCode;
 

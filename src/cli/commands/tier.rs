@@ -1,4 +1,4 @@
-//! `metaq tier`.
+//! `metaq tier`: inspects and manages object storage.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! `metaq topic`.
+//! `metaq topic`: inspects and manages topics.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! `metaq txn`.
+//! `metaq txn`: lists, shows, commits and rolls back open transactions.
 
 use std::process::ExitCode;
 

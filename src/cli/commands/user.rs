@@ -1,4 +1,4 @@
-//! `metaq user`.
+//! `metaq user`: manages users, and shows their usage.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,4 +1,4 @@
-//! The commands whose output scripts read. They print the lines of RocketMQ's tool.
+//! Reproduces the output of those `mqadmin` commands that scripts parse.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,6 @@
-//! `metaq mqadmin`: RocketMQ's names and short options for what both tools have. Each is put into our own words and run
-//! as those, so there is one implementation of every change, and the hint teaches its name. A few print RocketMQ's [`lines`].
+//! `metaq mqadmin`: accepts the commands and options of RocketMQ's `mqadmin`. Each is translated to a `metaq` command
+//! line, so every operation has one implementation, and a hint shows the translation. A few print RocketMQ's output
+//! ([`lines`]).
 
 mod access;
 mod lines;

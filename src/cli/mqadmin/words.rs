@@ -1,4 +1,4 @@
-//! One of our own command lines, built word by word.
+//! Builds the `metaq` command line that an `mqadmin` command is translated to.
 
 use super::options::Brokers;
 use crate::admin::text;

@@ -1,4 +1,4 @@
-//! The addresses that `metaq up` and `metaq broker` give to others, where those are not the ones that they listen on.
+//! The flags of `metaq up` and `metaq broker` for advertised addresses that differ from the listen addresses.
 
 use clap::Args;
 

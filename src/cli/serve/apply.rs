@@ -1,4 +1,4 @@
-//! `metaq up --apply`: the topics, groups and users of a file are there before `ready`.
+//! `metaq up --apply`: creates a definition file's topics, consumer groups and users before `ready` is printed.
 
 use std::path::PathBuf;
 use std::time::Duration;

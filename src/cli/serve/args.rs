@@ -1,4 +1,4 @@
-//! The arguments of the servers that are released as types, and so cannot grow.
+//! The argument structs of `metaq up`, `nameserver` and `broker`. They are released API, so they cannot get new fields.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! `metaq console`: the HTTP port without a server of its own.
+//! `metaq console`: serves the web console and the HTTP API without running a broker or a NameServer.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,4 +1,4 @@
-//! The line of a start that says what the server enforces.
+//! Prints at start-up which security measures the server enforces.
 
 use crate::cli::support::output::say;
 use crate::config::security::{AccessConfig, SecurityConfig};

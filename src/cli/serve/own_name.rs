@@ -1,4 +1,5 @@
-//! A starting broker waits for the names that it advertises: a new pod's DNS record comes after its start.
+//! Makes a starting broker wait until its advertised host names resolve. A new pod's DNS record appears only after its
+//! start.
 
 use std::future::Future;
 use std::io;

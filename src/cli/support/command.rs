@@ -1,4 +1,5 @@
-//! The four shapes of a command. Each adds its flags to an operation's arguments, runs the operation and prints the result.
+//! The four kinds of command: `List`, `Show`, `Change` and `Confirm`. Each adds its flags to an operation's arguments,
+//! runs the operation and prints the result.
 
 use std::future::Future;
 use std::process::{ExitCode, Termination};

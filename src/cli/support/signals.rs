@@ -1,4 +1,4 @@
-//! Ctrl-C, SIGTERM, and the terminal's hang-up.
+//! Catches the signals that stop the process: SIGINT, SIGTERM and SIGHUP.
 
 use std::future::{pending, Future};
 use std::io;

@@ -1,4 +1,4 @@
-//! Which broker process is asked: changes go to masters; reads go to a slave while the master is gone.
+//! Chooses the broker for an admin request. Changes go to masters; reads fall back to a slave while the master is down.
 
 use std::collections::BTreeSet;
 use std::sync::MutexGuard;

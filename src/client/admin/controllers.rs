@@ -1,4 +1,4 @@
-//! The controllers of automatic failover, and the groups that they manage.
+//! Admin requests to the controllers of automatic failover.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Groups, administered.
+//! Admin requests that list, create, update and delete consumer groups, and list their members.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! How many messages wait for a group.
+//! Computes a consumer group's lag in each queue.
 
 use std::collections::{BTreeMap, BTreeSet};
 

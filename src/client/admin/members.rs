@@ -1,4 +1,4 @@
-//! Masters and slaves, and brokers that are missing from the routes.
+//! Admin requests for replication status, promotion, and brokers that are missing from the routes.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Messages, looked up.
+//! Admin requests that look up messages by id or key, and their traces.
 
 use super::Admin;
 use crate::client::error::Error;

@@ -1,4 +1,4 @@
-//! Whether brokers tell a group to pull a topic or to receive it by POP.
+//! Admin requests that get or set whether a consumer group pulls a topic or receives it by POP.
 
 use std::collections::BTreeMap;
 

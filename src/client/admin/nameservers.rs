@@ -1,4 +1,4 @@
-//! NameServers, one by one.
+//! Asks each NameServer separately for its view of the cluster.
 
 use super::Admin;
 use crate::client::error::Error;

@@ -1,4 +1,4 @@
-//! Offsets, administered.
+//! Admin requests that query, commit, reset and clone offsets.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! One broker's reports on groups and topics. Of a broker that lacks these requests, they are put together from RocketMQ's.
+//! Fetches one broker's reports on consumer groups and topics. If it lacks metaq's report requests, they are assembled
+//! from RocketMQ's.
 
 use std::collections::{BTreeMap, BTreeSet};
 

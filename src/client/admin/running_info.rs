@@ -1,4 +1,4 @@
-//! What a member says of itself in response to request 307, as far as tools read it.
+//! Parses the parts of a consumer's response to GET_CONSUMER_RUNNING_INFO (307) that tools use.
 
 use std::collections::BTreeMap;
 

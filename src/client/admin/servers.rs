@@ -1,4 +1,4 @@
-//! Requests to one server process: its settings, its upkeep, and a look inside.
+//! Admin requests to one broker or NameServer: settings, maintenance, the KV config and consume queue entries.
 
 use serde::Deserialize;
 

@@ -1,4 +1,4 @@
-//! Brokers, looked into.
+//! Admin requests for a broker's runtime statistics and settings, and a topic's traffic.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Whole tables of one master, and changes of many entries at once.
+//! Admin requests that read a master's whole tables, or change many entries at once.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Who uses a broker, who has changed it, and whom it can reach.
+//! Admin requests for a broker's usage by user, its record of changes, and its connectivity to other servers.
 
 use super::Admin;
 use crate::client::error::Error;

@@ -1,4 +1,4 @@
-//! A broker's bucket.
+//! Admin requests for a broker's object storage.
 
 use super::Admin;
 use crate::client::error::Error;

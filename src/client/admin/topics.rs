@@ -1,4 +1,4 @@
-//! Topics, administered.
+//! Admin requests that list, create, update and delete topics.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Transactions, decided by hand.
+//! Admin requests that commit, roll back or resume a transaction on behalf of its producer.
 
 use std::collections::BTreeSet;
 

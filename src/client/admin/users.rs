@@ -1,4 +1,4 @@
-//! Users and their policies. Each master has a table of its own.
+//! Admin requests for users and their ACL policies. Each master has its own table of them.
 
 use serde::de::DeserializeOwned;
 

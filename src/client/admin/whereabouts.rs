@@ -1,4 +1,4 @@
-//! Where one broker has the messages of a topic.
+//! Admin requests for the state of messages at one broker, its waiting messages, and its lite topics.
 
 use super::Admin;
 use crate::client::error::Error;

@@ -1,4 +1,5 @@
-//! Carries one packet to a broker: chooses, sends, and tries again as [`rules::retry`](crate::client::rules::retry) says.
+//! Sends one encoded message or batch: picks a queue, sends, and retries as
+//! [`rules::retry`](crate::client::rules::retry) decides.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Batches that gather by themselves.
+//! Automatic batching: combines single sends into batches.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! How a producer is set up.
+//! A producer's options, and its builder.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A message, or a batch, in the form in which it travels: made once, whatever the number of attempts.
+//! A message or batch, encoded for sending. It is encoded once, and reused by retries.
 
 use std::sync::Arc;
 

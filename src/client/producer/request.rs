@@ -1,7 +1,7 @@
-//! Requests that another group answers, and answers to such requests.
+//! Request-reply: sends a message, and waits for a consumer's reply.
 //!
-//! A request is a message like any other that says who waits for an answer. The answer goes to the broker that the request
-//! lay at, which knows the one who waits by its heartbeats and hands it over.
+//! A request is an ordinary message that names the requesting client. The reply goes to the broker that stored the
+//! request. That broker knows the client from its heartbeats, and pushes the reply to it.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! What came of a send.
+//! The result and error types of a send.
 
 use std::fmt;
 use std::time::Duration;

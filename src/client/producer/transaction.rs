@@ -1,4 +1,4 @@
-//! Sending messages together with a local transaction.
+//! The transactional producer: sends a half message, runs the local transaction, and commits or rolls back.
 
 use std::future::Future;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Received messages, their receipt handles, and the requests that take those.
+//! Messages received by POP, their receipt handles, and the requests that acknowledge them or change their invisible
+//! time.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;

@@ -1,4 +1,4 @@
-//! Receiving from several sources without leasing messages that nobody waits for.
+//! Receives from several topics and brokers, without leasing messages that no caller waits for.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Which topic and broker a receive asks next. Nothing here waits.
+//! Decides which topic and broker a simple consumer asks next. It does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

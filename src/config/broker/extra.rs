@@ -1,4 +1,4 @@
-//! Broker settings that are no fields of [`BrokerConfig`]. Users build that struct by its fields, so it cannot grow.
+//! Further broker settings. [`BrokerConfig`] cannot get new fields, because programs build it with struct literals.
 
 use std::net::SocketAddr;
 

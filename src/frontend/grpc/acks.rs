@@ -1,4 +1,5 @@
-//! What a consumer does with its receipt handles.
+//! The gRPC calls that take a receipt handle: acknowledge, change the invisible time, and forward to the dead-letter
+//! queue.
 
 use std::collections::BTreeMap;
 

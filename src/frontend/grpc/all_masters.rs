@@ -1,8 +1,9 @@
 //! The receive of a simple consumer whose topic is on several masters. An SDK names one broker and waits there, while messages
 //! may come at any.
 //!
-//! A receive that waited at every master would lease at several. So it takes without waiting from those that may have something,
-//! and each of the others has one NOTIFICATION of the client, which outlasts the receive.
+//! A long poll at every master would lease messages at several. So the receive polls, without waiting, the masters that
+//! may have messages. Each other master holds one NOTIFICATION long poll for the client, which leases nothing and
+//! outlasts the receive.
 
 use std::collections::BTreeMap;
 use std::pin::pin;

@@ -1,4 +1,5 @@
-//! Whether a response has reached its client. Only then is a lease renewed: nobody would end it for 3 h otherwise.
+//! Confirms with an HTTP/2 ping that the client has read a response. Only then are its leases auto-renewed; otherwise a
+//! lost response could hide messages for 3 h.
 
 use std::future::{poll_fn, Future};
 use std::pin::pin;

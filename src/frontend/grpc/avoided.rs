@@ -1,4 +1,5 @@
-//! The masters that sends pass over for a while. An SDK cannot do that, since a gRPC send names no queue.
+//! Tracks unresponsive or refusing masters, so that sends avoid them for a while. An SDK cannot do that, since a gRPC
+//! send names no queue.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;

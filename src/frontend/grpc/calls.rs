@@ -1,4 +1,5 @@
-//! Lets a call in: its headers, its signature, its request, and the handler of its method.
+//! Dispatches a gRPC call: reads its headers, verifies its signature, decodes the request, and calls the method's
+//! handler.
 
 use std::future::Future;
 use std::pin::pin;

@@ -1,4 +1,5 @@
-//! A client: one client id and user, on whichever connections its calls come. In the broker's tables it is a connection of its own.
+//! The state of one gRPC client, identified by client id and user across its connections. The broker's tables treat it
+//! as one connection.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;

@@ -1,4 +1,4 @@
-//! The bytes of one call in both directions, and the memory that they take.
+//! Reads a gRPC call's request and writes its responses, within the memory budgets.
 
 use std::future::{poll_fn, Future};
 use std::pin::pin;

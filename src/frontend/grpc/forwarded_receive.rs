@@ -1,6 +1,7 @@
-//! A receive from another master.
+//! Forwards a gRPC receive to another master.
 //!
-//! Its poll cannot be cancelled there. So a task of its own waits for it, and hands back what the call does not deliver.
+//! The remote long poll cannot be cancelled. So a separate task waits for it, and releases any messages that the call
+//! does not deliver.
 
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,4 @@
-//! The queue of a message group. It depends on the topic, and not on which masters work at present.
+//! Maps a FIFO message group to its queue. The mapping does not depend on which masters are up.
 
 use super::places::holders;
 use crate::proto::body::TopicRouteData;

@@ -1,4 +1,4 @@
-//! Accepts connections, and ends them when the broker stops or is cut off.
+//! Accepts gRPC connections, and closes them when the broker stops or is partitioned from its cluster.
 
 use std::net::SocketAddr;
 use std::pin::pin;

@@ -1,4 +1,5 @@
-//! Which broker serves a call, and what that broker says about a topic or a group.
+//! Finds the master that serves a gRPC call, this broker or another, and fetches its settings of a topic or consumer
+//! group.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

@@ -1,4 +1,5 @@
-//! Questions of tools to one consumer (remoting requests 307 and 309), as commands on its Telemetry stream.
+//! Relays GET_CONSUMER_RUNNING_INFO (307) and CONSUME_MESSAGE_DIRECTLY (309) to a gRPC consumer, over its Telemetry
+//! stream.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

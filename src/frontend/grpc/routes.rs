@@ -1,4 +1,5 @@
-//! Routes and assignments. Every broker in them has the endpoints that the client used, since any port serves the cluster.
+//! QueryRoute and QueryAssignment. Every broker is listed with the endpoints that the client used, since any gRPC port
+//! serves the whole cluster.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;

@@ -1,4 +1,4 @@
-//! Sends. Each message goes to this broker's log, or is forwarded to the master of its queue.
+//! SendMessage: stores each message in this broker's log, or forwards it to the master of its queue.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Refusals of operations and of other brokers, as statuses.
+//! Maps broker errors and remoting response codes to the statuses of the gRPC protocol.
 
 use crate::broker::errors::{WRONG_GROUP, WRONG_PARENT};
 use crate::broker::BrokerError;

@@ -1,4 +1,5 @@
-//! Which topic or group a call without a valid login was for, so that `group explain` can name the refused consumer.
+//! Records the topic or consumer group of a call that fails authentication, so that `group explain` can name the
+//! refused consumer.
 
 use std::pin::pin;
 use std::time::Duration;

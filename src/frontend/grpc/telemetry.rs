@@ -1,4 +1,5 @@
-//! The Telemetry stream: a client sends its settings and gets them back completed; the broker sends back-checks and questions.
+//! The Telemetry stream. A client sends its settings, and gets them back completed. The broker sends back-checks and
+//! admin tools' requests.
 
 use std::pin::pin;
 use std::sync::Arc;

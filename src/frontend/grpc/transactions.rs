@@ -1,4 +1,4 @@
-//! What a producer does about a message that it has sent: end its transaction, or recall it.
+//! EndTransaction and RecallMessage.
 
 use super::calls::Call;
 use super::links::{unreadable, WRITE_LIMIT_MS};

@@ -1,4 +1,4 @@
-//! The series of one scrape.
+//! Collects the time series of one Prometheus scrape.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Measures a request of a POP consumer.
+//! Measures the latency of a POP request.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Metrics of a broker with a bucket.
+//! Metrics of object storage.
 
 use super::report::{Name, Report};
 use crate::proto::tier::TierStatus;

@@ -1,4 +1,4 @@
-//! Metrics of what each user takes, or each address without access control.
+//! Usage metrics by user or, without access control, by address.
 
 use super::report::{Name, Report};
 use crate::frontend::Backend;

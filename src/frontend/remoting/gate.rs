@@ -1,4 +1,4 @@
-//! With access control on, every request passes here before it is served.
+//! Authenticates and authorizes each remoting request, if access control is on.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

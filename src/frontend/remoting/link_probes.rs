@@ -1,4 +1,4 @@
-//! Probes the links that other brokers have opened for a user with a limit of connections.
+//! Probes *links*, the connections that other brokers open on a client's behalf, if its user has a connection limit.
 //!
 //! A host that loses power leaves its links open, and its clients reconnect elsewhere. So a link does not count while it is
 //! silent. It stays open, because its broker may only be slow.

@@ -1,4 +1,5 @@
-//! RocketMQ's remoting protocol.
+//! The front end for RocketMQ's remoting protocol: decodes a request, calls an operation of `ops`, and encodes the
+//! response.
 
 mod connections;
 mod gate;

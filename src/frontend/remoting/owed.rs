@@ -1,4 +1,5 @@
-//! The response to a request whose server goes away: a run that ends, or a master that is lost.
+//! Fallback responses for requests that are outstanding when the store closes or the master is lost. A long poll gets
+//! an empty result, and any other request an error.
 
 use std::pin::pin;
 use std::sync::Arc;

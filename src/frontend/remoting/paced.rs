@@ -1,4 +1,4 @@
-//! The sends of one connection that wait for their user's rate. Its other requests pass them.
+//! Queues a connection's sends that their user's rate limit delays. Its other requests overtake them.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};

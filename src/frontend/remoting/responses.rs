@@ -1,4 +1,4 @@
-//! Where a response goes, and errors as responses.
+//! Addresses a response to its request, and encodes broker errors as responses.
 
 use crate::broker::send::SendRules;
 use crate::broker::BrokerError;

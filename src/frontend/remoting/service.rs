@@ -1,4 +1,4 @@
-//! What a broker does with requests: sends and pulls at once, everything else by a handler.
+//! Dispatches a broker's remoting requests: sends and pulls on a fast path, all others to a handler.
 
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering;

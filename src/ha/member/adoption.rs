@@ -1,4 +1,4 @@
-//! How a group that runs without failover moves in, and how it moves out again.
+//! A broker's part in switching its replica group to automatic failover (*adoption*), and back.
 //!
 //! Before a running group is adopted, its other brokers catch up with its master, which serves as before meanwhile. A slave
 //! that moves in follows that master anyway. A new store copies it as a plain slave would, but does not register and counts

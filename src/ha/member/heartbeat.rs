@@ -1,4 +1,4 @@
-//! What a member tells the controllers: the application of its start, and how it stands.
+//! Builds a broker's heartbeat to the controllers: its application to join after a start, and its current state.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! What goes into a [`Member`](super::Member), and what comes out.
+//! The events that a [`Member`](super::Member) handles, and the commands that it returns.
 
 use std::sync::Arc;
 

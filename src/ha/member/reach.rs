@@ -1,4 +1,4 @@
-//! Whether a member can neither serve nor forward, while others may.
+//! Decides whether a broker is partitioned: it can neither serve nor relay requests, while other members may.
 
 /// How a member stands. Times are in ms.
 #[derive(Clone, Copy, Debug)]

@@ -1,4 +1,4 @@
-//! Who a store is in its group, as `config/member.json` keeps it, and what follows from that for a start.
+//! A store's identity in its replica group (`config/member.json`), and how that decides the broker's start.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! What a broker with failover is to its group.
+//! The failover state of a broker: its phase, and its view of the replica group.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

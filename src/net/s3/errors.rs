@@ -1,4 +1,4 @@
-//! What a server's error means, and what cures it.
+//! Classifies an S3 server's errors, and suggests remedies.
 
 use bytes::Bytes;
 use http::{Response, StatusCode};

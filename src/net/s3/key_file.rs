@@ -1,4 +1,5 @@
-//! Reads the file with a bucket's key. A session token travels in a header, so no other line may be taken for one.
+//! Reads the file with the S3 credentials. A session token is sent in a header, so no other line may be mistaken for
+//! one.
 
 use std::ops::RangeInclusive;
 

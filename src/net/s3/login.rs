@@ -1,4 +1,4 @@
-//! Where the key comes from. Only the source that the settings name is asked.
+//! Obtains S3 credentials, only from the source that the settings name.
 
 use std::path::{Path, PathBuf};
 use std::pin::pin;

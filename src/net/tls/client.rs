@@ -1,4 +1,4 @@
-//! The client's side of a handshake.
+//! The client's side of a TLS handshake.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! The certificate of a server that was given none.
+//! Generates a self-signed certificate for a server that has none configured.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! Who is connected.
+//! Reports the connected producers and consumers, and their subscriptions.
 
 use crate::broker::clients::{Clients, Connection as Known};
 use crate::broker::BrokerError;

@@ -1,4 +1,4 @@
-//! What a group's filter makes of a queue: its share of the lag, and whether it wants anything at all.
+//! Applies a consumer group's filter to its lag, and detects a filter that matches nothing.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,4 +1,4 @@
-//! All that a broker knows of one group, and a summary of each group.
+//! Builds the full report on one consumer group, and the summaries of all.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

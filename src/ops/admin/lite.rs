@@ -1,4 +1,4 @@
-//! What lite groups have yet to finish. These walk all incarnations, so they belong on a thread that may block.
+//! Reports the backlog in lite topics. These functions scan all of them, so run them on a blocking thread.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Offsets of groups beside each other.
+//! Compares and clones the offsets of consumer groups (QUERY_CORRECTION_OFFSET, CLONE_GROUP_OFFSET).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! How far groups are.
+//! Computes consumer groups' offsets and lag in each queue.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

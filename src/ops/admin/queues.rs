@@ -1,4 +1,4 @@
-//! The entries of a queue.
+//! Reads consume queue entries for tools (QUERY_CONSUME_QUEUE).
 
 use serde::Serialize;
 

@@ -1,4 +1,4 @@
-//! Records what a request changes, by looking at its rows before and after it (INV-TEAM-3).
+//! Adds a request to the record of changes, by comparing the affected table rows before and after it (INV-TEAM-3).
 
 use std::future::Future;
 use std::pin::pin;

@@ -1,4 +1,4 @@
-//! The failed messages of groups that wait for their next delivery.
+//! Counts each consumer group's failed messages that wait for redelivery.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

@@ -1,4 +1,4 @@
-//! The broker as a whole, as keys and values.
+//! Builds the key-value table of GET_BROKER_RUNTIME_INFO.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Who takes what of a broker, and which bounds are near.
+//! Reports each user's usage of a broker, and warns of limits that are nearly reached.
 
 use std::cmp::Reverse;
 use std::sync::atomic::Ordering::Relaxed;

@@ -1,4 +1,4 @@
-//! What the ledgers have for a receive, and which part of that it reads.
+//! Selects the offsets that a POP receive reads: redeliveries that are due, and new messages.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! Moves messages of POP consumers to their group's dead-letter topic.
 //!
-//! A task of its own does it, because a message that was set aside must not stay so when its request is cancelled.
+//! A separate task does it, so that a cancelled request cannot leave a message half moved.
 
 use std::sync::Arc;
 

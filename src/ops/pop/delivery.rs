@@ -1,4 +1,4 @@
-//! The messages of one receive, on their way to the consumer.
+//! The leased messages of one POP receive. They become visible again if the response is not sent.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! What consumers do with their receipt handles. Each async operation is as safe as an acknowledged send when it returns.
+//! The operations on a receipt handle: acknowledge, change the invisible time, and renew. When an async one returns,
+//! its change is as durable as an acknowledged send.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 

@@ -1,4 +1,5 @@
-//! Reads the messages that ledgers offer. No lock is held meanwhile, so another receive may lease them first.
+//! Reads the messages that a POP receive has selected. No lock is held meanwhile, so another receive may lease them
+//! first.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! A receive looks at the ledgers, reads what they offer, leases it, and waits if there was nothing.
+//! A POP receive: selects available messages from the ledgers, reads and leases them, or long-polls if there are none.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The checks of a receive, the queues that it reads, and a group's start in them.
+//! Validates a POP receive, lists the queues that it reads, and finds a new group's start offsets in them.
 
 use std::sync::Arc;
 

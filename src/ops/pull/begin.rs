@@ -1,4 +1,4 @@
-//! The checks of a pull, and the commit that it may carry.
+//! Validates a pull, and commits the offset that it may carry.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Pulls of records that have left the local log.
+//! Serves pulls from object storage, for records that have left the local log.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Long polling.
+//! Long polling: suspends a pull until its queue grows, its group is reset, or it times out.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Sends that are answered together: their encoded records, and what their answers need.
+//! A batch of sends for the log writer: their encoded records, and the data for their responses.
 
 use std::cell::RefCell;
 use std::ops::Range;

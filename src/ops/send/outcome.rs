@@ -1,4 +1,4 @@
-//! What became of the sends of a batch.
+//! Turns the log writer's result for a batch into each send's response, and updates the statistics.
 
 use std::borrow::Cow;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Bodies about one client.
+//! Bodies of requests about one client: checking its filter, querying its subscription, and direct consumption.
 
 use serde::{Deserialize, Serialize};
 

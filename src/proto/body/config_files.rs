@@ -1,7 +1,7 @@
 //! The files in `config/`: the same types as on the wire, printed as fastjson's pretty format prints them.
 //!
-//! Whoever keeps the files writes them atomically; here are only bytes and values. Integer keys are quoted, which
-//! RocketMQ reads as well as its own unquoted ones.
+//! This module only encodes and decodes; the store writes the files. Integer keys are quoted, which RocketMQ reads as
+//! well as its own unquoted ones.
 
 use serde::de::DeserializeOwned;
 use serde::Serialize;

@@ -1,4 +1,4 @@
-//! Who is connected.
+//! Bodies that list the connections of producers and consumers.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The version of a table: what a broker's configuration is compared by.
+//! `DataVersion`, by which NameServers and slaves detect that a broker's table has changed.
 
 use serde::{Deserialize, Serialize};
 

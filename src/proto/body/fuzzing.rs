@@ -1,5 +1,5 @@
-//! What has to hold for any bytes: shared by the fuzz targets, the corpus and the property tests. Each function takes
-//! whatever comes and panics only if a promise is broken.
+//! Fuzz checks for JSON bodies, shared by the fuzz targets and the tests. Each takes any bytes, and panics only on a
+//! bug.
 
 use std::fmt::Debug;
 

@@ -1,4 +1,4 @@
-//! Consumer groups as brokers keep them.
+//! A consumer group's settings (`SubscriptionGroupConfig`) and retry policy.
 
 use std::collections::BTreeMap;
 

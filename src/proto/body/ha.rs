@@ -1,4 +1,4 @@
-//! How replication stands at a broker: answer of GET_BROKER_HA_STATUS (907).
+//! A broker's replication status: the response to GET_BROKER_HA_STATUS (907).
 
 use serde::{Deserialize, Serialize};
 

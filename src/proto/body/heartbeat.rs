@@ -1,4 +1,4 @@
-//! What clients tell a broker about themselves every 30 seconds.
+//! The body of HEART_BEAT (34): a client's producer groups, consumer groups and subscriptions.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! The bodies of requests that delete many rows, and of a static topic.
+//! The bodies of bulk deletions, and of UPDATE_AND_CREATE_STATIC_TOPIC.
 
 use std::collections::BTreeMap;
 

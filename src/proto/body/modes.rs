@@ -1,4 +1,4 @@
-//! Which groups consume a topic by POP.
+//! The format of `messageRequestMode.json`: whether each consumer group pulls a topic or receives it by POP.
 
 use std::collections::BTreeMap;
 

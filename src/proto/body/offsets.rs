@@ -1,4 +1,4 @@
-//! Offsets of groups and delay levels.
+//! Bodies that carry consumer offsets, offset resets and the progress of delay levels.
 
 use std::collections::{BTreeMap, BTreeSet};
 

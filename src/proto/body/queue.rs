@@ -1,4 +1,4 @@
-//! Queues as clients name them: locks, assignments.
+//! `MessageQueue`, and the bodies of lock and assignment requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Where a topic's queues are, and who makes up a cluster.
+//! The NameServer's responses: a topic's route, and cluster information.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Bodies of one or two members.
+//! Small bodies with one or two fields.
 
 use std::collections::{BTreeMap, BTreeSet};
 

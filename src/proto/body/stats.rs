@@ -1,4 +1,4 @@
-//! Numbers about topics, groups and queues.
+//! Bodies with statistics of topics, consumer groups and queues.
 
 use std::collections::BTreeMap;
 

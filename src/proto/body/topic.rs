@@ -1,4 +1,4 @@
-//! Topics as brokers keep and announce them.
+//! A topic's settings (`TopicConfig`), and the tables of them that brokers save and register.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Where messages are, and how far groups are with them (70043 and 70044). Times are milliseconds since 1970.
+//! The responses to GET_MESSAGE_STATES (70043) and GET_WAITING_MESSAGES (70044). Times are milliseconds since 1970.
 
 use std::collections::BTreeSet;
 

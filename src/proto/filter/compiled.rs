@@ -1,4 +1,4 @@
-//! A subscription's expression, made ready to decide on messages.
+//! A subscription's filter, compiled for matching messages.
 
 use super::expression::{TagExpressionError, TagFilter};
 use super::module_call::ModuleCall;

@@ -1,4 +1,4 @@
-//! What has to hold for any bytes: shared by the fuzz target and the corpus.
+//! Fuzz checks for filter expressions, shared by the fuzz target and the tests.
 
 use super::sql::Sql;
 

@@ -1,4 +1,4 @@
-//! Which messages a subscription wants.
+//! Message filters: which messages a subscription matches.
 //!
 //! By tag: [`TagFilter`], decided from the consume-queue entry alone. By SQL92 over properties: [`Sql`], decided on the
 //! record. By a module of the broker's: [`ModuleCall`]. [`Filter`] is any of them.

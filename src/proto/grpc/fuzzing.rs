@@ -1,5 +1,5 @@
-//! What has to hold for any bytes: shared by the fuzz target and the property tests. Each function takes whatever comes and
-//! panics only if a promise is broken.
+//! Fuzz checks for the gRPC formats, shared by the fuzz target and the tests. Each takes any bytes, and panics only on
+//! a bug.
 
 use std::fmt::Debug;
 use std::net::SocketAddr;

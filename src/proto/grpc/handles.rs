@@ -1,4 +1,5 @@
-//! The texts that SDKs hand back unread. Each names its broker, so that any broker can pass the request on.
+//! Receipt handles and transaction ids, which are opaque to SDKs. Each names its broker, so that any broker can forward
+//! a request with it.
 
 use std::borrow::Cow;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! The values that requests and responses are made of.
+//! The protobuf messages that the gRPC requests and responses share.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! DefaultHA.
+//! The frames of DefaultHA, RocketMQ's replication protocol outside controller mode.
 //!
 //! ```text
 //! slave to master   | slave's end 8 |

@@ -1,4 +1,4 @@
-//! AutoSwitchHA.
+//! The frames of AutoSwitchHA, RocketMQ's replication protocol with epochs.
 //!
 //! ```text
 //! slave handshake    | 1 4 | syncFromLastFile 2 | asyncLearner 2 | broker id 8 |

@@ -1,4 +1,4 @@
-//! Writing a stored record.
+//! Encodes a message as a commit log record.
 
 use std::net::{IpAddr, SocketAddr};
 

@@ -1,4 +1,4 @@
-//! Message ids that a broker makes: where a record lies, as hex digits.
+//! Offset message ids: a broker's address and a commit log position, as hex digits.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 

@@ -1,4 +1,4 @@
-//! Names of topics and groups: which are legal, and those made from others.
+//! Validates the names of topics and groups, and derives names such as those of retry and dead-letter topics.
 
 use crate::proto::remoting::response;
 

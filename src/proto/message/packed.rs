@@ -1,4 +1,4 @@
-//! Unpacks compressed bodies.
+//! Decompresses message bodies.
 
 use std::io::{self, Read};
 

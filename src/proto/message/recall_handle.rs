@@ -1,4 +1,5 @@
-//! What a producer takes a timed message back with: URL-safe Base64 of `v1 <topic> <broker> <time> <unique key>`.
+//! The handle with which a producer recalls a timed message: URL-safe Base64 of
+//! `v1 <topic> <broker> <time> <unique key>`.
 
 use crate::env::Millis;
 

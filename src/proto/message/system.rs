@@ -1,4 +1,4 @@
-//! Topics and groups that are there without anybody creating them.
+//! The names of system topics and system groups.
 
 use super::names;
 use crate::proto::body::permission::{INHERIT, READ, WRITE};

@@ -1,4 +1,4 @@
-//! Message traces: what clients note in the trace topic about the messages they send and consume.
+//! The format of message traces, which clients write to the trace topic when they send or consume.
 //!
 //! A trace message holds records, each closed by U+0002, of fields with U+0001 between them; its keys are the ids and keys
 //! of the messages in it. Clients of different ages write records of different lengths, so fields that a record lacks

@@ -1,4 +1,4 @@
-//! UNIQ_KEY, the id that a message has from its producer on; the broker makes one for a message that comes without.
+//! `UNIQ_KEY`, the message id that a producer assigns. The broker generates one if it is missing.
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU16, Ordering};

@@ -1,4 +1,4 @@
-//! A record where it lies: its fields by name.
+//! Zero-copy access to the fields of a stored record.
 
 use std::borrow::Cow;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};

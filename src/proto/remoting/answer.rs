@@ -1,4 +1,4 @@
-//! Answers.
+//! Builds and encodes remoting responses.
 
 use std::borrow::Cow;
 

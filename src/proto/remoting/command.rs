@@ -1,4 +1,4 @@
-//! A whole request or response, owned: for clients, tools, tests and what a broker asks of its clients.
+//! An owned request or response, like RocketMQ's `RemotingCommand`. Clients, tools and a broker's own requests use it.
 
 use super::ext::{ExtFields, ToExt};
 use super::ext_list::ExtList;

@@ -1,4 +1,4 @@
-//! Ext fields that are owned.
+//! An owned list of `extFields`, stored in one buffer.
 
 use super::ext::ExtSink;
 

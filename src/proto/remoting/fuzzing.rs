@@ -1,5 +1,5 @@
-//! What must hold for any bytes at all. The fuzz targets call these functions with what they make up; `cargo test`
-//! calls them with the corpus and with random bytes. They panic where something does not hold.
+//! Fuzz checks for remoting frames and headers, shared by the fuzz targets and the tests. Each takes any bytes, and
+//! panics only on a bug.
 
 use std::borrow::Cow;
 

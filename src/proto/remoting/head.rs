@@ -1,4 +1,4 @@
-//! The header of a frame, read.
+//! A parsed remoting header, which borrows from the frame's bytes.
 
 use super::ext::ExtFields;
 use super::frame::Serialization;

@@ -1,4 +1,4 @@
-//! The language a peer says it is written in.
+//! The header field `language`: the peer's programming language.
 
 /// `language` of a header. Servers answer [`Language::Java`], the only name that every client knows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,4 +1,4 @@
-//! The header parser against one that cannot be wrong in the same way: `serde_json` and a map.
+//! Differential tests of the header parser against `serde_json`.
 
 use std::collections::BTreeMap;
 

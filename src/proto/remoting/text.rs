@@ -1,4 +1,4 @@
-//! A piece of a header that is only unescaped when somebody looks at it.
+//! A string borrowed from a header. Its JSON escapes are decoded only on access.
 
 use std::borrow::Cow;
 use std::fmt;

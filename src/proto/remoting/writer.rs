@@ -1,4 +1,4 @@
-//! Writing headers, straight into the buffer that goes out.
+//! Encodes remoting headers directly into the output buffer.
 
 use super::ext::ExtSink;
 use super::frame::{Serialization, MAX_FRAME_LEN};

@@ -1,4 +1,5 @@
-//! What a store has in its bucket. The catalog is the sum of the changes in the topic `rmq_sys_tier`.
+//! The catalog: a store's list of its objects in the bucket. Replaying the changes in the topic `rmq_sys_tier` builds
+//! it.
 //!
 //! These types are a file format: see docs/internals/tiering.md before you change one.
 

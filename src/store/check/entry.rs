@@ -1,4 +1,4 @@
-//! Entries of consume queues, both kinds, and what they have to be for a record.
+//! Decodes the entries of simple and batch consume queues, and computes the entry that a record should have.
 
 use crate::proto::message::{hash, properties, sys_flag, system, DelayLevels, RecordView};
 

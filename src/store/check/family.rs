@@ -1,4 +1,5 @@
-//! Files that continue each other, each named after the position of its first byte.
+//! Reads a sequence of files in which each is named after the position of its first byte, such as those of a consume
+//! queue.
 
 use std::collections::HashMap;
 use std::io;

@@ -1,5 +1,5 @@
-//! How many slots and entries an index file has. The file does not say; its length gives their sum only, so a guess is
-//! held against what stands in the file.
+//! Infers how many slots and entries an index file has. Its length gives only their total size, so candidates are
+//! tested against its content.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! Index files against the log.
+//! Verifies the index files against the commit log.
 
 use std::io;
 use std::path::Path;

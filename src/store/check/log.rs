@@ -1,4 +1,4 @@
-//! Reading the commit log from end to end.
+//! Reads and verifies the commit log from end to end.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,10 +1,10 @@
-//! Consume queues against the log.
+//! Verifies the consume queues against the commit log.
 //!
 //! The log is read once. Each record looks up the entry of its number, so the entries of a queue are met in order, and
 //! a queue needs to remember only which entry comes next. An entry that no record met points to nothing.
 //!
-//! Numbers may go back: a topic was deleted and made again, or RocketMQ gave numbers out again after a crash. Entries
-//! belong to one of the records then, and that the others have none is right.
+//! Queue offsets may repeat in the log, if a topic was deleted and created again, or RocketMQ reused offsets after a
+//! crash. Only one of those records then has the entry, which is no error.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;

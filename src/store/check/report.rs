@@ -1,4 +1,4 @@
-//! What a check found.
+//! The findings of `metaq store check`, and their severities.
 
 use std::fmt;
 use std::path::{Path, PathBuf};

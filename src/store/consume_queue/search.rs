@@ -1,4 +1,4 @@
-//! Searching a queue whose numbers may have holes.
+//! Binary search in a consume queue whose offsets may have gaps.
 
 use std::io;
 

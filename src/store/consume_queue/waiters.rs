@@ -1,4 +1,4 @@
-//! Readers that wait for the next message of a queue.
+//! The long polls that wait for a queue's next message.
 
 use std::sync::PoisonError;
 

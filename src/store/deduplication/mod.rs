@@ -1,9 +1,8 @@
-//! De-duplication: a send that was tried again because its answer was lost is answered with its first result.
+//! Deduplication: a send that is retried after a lost response gets its first result, and is not stored twice.
 //!
-//! The table knows the newest sends with a key of their own (UNIQ_KEY), up to a number of keys, each for as long as its
-//! topic's window. The log writer asks it right before a record would get its offsets, so nothing comes between the
-//! question and the answer. A key that was stored counts only while its message is there: one whose topic was deleted, or
-//! that has expired, is stored again.
+//! The table holds a bounded number of recent message ids (UNIQ_KEY), each for its topic's deduplication window. The
+//! log writer checks it right before it assigns offsets, so the check cannot race with another send. An id counts only
+//! while its message exists: after expiry or the topic's deletion, the send is stored again.
 //!
 //! The table is in memory and derived: [`rebuild`](rebuild::rebuild) makes it from the queues of topics that have a window.
 //! A key takes about 130 bytes, and once the table has grown nothing is allocated.

@@ -1,4 +1,4 @@
-//! The table of a broker that starts, or becomes the master.
+//! Rebuilds the deduplication table from stored messages, when a broker starts or becomes the master.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

@@ -1,8 +1,8 @@
-//! Records on their way to the index, as the log writer saw them.
+//! Passes the key hashes of new records from the log writer to the index, through a bounded queue.
 //!
-//! Whoever encodes a message has its keys at hand; reading it back from the log to find them again costs as much as all
-//! the rest of a batched send. The log stays what the index derives from: what does not fit the row, or came without
-//! its keys' hashes, is read there.
+//! The keys are at hand when a message is encoded, and reading them back from the log would cost as much as the rest of
+//! a batched send. This is only a shortcut: records that do not fit the queue, or come without hashes, are read from
+//! the log.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};

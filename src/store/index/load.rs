@@ -1,4 +1,4 @@
-//! Taking up the index files of an earlier run.
+//! Loads the existing index files at start-up, and discards those that a crash may have left incomplete.
 
 use std::io;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! The body of a record of the topic `rmq_sys_lite`: a [`snapshot`] of the incarnations that end.
+//! The body of a record of the topic `rmq_sys_lite`: a [`snapshot`] that lists the incarnations of lite topics that
+//! have expired.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! Makes the table from its file and the log behind it: at a start, and after the log was cut.
+//! Rebuilds the table of lite topics from its file and the later log, at a start and after a truncation.
 
 use std::io;
 use std::ops::Range;

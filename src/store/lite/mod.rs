@@ -1,4 +1,5 @@
-//! The index of lite topics: for each name its incarnation and its next offset, and for each message its place in the log.
+//! The index of lite topics: each one's incarnation and next offset, and each message's position in the log. A lite
+//! topic that expires and is used again gets a new *incarnation*.
 //!
 //! All of it derives from the log. The log writer enters each lite record into the [`table`], which holds the newest entries
 //! itself. Those that are confirmed go into immutable [runs](run), and the table is [saved](table_file) as of a run's end.

@@ -1,4 +1,4 @@
-//! Reading the messages of one incarnation.
+//! Reads the messages of one incarnation of a lite topic.
 
 use std::io;
 

@@ -1,4 +1,5 @@
-//! A run: the entries of a part of the log, sorted by incarnation and offset, in the file `lite/POSITION`.
+//! A sorted run of the lite index, in the file `lite/POSITION`: the entries for one range of the log, ordered by
+//! incarnation and offset.
 //!
 //! ```text
 //! page:  | up to 112 entries | CRC-32 of the run's position, the page's number and the entries 4 |

@@ -1,4 +1,5 @@
-//! The upkeep of the folder `lite`: new runs, the table, and runs that have expired or are damaged. It blocks its thread.
+//! Maintains the lite index on disk: writes new runs and the table, and handles expired or corrupt runs. It blocks its
+//! thread.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,5 @@
-//! The incarnations of all names, the newest entries, and the list of runs. It does no I/O.
+//! The in-memory part of the lite index: each lite topic's incarnation, the newest entries, and the list of runs. It
+//! does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;

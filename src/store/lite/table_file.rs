@@ -1,4 +1,5 @@
-//! `lite/table`: the incarnations as of one position of the log, and the runs below it. It is a row of [`snapshot`]s.
+//! The file `lite/table`: the lite topics' incarnations as of one log position, and the runs below it. It is a sequence
+//! of [`snapshot`]s.
 
 use std::io;
 use std::path::{Path, PathBuf};

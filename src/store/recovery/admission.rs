@@ -1,5 +1,5 @@
-//! Whether a folder can be served whole. This is decided before the folder's first change, so that a refused start leaves
-//! it as it was, for metaq and for Apache RocketMQ.
+//! Checks that metaq can serve all data in a store's folder. This runs before the first write, so a refused start
+//! leaves the folder unchanged, for metaq and for Apache RocketMQ.
 
 use std::path::Path;
 use std::sync::Arc;

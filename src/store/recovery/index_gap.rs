@@ -1,4 +1,4 @@
-//! Index files that are missing before or between others. Their names do not tell, so the log does.
+//! Detects missing index files. Their names do not reveal a gap, so the log between them is scanned for keys.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! Reading the log to its end, giving every record to its queue on the way.
+//! Scans the commit log to find its end, and replays each record into its consume queue.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! Opening a store: find out what is there, read what has to be read, put right what is wrong.
+//! Recovery: opens a store, and repairs what a crash has left inconsistent.
 //!
 //! The log is the truth. Its end is where records stop; everything else derives from it. `plan` decides what is read,
 //! `queues` compares consume queues with what was read. A crash during recovery repeats it with the same result.

@@ -1,4 +1,4 @@
-//! The way from a directory to an open store.
+//! Runs the steps of recovery, from locking the folder to returning an open store.
 
 use std::collections::BTreeSet;
 use std::io;

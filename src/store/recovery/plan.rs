@@ -1,4 +1,4 @@
-//! What recovery reads, decided from what it found: one row, one test.
+//! The decision table for where recovery starts to read and to verify the log. Each row has a test.
 
 /// How the store was left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

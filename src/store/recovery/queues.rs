@@ -1,4 +1,4 @@
-//! Consume queues during recovery: what is on disk, and what the log says has to be there.
+//! Compares the consume queues on disk with the log during recovery, and repairs them.
 
 mod on_disk;
 

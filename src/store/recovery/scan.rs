@@ -1,4 +1,5 @@
-//! Reading the log record by record, from the files: a bad sector is an error there.
+//! Reads the log record by record. It uses file reads instead of the mapping, so that a bad sector is an error and not
+//! a SIGBUS.
 
 use std::io;
 

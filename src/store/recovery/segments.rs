@@ -1,4 +1,4 @@
-//! The files of the commit log, as they were found.
+//! Lists, validates and opens the commit log's segment files at start-up.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What to delete and whether to write, decided once per pass.
+//! Decides in each retention pass which segments to delete, and whether the disk is too full for writes.
 
 use std::path::{Path, PathBuf};
 

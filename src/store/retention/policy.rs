@@ -1,4 +1,4 @@
-//! The settings of retention, checked.
+//! Validates the retention settings, and derives the policy in force.
 
 use super::used_percent;
 use crate::env::{Millis, Space};

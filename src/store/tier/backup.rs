@@ -1,4 +1,4 @@
-//! A backup: the objects that hold the local log, and all else that a store needs.
+//! A backup's manifest: the objects that hold the local log, and the other state that a restore needs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Every object is a row of blocks:
+//! The block format. Every object in the bucket is a sequence of blocks:
 //!
 //! ```text
 //! | length of the LZ4 data 4 | length of the content 4 | LZ4 data | CRC-32 of all before 4 |    big-endian

@@ -1,4 +1,4 @@
-//! What has to hold for any bytes in a bucket or in the catalog's journal.
+//! Fuzz checks for the objects in a bucket, and for the catalog's journal.
 //!
 //! A fuzzer cannot guess a checksum. So its bytes are the content, and the checks seal them as a writer would.
 

@@ -1,4 +1,4 @@
-//! The index of a range: a head, pages by queue, and pages by position. Each is one block.
+//! The index of an uploaded range of the log: a head, pages by queue, and pages by position. Each is one block.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

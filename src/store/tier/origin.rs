@@ -1,4 +1,5 @@
-//! What a backup says of the broker that made it. It lies among the tables, which earlier releases restore without reading them.
+//! Describes the broker that made a backup. It is stored among the backup's tables, which earlier releases restore
+//! without reading them.
 
 use std::path::Path;
 

@@ -1,7 +1,7 @@
-//! Sorts a range of the log by queue, one pack at a time. It waits for the device.
+//! Sorts a range of the log by queue into *packs*, the objects that are uploaded. It blocks on disk reads.
 //!
-//! The consume queues say which records are messages. So the bucket gets what a consumer would have got, and the records of
-//! deleted topics go to the rest, with all else.
+//! The consume queues decide which records are messages, so the bucket serves what a local pull would. All other
+//! records, such as those of deleted topics, are packed as the *rest*.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;

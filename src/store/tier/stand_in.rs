@@ -1,4 +1,4 @@
-//! Fills the place of lost records, so that recovery and slaves can read on behind it.
+//! Builds filler for lost records, so that recovery and slaves can read past the gap.
 
 use std::net::{Ipv4Addr, SocketAddr};
 

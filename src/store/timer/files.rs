@@ -1,4 +1,4 @@
-//! The timer log in files.
+//! Stores the timer log's units in files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,8 +1,8 @@
-//! The timer log: what the timer knows, one small unit behind the other in files of their own.
+//! The timer log: the timer's state, as an append-only sequence of small entries called *units*.
 //!
-//! It derives from the commit log, which holds the waiting records in the timer topic and the copies that were delivered.
-//! Whatever a crash leaves of it, a prefix of units, is enough: the timer reads on in its topic's queue from where the
-//! units end, and looks in the commit log for copies that the units do not tell of.
+//! It derives from the commit log, which holds both the waiting records and their delivered copies. So any prefix that
+//! survives a crash is enough. The timer resumes reading its topic where the units end, and scans the commit log for
+//! deliveries that they lack.
 
 mod files;
 mod scan;

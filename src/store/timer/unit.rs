@@ -1,4 +1,4 @@
-//! What the timer log is made of.
+//! The units (entries) of the timer log, and their encoding.
 
 use crate::proto::{PhysicalOffset, QueueOffset};
 

@@ -1,4 +1,4 @@
-//! Appending a batch: check, assign, copy, publish.
+//! Appends a batch: checks it, assigns offsets, copies the records into the log, and publishes the new ends.
 
 use std::io;
 use std::ops::Range;

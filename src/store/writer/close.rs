@@ -1,4 +1,4 @@
-//! Closing the store.
+//! Flushes and closes the store at a clean shutdown.
 
 use std::io;
 use std::sync::atomic::Ordering;

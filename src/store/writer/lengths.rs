@@ -1,7 +1,8 @@
-//! The [`QueueTable`] of one position of the log, read by another thread while the writer goes on.
+//! Lets another thread take a consistent [`QueueTable`] while the log writer keeps appending.
 //!
-//! The writer would stand still for a time that grows with the number of queues if it read them itself. Instead it notes a queue's
-//! length before it first adds to it. All other queues still have the length that they had at that position.
+//! Reading all queue lengths itself would stall the writer in proportion to their number. Instead, it saves a queue's
+//! length before its first append during the snapshot. All other queues still have their length from the snapshot's
+//! position.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,4 +1,4 @@
-//! The log writer: the only one that assigns offsets and changes the end of the log.
+//! The log writer: the single writer that assigns offsets, and appends to or truncates the commit log.
 
 mod append;
 mod close;

@@ -1,22 +1,23 @@
-//! How bytes reach the file: the pages that are made for them, and their way on to the device.
+//! Writes records to a segment efficiently: prepares page cache pages, chooses between `pwrite` and the mapping, and
+//! starts writeback.
 //!
-//! A `pwrite` into pages that are not there makes them in many small folios. Zeros written in aligned pieces make one large folio
-//! each for half the price, and what is written over them finds them in the processor's cache. So the writer makes the next piece
-//! whenever it comes to the end of one.
+//! A `pwrite` to uncached pages allocates many small folios. An aligned write of zeros allocates one large folio at
+//! half the cost, and leaves it in the CPU cache. So the writer zero-fills the next *piece* of the file whenever it
+//! reaches the end of one.
 //!
-//! A `pwrite` of a small record costs a microsecond and more even then, a copy into a mapped page a fifth of that. So small
-//! writes go through the mapping, except under SYNC_FLUSH, where each sync would make the page in work read-only again. There
-//! the zeros have another use: the first sync of a page has the file system write down that its space is in use, and it does so
-//! for a whole piece.
+//! Even then, a small `pwrite` costs a microsecond or more, and a copy into a mapped page a fifth of that. So small
+//! writes use the mapping, except under SYNC_FLUSH, where each fsync would write-protect the current page again. There
+//! the zeros help in another way: the file system marks a whole piece as written in one fsync, instead of each page in
+//! its own.
 //!
-//! A sender that waits for each response would meet the making of a piece once in a hundred sends. So after a lone send the writer
-//! makes a smaller piece ahead, while the response is on its way.
+//! A producer that waits for each response would pay for a new piece once in a hundred sends. So after a lone send, the
+//! writer prepares a smaller piece while the response is in flight.
 //!
-//! A copy-on-write file system gets only `pwrite`. Zeros would use up the space that was taken, and a write through the mapping
-//! that finds no space is a SIGBUS.
+//! A copy-on-write file system gets only `pwrite`. Zeros would use up the preallocated space, and a mapped write on a
+//! full disk raises SIGBUS.
 //!
-//! What was written through the mapping is handed to the device piece by piece, so that a sync has little left to do. The writer
-//! does all this itself, for some 100 µs at a time: where cores are few another thread would keep it waiting for milliseconds.
+//! Writeback of mapped writes starts piece by piece, so that an fsync has little left to do. The writer does all this
+//! itself, about 100 µs at a time: on few cores, a second thread would delay it by milliseconds.
 
 use std::io;
 

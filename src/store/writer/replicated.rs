@@ -1,4 +1,5 @@
-//! Appending what a master has: the same bytes at the same place, and whatever follows from them.
+//! Appends replicated bytes at a slave, at the same positions as at the master, and derives their consume queue
+//! entries.
 //!
 //! Only whole records are appended, so the log ends at a record here as it does everywhere else.
 

@@ -1,4 +1,4 @@
-//! Syncing the log: one sync at a time, each covering everything appended before it began.
+//! Group commit: one fsync of the log runs at a time, and covers everything appended before it began.
 
 use std::io;
 use std::ops::Range;

@@ -1,7 +1,7 @@
-//! Taking back the end of the log: what a slave has and its master lost, and what nobody has confirmed yet.
+//! Truncates the log's tail: records that diverge from the master's, or that were never confirmed.
 //!
-//! While the store serves, nothing confirmed is taken back. So nothing that readers, the index or consumers have seen
-//! changes; only queue entries that nobody may see go, and the bytes behind, which are [parked](crate::store::parked).
+//! While the store serves, confirmed records are never truncated, so nothing that consumers or the index have seen
+//! changes. The removed bytes are [quarantined](crate::store::parked).
 
 use std::collections::BTreeMap;
 use std::io;

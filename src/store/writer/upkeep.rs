@@ -1,5 +1,5 @@
-//! What the writer does beside appending: the next segment, queue files, the checkpoint. The work that
-//! may wait for the device is handed out as futures, so that it runs beside the writer.
+//! The log writer's background work: preparing the next segment, and writing queue files and the checkpoint. Work that
+//! may block on the disk is returned as futures, which run concurrently with appends.
 
 use std::collections::VecDeque;
 use std::io;

@@ -1,4 +1,5 @@
-//! Compares each slave with its master, and each master with the first of its cluster. [`compare`] judges.
+//! Finds configuration drift: compares each slave with its master, and each master with the first of its cluster. This
+//! file fetches the data, and [`compare`] compares it.
 //!
 //! Tables are read only where their digests are not equal, and of consumer groups and topics only one page.
 

@@ -1,4 +1,4 @@
-//! What is wrong with the controllers, or with a group that they manage.
+//! Health findings about the controllers, and about replica groups with automatic failover.
 
 use super::findings::{Finding, State};
 use super::margin;

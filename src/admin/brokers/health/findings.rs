@@ -1,4 +1,4 @@
-//! What is wrong with one broker.
+//! Health findings about one broker, and their severities.
 
 use schemars::JsonSchema;
 use serde::Serialize;

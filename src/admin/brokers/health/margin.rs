@@ -1,4 +1,4 @@
-//! Whether one more loss would stop sends. Each function returns a warning with its next step, or nothing.
+//! Warns if losing one more broker or controller would stop sends. Each warning names a remedy.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Open connections outlast a wrong certificate or inner secret. An election or a restart needs new ones.
+//! Checks that the servers can still open new connections to each other. Open connections hide a wrong certificate or
+//! inner secret until the next election or restart.
 
 use futures::stream::{self, StreamExt};
 

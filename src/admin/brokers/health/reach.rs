@@ -1,4 +1,4 @@
-//! Asks the controllers themselves for what their leader cannot know.
+//! Asks each controller for what their leader cannot know: whether this command reaches it, and its `--peers` list.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! What the cluster lacks of its list of replica groups, and what they lack of its changes.
+//! Health findings about replica groups that are missing from the cluster, or have missed changes.
 
 use super::findings::State;
 use super::HealthCheck;

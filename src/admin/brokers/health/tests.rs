@@ -1,4 +1,4 @@
-//! What health says of clusters that are given as values.
+//! Tests of the health findings, on cluster states that are built in memory.
 
 use super::compare::{self, Settings, Side, Table};
 use super::*;

@@ -1,4 +1,4 @@
-//! Where the import of topics differs from that of groups.
+//! The trait that lets one import handle both topics and consumer groups.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Reads a file of topics or groups strictly. On the wire, the same types pass over what they do not know.
+//! Reads an import file of topics or consumer groups. It rejects unknown fields, which the same types ignore on the
+//! wire.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

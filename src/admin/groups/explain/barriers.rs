@@ -1,4 +1,4 @@
-//! What keeps a group's consumers from its messages: rights, settings, absence, and subscriptions that do not fit.
+//! Finds what blocks a consumer group entirely: missing rights, settings, no members, or mismatched subscriptions.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! What is known of one group, and the order of its findings.
+//! The facts that `metaq group explain` has gathered about one consumer group, and the order of its findings.
 
 use std::collections::{BTreeMap, BTreeSet};
 

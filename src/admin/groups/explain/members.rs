@@ -1,5 +1,5 @@
-//! What the members do with the queues that are behind. A client fetches ahead and takes its queues in turn, so an offset that
-//! stands still says little: its member is stuck only if it finishes nothing, or goes on without that message.
+//! Finds stuck members of a consumer group. Clients prefetch and serve their queues in turn, so an offset that stands
+//! still proves little. A member is stuck only if it finishes nothing, or finishes other messages but not the oldest.
 
 use std::collections::{BTreeMap, BTreeSet};
 

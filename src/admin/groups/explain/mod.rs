@@ -1,4 +1,4 @@
-//! Why a group is behind, or gets nothing: the cause, its evidence, and the next step.
+//! `metaq group explain`: diagnoses why a consumer group lags or receives nothing, with evidence and a remedy.
 //!
 //! This file asks brokers and members. The others judge a [`Case`], and do no I/O.
 

@@ -1,4 +1,4 @@
-//! Members that consume in a way that does not fit their group, their topic or each other.
+//! Finds members whose way of consuming does not fit their group, their topic or each other.
 
 use super::case::{Case, NAMED_MAX, UNKNOWN};
 use super::Finding;

@@ -1,4 +1,4 @@
-//! Messages that have left the lag without being consumed: deleted, dead, or waiting for a retry.
+//! Finds messages that left the lag without being consumed: expired, dead-lettered, or waiting for a retry.
 
 use super::case::{Case, NAMED_MAX};
 use super::Finding;

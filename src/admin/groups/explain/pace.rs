@@ -1,4 +1,4 @@
-//! Consumers that work, but not fast enough.
+//! Finds consumers that make progress but are too slow, and hot queues.
 
 use super::case::{expiry, lag_of, waiting_in, Case, Queue, UNKNOWN};
 use super::Finding;

@@ -1,6 +1,6 @@
-//! What was sent and read, by topic and group, over the last minute, hour and day; for tools.
+//! Send and consume statistics by topic and consumer group, over the last minute, hour and day.
 //!
-//! Whoever sends or reads keeps the counters of its topic or group and counts without a lock. [`Statistics::on_tick`]
+//! Sessions cache the counters of their topics and groups, and update them without a lock. [`Statistics::on_tick`]
 //! samples them.
 
 mod latency;

@@ -1,4 +1,4 @@
-//! How fast something counted goes, over the last 10 s, 60 s and 600 s.
+//! A counter's rate per second over the last 10 s, 60 s and 600 s.
 
 use std::collections::VecDeque;
 use std::fmt;

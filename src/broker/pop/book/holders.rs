@@ -1,4 +1,4 @@
-//! Renewed leases: they last while their client shows life, at whichever broker and on whichever connection (INV-POP-11).
+//! Auto-renewed POP leases. They last while their client is active, at any broker and on any connection (INV-POP-11).
 //!
 //! The journal says only that a lease is renewable. Who holds it, and for how long, is in memory.
 

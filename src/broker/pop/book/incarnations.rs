@@ -1,5 +1,5 @@
-//! The ledgers of lite topics. An incarnation has one while its group is at work there. Then it shrinks to one number,
-//! its *compact offset*.
+//! The POP ledgers of lite topics. Each incarnation of a lite topic has a ledger while a group consumes it. An idle
+//! ledger shrinks to one number, its *compact offset*.
 
 use std::sync::Arc;
 

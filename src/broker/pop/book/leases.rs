@@ -1,4 +1,4 @@
-//! What consumers do to a [`Book`]: receive, acknowledge, change an invisible time, give up.
+//! The operations of POP consumers on a [`Book`]: receive, acknowledge, change the invisible time, and dead-letter.
 
 use super::Book;
 use crate::broker::pop::attempts::Attempt;

@@ -1,4 +1,4 @@
-//! A backlog that is not in the page cache, and the neighbours that read it.
+//! Noisy neighbours that read a backlog which is not in the page cache.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A segment that expires and is deleted.
+//! Retention as the noisy neighbour: a full segment is deleted while the producer sends.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Queries by key, all over a backlog.
+//! A noisy neighbour that queries messages by key, all over a backlog.
 
 use anyhow::{ensure, Result};
 

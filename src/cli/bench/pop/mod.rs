@@ -1,4 +1,4 @@
-//! `metaq bench pop`: what it costs the servers to take a message, hand it out and take its ack.
+//! `metaq bench pop`: measures what a send, a POP receive and an ack cost the servers.
 
 mod grpc;
 mod remoting;

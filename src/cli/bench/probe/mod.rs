@@ -1,8 +1,9 @@
-//! The ceiling probe: the least a server can do for the same requests on this machine, in one thread.
+//! The ceiling probe: a minimal single-threaded server for the bench's requests. It shows the most that this machine
+//! allows.
 //!
-//! Real frames, a hand-scanned header, the body's CRC, the whole record in a mapped file that a second thread fsyncs, a
-//! queue entry, a JSON answer, the answers of one read joined, pulls. No recovery, no filters, no limits, no topics to
-//! look up: no features. A second port echoes, which is what the machine's network alone costs.
+//! It reads real frames, computes each body's CRC, appends the record to a mapped file that a second thread fsyncs, and
+//! adds a queue entry. It batches its JSON responses, and serves pulls. It has no recovery, filters, limits or topic
+//! table. A second port only echoes, to measure the network alone.
 
 mod head;
 mod log;

@@ -1,4 +1,4 @@
-//! What is done while the history is recorded.
+//! The producers and consumers that `metaq audit run` records.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

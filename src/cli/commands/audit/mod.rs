@@ -1,4 +1,4 @@
-//! `metaq audit`: is what was promised what happened?
+//! `metaq audit`: checks a real cluster against the delivery guarantees.
 //!
 //! [`run`] makes histories under load, [`verdict`] reads histories and judges them.
 

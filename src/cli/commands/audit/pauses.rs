@@ -1,4 +1,4 @@
-//! When no send was acknowledged.
+//! Finds the periods of a history in which no send was acknowledged.
 
 use serde::Serialize;
 

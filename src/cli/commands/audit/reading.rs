@@ -1,4 +1,4 @@
-//! The end of a run: the group comes to its end, then everything that lies in the topic is read.
+//! Ends an audit run: waits for the consumer group to catch up, then reads back every stored message.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! `metaq audit run`: load that is recorded, a reading of what lies there in the end, and the verdict.
+//! `metaq audit run`: records a workload, reads back the stored messages, and checks the history.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;

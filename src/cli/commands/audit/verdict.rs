@@ -1,4 +1,4 @@
-//! Reading histories, judging them, telling the verdict.
+//! Reads history files, runs the checkers, and prints the verdict.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

@@ -1,4 +1,4 @@
-//! `metaq cluster`.
+//! `metaq cluster`: the subcommands that inspect or configure the whole cluster.
 
 mod health;
 

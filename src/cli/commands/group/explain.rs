@@ -1,4 +1,4 @@
-//! `metaq group explain` for eyes and scripts.
+//! Prints the findings of `metaq group explain`.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! `metaq group`.
+//! `metaq group`: inspects and manages consumer groups and their offsets.
 
 mod explain;
 mod watch;

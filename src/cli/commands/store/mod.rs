@@ -1,4 +1,4 @@
-//! `metaq store check`: every byte of a store that nobody writes to, ours or Apache's.
+//! `metaq store`: offline tools. `check` verifies every byte of a stopped broker's store, metaq's or Apache's.
 
 mod parked;
 mod restore;

@@ -1,4 +1,4 @@
-//! `metaq store parked`: the messages that a broker has cut off its log.
+//! `metaq store parked`: shows the messages that a broker quarantined when it truncated its log.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,4 +1,4 @@
-//! `metaq store restore`.
+//! `metaq store restore`: rebuilds a store from a backup in object storage.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

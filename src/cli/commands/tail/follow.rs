@@ -1,4 +1,4 @@
-//! Messages as they come.
+//! Prints new messages as they arrive, with or without a consumer group.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! `metaq tail`: the messages of a topic, as they are and as they come.
+//! `metaq tail`: prints a topic's stored messages, and can follow new ones.
 
 mod follow;
 mod printer;

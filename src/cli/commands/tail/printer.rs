@@ -1,4 +1,4 @@
-//! Messages as lines.
+//! Formats and writes the messages that `metaq tail` prints.
 
 use anyhow::Result;
 

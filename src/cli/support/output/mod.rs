@@ -1,7 +1,7 @@
-//! What the commands print: data to standard output, talk to standard error.
+//! Command output: data goes to standard output, and diagnostics to standard error.
 //!
-//! `println!` and `eprintln!` panic when nobody reads, as behind `| head`. That is no failure of ours: whoever wanted to
-//! know knows enough. Data that cannot be written for another reason, a full disk say, fails the command when it ends.
+//! `println!` and `eprintln!` panic on a closed pipe, as with `| head`. Here a closed pipe is not an error. Any other
+//! failure to write data, such as a full disk, fails the command when it ends.
 //!
 //! `say!`, `tell!` and the log each print one line with control characters escaped, so no caller has to escape text from
 //! clients. The words of a command in a hint go through `words!`.

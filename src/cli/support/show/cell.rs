@@ -1,4 +1,4 @@
-//! One value of a table.
+//! Formats one value for a table or a template.
 
 use crate::admin::record::{Body, Cell, Listing, Pairs};
 use crate::admin::text::{self, time_text, Zone};

@@ -1,4 +1,4 @@
-//! Asking before something is changed that cannot be taken back.
+//! Shows a destructive command's plan and asks for confirmation; `--yes` and `--dry-run`.
 
 use std::io::{self, BufRead, IsTerminal, Write};
 

@@ -1,4 +1,4 @@
-//! One record for eyes: its facts one below the other, then its lists, then a body.
+//! Prints one record for a human reader: one field per line, then its lists, then a message body.
 
 use super::{bold, escaped, table, Screen};
 use crate::admin::record::{Cell, Listing};

@@ -1,4 +1,4 @@
-//! Lists of messages.
+//! Chooses the columns for a list of messages, and shortens long bodies in tables.
 
 use super::cell::shorten_bodies;
 use super::ListArgs;

@@ -1,4 +1,4 @@
-//! How commands show what they found: tables for eyes, JSON for programs, templates for scripts.
+//! The output formats of commands: tables, JSON and templates.
 
 mod cell;
 mod confirm;

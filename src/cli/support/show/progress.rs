@@ -1,4 +1,4 @@
-//! A line on standard error that says how far long work is; only on a terminal.
+//! A progress line on standard error, shown only on a terminal.
 
 use std::io::{self, IsTerminal, Write};
 use std::sync::Arc;

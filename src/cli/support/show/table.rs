@@ -1,4 +1,4 @@
-//! Tables.
+//! Lays out rows as a text table.
 
 use super::{bold, Screen};
 use crate::admin::record::{Cell, Listing};

@@ -1,4 +1,4 @@
-//! Templates: `{topic} {offset} {body}`.
+//! Output templates for `--format`, such as `{topic} {offset} {body}`.
 
 use anyhow::Result;
 

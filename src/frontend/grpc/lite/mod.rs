@@ -1,4 +1,4 @@
-//! What a broker does for lite consumers beyond POP: it takes their sets to the masters.
+//! Lite consumers over gRPC: passes their subscriptions on to the masters.
 
 mod sets;
 

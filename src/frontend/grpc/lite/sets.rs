@@ -1,4 +1,4 @@
-//! SyncLiteSubscription. A change of a client's set goes to every master of the parent topic.
+//! SyncLiteSubscription: sends each change of a client's set of lite topics to every master of the parent topic.
 //!
 //! Masters keep sets only in memory. So this broker remembers the set, and repeats it to a master that lacks it.
 

@@ -1,4 +1,4 @@
-//! Topics, groups and settings, administered. A change is saved before it is answered.
+//! Handlers that manage topics, consumer groups and settings. A change is saved before the response is sent.
 
 use std::future::Future;
 

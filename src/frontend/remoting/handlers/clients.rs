@@ -1,4 +1,4 @@
-//! Heartbeats, group members and queue locks.
+//! Handlers for heartbeats, consumer lists and queue locks.
 
 use super::pop::{holder, named_holder};
 use super::{json, Call, Refused};

@@ -1,5 +1,5 @@
-//! Whole tables, for slaves and tools. What they hand over is what the files in `config/` hold, of this moment; nodes of
-//! metaq ask for [`pages`](crate::proto::pages) of them, since a table may be longer than a frame.
+//! Handlers that return a whole table to a slave or a tool, in the format of its file in `config/`. metaq's nodes ask
+//! for [`pages`](crate::proto::pages), since a table may not fit one frame.
 //!
 //! Tools newer than 5.3.3 ask for pages of another kind; an answer without a total counts as the last one.
 

@@ -1,4 +1,4 @@
-//! Offsets: what groups have consumed, what queues hold.
+//! Handlers that query and commit consumer offsets, and look up a queue's offsets.
 
 use super::{Call, Refused};
 use crate::broker::offsets::Commit;

@@ -1,4 +1,5 @@
-//! Tries what the next election or restart will need: new connections to the other servers.
+//! PROBE_PEERS: tests that this broker can open new connections to the other servers, as an election or a restart will
+//! require.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The record of changes: which rows a request names, and the list for tools.
+//! Adds administrative requests to the record of changes, and serves GET_CHANGES.
 
 use std::future::Future;
 

@@ -1,4 +1,4 @@
-//! Questions of tools to one consumer, passed on to it and back.
+//! Relays GET_CONSUMER_RUNNING_INFO and CONSUME_MESSAGE_DIRECTLY from a tool to a consumer, and the response back.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Offsets of whole groups, moved by tools.
+//! Handlers that reset or clone a consumer group's offsets, or ask its members for theirs.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! What slaves ask of their master, a master that comes back of its slaves, and tools of both.
+//! Handlers for replication: metadata sync, promotion, fencing and HA status.
 
 use std::time::Duration;
 

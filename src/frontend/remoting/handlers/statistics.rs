@@ -1,4 +1,4 @@
-//! Looking into a broker: what it has, how far its groups are, who is connected.
+//! Handlers that report a broker's settings, runtime information, connections, and topic and consumer statistics.
 
 use std::collections::BTreeMap;
 

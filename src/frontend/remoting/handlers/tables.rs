@@ -1,4 +1,4 @@
-//! What a slave with failover asks of its master about the tables.
+//! Handlers by which a slave copies its master's tables and queue locks under automatic failover.
 
 use super::exports::{asked, page};
 use super::{json, Call, Refused};

@@ -1,4 +1,4 @@
-//! Requests about tiered storage. An order starts work, and the status shows how that goes on.
+//! Handlers for object storage. ORDER_TIER starts a job, and GET_TIER_STATUS reports its progress.
 
 use std::sync::Arc;
 

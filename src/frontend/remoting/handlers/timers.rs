@@ -1,4 +1,4 @@
-//! What slaves ask about the timer.
+//! Handlers that report the timer's checkpoint and metrics to Apache's slaves.
 
 use super::Call;
 use crate::broker::admin::timers::{checkpoint_body, TimerMetrics};

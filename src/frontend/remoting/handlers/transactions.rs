@@ -1,4 +1,4 @@
-//! Producers end transactions; tools put given-up ones into work again.
+//! Handlers that commit or roll back a transaction, or resume one that has used up its back-checks.
 
 use super::{json, Call, Refused};
 use crate::actors::broker::transaction_checker::resumed::resumed;

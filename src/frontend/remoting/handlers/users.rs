@@ -1,4 +1,4 @@
-//! Users and their policies: 3001 to 3010, and what slaves and NameServers ask about them.
+//! Handlers that manage users and ACL policies (3001 to 3010), copy them to slaves, and check access for NameServers.
 
 use std::pin::pin;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! A master without inner credentials cannot tell a slave from a stranger, so no request gets it to hand out stored secrets.
-//! Instead it repeats each change of users at its slaves, as Apache's tools do. A slave that is absent then lacks the change.
+//! Replays each change of users at the slaves, as Apache's tools do, if the master has no inner credentials. Such a
+//! master cannot authenticate a slave, so it never hands out stored secrets. A slave that is down misses the change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

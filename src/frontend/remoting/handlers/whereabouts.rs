@@ -1,4 +1,5 @@
-//! Where the messages of a topic are. The topic's rights count, also for those that wait in a topic of the system.
+//! Handlers for GET_MESSAGE_STATES and GET_WAITING_MESSAGES. They check the rights to a message's real topic, also
+//! while it waits in a system topic.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! One client connection at a member: each request is served here, relayed, held or returned.
+//! One client connection at a broker with failover. Each request is served locally, relayed to the master, held until
+//! there is one, or returned.
 
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering;

@@ -1,4 +1,4 @@
-//! Where a member of a failover group has a request served.
+//! Decides whether a broker with failover serves a request itself or needs the master for it.
 
 use std::time::Duration;
 

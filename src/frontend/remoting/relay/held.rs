@@ -1,4 +1,4 @@
-//! What a member keeps of a client: requests that wait for a master, and the last heartbeat.
+//! A relay's buffers for one client: the requests that wait for a master, and the last heartbeat.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! A connection's place in the runs of this member.
+//! Serves a connection's requests at this broker, and reattaches the connection when the broker reopens its store.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,7 +1,8 @@
-//! The remoting ports of a member of a failover group. docs/internals/relay.md describes them.
+//! The relay: with automatic failover, a slave forwards clients' remoting requests to the master. See
+//! docs/internals/relay.md.
 //!
-//! Clients keep old routes for up to 30 s, so a member that is not the master passes their frames to the one that is.
-//! Connections outlive the runs of the broker.
+//! Clients keep a stale route for up to 30 s after an election, and the relay serves them meanwhile. Their connections
+//! stay open while the broker reopens its store.
 
 mod connection;
 mod handling;

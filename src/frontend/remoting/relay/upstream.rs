@@ -1,4 +1,4 @@
-//! Keeps a client's link at whichever member is the master.
+//! Keeps a client's relay connection pointed at the current master.
 
 use std::io;
 use std::task::{Context, Poll};

@@ -1,4 +1,5 @@
-//! Where the messages of a topic are, by the key index, the offsets and the ledgers. All of it reads the disk.
+//! Finds a message and its delivery state, from the key index, the consumer offsets and the POP ledgers. All of it
+//! reads the disk.
 
 mod readers;
 mod records;

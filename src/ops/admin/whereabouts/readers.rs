@@ -1,4 +1,4 @@
-//! How far each group is with a message.
+//! Finds a message's state in each consumer group, with its retries and dead letters.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Stored records as the reports on messages need them.
+//! Reads stored records, and recognizes those that are copies of one message.
 
 use std::net::SocketAddr;
 

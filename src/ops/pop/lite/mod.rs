@@ -1,4 +1,5 @@
-//! Consuming lite topics: subscriptions, receives, and pulls of one name. Acks and changes are those of any POP consumer.
+//! Consuming lite topics: subscriptions, receives, and pulls of one lite topic. Acks and invisible times work as for
+//! any POP consumer.
 
 mod pull;
 mod receive;

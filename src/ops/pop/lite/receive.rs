@@ -1,4 +1,5 @@
-//! A receive of a lite group takes the names that are ready, reads what their ledgers offer, and leases it. Each name is FIFO.
+//! A lite consumer's receive: reads and leases messages from those of its lite topics that are ready. Each lite topic
+//! is FIFO.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! A member of a lite group changes its set of names. That can displace another member, and move the group's offsets.
+//! Changes the set of lite topics that a consumer subscribes to. That can displace another member, and move the group's
+//! offsets.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The reader's upper half: a serde deserializer.
+//! The serde deserializer for RocketMQ's JSON, built on `scan`.
 
 use serde::de::{self, value::StrDeserializer, DeserializeOwned, DeserializeSeed, IntoDeserializer, Visitor};
 

@@ -1,4 +1,4 @@
-//! The reader's lower half: goes over the text and takes scalars off it.
+//! The tokenizer for RocketMQ's JSON.
 
 use super::JsonError;
 

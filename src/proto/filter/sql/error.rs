@@ -1,4 +1,4 @@
-//! Why an expression is none, and where.
+//! Errors in an SQL92 expression, with their positions.
 
 use std::fmt;
 

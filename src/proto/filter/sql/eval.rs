@@ -1,4 +1,4 @@
-//! What an expression says about a message.
+//! Evaluates a compiled SQL92 expression on a message's properties.
 
 use std::cmp::Ordering;
 

@@ -1,4 +1,4 @@
-//! Words of an expression.
+//! Splits an SQL92 expression into tokens.
 
 use super::error::SqlError;
 

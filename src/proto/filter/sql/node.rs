@@ -1,4 +1,4 @@
-//! A compiled expression.
+//! The syntax tree of a compiled SQL92 expression.
 
 /// A part of an expression.
 #[derive(Clone, Debug, PartialEq)]

@@ -1,4 +1,4 @@
-//! From words to a tree: one function for each level of the grammar, the loosest first.
+//! A recursive descent parser for SQL92 filters: one function for each precedence level, the lowest first.
 //!
 //! ```text
 //! or         := and { OR and }

@@ -1,4 +1,4 @@
-//! Users and their policies.
+//! Headers of the requests for users and ACL policies.
 
 use std::borrow::Cow;
 

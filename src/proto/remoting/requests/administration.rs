@@ -1,4 +1,4 @@
-//! Topics and groups, administered.
+//! Headers of the requests that manage topics and consumer groups.
 
 use std::borrow::Cow;
 

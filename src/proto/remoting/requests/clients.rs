@@ -1,4 +1,4 @@
-//! What tools ask of consumers through the broker.
+//! Headers of the requests that tools send to consumers through the broker.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! The macro that turns a list of fields into a type, and what a field may be.
+//! The macro that declares a typed header from its fields, and the types that a field may have.
 
 use std::borrow::Cow;
 

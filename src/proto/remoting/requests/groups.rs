@@ -1,4 +1,4 @@
-//! Registration of clients and the members of groups.
+//! Headers of the requests for heartbeats and group membership.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! Messages after they are stored: given back, decided on, recalled, looked up.
+//! Headers of the requests about a stored message: send-back, transaction end, back-check, recall and queries.
 
 use std::borrow::Cow;
 

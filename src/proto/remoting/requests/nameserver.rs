@@ -1,4 +1,4 @@
-//! What clients, tools and brokers ask of a NameServer.
+//! Headers of the requests to a NameServer.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! Offsets: what groups have consumed, and what queues hold.
+//! Headers of the requests for consumer offsets and queue offsets.
 
 use std::borrow::Cow;
 

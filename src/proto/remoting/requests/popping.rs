@@ -1,4 +1,4 @@
-//! Receiving and acknowledging messages by POP.
+//! Headers of the POP requests: receive, acknowledge, and change the invisible time.
 
 use std::borrow::Cow;
 

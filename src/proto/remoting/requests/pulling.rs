@@ -1,4 +1,4 @@
-//! Pulling messages.
+//! Headers of pull requests and their responses.
 
 use std::borrow::Cow;
 

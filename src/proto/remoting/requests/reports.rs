@@ -1,4 +1,4 @@
-//! metaq's own reports for tools.
+//! Headers of metaq's own report requests, for tools.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! Sending messages, and the replies of request-reply.
+//! Headers of sends, and of the replies of request-reply.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! What slaves and masters of metaq ask of each other.
+//! Headers of metaq's own requests between masters and slaves.
 
 use std::borrow::Cow;
 

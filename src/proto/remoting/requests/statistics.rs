@@ -1,4 +1,4 @@
-//! Looking into a broker.
+//! Headers of the requests for a broker's statistics and connections.
 
 use std::borrow::Cow;
 

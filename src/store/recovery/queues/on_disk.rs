@@ -1,4 +1,4 @@
-//! What the files of a queue hold.
+//! Finds the valid range of entries in a consume queue's files.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! The compiled form against one that walks over a tree of its own, by RocketMQ's rules with their errors and by ours.
+//! Differential tests of the SQL92 evaluator against an independent one, under RocketMQ's rules and under metaq's.
 
 use std::collections::BTreeMap;
 

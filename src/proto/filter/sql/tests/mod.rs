@@ -1,4 +1,4 @@
-//! Expressions by example; `compared` holds them against another evaluator.
+//! Example-based tests of SQL92 filters. `compared` has the differential tests.
 
 mod compared;
 
