@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use crate::actors::broker::route_lookup::{RouteLookup, RouteResponse};
+use crate::actors::broker::route_lookup::{self, RouteResponse};
 use crate::actors::state::{lock, Node};
 use crate::broker::BrokerError;
 use crate::env::Millis;
@@ -24,7 +24,6 @@ pub(crate) struct Routes {
     known: Mutex<BTreeMap<String, Known>>,
     /// For each broker name, the topic whose route has named it last.
     topics: Mutex<BTreeMap<String, String>>,
-    lookup: RouteLookup,
 }
 
 struct Known {
@@ -84,7 +83,7 @@ impl Routes {
             Some(known) => (Some(Arc::clone(&known.route)), now.since(std::mem::replace(&mut known.asked, now))),
             None => (None, 0),
         };
-        match self.lookup.ask_all(node, topic, last.as_deref().filter(|_| age_ms < RECENT_MS)).await {
+        match route_lookup::ask_all(node, topic, last.as_deref().filter(|_| age_ms < RECENT_MS)).await {
             RouteResponse::Route(route) | RouteResponse::MayBeStale(route) => Ok(self.keep(topic, route, node.now())),
             RouteResponse::NoSuchTopic => {
                 lock(&self.known).remove(topic);

@@ -282,6 +282,7 @@ impl Run {
         }
         let saved = self.children.stop().await;
         self.replication.stop().await;
+        node.nameservers.disconnect();
         let closed = log.writer.close(limit).await;
         match &node.failover {
             // The next run writes the same files.

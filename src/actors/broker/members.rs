@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use futures::future::join_all;
 
-use crate::actors::state::Node;
+use crate::actors::state::{NameServers, Node};
 use crate::config::broker::BrokerConfig;
 use crate::env::Env;
-use crate::net::{connect, NoRequests, OwnedConnection};
+use crate::net::{connect, NoRequests, OwnedConnection, Remote};
 use crate::proto::body::route::GetBrokerMemberGroupResponseBody;
 use crate::proto::body::{from_slice, HaRuntimeInfo};
 use crate::proto::remoting::requests::{GetBrokerMemberGroup, Standing};
@@ -56,18 +56,21 @@ async fn members(node: &Node) -> Vec<(i64, String)> {
 
 /// The same for a broker that is still starting.
 pub(crate) async fn members_of(env: &Env, config: &BrokerConfig) -> Vec<(i64, String)> {
-    let asked = config.name_servers().map(|nameserver| members_at(env, config, nameserver));
+    // New connections: roles depend on the result, and a kept connection that has died unnoticed would hide members.
+    let nameservers = NameServers::new(env).all(config);
+    let asked = nameservers.into_iter().map(|nameserver| members_at(config, nameserver));
     join_all(asked).await.into_iter().flatten().collect()
 }
 
 /// The brokers of this one's name as one NameServer knows them.
-async fn members_at(env: &Env, config: &BrokerConfig, nameserver: &str) -> Vec<(i64, String)> {
+async fn members_at(config: &BrokerConfig, nameserver: Arc<Remote>) -> Vec<(i64, String)> {
     let header = GetBrokerMemberGroup {
         cluster_name: config.broker_cluster_name.as_str().into(),
         broker_name: config.broker_name.as_str().into(),
     };
     let command = Command::request(request::GET_BROKER_MEMBER_GROUP).with_ext(&header);
-    let Some(answer) = ask(env, nameserver, command, LIMIT).await else { return Vec::new() };
+    let answer = nameserver.call(command, NameServers::LIMIT).await.ok();
+    let Some(answer) = answer.filter(|answer| answer.code == response::SUCCESS) else { return Vec::new() };
     let group = from_slice::<GetBrokerMemberGroupResponseBody>(&answer.body).unwrap_or_default().broker_member_group;
     group.broker_addrs.into_iter().collect()
 }

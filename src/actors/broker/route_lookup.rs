@@ -1,16 +1,13 @@
 //! Asks the NameServers for the route of a topic.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::{select, Either};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 
-use super::members::LIMIT;
-use crate::actors::state::{lock, Node};
-use crate::net::{Remote, RemoteLimits};
+use crate::actors::state::{NameServers, Node};
+use crate::net::Remote;
 use crate::proto::body::route::{MAY_BE_STALE, MEMBER_ADDRESSES};
 use crate::proto::body::{from_slice, TopicRouteData};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
@@ -40,71 +37,49 @@ impl RouteResponse {
     }
 }
 
-/// Keeps one connection to each NameServer.
-#[derive(Default)]
-pub(crate) struct RouteLookup {
-    remotes: Mutex<BTreeMap<String, Arc<Remote>>>,
+/// The first route wins: a NameServer that has just started may not know the topic yet. Such a one cannot take
+/// brokers out of the `last` route either. A route that may be stale does not count if most NameServers lack its topic.
+pub(crate) async fn ask_all(node: &Node, topic: &str, last: Option<&TopicRouteData>) -> RouteResponse {
+    let remotes = node.nameservers.all(&node.settings().config);
+    let mut asked: FuturesUnordered<_> = remotes.iter().map(|remote| ask(remote, topic, last)).collect();
+    let mut best = RouteResponse::Nothing;
+    let mut lacking = 0;
+    let mut enough = std::future::pending().boxed();
+    while let Either::Left((Some(found), _)) = select(asked.next(), &mut enough).await {
+        lacking += usize::from(matches!(found, RouteResponse::NoSuchTopic));
+        match (&found, &best) {
+            (RouteResponse::Route(_), _) => return found,
+            (RouteResponse::Nothing, _) | (_, RouteResponse::MayBeStale(_)) => {}
+            (RouteResponse::MayBeStale(_), _) => (best, enough) = (found, node.env.clock.sleep(FRESH_WITHIN)),
+            (RouteResponse::NoSuchTopic, _) => best = found,
+        }
+    }
+    if lacking > remotes.len() / 2 {
+        return RouteResponse::NoSuchTopic;
+    }
+    best
 }
 
-impl RouteLookup {
-    /// The first route wins: a NameServer that has just started may not know the topic yet. Such a one cannot take
-    /// brokers out of the `last` route either. A route that may be stale does not count if most NameServers lack its topic.
-    pub(crate) async fn ask_all(&self, node: &Node, topic: &str, last: Option<&TopicRouteData>) -> RouteResponse {
-        let remotes = self.remotes(node);
-        let mut asked: FuturesUnordered<_> =
-            remotes.iter().map(|remote| RouteLookup::ask(remote, topic, last)).collect();
-        let mut best = RouteResponse::Nothing;
-        let mut lacking = 0;
-        let mut enough = std::future::pending().boxed();
-        while let Either::Left((Some(found), _)) = select(asked.next(), &mut enough).await {
-            lacking += usize::from(matches!(found, RouteResponse::NoSuchTopic));
-            match (&found, &best) {
-                (RouteResponse::Route(_), _) => return found,
-                (RouteResponse::Nothing, _) | (_, RouteResponse::MayBeStale(_)) => {}
-                (RouteResponse::MayBeStale(_), _) => (best, enough) = (found, node.env.clock.sleep(FRESH_WITHIN)),
-                (RouteResponse::NoSuchTopic, _) => best = found,
-            }
+async fn ask(remote: &Remote, topic: &str, last: Option<&TopicRouteData>) -> RouteResponse {
+    let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
+    let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header).with(MEMBER_ADDRESSES, "true");
+    let Ok(answer) = remote.call(command, NameServers::LIMIT).await else { return RouteResponse::Nothing };
+    let route = if answer.ext(MAY_BE_STALE).is_some() { RouteResponse::MayBeStale } else { RouteResponse::Route };
+    let found = match answer.code {
+        response::SUCCESS => {
+            from_slice(&answer.body).map(TopicRouteData::without_standbys).map_or(RouteResponse::Nothing, route)
         }
-        if lacking > remotes.len() / 2 {
-            return RouteResponse::NoSuchTopic;
+        response::TOPIC_NOT_EXIST => RouteResponse::NoSuchTopic,
+        _ => RouteResponse::Nothing,
+    };
+    let may_have_started = remote.age() < WARM_UP;
+    match found {
+        _ if !may_have_started => found,
+        _ if last.is_some_and(|last| !found.covers(last)) => RouteResponse::Nothing,
+        // A slave may have registered before its master.
+        RouteResponse::Route(route) if route.broker_datas.iter().any(|it| !it.broker_addrs.contains_key(&0)) => {
+            RouteResponse::MayBeStale(route)
         }
-        best
-    }
-
-    /// Of the NameServers that the settings name now.
-    fn remotes(&self, node: &Node) -> Vec<Arc<Remote>> {
-        let settings = node.settings();
-        let mut remotes = lock(&self.remotes);
-        remotes.retain(|known, _| settings.config.name_servers().any(|address| address == known));
-        let remote = |address: &str| {
-            let new = || Arc::new(Remote::new(&node.env, address, RemoteLimits::connect_within(LIMIT)));
-            Arc::clone(remotes.entry(address.to_owned()).or_insert_with(new))
-        };
-        settings.config.name_servers().map(remote).collect()
-    }
-
-    async fn ask(remote: &Remote, topic: &str, last: Option<&TopicRouteData>) -> RouteResponse {
-        let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
-        let command =
-            Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header).with(MEMBER_ADDRESSES, "true");
-        let Ok(answer) = remote.call(command, LIMIT).await else { return RouteResponse::Nothing };
-        let route = if answer.ext(MAY_BE_STALE).is_some() { RouteResponse::MayBeStale } else { RouteResponse::Route };
-        let found = match answer.code {
-            response::SUCCESS => {
-                from_slice(&answer.body).map(TopicRouteData::without_standbys).map_or(RouteResponse::Nothing, route)
-            }
-            response::TOPIC_NOT_EXIST => RouteResponse::NoSuchTopic,
-            _ => RouteResponse::Nothing,
-        };
-        let may_have_started = remote.age() < WARM_UP;
-        match found {
-            _ if !may_have_started => found,
-            _ if last.is_some_and(|last| !found.covers(last)) => RouteResponse::Nothing,
-            // A slave may have registered before its master.
-            RouteResponse::Route(route) if route.broker_datas.iter().any(|it| !it.broker_addrs.contains_key(&0)) => {
-                RouteResponse::MayBeStale(route)
-            }
-            _ => found,
-        }
+        _ => found,
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! | part | holds |
 //! | --- | --- |
-//! | [`Node`] | `Env`, addresses, settings, the role (read only), users, statistics, byte budgets |
+//! | [`Node`] | `Env`, addresses, settings, the role (read only), users, statistics, byte budgets, connections to the NameServers |
 //! | [`Log`] | the store, its writer, and the threads for reads from the device |
 //! | [`Tables`] | topics, groups, clients, locks, offsets, POP ledgers and delay progress, and the actor that applies their effects |
 //! | [`Peers`] | the connected clients, for requests that the broker sends to them |
@@ -19,6 +19,7 @@ mod lite_losses;
 mod log;
 mod losses;
 mod long_polls;
+mod nameservers;
 mod neighbours;
 mod node;
 pub(crate) mod options;
@@ -40,6 +41,7 @@ pub(crate) use ledgers::{DeadLetter, Gathered, JournalMessage, Ledgers};
 pub use log::store_failure;
 pub(crate) use log::{sent_lately, Log};
 pub(crate) use long_polls::LongPolls;
+pub(crate) use nameservers::NameServers;
 pub(crate) use neighbours::Neighbours;
 pub(crate) use node::{as_written, Node, NodeArguments, Protection};
 pub(crate) use peers::{BackCheck, Displacement, FrontEnd, Peers};

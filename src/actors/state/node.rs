@@ -3,7 +3,7 @@
 use std::net::{Ipv6Addr, SocketAddr};
 use std::sync::{Arc, PoisonError, RwLock};
 
-use super::Settings;
+use super::{NameServers, Settings};
 use crate::actors::failover::{Failover, Phase};
 use crate::actors::security::AccessControl;
 use crate::broker::admin::statistics::Statistics;
@@ -44,6 +44,7 @@ pub(crate) struct Node {
     pub entrance: Option<Arc<Entrance>>,
     /// With `enableFailover`, also while the group moves in or out. Most code asks [`Node::member`].
     pub failover: Option<Failover>,
+    pub nameservers: NameServers,
     is_member: bool,
     settings: RwLock<Arc<Settings>>,
 }
@@ -90,6 +91,7 @@ impl Node {
             statistics: Arc::new(statistics.with_trace_topic(&config.msg_trace_topic_name)),
             modules: Arc::new(modules),
             settings: RwLock::new(Arc::new(settings)),
+            nameservers: NameServers::new(&env),
             access: protection.access,
             entrance: protection.entrance,
             is_member: failover.as_ref().is_some_and(|failover| failover.standing().phase != Phase::Manual),

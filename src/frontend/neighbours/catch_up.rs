@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{anyhow, Context, Result};
 
-use super::survey::{body_at, master_of, table_at, Surveyor};
+use super::survey::{self, body_at, master_of, table_at};
 use super::Parts;
 use crate::access::Table;
 use crate::actors::broker::slave_sync::users::fetch_from;
@@ -38,7 +38,7 @@ pub(super) struct CatchUp {
 }
 
 impl CatchUp {
-    pub(super) async fn round(&mut self, parts: &Parts, surveyor: &mut Surveyor) -> Result<()> {
+    pub(super) async fn round(&mut self, parts: &Parts) -> Result<()> {
         let pending_changes = pending_changes(&parts.node);
         self.done.retain(|step| pending_changes.iter().any(|pending| Served::next_step_of(pending) == *step));
         let open = pending_changes.into_iter().filter(|pending| !self.done.contains(&Served::next_step_of(pending)));
@@ -48,7 +48,7 @@ impl CatchUp {
             outcome = outcome.and(self.note(pending, delete(parts, pending).await));
         }
         if !copies.is_empty() {
-            outcome = outcome.and(self.copy_all(parts, surveyor, copies).await);
+            outcome = outcome.and(self.copy_all(parts, copies).await);
         }
         if let Some(member) = parts.node.member().filter(|_| !self.done.is_empty()) {
             member.report_served(self.done.clone()).await.map_err(|why| anyhow!(why))?;
@@ -57,11 +57,11 @@ impl CatchUp {
     }
 
     /// Tries each holder for the pending changes that are left.
-    async fn copy_all(&mut self, parts: &Parts, surveyor: &mut Surveyor, mut open: Vec<PendingChange>) -> Result<()> {
+    async fn copy_all(&mut self, parts: &Parts, mut open: Vec<PendingChange>) -> Result<()> {
         // Topics come last: their routes bring consumers, which would create their groups with the defaults.
         open.sort_by(|one, other| other.row.cmp(&one.row));
         let mut last_error = None;
-        for (name, listed) in &surveyor.others(parts).await? {
+        for (name, listed) in &survey::others(parts).await? {
             let mut source = Source::default();
             for pending in open.iter().filter(|pending| pending.holders.contains(name) && !listed.lacks(&pending.row)) {
                 let copied = async { source.copy(parts, master_of(listed)?, pending).await }.await;

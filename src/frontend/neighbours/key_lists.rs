@@ -6,9 +6,8 @@ use std::sync::Arc;
 
 use anyhow::Result;
 
-use super::survey::Surveyor;
-use super::Parts;
-use crate::actors::broker::route_lookup::{RouteLookup, RouteResponse};
+use super::{survey, Parts};
+use crate::actors::broker::route_lookup::{self, RouteResponse};
 use crate::broker::topics::TopicView;
 use crate::env::Millis;
 use crate::ops::admin::changes::save_topics;
@@ -31,7 +30,6 @@ pub(super) struct KeyLists {
     seen: BTreeMap<Arc<str>, KeyQueues>,
     /// Where the next scan begins among them, once `seen` is empty.
     cursor: usize,
-    routes: RouteLookup,
 }
 
 fn is_listless(topic: &TopicView) -> bool {
@@ -41,7 +39,7 @@ fn is_listless(topic: &TopicView) -> bool {
 }
 
 impl KeyLists {
-    pub(super) async fn round(&mut self, parts: &Parts, surveyor: &mut Surveyor) -> Result<()> {
+    pub(super) async fn round(&mut self, parts: &Parts) -> Result<()> {
         let Parts { node, tables, .. } = parts;
         if node.now() < self.next_scan {
             return Ok(());
@@ -52,13 +50,13 @@ impl KeyLists {
         if self.listless.1.is_empty() {
             return Ok(());
         }
-        let Ok(others) = surveyor.others(parts).await else { return Ok(()) };
+        let Ok(others) = survey::others(parts).await else { return Ok(()) };
         if others.is_empty()
             || others.values().any(|it| it.routed_master().is_none() || !it.pending_changes().is_empty())
         {
             return Ok(());
         }
-        let at_nameservers = surveyor.pairs(node, ORDER_TOPIC_CONFIG).await?;
+        let at_nameservers = survey::pairs(node, ORDER_TOPIC_CONFIG).await?;
         let mut settled = Vec::new();
         for topic in self.next_topics(&before) {
             let has_type =
@@ -104,7 +102,7 @@ impl KeyLists {
 
     /// `None` if one replica group has all keys. They cannot go elsewhere.
     async fn shared_list(&self, parts: &Parts, topic: &str) -> Option<KeyQueues> {
-        let RouteResponse::Route(route) = self.routes.ask_all(&parts.node, topic, None).await else { return None };
+        let RouteResponse::Route(route) = route_lookup::ask_all(&parts.node, topic, None).await else { return None };
         let is_whole = route.broker_datas.iter().all(|it| it.broker_addrs.contains_key(&0));
         Some(key_queues::in_route(&route))
             .filter(|list| is_whole && list.len() > 1 && key_queues::is_valid(&key_queues::print(list)))

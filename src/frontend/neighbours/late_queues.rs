@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use anyhow::Result;
 
-use super::survey::{master_of, table_at, Surveyor};
+use super::survey::{self, master_of, table_at};
 use super::Parts;
 use crate::actors::state::{Node, Tables};
 use crate::broker::{Effect, QueueKey};
@@ -42,7 +42,7 @@ pub(super) struct LateQueues {
 
 impl LateQueues {
     /// A replica group that is down is no trouble of this broker, so nothing is reported.
-    pub(super) async fn round(&mut self, parts: &Parts, surveyor: &mut Surveyor) {
+    pub(super) async fn round(&mut self, parts: &Parts) {
         let Parts { node, tables, log, .. } = parts;
         self.first_end.get_or_insert(log.store.end().0);
         let is_news = {
@@ -61,7 +61,7 @@ impl LateQueues {
         if self.has_begun && self.topics.is_empty() || !is_news && node.now() < self.retry_at {
             return;
         }
-        match self.ask_all(parts, surveyor).await {
+        match self.ask_all(parts).await {
             Ok(()) => {
                 tables.topics().on_seeded(&self.topics);
                 let mut offsets = tables.offsets();
@@ -89,9 +89,9 @@ impl LateQueues {
         tables.submit(effects);
     }
 
-    async fn ask_all(&mut self, parts: &Parts, surveyor: &mut Surveyor) -> Result<()> {
+    async fn ask_all(&mut self, parts: &Parts) -> Result<()> {
         let mut outcome = Ok(());
-        for (name, listed) in surveyor.others(parts).await? {
+        for (name, listed) in survey::others(parts).await? {
             let env = &parts.node.env;
             if self.asked.contains(&name)
                 || env.canary(Canary::LateQueuesUnseeded)

@@ -23,7 +23,6 @@ use futures::future::select;
 
 use self::key_lists::KeyLists;
 use self::late_queues::LateQueues;
-use self::survey::Surveyor;
 use crate::actors::broker::registration::RegistrarHandle;
 use crate::actors::state::{Log, Node, Replication, Tables};
 use crate::env::Millis;
@@ -49,7 +48,6 @@ pub(crate) struct Parts {
 /// The task's state.
 pub(crate) struct Rounds {
     parts: Parts,
-    surveyor: Surveyor,
     catch_up: catch_up::CatchUp,
     late_queues: LateQueues,
     key_lists: KeyLists,
@@ -61,7 +59,6 @@ impl Rounds {
     pub(crate) fn new(parts: Parts) -> Rounds {
         Rounds {
             parts,
-            surveyor: Surveyor::default(),
             catch_up: catch_up::CatchUp::default(),
             late_queues: LateQueues::default(),
             key_lists: KeyLists::default(),
@@ -75,7 +72,7 @@ impl Rounds {
         if !self.parts.node.role.takes_writes() || !self.parts.node.access.table().is_provisional {
             return Ok(());
         }
-        first_users::settle(&self.parts, self.surveyor.others(&self.parts).await).await
+        first_users::settle(&self.parts, survey::others(&self.parts).await).await
     }
 
     /// Never returns.
@@ -106,9 +103,9 @@ impl Rounds {
     /// A job that fails does not hold up the next.
     async fn round(&mut self) -> Result<()> {
         let users = self.settle_users().await;
-        let pending_changes = self.catch_up.round(&self.parts, &mut self.surveyor).await;
-        self.late_queues.round(&self.parts, &mut self.surveyor).await;
-        let lists = self.key_lists.round(&self.parts, &mut self.surveyor).await;
+        let pending_changes = self.catch_up.round(&self.parts).await;
+        self.late_queues.round(&self.parts).await;
+        let lists = self.key_lists.round(&self.parts).await;
         users.and(pending_changes).and(lists)
     }
 }

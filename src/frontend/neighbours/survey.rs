@@ -1,6 +1,6 @@
 //! Finds the other replica groups of this broker's cluster, and reads their tables.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use serde::de::DeserializeOwned;
 
 use super::Parts;
 use crate::actors::broker::members::connect_to;
-use crate::actors::state::Node;
-use crate::net::{Remote, RemoteLimits};
+use crate::actors::state::{NameServers, Node};
+use crate::net::Remote;
 use crate::proto::body::{from_slice, KvTable};
 use crate::proto::controller::Overview;
 use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
@@ -18,57 +18,26 @@ use crate::proto::remoting::requests::GetKvListByNamespace;
 use crate::proto::remoting::{own_request, request, response, version, Command};
 use crate::proto::roster::{self, Listed, Roster, KNOWN_NAMES};
 
-const NAMESERVER_LIMIT: Duration = Duration::from_secs(1);
 const PAGE_LIMIT: Duration = Duration::from_secs(3);
 
-/// Stays with one NameServer until that fails.
-#[derive(Default)]
-pub(super) struct Surveyor {
-    remotes: VecDeque<Arc<Remote>>,
+/// The cluster's other replica groups, from the first NameServer that responds and is up to date.
+pub(super) async fn others(Parts { node, tables, .. }: &Parts) -> Result<Roster> {
+    let settings = node.settings();
+    let config = &settings.config;
+    let mut roster = node.nameservers.ask_any(config, |remote| roster_at(node, remote)).await?;
+    roster.retain(|name, listed| *name != config.broker_name && listed.cluster == config.broker_cluster_name);
+    tables.neighbours.set_exist(!roster.is_empty());
+    Ok(roster)
 }
 
-impl Surveyor {
-    /// As the first NameServer tells them that can.
-    pub(super) async fn others(&mut self, Parts { node, tables, .. }: &Parts) -> Result<Roster> {
-        let mut roster = self.ask_any(node, |remote| roster_at(node, remote)).await?;
-        let config = &node.settings().config;
-        roster.retain(|name, listed| *name != config.broker_name && listed.cluster == config.broker_cluster_name);
-        tables.neighbours.set_exist(!roster.is_empty());
-        Ok(roster)
-    }
-
-    /// The pairs of one namespace of the KV config.
-    pub(super) async fn pairs(&mut self, node: &Node, namespace: &str) -> Result<BTreeMap<String, String>> {
-        self.ask_any(node, |remote| async move { pairs_at(&remote, namespace).await }).await
-    }
-
-    async fn ask_any<T, F>(&mut self, node: &Node, ask: impl Fn(Arc<Remote>) -> F) -> Result<T>
-    where
-        F: std::future::Future<Output = Result<T>>,
-    {
-        let settings = node.settings();
-        let configured = || settings.config.name_servers();
-        self.remotes.retain(|remote| configured().any(|address| address == remote.address()));
-        for address in configured() {
-            if self.remotes.iter().all(|remote| remote.address() != address) {
-                let limits = RemoteLimits::connect_within(NAMESERVER_LIMIT);
-                self.remotes.push_back(Arc::new(Remote::new(&node.env, address, limits)));
-            }
-        }
-        let mut last = anyhow!("no NameServer is configured");
-        for _ in 0..self.remotes.len() {
-            match ask(Arc::clone(&self.remotes[0])).await {
-                Ok(found) => return Ok(found),
-                Err(error) => last = error,
-            }
-            self.remotes.rotate_left(1);
-        }
-        Err(last)
-    }
+/// The pairs of one namespace of the NameServers' KV config.
+pub(super) async fn pairs(node: &Node, namespace: &str) -> Result<BTreeMap<String, String>> {
+    let settings = node.settings();
+    node.nameservers.ask_any(&settings.config, |remote| async move { pairs_at(&remote, namespace).await }).await
 }
 
 async fn call(remote: &Remote, command: Command) -> Result<Command> {
-    remote.call(command, NAMESERVER_LIMIT).await.map_err(|why| anyhow!("the NameServer {}: {why}", remote.address()))
+    remote.call(command, NameServers::LIMIT).await.map_err(|why| anyhow!("the NameServer {}: {why}", remote.address()))
 }
 
 /// A controller that knows less of this broker's group than the broker itself may lack other groups too.
