@@ -28,6 +28,7 @@
 //! | `DelayActor` | `actors/broker/delayed/` | delivers the messages of the delay levels |
 //! | `TimerActor` | `actors/broker/timed/` | delivers timed messages |
 //! | `PopJournal` | `actors/broker/pop_journal/` | stores and replays the state of POP consumers |
+//! | `NeighboursActor` | `frontend/neighbours/` | at a master, catches up with the other replica groups |
 //! | `TierActor` | `actors/broker/tier/` | uploads the log to object storage, and keeps the catalog |
 //!
 //! `BrokerActor` in `compat/` only keeps a released API working. A server runs `Broker`.

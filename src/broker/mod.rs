@@ -23,6 +23,7 @@ pub mod log_progress;
 pub mod metadata_sync;
 pub(crate) mod modes;
 pub mod modules;
+pub(crate) mod neighbours;
 pub mod offsets;
 pub(crate) mod pop;
 pub mod pull;

@@ -2,12 +2,10 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use futures::future::{AbortHandle, Abortable};
-use futures::FutureExt;
 use ractor::{Actor, ActorRef};
 use tokio::sync::watch;
 
@@ -37,8 +35,8 @@ use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::TopicTable;
 use crate::broker::Effect;
 use crate::config::broker::BrokerSettings;
-use crate::env::{offload, spawn, Canary, Env};
-use crate::frontend::neighbours::{self, Rounds};
+use crate::env::{offload, Canary, Env};
+use crate::frontend::neighbours::{self, NeighboursActor};
 use crate::frontend::Backend;
 use crate::ha::member::record::CleanStop;
 use crate::proto::PhysicalOffset;
@@ -62,8 +60,6 @@ pub(super) struct Run {
     pub children: Children,
     pub replication: RunningReplication,
     pub agent: AgentHandle,
-    /// Ends the task that deals with the other replica groups.
-    neighbours: OnceLock<AbortHandle>,
     root: ActorRef<RoleMessage>,
 }
 
@@ -222,10 +218,9 @@ impl Run {
             children.start_tier(follower).await?;
         }
 
-        let run =
-            Run { backend, children, replication, agent: AgentHandle::default(), neighbours: OnceLock::new(), root };
-        // Whoever has started a master expects it to serve its first request. The rounds repeat this after a failure.
-        let _ = run.rounds().settle_users().await;
+        let run = Run { backend, children, replication, agent: AgentHandle::default(), root };
+        // Whoever has started a master expects it to serve its first request. The `NeighboursActor` retries a failure.
+        let _ = neighbours::settle_users(&run.neighbours_parts()).await;
         Ok((run, file))
     }
 
@@ -233,9 +228,7 @@ impl Run {
     pub(super) async fn announce(&self, file: Option<MemberFile>) -> Result<()> {
         let owner = &self.children.owner;
         let Backend { node, log, tables, replication, role, .. } = &*self.backend;
-        let (handle, registration) = AbortHandle::new_pair();
-        self.neighbours.get_or_init(|| handle);
-        spawn(Abortable::new(self.rounds().run(), registration).map(drop));
+        tables.neighbours.address.spawn(NeighboursActor, self.neighbours_parts(), self.root.get_cell()).await?;
         owner.registrar.register();
         let Some((failover, file)) = node.failover.clone().zip(file) else { return Ok(()) };
         let parts = Parts {
@@ -252,15 +245,15 @@ impl Run {
         Ok(self.agent.spawn(FailoverAgent, (parts, file), self.root.get_cell()).await?)
     }
 
-    fn rounds(&self) -> Rounds {
+    fn neighbours_parts(&self) -> neighbours::Parts {
         let Backend { node, log, tables, replication, .. } = &*self.backend;
-        Rounds::new(neighbours::Parts {
+        neighbours::Parts {
             node: node.clone(),
             log: log.clone(),
             tables: tables.clone(),
             replication: replication.clone(),
             registrar: self.children.owner.registrar.clone(),
-        })
+        }
     }
 
     /// Saves the config files, flushes and closes the store. `file` is what the agent has given back.
@@ -269,7 +262,7 @@ impl Run {
     /// What could not be saved; the next start recovers it.
     pub(super) async fn stop(&self, limit: Duration, file: Option<MemberFile>) -> Result<()> {
         let Backend { node, log, .. } = &*self.backend;
-        self.neighbours.get().into_iter().for_each(AbortHandle::abort);
+        self.backend.tables.neighbours.stop();
         node.access.stop_copying().await;
         if let Some(failover) = &node.failover {
             let _ = self.children.owner.slave_sync.stop().await;

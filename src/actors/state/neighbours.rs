@@ -1,51 +1,77 @@
-//! How requests reach the task that deals with the cluster's other replica groups.
+//! The mailbox of the `NeighboursActor`, which keeps a master consistent with the cluster's other replica groups.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::Mutex;
+use std::sync::Arc;
 
-use tokio::sync::{oneshot, Notify};
+use tokio::sync::{oneshot, OwnedSemaphorePermit, Semaphore};
 
-use super::lock;
+use crate::actors::address::Address;
 
-/// Requests that wait for one round. Further ones do not wait.
-const WAITING_MAX: usize = 1024;
+/// How many requests may wait for a round. Further ones go on without waiting.
+const WAITERS_MAX: usize = 1024;
 
-#[derive(Default)]
+/// Messages of the `NeighboursActor`. The permits bound its mailbox.
+pub(crate) enum NeighboursMessage {
+    /// Asks for a round: after the pause, an election, a new topic or a new pending change.
+    Wake {
+        /// There is one permit, so further wake-ups merge with this one.
+        _permit: OwnedSemaphorePermit,
+    },
+    /// Asks for a round for a request that has created a topic, and waits for its consumer groups' offsets.
+    Wait(RoundWaiter),
+    /// Runs each job once. Only the actor sends this, and one at a time.
+    Round,
+}
+
+/// A request that waits for the end of a round.
+pub(crate) struct RoundWaiter {
+    /// Notified when the round has ended, whether or not it succeeded.
+    pub done: oneshot::Sender<()>,
+    _permit: OwnedSemaphorePermit,
+}
+
+/// The handle of the `NeighboursActor`. Messages are dropped while the actor does not run.
+#[derive(Clone)]
 pub(crate) struct Neighbours {
-    woken: Notify,
-    waiting: Mutex<Vec<oneshot::Sender<()>>>,
-    exist: AtomicBool,
+    pub address: Address<NeighboursMessage>,
+    wake_permit: Arc<Semaphore>,
+    waiter_permits: Arc<Semaphore>,
+    exist: Arc<AtomicBool>,
+}
+
+impl Default for Neighbours {
+    fn default() -> Neighbours {
+        Neighbours {
+            address: Address::default(),
+            wake_permit: Arc::new(Semaphore::new(1)),
+            waiter_permits: Arc::new(Semaphore::new(WAITERS_MAX)),
+            exist: Arc::default(),
+        }
+    }
 }
 
 impl Neighbours {
+    /// Starts a round now, or after the one that is running.
     pub(crate) fn wake(&self) {
-        self.woken.notify_one();
-    }
-
-    pub(crate) async fn woken(&self) {
-        self.woken.notified().await;
-    }
-
-    /// Completes after a round that began later than this call. The caller needs a time limit.
-    pub(crate) async fn next_round(&self) {
-        let (done, ended) = oneshot::channel();
-        {
-            let mut waiting = lock(&self.waiting);
-            if waiting.len() >= WAITING_MAX {
-                return;
-            }
-            waiting.push(done);
+        if let Ok(_permit) = Arc::clone(&self.wake_permit).try_acquire_owned() {
+            self.address.tell(NeighboursMessage::Wake { _permit });
         }
-        self.wake();
-        let _ = ended.await;
     }
 
-    /// Drop the result when the round is over.
-    pub(crate) fn begin_round(&self) -> Vec<oneshot::Sender<()>> {
-        std::mem::take(&mut lock(&self.waiting))
+    /// Completes after a round that began later than this call. The caller needs a timeout.
+    pub(crate) async fn next_round(&self) {
+        let Ok(_permit) = Arc::clone(&self.waiter_permits).try_acquire_owned() else { return self.wake() };
+        let _ = self.address.ask(|done| NeighboursMessage::Wait(RoundWaiter { done, _permit })).await;
     }
 
-    /// Whether the cluster had other replica groups when this master last looked.
+    /// Ends the actor at once, since a round may wait for other servers. The next master repeats the unfinished jobs.
+    pub(crate) fn stop(&self) {
+        if let Some(actor) = self.address.actor() {
+            actor.kill();
+        }
+    }
+
+    /// Whether the cluster had other replica groups when this master last asked a NameServer.
     pub(crate) fn exist(&self) -> bool {
         self.exist.load(Ordering::Relaxed)
     }

@@ -39,7 +39,7 @@ pub(crate) struct Tables {
     pub ledgers: Ledgers,
     /// Applies the effects of all tables.
     pub flusher: FlusherHandle,
-    /// Reaches the task that deals with the other replica groups.
+    /// Reaches the actor that keeps these tables consistent with the other replica groups.
     pub neighbours: Neighbours,
     /// With failover: until when this master may grant locks. It is locked while a probe is out.
     pub lease: futures::lock::Mutex<Option<Millis>>,

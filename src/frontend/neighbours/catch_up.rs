@@ -1,8 +1,4 @@
-//! Makes the changes that this replica group has missed, and has the controllers clear them (INV-CL-1).
-//!
-//! No command writes to a row while it has a pending change here, so a copy overwrites nothing newer.
-
-use std::collections::BTreeSet;
+//! Applies the changes that this replica group has missed, and reports them to the controllers (INV-CL-1).
 
 use anyhow::{anyhow, Context, Result};
 
@@ -11,91 +7,76 @@ use super::Parts;
 use crate::access::Table;
 use crate::actors::broker::slave_sync::users::fetch_from;
 use crate::actors::state::Node;
-use crate::broker::attributes;
 use crate::broker::modes::Mode;
+use crate::broker::neighbours::catch_up::{
+    can_copy_from, group_update, read_permissions, topic_update, CatchUp, Steps,
+};
 use crate::env::Canary;
 use crate::ops::access::change_users;
 use crate::ops::admin::changes::{delete_groups, delete_topics, save_topics, set_readable, update_groups};
 use crate::ops::assignment::set_mode;
 use crate::proto::body::modes::RequestModes;
-use crate::proto::body::{
-    permission, SubscriptionGroupConfig, SubscriptionGroupWrapper, TopicConfig, TopicConfigSerializeWrapper,
-};
-use crate::proto::key_queues;
-use crate::proto::marks::{Edit, PendingChange, Row, Served};
+use crate::proto::body::{SubscriptionGroupWrapper, TopicConfig, TopicConfigSerializeWrapper};
+use crate::proto::marks::{Edit, PendingChange, Row};
 use crate::proto::remoting::request;
 
-/// The pending changes of this broker's group.
+/// The pending changes of this broker's replica group.
 fn pending_changes(node: &Node) -> Vec<PendingChange> {
     node.member().and_then(|member| member.group()).map(|group| group.marks.clone()).unwrap_or_default()
 }
 
-#[derive(Default)]
-pub(super) struct CatchUp {
-    /// Steps that are done and that the pending changes still ask for. None is repeated: the controllers may have
-    /// cleared its pending change without a response, and a command may have changed the row since.
-    done: Vec<Served>,
+/// Takes the next step of each pending change. A step that fails does not hold up the others.
+pub(super) async fn round(rules: &mut CatchUp, parts: &Parts) -> Result<()> {
+    let Steps { deletions, copies } = rules.on_round(pending_changes(&parts.node));
+    let mut outcome = Ok(());
+    for pending in &deletions {
+        outcome = outcome.and(record(rules, pending, delete(parts, pending).await));
+    }
+    if !copies.is_empty() {
+        outcome = outcome.and(copy_all(rules, parts, copies).await);
+    }
+    if let Some(member) = parts.node.member().filter(|_| !rules.done().is_empty()) {
+        member.report_served(rules.done().to_vec()).await.map_err(|why| anyhow!(why))?;
+    }
+    outcome
 }
 
-impl CatchUp {
-    pub(super) async fn round(&mut self, parts: &Parts) -> Result<()> {
-        let pending_changes = pending_changes(&parts.node);
-        self.done.retain(|step| pending_changes.iter().any(|pending| Served::next_step_of(pending) == *step));
-        let open = pending_changes.into_iter().filter(|pending| !self.done.contains(&Served::next_step_of(pending)));
-        let (deletions, copies): (Vec<_>, Vec<_>) = open.partition(|pending| pending.deletion.is_some());
-        let mut outcome = Ok(());
-        for pending in &deletions {
-            outcome = outcome.and(self.note(pending, delete(parts, pending).await));
-        }
-        if !copies.is_empty() {
-            outcome = outcome.and(self.copy_all(parts, copies).await);
-        }
-        if let Some(member) = parts.node.member().filter(|_| !self.done.is_empty()) {
-            member.report_served(self.done.clone()).await.map_err(|why| anyhow!(why))?;
-        }
-        outcome
-    }
-
-    /// Tries each holder for the pending changes that are left.
-    async fn copy_all(&mut self, parts: &Parts, mut open: Vec<PendingChange>) -> Result<()> {
-        // Topics come last: their routes bring consumers, which would create their groups with the defaults.
-        open.sort_by(|one, other| other.row.cmp(&one.row));
-        let mut last_error = None;
-        for (name, listed) in &survey::others(parts).await? {
-            let mut source = Source::default();
-            for pending in open.iter().filter(|pending| pending.holders.contains(name) && !listed.lacks(&pending.row)) {
-                let copied = async { source.copy(parts, master_of(listed)?, pending).await }.await;
-                if let Err(error) = self.note(pending, copied.with_context(|| format!("from {name}"))) {
-                    last_error = Some(error);
-                    if source.has_failed {
-                        break;
-                    }
+/// Tries one holder after the other, until all rows in `open` are copied.
+async fn copy_all(rules: &mut CatchUp, parts: &Parts, mut open: Vec<PendingChange>) -> Result<()> {
+    let mut last_error = None;
+    for (name, listed) in &survey::others(parts).await? {
+        let mut source = Source::default();
+        for pending in open.iter().filter(|pending| can_copy_from(pending, name, listed)) {
+            let copied = async { source.copy(parts, master_of(listed)?, pending).await }.await;
+            if let Err(error) = record(rules, pending, copied.with_context(|| format!("from {name}"))) {
+                last_error = Some(error);
+                if source.has_failed {
+                    break;
                 }
             }
-            open.retain(|pending| !self.done.contains(&Served::next_step_of(pending)));
         }
-        match open.first() {
-            Some(pending) => {
-                Err(last_error.unwrap_or_else(|| anyhow!("no replica group that runs has {}", pending.row)))
-            }
-            None => Ok(()),
-        }
+        open.retain(|pending| !rules.is_done(pending));
     }
+    match open.first() {
+        Some(pending) => Err(last_error.unwrap_or_else(|| anyhow!("no replica group that runs has {}", pending.row))),
+        None => Ok(()),
+    }
+}
 
-    fn note(&mut self, pending: &PendingChange, outcome: Result<()>) -> Result<()> {
-        outcome.with_context(|| format!("the missed change of {}", pending.row))?;
-        crate::sometimes!("a replica group caught up on a change");
-        tracing::info!(deleted = pending.deletion.is_some(), "caught up on a change of {}", pending.row);
-        self.done.push(Served::next_step_of(pending));
-        Ok(())
-    }
+/// Records a step as done if it has succeeded.
+fn record(rules: &mut CatchUp, pending: &PendingChange, outcome: Result<()>) -> Result<()> {
+    outcome.with_context(|| format!("the missed change of {}", pending.row))?;
+    crate::sometimes!("a replica group caught up on a change");
+    tracing::info!(deleted = pending.deletion.is_some(), "caught up on a change of {}", pending.row);
+    rules.on_done(pending);
+    Ok(())
 }
 
 async fn delete(Parts { node, tables, .. }: &Parts, pending: &PendingChange) -> Result<()> {
     match &pending.row {
         Row::Topic(topic) if tables.topics().is_system(topic) => {}
         Row::Topic(topic) => {
-            // The agent hides it when it sees the pending change. Until then a send could create it again.
+            // The `FailoverAgent` hides the topic when it sees the pending change. Until then a send could create it again.
             anyhow::ensure!(tables.topics().is_doomed(topic), "the topic is not hidden yet");
             delete_topics(node, tables, &[topic]).await?;
         }
@@ -111,7 +92,7 @@ struct Source {
     topics: Option<TopicConfigSerializeWrapper>,
     groups: Option<(SubscriptionGroupWrapper, RequestModes)>,
     users: Option<Table>,
-    /// A table could not be read.
+    /// A table could not be read, so this holder gets no further request in this round.
     has_failed: bool,
 }
 
@@ -147,7 +128,6 @@ impl Source {
     }
 }
 
-/// Queues that hold messages stay readable, and those that keys use stay writable.
 async fn copy_topic(
     Parts { node, log, tables, .. }: &Parts,
     pending: &PendingChange,
@@ -155,32 +135,10 @@ async fn copy_topic(
 ) -> Result<()> {
     let name = &theirs.topic_name;
     let own = tables.topics().get(name).map(|topic| topic.config().clone());
-    if !(if own.is_some() { pending.overwrites } else { pending.creates }) {
-        // An earlier try may have made the change without saving it.
-        return Ok(save_topics(node, tables, None, Vec::new()).await?);
-    }
-    let is_used = |id: &i32| log.queue(name, *id).is_some_and(|queue| log.store.oldest(&queue) < queue.max());
-    let used = (0..own.as_ref().map_or(0, |own| own.read_queue_nums)).rfind(is_used).map_or(0, |id| id + 1);
-    let keyed =
-        key_queues::of(theirs).and_then(|list| list.get(&node.settings().config.broker_name).copied()).unwrap_or(0);
-    let mut wanted = theirs.attributes.clone();
-    // A holder has no list while it is the topic's only broker, as far as it can tell.
-    if let Some((key, list)) = own.as_ref().and_then(|own| own.attributes.get_key_value(key_queues::ATTRIBUTE)) {
-        wanted.entry(key.clone()).or_insert_with(|| list.clone());
-    }
-    if let Some(own) = &own {
-        wanted.remove(attributes::CREATOR);
-        wanted.extend(own.attributes.get_key_value(attributes::CREATOR).map(|(key, user)| (key.clone(), user.clone())));
-    }
-    let mut changes = attributes::changes(own.as_ref().map(|own| &own.attributes), &wanted);
-    changes.extend(wanted.get(key_queues::ATTRIBUTE).map(|list| (format!("+{}", key_queues::ATTRIBUTE), list.clone())));
-    let config = TopicConfig {
-        attributes: changes,
-        read_queue_nums: theirs.read_queue_nums.max(used).max(keyed),
-        write_queue_nums: theirs.write_queue_nums.max(keyed),
-        ..theirs.clone()
-    };
-    Ok(save_topics(node, tables, None, vec![config]).await?)
+    let has_messages = |id: i32| log.queue(name, id).is_some_and(|queue| log.store.oldest(&queue) < queue.max());
+    let update = topic_update(pending, own.as_ref(), theirs, &node.settings().config.broker_name, has_messages);
+    // The table is saved even without an update: an earlier attempt may have changed it and failed to save it.
+    Ok(save_topics(node, tables, None, Vec::from_iter(update)).await?)
 }
 
 async fn copy_group(
@@ -191,18 +149,13 @@ async fn copy_group(
     modes: &RequestModes,
 ) -> Result<()> {
     let own = tables.group_directory.get(name);
-    let Some(theirs) = groups.subscription_group_table.get(name).filter(|_| own.is_some() || pending.creates) else {
-        return Ok(());
-    };
-    let attributes = attributes::changes(own.as_ref().map(|own| &own.config().attributes), &theirs.attributes);
-    update_groups(node, tables, vec![SubscriptionGroupConfig { attributes, ..theirs.clone() }]).await?;
+    let Some(theirs) = groups.subscription_group_table.get(name) else { return Ok(()) };
+    let Some(update) = group_update(pending, own.as_ref().map(|own| own.config()), theirs) else { return Ok(()) };
+    update_groups(node, tables, vec![update]).await?;
 
-    let forbidden = groups.forbidden_table.get(name).into_iter().flatten();
-    let forbidden: BTreeSet<_> =
-        forbidden.filter(|(_, bits)| **bits & permission::READ != 0).map(|(topic, _)| topic).collect();
-    let own_topics = own.iter().flat_map(|own| own.forbidden().keys());
-    for topic in own_topics.chain(forbidden.iter().copied()).cloned().collect::<BTreeSet<_>>() {
-        set_readable(node, tables, (name, &topic), Some(!forbidden.contains(&topic))).await?;
+    let permissions = read_permissions(own.as_ref().map(|own| own.forbidden()), groups.forbidden_table.get(name));
+    for (topic, is_readable) in permissions {
+        set_readable(node, tables, (name, &topic), Some(is_readable)).await?;
     }
     for (topic, of_groups) in &modes.by_topic {
         if let Some(set) = of_groups.get(name).filter(|_| tables.topic_directory.get(topic).is_some()) {

@@ -1,23 +1,27 @@
-//! A replica group with a new store takes the users of its cluster, and keeps those of its settings only if there are none.
+//! Copies the cluster's users to a master with a new store. The users of its settings stay only if the cluster has none.
 
 use anyhow::{anyhow, Result};
 
-use super::survey::master_of;
+use super::survey::{self, master_of};
 use super::Parts;
 use crate::access::Table;
 use crate::actors::broker::slave_sync::users::{fetch_from, keep_own, UsersRefused};
 use crate::actors::state::Node;
+use crate::broker::neighbours::first_users::{has_cluster_users, has_stale_users, must_ask};
 use crate::ops::access::change_users;
 use crate::proto::remoting::response;
 use crate::proto::roster::{Listed, Roster};
 
-/// The error says what it waits for. Without failover it waits only for masters that are registered: it could not be told
-/// that the others are gone for good, because no broker would confirm the administrator.
-pub(super) async fn settle(Parts { node, replication, registrar, .. }: &Parts, others: Result<Roster>) -> Result<()> {
+/// Replaces or confirms a master's provisional users. The error names the server that the master still waits for.
+pub(crate) async fn settle_users(parts: &Parts) -> Result<()> {
+    let Parts { node, replication, registrar, .. } = parts;
+    if !node.role.takes_writes() || !node.access.table().is_provisional {
+        return Ok(());
+    }
     let has_nameserver = node.settings().config.name_servers().next().is_some();
-    let others = if has_nameserver { others? } else { Roster::new() };
+    let others = if has_nameserver { survey::others(parts).await? } else { Roster::new() };
     let mut awaited = None;
-    for (name, listed) in others.iter().filter(|(_, it)| it.managed.is_some() || it.routed_master().is_some()) {
+    for (name, listed) in others.iter().filter(|(_, listed)| must_ask(listed)) {
         match users_of(node, name, listed).await {
             Ok(Some(theirs)) => {
                 let copy = move |own: &mut Table| {
@@ -41,13 +45,13 @@ pub(super) async fn settle(Parts { node, replication, registrar, .. }: &Parts, o
     Ok(())
 }
 
-/// `None` if that group has none to give.
+/// Fetches another replica group's users. `None` if it has none, or does not share them with this broker.
 async fn users_of(node: &Node, name: &str, listed: &Listed) -> Result<Option<Table>> {
-    if listed.pending_changes().iter().any(|pending| pending.row.is_about_users()) {
+    if has_stale_users(listed) {
         return Err(anyhow!("it has missed a change of them"));
     }
     match fetch_from(node, master_of(listed)?).await {
-        Ok(theirs) => Ok(Some(theirs).filter(|it| !it.is_provisional && !it.users.is_empty())),
+        Ok(theirs) => Ok(Some(theirs).filter(has_cluster_users)),
         Err(error) => match error.downcast_ref::<UsersRefused>().map(|refused| refused.code) {
             Some(response::NO_PERMISSION | response::REQUEST_CODE_NOT_SUPPORTED) => {
                 tracing::warn!(

@@ -1,12 +1,16 @@
-//! What a master does because its cluster has other replica groups. One task does it, in rounds, and asks other servers only
-//! while one of these jobs is open:
+//! The `NeighboursActor` keeps a master consistent with its *neighbours*: the other replica groups of its cluster.
+//!
+//! The actor works in rounds. A round runs each of these jobs once, and a job asks other servers only if it has work:
 //!
 //! | module | job |
 //! | --- | --- |
-//! | [`first_users`] | A new replica group copies the cluster's users. |
-//! | [`catch_up`] | It makes the changes that it has missed. |
-//! | [`late_queues`] | The groups that consume a topic elsewhere get offsets here. |
-//! | [`key_lists`] | An ordered topic without a list of queues gets one. |
+//! | [`first_users`] | copies the cluster's users to a new replica group |
+//! | [`catch_up`] | applies the changes of topics, consumer groups and users that this replica group has missed |
+//! | [`late_queues`] | gives offsets in new queues to the consumer groups that consume the topic elsewhere |
+//! | [`key_lists`] | stores the key queues of ordered topics that have none |
+//!
+//! The rules are in [`crate::broker::neighbours`]. The actor is a child of `Broker`. It is in this layer because it changes
+//! the tables through `ops`, as a client's request does.
 
 mod catch_up;
 mod first_users;
@@ -14,29 +18,24 @@ mod key_lists;
 mod late_queues;
 mod survey;
 
-use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
 
-use anyhow::Result;
-use futures::future::select;
+use ractor::concurrency::JoinHandle;
+use ractor::{Actor, ActorProcessingErr, ActorRef};
 
-use self::key_lists::KeyLists;
-use self::late_queues::LateQueues;
+pub(crate) use self::first_users::settle_users;
 use crate::actors::broker::registration::RegistrarHandle;
-use crate::actors::state::{Log, Node, Replication, Tables};
-use crate::env::Millis;
+use crate::actors::state::{Log, NeighboursMessage, Node, Replication, RoundWaiter, Tables};
+use crate::broker::neighbours::catch_up::CatchUp;
+use crate::broker::neighbours::key_lists::KeyLists;
+use crate::broker::neighbours::late_queues::LateQueues;
+use crate::broker::neighbours::pace::Pace;
+use crate::env::spawn;
 use crate::store::Trouble;
 
-/// Between two rounds, unless the task is woken.
-const PAUSE: Duration = Duration::from_secs(1);
-/// The same after a job has failed, until that is logged. Clients may wait for users or topics.
-const URGENT_PAUSE: Duration = Duration::from_millis(200);
+pub(crate) struct NeighboursActor;
 
-/// A job may fail for so many ms before that is logged. Replica groups that start together wait for each other.
-const PATIENCE_MS: u64 = 5_000;
-
-/// The parts of a run that the task uses.
+/// The parts of the broker that the actor uses.
 pub(crate) struct Parts {
     pub node: Arc<Node>,
     pub log: Arc<Log>,
@@ -45,67 +44,103 @@ pub(crate) struct Parts {
     pub registrar: RegistrarHandle,
 }
 
-/// The task's state.
-pub(crate) struct Rounds {
+pub(crate) struct State {
     parts: Parts,
-    catch_up: catch_up::CatchUp,
+    catch_up: CatchUp,
     late_queues: LateQueues,
     key_lists: KeyLists,
-    failing_since: Option<Millis>,
+    pace: Pace,
     trouble: Trouble,
+    /// The requests that wait for the queued round.
+    waiters: Vec<RoundWaiter>,
+    is_round_queued: bool,
+    /// Wakes the actor when the pause between two rounds is over.
+    timer: Option<JoinHandle<()>>,
 }
 
-impl Rounds {
-    pub(crate) fn new(parts: Parts) -> Rounds {
-        Rounds {
+impl Actor for NeighboursActor {
+    type Msg = NeighboursMessage;
+    type State = State;
+    type Arguments = Parts;
+
+    async fn pre_start(&self, myself: ActorRef<NeighboursMessage>, parts: Parts) -> Result<State, ActorProcessingErr> {
+        let mut state = State {
             parts,
-            catch_up: catch_up::CatchUp::default(),
+            catch_up: CatchUp::default(),
             late_queues: LateQueues::default(),
             key_lists: KeyLists::default(),
-            failing_since: None,
+            pace: Pace::default(),
             trouble: Trouble::default(),
-        }
+            waiters: Vec::new(),
+            is_round_queued: false,
+            timer: None,
+        };
+        state.queue_round(&myself);
+        Ok(state)
     }
 
-    /// Gives a new master its users, if it can be done now. It is repeated in each round.
-    pub(crate) async fn settle_users(&mut self) -> Result<()> {
-        if !self.parts.node.role.takes_writes() || !self.parts.node.access.table().is_provisional {
-            return Ok(());
-        }
-        first_users::settle(&self.parts, survey::others(&self.parts).await).await
-    }
-
-    /// Never returns.
-    pub(crate) async fn run(mut self) {
-        let node = Arc::clone(&self.parts.node);
-        let tables = Arc::clone(&self.parts.tables);
-        loop {
-            let waiting = tables.neighbours.begin_round();
-            if node.role.takes_writes() {
-                let outcome = self.round().await;
-                self.note(outcome);
+    async fn handle(
+        &self,
+        myself: ActorRef<NeighboursMessage>,
+        message: NeighboursMessage,
+        state: &mut State,
+    ) -> Result<(), ActorProcessingErr> {
+        match message {
+            NeighboursMessage::Wake { .. } => state.queue_round(&myself),
+            NeighboursMessage::Wait(waiter) => {
+                state.waiters.push(waiter);
+                state.queue_round(&myself);
             }
-            drop(waiting);
-            let is_urgent = self.failing_since.is_some() && !self.trouble.lasts();
-            select(pin!(tables.neighbours.woken()), node.env.clock.sleep(if is_urgent { URGENT_PAUSE } else { PAUSE }))
-                .await;
+            NeighboursMessage::Round => state.round().await,
+        }
+        Ok(())
+    }
+}
+
+impl State {
+    /// The mailbox is FIFO, so one round serves all requests that are already in it.
+    fn queue_round(&mut self, myself: &ActorRef<NeighboursMessage>) {
+        if !std::mem::replace(&mut self.is_round_queued, true) {
+            // This fails only while the broker stops.
+            let _ = myself.cast(NeighboursMessage::Round);
         }
     }
 
-    fn note(&mut self, outcome: Result<()>) {
-        let now = self.parts.node.now();
-        self.failing_since = self.failing_since.or(Some(now)).filter(|_| outcome.is_err());
-        if self.failing_since.is_none_or(|since| now.since(since) >= PATIENCE_MS) {
-            self.trouble.note("catch up with the other replica groups", &outcome.map_err(|error| format!("{error:#}")));
+    async fn round(&mut self) {
+        self.is_round_queued = false;
+        if let Some(timer) = &mut self.timer {
+            timer.abort();
         }
+        if self.parts.node.role.takes_writes() {
+            // Boxed, since the jobs' futures are large and deeply nested.
+            Box::pin(self.run_jobs()).await;
+        }
+        for waiter in self.waiters.drain(..) {
+            let _ = waiter.done.send(());
+        }
+
+        let pause = self.parts.node.env.clock.sleep(self.pace.pause());
+        let myself = self.parts.tables.neighbours.clone();
+        self.timer = Some(spawn(async move {
+            pause.await;
+            myself.wake();
+        }));
     }
 
     /// A job that fails does not hold up the next.
-    async fn round(&mut self) -> Result<()> {
-        let users = self.settle_users().await;
-        let pending_changes = self.catch_up.round(&self.parts).await;
-        self.late_queues.round(&self.parts).await;
-        let lists = self.key_lists.round(&self.parts).await;
-        users.and(pending_changes).and(lists)
+    async fn run_jobs(&mut self) {
+        let users = settle_users(&self.parts).await;
+        let pending_changes = catch_up::round(&mut self.catch_up, &self.parts).await;
+        late_queues::round(&mut self.late_queues, &self.parts).await;
+        let lists = key_lists::round(&mut self.key_lists, &self.parts).await;
+
+        let outcome = users.and(pending_changes).and(lists);
+        match &outcome {
+            Ok(()) => self.pace.on_success(),
+            Err(_) => self.pace.on_failure(self.parts.node.now()),
+        }
+        if !self.pace.is_in_grace() {
+            self.trouble.note("catch up with the other replica groups", &outcome.map_err(|error| format!("{error:#}")));
+        }
     }
 }

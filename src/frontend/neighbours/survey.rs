@@ -40,7 +40,8 @@ async fn call(remote: &Remote, command: Command) -> Result<Command> {
     remote.call(command, NameServers::LIMIT).await.map_err(|why| anyhow!("the NameServer {}: {why}", remote.address()))
 }
 
-/// A controller that knows less of this broker's group than the broker itself may lack other groups too.
+/// All replica groups that one NameServer knows. It fails if that NameServer's controller has an older version of this
+/// broker's replica group than the broker, since it may then lack other groups too.
 async fn roster_at(node: &Node, remote: Arc<Remote>) -> Result<Roster> {
     let answer = call(&remote, Command::request(request::GET_BROKER_CLUSTER_INFO)).await?;
     let routes = body_of(&answer)?;
@@ -86,7 +87,7 @@ pub(super) fn master_of(listed: &Listed) -> Result<&str> {
     master.map(String::as_str).context("it has no master")
 }
 
-/// A table that comes in pages.
+/// Reads one of another master's tables, page by page.
 pub(super) async fn table_at<T: Paged>(node: &Node, master: &str, code: i32) -> Result<T> {
     let connection = connect_to(&node.env, master).await.with_context(|| format!("cannot connect to {master}"))?;
     let mut pages = Pages::new(code, PAGE_BYTES);
@@ -99,7 +100,7 @@ pub(super) async fn table_at<T: Paged>(node: &Node, master: &str, code: i32) -> 
     pages.into_table().with_context(|| format!("{master} sent no table"))
 }
 
-/// A table that comes in one response.
+/// Reads one of another master's tables that comes in a single response.
 pub(super) async fn body_at<T: DeserializeOwned>(node: &Node, master: &str, code: i32) -> Result<T> {
     let connection = connect_to(&node.env, master).await.with_context(|| format!("cannot connect to {master}"))?;
     body_of(&connection.call(&*node.env.clock, Command::request(code), PAGE_LIMIT).await?)

@@ -1,0 +1,124 @@
+//! How a master applies the changes that its replica group has missed (INV-CL-1).
+//!
+//! The controllers keep a *pending change* for each topic, consumer group or user concerned. It has up to two steps: a
+//! deletion, and a copy from a *holder*, which is a replica group that has the change. No command writes to a row while it
+//! has a pending change here, so a copy overwrites nothing newer.
+
+use std::collections::BTreeMap;
+
+use crate::broker::attributes;
+use crate::proto::body::{permission, SubscriptionGroupConfig, TopicConfig};
+use crate::proto::key_queues;
+use crate::proto::marks::{PendingChange, Served};
+use crate::proto::roster::Listed;
+
+/// A master's progress on its pending changes.
+#[derive(Default)]
+pub(crate) struct CatchUp {
+    /// Steps that are done and that the pending changes still ask for. None is repeated: the controllers may have
+    /// cleared its pending change without a response, and a command may have changed the row since.
+    done: Vec<Served>,
+}
+
+/// The steps of one round, in the order in which to take them.
+pub(crate) struct Steps {
+    pub deletions: Vec<PendingChange>,
+    pub copies: Vec<PendingChange>,
+}
+
+impl CatchUp {
+    /// Chooses the steps that are not done yet, and forgets those that the controllers have cleared.
+    pub(crate) fn on_round(&mut self, pending_changes: Vec<PendingChange>) -> Steps {
+        self.done.retain(|step| pending_changes.iter().any(|pending| Served::next_step_of(pending) == *step));
+        let open = pending_changes.into_iter().filter(|pending| !self.is_done(pending));
+        let (deletions, mut copies): (Vec<_>, Vec<_>) = open.partition(|pending| pending.deletion.is_some());
+        // Topics come last: their routes bring consumers, which would create their groups with the defaults.
+        copies.sort_by(|one, other| other.row.cmp(&one.row));
+        Steps { deletions, copies }
+    }
+
+    pub(crate) fn on_done(&mut self, pending: &PendingChange) {
+        self.done.push(Served::next_step_of(pending));
+    }
+
+    pub(crate) fn is_done(&self, pending: &PendingChange) -> bool {
+        self.done.contains(&Served::next_step_of(pending))
+    }
+
+    /// The steps to report to the controllers.
+    pub(crate) fn done(&self) -> &[Served] {
+        &self.done
+    }
+}
+
+/// Whether the replica group `name` has the row's newest value. A holder may have missed a later change itself.
+pub(crate) fn can_copy_from(pending: &PendingChange, name: &str, neighbour: &Listed) -> bool {
+    pending.holders.contains(name) && !neighbour.lacks(&pending.row)
+}
+
+/// The update that makes the topic `own` like a holder's, or `None` if the missed command would have left it alone.
+///
+/// Queues that hold messages stay readable, and the key queues of `broker_name` stay writable.
+pub(crate) fn topic_update(
+    pending: &PendingChange,
+    own: Option<&TopicConfig>,
+    theirs: &TopicConfig,
+    broker_name: &str,
+    has_messages: impl Fn(i32) -> bool,
+) -> Option<TopicConfig> {
+    let applies = if own.is_some() { pending.overwrites } else { pending.creates };
+    if !applies {
+        return None;
+    }
+    let used = (0..own.map_or(0, |own| own.read_queue_nums)).rfind(|id| has_messages(*id)).map_or(0, |id| id + 1);
+    let keyed = key_queues::of(theirs).and_then(|list| list.get(broker_name).copied()).unwrap_or(0);
+    Some(TopicConfig {
+        attributes: attribute_changes(own, theirs),
+        read_queue_nums: theirs.read_queue_nums.max(used).max(keyed),
+        write_queue_nums: theirs.write_queue_nums.max(keyed),
+        ..theirs.clone()
+    })
+}
+
+/// The `+key` and `-key` entries of a topic's update. An existing topic keeps its creator.
+fn attribute_changes(own: Option<&TopicConfig>, theirs: &TopicConfig) -> BTreeMap<String, String> {
+    let mut wanted = theirs.attributes.clone();
+    if let Some(own) = own {
+        // A holder stores no key queues while it takes itself for the topic's only broker.
+        if let Some((key, list)) = own.attributes.get_key_value(key_queues::ATTRIBUTE) {
+            wanted.entry(key.clone()).or_insert_with(|| list.clone());
+        }
+        wanted.remove(attributes::CREATOR);
+        wanted.extend(own.attributes.get_key_value(attributes::CREATOR).map(|(key, user)| (key.clone(), user.clone())));
+    }
+    let mut changes = attributes::changes(own.map(|own| &own.attributes), &wanted);
+    changes.extend(wanted.get(key_queues::ATTRIBUTE).map(|list| (format!("+{}", key_queues::ATTRIBUTE), list.clone())));
+    changes
+}
+
+/// The update that makes the consumer group `own` like a holder's, or `None` if the group is not to be created.
+pub(crate) fn group_update(
+    pending: &PendingChange,
+    own: Option<&SubscriptionGroupConfig>,
+    theirs: &SubscriptionGroupConfig,
+) -> Option<SubscriptionGroupConfig> {
+    let attributes = attributes::changes(own.map(|own| &own.attributes), &theirs.attributes);
+    (own.is_some() || pending.creates).then(|| SubscriptionGroupConfig { attributes, ..theirs.clone() })
+}
+
+/// Whether a consumer group may read each topic that is forbidden to it here or at the holder. The holder's value counts.
+pub(crate) fn read_permissions(
+    own_forbidden: Option<&BTreeMap<String, i32>>,
+    their_forbidden: Option<&BTreeMap<String, i32>>,
+) -> BTreeMap<String, bool> {
+    let mut is_readable = BTreeMap::new();
+    for (topic, _) in own_forbidden.into_iter().flatten() {
+        is_readable.insert(topic.clone(), true);
+    }
+    for (topic, bits) in their_forbidden.into_iter().flatten() {
+        if *bits & permission::READ != 0 {
+            is_readable.insert(topic.clone(), false);
+        }
+    }
+    is_readable
+}
