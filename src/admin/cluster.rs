@@ -15,7 +15,7 @@ use super::text::{with_flags, words, When};
 use super::Failure;
 use crate::client::{Admin, Client, ClientOptions, Credentials, Error, Scope};
 use crate::config::keys::nearest;
-use crate::env::{Env, Millis};
+use crate::env::{Env, Millis, Retry};
 use crate::proto::body::TopicRouteData;
 
 /// Gives the caller a line at once. A warning begins with `warning: `, and a remark with `note: `.
@@ -418,15 +418,13 @@ impl Cluster {
 
     /// Waits until something is so, at most for `limit`.
     pub async fn until(&self, limit: Duration, mut so: impl AsyncFnMut() -> bool) -> bool {
-        let deadline = self.env.clock.monotonic() + limit;
-        loop {
-            if so().await {
-                return true;
-            }
-            if self.env.clock.monotonic() >= deadline {
+        let mut retry = Retry::every(&self.env.clock, Duration::from_millis(100)).within(limit);
+        while !so().await {
+            if retry.is_over() {
                 return false;
             }
-            self.env.clock.sleep(Duration::from_millis(100)).await;
+            retry.pause().await;
         }
+        true
     }
 }

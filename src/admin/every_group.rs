@@ -13,6 +13,7 @@ use super::failure::{self, story, Kind};
 use super::moving::named;
 use super::{note, Cluster, Failure};
 use crate::client::{Error, KnownGroups};
+use crate::env::Retry;
 use crate::proto::body::BrokerData;
 use crate::proto::marks::{Edit, MissedChange, Row, PENDING_CHANGES_MAX};
 use crate::proto::remoting::response;
@@ -79,16 +80,16 @@ impl Cluster {
 
     /// Gives the groups that matter and have a master a moment for their pending changes.
     async fn once_caught_up(&self, matters: impl Fn(&String) -> bool) -> Result<KnownGroups> {
-        let deadline = self.env.clock.monotonic() + PATIENCE;
+        let mut retry = Retry::every(&self.env.clock, Duration::from_millis(100)).within(PATIENCE);
         loop {
             let known = self.admin.known_groups().await?;
             let catches_up = |(name, it): (&String, &Listed)| {
                 matters(name) && it.routed_master().is_some() && !it.pending_changes().is_empty()
             };
-            if !known.roster.iter().any(catches_up) || self.env.clock.monotonic() >= deadline {
+            if !known.roster.iter().any(catches_up) || retry.is_over() {
                 return Ok(known);
             }
-            self.env.clock.sleep(Duration::from_millis(100)).await;
+            retry.pause().await;
         }
     }
 
@@ -235,17 +236,16 @@ impl Cluster {
 
     /// A request whose outcome is unknown is repeated. That stores the pending changes again, which does no harm.
     async fn store_pending_changes(&self, mut known: KnownGroups, missed: &MissedChange) -> Result<()> {
-        let deadline = self.env.clock.monotonic() + PATIENCE;
+        let mut retry = Retry::every(&self.env.clock, Duration::from_millis(200)).within(PATIENCE);
         loop {
             let outcome = match known.leader() {
                 Some(leader) => self.admin.defer_change(leader, missed).await.map_err(anyhow::Error::from),
                 None => Err(Failure::unreachable("none leads a majority").into()),
             };
             match outcome {
-                Err(error) if is_passing(&error) && self.env.clock.monotonic() < deadline => {}
+                Err(error) if is_passing(&error) && !retry.is_over() => retry.pause().await,
                 outcome => return outcome,
             }
-            self.env.clock.sleep(Duration::from_millis(200)).await;
             known = self.admin.known_groups().await?;
         }
     }

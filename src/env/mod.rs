@@ -25,9 +25,11 @@ mod net;
 mod points;
 #[cfg(feature = "client")]
 pub mod real;
+mod retry;
 mod rng;
 mod connection_slots;
 mod task;
+pub(crate) mod trouble;
 
 use std::sync::Arc;
 
@@ -59,6 +61,7 @@ pub(crate) use points::pause_point;
 pub use points::Point;
 #[cfg(not(feature = "sim"))]
 pub(crate) use points::Point;
+pub(crate) use retry::Retry;
 pub use rng::Rng;
 pub(crate) use task::spawn;
 

@@ -13,13 +13,9 @@ use crate::broker::lite::refuse_lite_group;
 use crate::broker::offsets::{reset_target, ResetRequest};
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::env::{pause_point, Millis};
+use crate::env::{pause_point, Millis, Retry};
 use crate::proto::message::names;
 use crate::store::Boundary;
-
-/// A reset waits for a confirmation for 2 s in all, since clients give up after 3.
-const CONFIRMATION_PAUSE: Duration = Duration::from_millis(50);
-const CONFIRMATION_PAUSES: u32 = 40;
 
 const NO_LITE_RESET: &str = "is a lite group, whose offsets cannot be reset or cloned";
 
@@ -127,7 +123,8 @@ impl Reset<'_> {
         queue_ids: Vec<i32>,
     ) -> Result<QueueOffsets, BrokerError> {
         let stored_ends = Vec::from_iter(queue_ids.into_iter().map(|id| (id, log.store.stored_end(self.topic, id))));
-        let mut pauses_left = CONFIRMATION_PAUSES;
+        // The pauses take 2 s in all, since clients give up after 3.
+        let mut retry = Retry::every(&node.env.clock, Duration::from_millis(50)).at_most(40);
         let mut targets = QueueOffsets::new();
         for (queue_id, stored_end) in stored_ends {
             let max = || offsets::max(log, self.topic, queue_id).0 as i64;
@@ -137,9 +134,10 @@ impl Reset<'_> {
                 if !request.awaits_confirmation(searched_end, stored_end) {
                     break request;
                 }
-                let gave_up = || BrokerError::ResetNotConfirmed { topic: self.topic.to_owned(), queue_id };
-                pauses_left = pauses_left.checked_sub(1).ok_or_else(gave_up)?;
-                node.env.clock.sleep(CONFIRMATION_PAUSE).await;
+                if retry.is_over() {
+                    return Err(BrokerError::ResetNotConfirmed { topic: self.topic.to_owned(), queue_id });
+                }
+                retry.pause().await;
             };
             let min = offsets::min(log, self.topic, queue_id).0 as i64;
             targets.insert(queue_id, reset_target(request, min, max())?);

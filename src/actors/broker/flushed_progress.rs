@@ -6,11 +6,11 @@
 use std::time::Duration;
 
 use crate::actors::state::{Log, Node};
+use crate::env::Retry;
 use crate::proto::PhysicalOffset;
 
-/// How long a stop waits for the last records to be fsynced, and how often it checks.
-const STOP_LIMIT_MS: i64 = 2_000;
-const STOP_POLL: Duration = Duration::from_millis(10);
+/// How long a stop waits for the last records to be fsynced.
+const STOP_LIMIT: Duration = Duration::from_secs(2);
 
 /// Up to where the log is safe for progress to rest on. With failover, a master that is deposed loses what is not confirmed.
 pub(super) fn safe_end(node: &Node, log: &Log) -> PhysicalOffset {
@@ -60,10 +60,8 @@ impl<T> FlushedProgress<T> {
 
     /// Before the last save: waits until all of the owner's records are fsynced, two seconds at most.
     pub(super) async fn wait_for_flush(&self, node: &Node, log: &Log) {
-        let deadline = node.now().plus(STOP_LIMIT_MS);
-        while log.store.flushed() < self.written_to && node.now() < deadline {
-            node.env.clock.sleep(STOP_POLL).await;
-        }
+        let is_flushed = || log.store.flushed() >= self.written_to;
+        Retry::every(&node.env.clock, Duration::from_millis(10)).within(STOP_LIMIT).until(is_flushed).await;
     }
 }
 

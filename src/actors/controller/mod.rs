@@ -25,14 +25,13 @@ use self::raft::Consensus;
 pub(crate) use self::raft::{address_in_cluster, Setup};
 use super::address::{Address, Stopping};
 use crate::controller::{check_size, Change, Ordered, Refusal, Step};
-use crate::env::{Clock, ConnectionId};
+use crate::env::{Clock, ConnectionId, Retry};
 use crate::nameserver::ManagedGroup;
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Overview, Wish};
 use crate::proto::marks::MissedChange;
 
-/// How long an order waits for the master to hand over, and how often it looks.
+/// How long an order waits for the master to hand over.
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(5);
-const HAND_OVER_PAUSE: Duration = Duration::from_millis(20);
 /// How long members get to act on the first step of an order.
 const FIRST_STEP_PAUSE: Duration = Duration::from_secs(1);
 
@@ -217,13 +216,13 @@ impl ControllerHandle {
             Ordered::Propose(change) => self.consensus.propose(change).await?,
             Ordered::First(_) => return Err(Refusal::Stale.into()),
             Ordered::Await { epoch } => {
-                let until = self.clock.monotonic() + HAND_OVER_LIMIT;
+                let mut retry = Retry::every(&self.clock, Duration::from_millis(20)).within(HAND_OVER_LIMIT);
                 while self.group(order.name())?.epoch <= epoch {
-                    if self.clock.monotonic() >= until {
+                    if retry.is_over() {
                         let reason = "the master has not handed over in time; --force elects without it";
                         return Err(Declined::Unsure(reason.to_owned()));
                     }
-                    self.clock.sleep(HAND_OVER_PAUSE).await;
+                    retry.pause().await;
                 }
             }
         }

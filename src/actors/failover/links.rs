@@ -13,7 +13,7 @@ use serde::Serialize;
 use crate::actors::by_name;
 use crate::actors::locking::lock;
 use crate::actors::published::Published;
-use crate::env::{spawn, Env, Millis, SKEW_MS_MAX};
+use crate::env::{spawn, Env, Millis, Retry, SKEW_MS_MAX};
 use crate::net::{ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest};
 use crate::proto::remoting::{own_request, response, Command};
@@ -131,11 +131,11 @@ impl Links {
     }
 
     async fn beat(self: &Arc<Self>, link: &Link) {
-        let mut pause = self.interval;
+        let mut retry = Retry::every(&self.env.clock, self.interval).with_backoff(2, RECONNECT_PAUSE_MAX);
         while self.heartbeat.borrow().is_some() {
             let trouble = match by_name::connect(&self.env, &link.address, Arc::new(NoRequests), LIMIT, || {}).await {
                 Ok((connection, peer)) => {
-                    pause = self.interval;
+                    retry.reset();
                     *lock(&link.connection) = Some(connection.clone());
                     self.beat_over(link, peer, &OwnedConnection(connection)).await
                 }
@@ -143,8 +143,7 @@ impl Links {
             };
             *lock(&link.connection) = None;
             *lock(&link.trouble) = Some(trouble);
-            self.env.clock.sleep(pause).await;
-            pause = (2 * pause).min(RECONNECT_PAUSE_MAX).max(self.interval);
+            retry.pause().await;
         }
     }
 

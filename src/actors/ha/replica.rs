@@ -20,7 +20,7 @@ use super::damage::MasterDamage;
 use super::master_link::{MasterLink, RECORD_BYTES_MAX};
 use super::{FollowState, Followed, HaState};
 use crate::actors::log_writer::{Change, LogWriterHandle};
-use crate::env::{spawn, Canary, Millis};
+use crate::env::{spawn, Canary, Millis, Retry};
 use crate::ha::follower::{FollowError, Protocol};
 use crate::store::config_file::ConfigSaveError;
 use crate::store::{ReplicateError, StoreError};
@@ -294,10 +294,7 @@ impl Following {
     /// Sleeps for `pause`, or until the task is stopped.
     async fn rest(&self, pause: Duration) {
         let clock = &self.ha.env().clock;
-        let until = clock.monotonic() + pause;
-        while !self.is_stopped() && clock.monotonic() < until {
-            clock.sleep(STOP_POLL_INTERVAL.min(pause)).await;
-        }
+        Retry::every(clock, STOP_POLL_INTERVAL.min(pause)).within(pause).until(|| self.is_stopped()).await;
     }
 
     /// Publishes the state of replication, unless the task is stopped.

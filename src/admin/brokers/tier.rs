@@ -10,7 +10,7 @@ use crate::admin::each_broker::of_broker;
 use crate::admin::text::{seconds, size, span};
 use crate::admin::{note, record, Cluster, Failure, NoArgs, Partial};
 use crate::client::Error;
-use crate::env::Millis;
+use crate::env::{Millis, Retry};
 use crate::proto::remoting::response;
 use crate::proto::tier::{TierOrder, TierStatus};
 
@@ -101,16 +101,17 @@ pub async fn flush(cluster: Cluster, args: FlushTier) -> Result<Vec<BucketStatus
         let asked = of_broker(&master.name, cluster.admin.order_tier(&master.address, TierOrder::Flush).await)?;
         let mut progress = cluster.progress("bytes uploaded", asked.lag_bytes);
         let mut written = asked.bytes_written;
-        let mut since = cluster.env.clock.monotonic();
+        let mut retry = Retry::every(&cluster.env.clock, POLL_EVERY).within(args.timeout);
         let done = loop {
+            retry.pause().await;
             let status = poll(&cluster, &master, &asked).await?;
             if status.flushes_done >= asked.flushes_asked {
                 break status;
             }
             progress(asked.lag_bytes.saturating_sub(status.lag_bytes));
             if std::mem::replace(&mut written, status.bytes_written) != written {
-                since = cluster.env.clock.monotonic();
-            } else if cluster.env.clock.monotonic() > since + args.timeout {
+                retry.reset();
+            } else if retry.is_over() {
                 let why =
                     status.errors.first().map_or("the log is not confirmed, or the bucket is slow", |error| error);
                 return Err(Failure::unreachable(format!("{} has made no new backup: {why}", master.name)).into());
@@ -127,7 +128,9 @@ pub async fn check(cluster: Cluster, args: CheckTier) -> Result<Partial<Vec<Buck
     for master in some_masters(&cluster).await? {
         let asked = of_broker(&master.name, cluster.admin.order_tier(&master.address, order.clone()).await)?;
         let mut progress = (0, cluster.progress("objects", 0));
+        let mut retry = Retry::every(&cluster.env.clock, POLL_EVERY);
         let report = loop {
+            retry.pause().await;
             let report = poll(&cluster, &master, &asked).await?.check.unwrap_or_default();
             if report.is_done {
                 break report;
@@ -190,7 +193,6 @@ async fn some_masters(cluster: &Cluster) -> Result<Vec<Target>> {
 }
 
 async fn poll(cluster: &Cluster, master: &Target, asked: &TierStatus) -> Result<TierStatus> {
-    cluster.env.clock.sleep(POLL_EVERY).await;
     let status = of_broker(&master.name, cluster.admin.tier_status(&master.address).await)?;
     if status.run != asked.run {
         return Err(

@@ -8,7 +8,7 @@ use futures::{stream, StreamExt, TryStreamExt};
 use super::range::Range;
 use crate::admin::text::{time_meant_by, zoned_text, When, Zone, TIME_DIGITS_MIN};
 use crate::admin::{Cluster, Failure};
-use crate::env::Millis;
+use crate::env::{Millis, Retry};
 use crate::proto::body::MessageQueue;
 use crate::proto::remoting::response;
 
@@ -142,13 +142,10 @@ const SEARCH_PATIENCE: std::time::Duration = std::time::Duration::from_secs(30);
 
 /// A broker whose bucket is slow says that it is busy, and goes on loading.
 pub(in crate::admin) async fn search(cluster: &Cluster, queue: &MessageQueue, time: Millis) -> Result<i64> {
-    let clock = &cluster.env.clock;
-    let deadline = clock.monotonic() + SEARCH_PATIENCE;
+    let mut retry = Retry::every(&cluster.env.clock, SEARCH_PATIENCE / 100).within(SEARCH_PATIENCE);
     loop {
         match cluster.admin.search_offset(queue, time).await {
-            Err(error) if error.code() == Some(response::SYSTEM_BUSY) && clock.monotonic() < deadline => {
-                clock.sleep(SEARCH_PATIENCE / 100).await;
-            }
+            Err(error) if error.code() == Some(response::SYSTEM_BUSY) && !retry.is_over() => retry.pause().await,
             found => return Ok(found?),
         }
     }

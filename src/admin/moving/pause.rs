@@ -16,7 +16,7 @@ use crate::admin::topics::keys::{Move, OrderedArgs};
 use crate::admin::topics::order::{edit_topics, store_lists};
 use crate::admin::topics::routes::unrouted;
 use crate::admin::{note, Cluster};
-use crate::env::Canary;
+use crate::env::{Canary, Retry};
 use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::body::TopicConfig;
 
@@ -151,24 +151,20 @@ async fn sides(cluster: &Cluster) -> Result<Vec<Side>> {
 
 /// Repeats a step until it awaits nothing, and says what it awaits.
 async fn persist(cluster: &Cluster, mut step: impl AsyncFnMut() -> Result<Option<String>>) -> Result<()> {
-    let clock = &cluster.env.clock;
-    let mut succeeded = clock.monotonic();
-    let mut told = String::new();
+    let mut retry = Retry::every(&cluster.env.clock, Duration::from_millis(500)).within(FAILING_LIMIT);
     loop {
         let line = match step().await {
             Ok(None) => return Ok(()),
             Ok(Some(awaited)) => {
-                succeeded = clock.monotonic();
+                retry.reset();
                 format!("  waiting for {awaited}")
             }
-            Err(error) if failure::kind(&error) == Kind::Usage || clock.monotonic() > succeeded + FAILING_LIMIT => {
-                return Err(error)
-            }
+            Err(error) if failure::kind(&error) == Kind::Usage || retry.is_over() => return Err(error),
             Err(error) => format!("warning: {}; trying again", story(&error)),
         };
-        if std::mem::replace(&mut told, line) != told {
-            note!(cluster, "{told}");
+        if retry.is_new_reason(&line) {
+            note!(cluster, "{line}");
         }
-        clock.sleep(Duration::from_millis(500)).await;
+        retry.pause().await;
     }
 }

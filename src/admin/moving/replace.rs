@@ -21,6 +21,7 @@ use crate::admin::failure::{self, story, Kind};
 use crate::admin::text::{count, span, words};
 use crate::admin::topics::order::is_ordered;
 use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::env::Retry;
 use crate::proto::body::permission::is_writable;
 use crate::proto::key_queues;
 use crate::store::private_file;
@@ -112,7 +113,7 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
     let clock = &cluster.env.clock;
     let pause = (args.patience.settle / 10).clamp(Duration::from_millis(200), Duration::from_secs(5));
     let mut saved = None;
-    let mut succeeded = clock.monotonic();
+    let mut retry = Retry::every(clock, pause).within(FAILING_LIMIT);
     let mut told = None::<(String, Duration)>;
     loop {
         let stage = journal.stage;
@@ -127,14 +128,16 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
             }
         }
         let began = clock.monotonic();
-        let line = match advance(cluster, &mut journal, &args.patience).await {
+        let outcome = advance(cluster, &mut journal, &args.patience).await;
+        let is_long = stage == Stage::Watching && outcome.is_ok();
+        let line = match outcome {
             Ok(None) if stage == journal.stage => break,
             Ok(awaited) => {
-                succeeded = clock.monotonic();
+                retry.reset();
                 let Some(awaited) = awaited else { continue };
                 format!("  waiting for {awaited}")
             }
-            Err(error) if failure::kind(&error) == Kind::Usage || clock.monotonic() > succeeded + FAILING_LIMIT => {
+            Err(error) if failure::kind(&error) == Kind::Usage || retry.is_over() => {
                 return Err(error.context(format!("stopped while {}; the same command resumes", name(stage))));
             }
             Err(error) => format!("warning: {}; trying again", story(&error)),
@@ -146,8 +149,11 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
             note!(cluster, "{line}");
             told = Some((line, clock.monotonic()));
         }
-        let is_long = stage == Stage::Watching && succeeded >= began;
-        clock.sleep(if is_long { pause.max(rest_after(clock.monotonic() - began)) } else { pause }).await;
+        if is_long {
+            clock.sleep(pause.max(rest_after(clock.monotonic() - began))).await;
+        } else {
+            retry.pause().await;
+        }
     }
     match journal.stage {
         Stage::Done => {

@@ -13,7 +13,7 @@ pub(crate) use readers::Readers;
 pub(crate) use retention_policy::DesiredPolicy;
 #[cfg(feature = "operations")]
 pub(crate) use retention_policy::SHORTENING_DELAY_MS;
-pub(crate) use turns::{pause_ms, Turns, Work};
+pub(crate) use turns::{Turns, Work};
 
 use crate::env::{debug_invariant, Millis};
 use crate::proto::tier::{Catalog, KeptBackup, Name, Object, Trash};

@@ -16,7 +16,7 @@ pub(crate) enum Work {
 const ALL: [Work; 5] = [Work::Pack, Work::Backup, Work::Expire, Work::Delete, Work::Consult];
 
 /// The pause after so many failures in a row.
-pub(crate) fn pause_ms(failures: u32) -> u64 {
+fn pause_ms(failures: u32) -> u64 {
     (500 << failures.min(6)).min(15_000)
 }
 

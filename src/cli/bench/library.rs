@@ -17,7 +17,7 @@ use crate::cli::support::output::{say, tell};
 use crate::client::ClientOptions;
 use crate::client::{Action, AutoBatch, Client, ConsumeFrom, Message, OrderlyAction};
 use crate::env::real::{self, process};
-use crate::env::Clock;
+use crate::env::{Clock, Retry};
 
 /// Sends under way at once, in the library and in the loop.
 const IN_FLIGHT: usize = 64;
@@ -184,10 +184,8 @@ impl Work<'_> {
 
     /// Waits until so many have come, or the time is over.
     async fn until(&self, consumed: &AtomicU64, total: u64) -> Result<()> {
-        let end = self.clock.monotonic() + self.extent.span;
-        while consumed.load(Ordering::Relaxed) < total && self.clock.monotonic() < end {
-            self.clock.sleep(Duration::from_millis(2)).await;
-        }
+        let have_come = || consumed.load(Ordering::Relaxed) >= total;
+        Retry::every(self.clock, Duration::from_millis(2)).within(self.extent.span).until(have_come).await;
         Ok(())
     }
 

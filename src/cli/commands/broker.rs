@@ -23,6 +23,7 @@ use crate::admin::{Cluster, Failure};
 use crate::cli::support::command::{Change, Confirm, List};
 use crate::cli::support::output::tell;
 use crate::cli::support::show::ListArgs;
+use crate::env::Retry;
 
 /// Between two rounds of `remaining --wait`, at most.
 const ROUND_PAUSE: Duration = Duration::from_secs(10);
@@ -117,18 +118,19 @@ async fn await_empty(
     list: ListArgs,
 ) -> Result<()> {
     let settle = args.patience.settle;
-    let mut told = String::new();
+    let mut retry = Retry::every(&cluster.env.clock, Duration::from_secs(1)).within(FAILING_LIMIT);
     // The first round has to succeed, so a wrong name or address is reported at once.
-    let mut gives_up = None;
+    let mut has_succeeded = false;
     loop {
         let began = cluster.env.clock.monotonic();
+        let may_retry = wait && has_succeeded && !retry.is_over();
         let found = match remaining(&cluster, &args).await {
-            Err(error) if wait && failure::kind(&error) != Kind::Usage && gives_up.is_some_and(|at| began < at) => {
+            Err(error) if may_retry && failure::kind(&error) != Kind::Usage => {
                 let line = format!("warning: {}; trying again", story(&error));
-                if std::mem::replace(&mut told, line) != told {
-                    tell!("{told}");
+                if retry.is_new_reason(&line) {
+                    tell!("{line}");
                 }
-                cluster.env.clock.sleep(Duration::from_secs(1)).await;
+                retry.pause().await;
                 continue;
             }
             outcome => outcome?,
@@ -148,11 +150,12 @@ async fn await_empty(
             Some(_) => format!("nothing is left now; checking again in {}", span(settle.as_millis() as i64)),
             None => format!("waiting for {}", found.awaited(&args.patience)),
         };
-        if std::mem::replace(&mut told, line) != told {
-            tell!("{told}");
+        if retry.is_new_reason(&line) {
+            tell!("{line}");
         }
         args.since = found.since.and_then(|since| since.parse().ok());
         cluster.env.clock.sleep(if args.since.is_some() { settle } else { rest }).await;
-        gives_up = Some(cluster.env.clock.monotonic() + FAILING_LIMIT);
+        has_succeeded = true;
+        retry.reset();
     }
 }

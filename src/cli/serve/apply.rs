@@ -10,12 +10,11 @@ use super::own_cluster;
 use crate::admin::definition::{self, Definition, Secrets};
 use crate::admin::failure::{self, story, Kind};
 use crate::cli::support::output::tell;
-use crate::env::Env;
+use crate::env::{Env, Retry};
 use crate::server::BrokerHandle;
 
 /// How long a change may be refused, as it is during an election.
 const REFUSED_LIMIT: Duration = Duration::from_secs(10);
-const PAUSE: Duration = Duration::from_millis(250);
 
 #[derive(Debug, Args)]
 pub struct ApplyAtStart {
@@ -58,7 +57,7 @@ impl ApplyAtStart {
                 while !cluster.until(REFUSED_LIMIT, have_masters).await {}
             }
         }
-        let mut answered = env.clock.monotonic();
+        let mut retry = Retry::every(&env.clock, Duration::from_millis(250)).within(REFUSED_LIMIT);
         let mut has_told = false;
         let outcome = loop {
             let plan = definition::apply(
@@ -69,15 +68,15 @@ impl ApplyAtStart {
             );
             let Err(error) = async { plan.await?.plan.apply.await }.await else { break Ok(()) };
             match failure::kind(&error) {
-                Kind::Unreachable if settings.extra.enable_failover => answered = env.clock.monotonic(),
+                Kind::Unreachable if settings.extra.enable_failover => retry.reset(),
                 Kind::Usage => break Err(error),
-                _ if env.clock.monotonic() > answered + REFUSED_LIMIT => break Err(error),
+                _ if retry.is_over() => break Err(error),
                 _ => {}
             }
             if !std::mem::replace(&mut has_told, true) {
                 tell!("note: waiting to apply the file: {}", story(&error));
             }
-            env.clock.sleep(PAUSE).await;
+            retry.pause().await;
         };
         cluster.client.close().await;
         outcome

@@ -12,11 +12,10 @@ use futures::future::{select, Either};
 use crate::cli::support::output::tell;
 use crate::config::broker::BrokerConfig;
 use crate::config::values;
-use crate::env::Env;
+use crate::env::{Env, Retry};
 
 /// Caches keep "no such name" for up to some minutes. A name that takes longer is probably misspelt.
 const LIMIT: Duration = Duration::from_secs(300);
-const PAUSE: Duration = Duration::from_secs(1);
 
 /// How the wait has ended.
 #[derive(PartialEq, Eq)]
@@ -47,16 +46,16 @@ async fn until_resolved(env: &Env, key: &str, host: &str) -> Result<()> {
     if values::ip(host).is_some() || !values::is_host(host) {
         return Ok(());
     }
-    let deadline = env.clock.monotonic() + LIMIT;
+    let mut retry = Retry::every(&env.clock, Duration::from_secs(1)).within(LIMIT);
     let mut has_said = false;
     while let Err(error) = env.resolve(host).await {
-        if env.clock.monotonic() >= deadline {
+        if retry.is_over() {
             bail!("this broker's own name `{host}` does not resolve: {error}. Correct the name, {key} or --advertise");
         }
         if !std::mem::replace(&mut has_said, true) {
             tell!("waiting up to {} s for this broker's own name `{host}` ({key}): {error}", LIMIT.as_secs());
         }
-        env.clock.sleep(PAUSE).await;
+        retry.pause().await;
     }
     Ok(())
 }

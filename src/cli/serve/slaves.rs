@@ -11,7 +11,7 @@ use super::settings;
 use crate::actors::state::KnownGroup;
 use crate::admin::failure::UsageError;
 use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
-use crate::env::{Env, Listener};
+use crate::env::{Env, Listener, Retry};
 use crate::server::BrokerHandle;
 
 /// How long `up` waits for its slaves.
@@ -112,12 +112,6 @@ pub async fn start_members(
 
 /// Waits until all slaves have the master's log, but not for ever: a large one takes its time.
 pub async fn until_in_sync(env: &Env, master: &BrokerHandle, slaves: usize) -> bool {
-    let deadline = env.clock.monotonic() + SYNC_LIMIT;
-    while master.ha_status().in_sync <= slaves && slaves > 0 {
-        if env.clock.monotonic() > deadline {
-            return false;
-        }
-        env.clock.sleep(Duration::from_millis(20)).await;
-    }
-    true
+    let are_in_sync = || slaves == 0 || master.ha_status().in_sync > slaves;
+    Retry::every(&env.clock, Duration::from_millis(20)).within(SYNC_LIMIT).until(are_in_sync).await
 }

@@ -9,6 +9,7 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::client::MessageQueue;
+use crate::env::Retry;
 use crate::proto::body::lists::DeletedGroups;
 use crate::proto::body::{
     permission, to_vec, ConsumerOffsetSerializeWrapper, SubscriptionGroupConfig, SubscriptionGroupList,
@@ -22,7 +23,6 @@ use crate::proto::remoting::{request, response, Command};
 const ENTRIES_AT_ONCE: usize = 1000;
 /// An append is tried so often, which outlasts an election.
 const APPEND_ATTEMPTS: u32 = 20;
-const APPEND_PAUSE: Duration = Duration::from_millis(500);
 
 impl Admin {
     pub(crate) async fn group_table(&self, address: &str) -> Result<SubscriptionGroupWrapper, Error> {
@@ -161,18 +161,17 @@ impl Admin {
         ];
         let command = Command::request(request::SEND_MESSAGE).with_body(body);
         let command = fields.into_iter().fold(command, |command, (name, value)| command.with(name, value));
-        let mut attempts = 0;
+        let mut retry = Retry::every(&self.client.env.clock, Duration::from_millis(500)).at_most(APPEND_ATTEMPTS - 1);
+        let mut is_first = true;
         loop {
             let Err(error) = self.client.ask_master(beside, command.clone()).await else { return Ok(()) };
-            attempts += 1;
-            if error.code() == Some(response::TOPIC_NOT_EXIST) && attempts == 1 {
+            if std::mem::take(&mut is_first) && error.code() == Some(response::TOPIC_NOT_EXIST) {
                 let config = TopicConfig::new(topic, 1, permission::READ | permission::WRITE);
                 self.put_topic_on(&self.client.master_of(beside).await?, &config).await?;
-            } else if attempts == APPEND_ATTEMPTS || error.code() == Some(response::NO_PERMISSION) || !error.retryable()
-            {
+            } else if retry.is_over() || error.code() == Some(response::NO_PERMISSION) || !error.retryable() {
                 return Err(error);
             } else {
-                self.client.env.clock.sleep(APPEND_PAUSE).await;
+                retry.pause().await;
                 self.client.refresh_soon(&beside.topic);
             }
         }

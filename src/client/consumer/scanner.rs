@@ -9,13 +9,13 @@ use super::pull::{read_answer, Pulled, HAS_SUBSCRIPTION};
 use super::setup::{Setup, NO_GROUP};
 use crate::client::instance::Shared;
 use crate::client::{Client, Error, MessageQueue, Received};
+use crate::env::Retry;
 use crate::proto::filter::{ExpressionType, SubscriptionData};
 use crate::proto::remoting::requests::PullHeader;
 use crate::proto::remoting::{request, response, Command};
 
 /// How long a failing pull is retried. It is long enough to outlast an election.
 const RETRY_LIMIT: Duration = Duration::from_secs(30);
-const PAUSE: Duration = Duration::from_millis(100);
 
 /// Reads the messages of one topic that match an expression.
 pub(crate) struct Scanner {
@@ -43,8 +43,7 @@ impl Scanner {
         offsets: Range<i64>,
         bytes_max: usize,
     ) -> Result<Option<(Vec<Arc<Received>>, i64)>, Error> {
-        let clock = &self.client.env.clock;
-        let deadline = clock.monotonic() + RETRY_LIMIT;
+        let mut retry = Retry::every(&self.client.env.clock, Duration::from_millis(100)).within(RETRY_LIMIT);
         loop {
             match self.pull_once(queue, &offsets, bytes_max).await {
                 Ok(Pulled::Messages { mut messages, next, .. }) if next > offsets.start => {
@@ -53,10 +52,10 @@ impl Scanner {
                 }
                 Ok(Pulled::Moved { next }) if next > offsets.start => return Ok(Some((Vec::new(), next))),
                 Err(error) if !self.may_pass(queue, &error) => return Err(error),
-                outcome if clock.monotonic() >= deadline => return outcome.map(|_| None),
+                outcome if retry.is_over() => return outcome.map(|_| None),
                 _ => self.client.refresh_soon(&queue.topic),
             }
-            clock.sleep(PAUSE).await;
+            retry.pause().await;
         }
     }
 

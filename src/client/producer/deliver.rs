@@ -16,7 +16,7 @@ use crate::client::rules::retry::{certainly_not_stored, Attempts, Failure};
 use crate::client::rules::route::{Route, TEMPLATE_TOPIC};
 use crate::client::timing::{within, Deadline};
 use crate::client::MessageQueue;
-use crate::env::Canary;
+use crate::env::{Canary, Retry};
 use crate::net::Request;
 use crate::proto::message::RecallHandle;
 use crate::proto::remoting::requests::{RecallMessage, SendHeader, SendNames, SendResponse};
@@ -55,16 +55,19 @@ impl Inner {
         }
         let mut was_there = self.choices().robins.contains_key(topic);
         let mut route = within(clock, deadline.left(clock), self.route(topic)).await;
+        // The last pause has to end before the deadline.
+        let mut retry =
+            Retry::every(&self.client.env.clock, ROUTE_PAUSE).within(deadline.left(clock).saturating_sub(ROUTE_PAUSE));
         loop {
             let comes_back = match &route {
                 Some(Ok(route)) => route.lacks_master() && !self.client.env.canary(Canary::StaleRouteKept),
                 Some(Err(Error::NoRoute { .. } | Error::NoNameServer { .. })) => was_there,
                 Some(Err(_)) | None => false,
             };
-            if !comes_back || deadline.left(clock) <= ROUTE_PAUSE {
+            if !comes_back || retry.is_over() {
                 return route.unwrap_or_else(|| Err(self.late_route()));
             }
-            clock.sleep(ROUTE_PAUSE).await;
+            retry.pause().await;
             was_there = true;
             route = match route {
                 Some(Ok(_)) => within(clock, deadline.left(clock), self.client.fresh_route(topic)).await,

@@ -15,7 +15,7 @@ use crate::broker::groups::GroupView;
 use crate::broker::lite::LiteGroup;
 use crate::broker::topics::hide_switched_off;
 use crate::broker::BrokerError;
-use crate::env::{Canary, Millis};
+use crate::env::{Canary, Millis, Retry};
 use crate::frontend::remoting::relay::{Handling, HOLD};
 use crate::frontend::Backend;
 use crate::ops::admin::changes::find_or_create_group;
@@ -190,18 +190,21 @@ pub(super) async fn route_to_send(
     is_ordered: bool,
 ) -> Result<Arc<TopicRouteData>, Status> {
     let node = &backend.node;
-    let mut until = None;
+    let mut retry = None;
     loop {
         let route = route(backend, topic).await?;
         let holders = if node.failover.is_some() { holders(&route) } else { Vec::new() };
         let takes_sends = |holder: &Holder<'_>| holder.writable() > 0 && holder.place(node).is_some();
         let waits = holders.iter().any(|holder| holder.awaits_election(node))
             && (is_ordered || !holders.iter().any(takes_sends));
-        let clock = &node.env.clock;
-        if !waits || clock.monotonic() >= *until.get_or_insert_with(|| clock.monotonic() + HOLD) {
+        if !waits {
             return Ok(route);
         }
-        clock.sleep(POLL_INTERVAL).await;
+        let retry = retry.get_or_insert_with(|| Retry::every(&node.env.clock, POLL_INTERVAL).within(HOLD));
+        if retry.is_over() {
+            return Ok(route);
+        }
+        retry.pause().await;
     }
 }
 
@@ -226,10 +229,8 @@ pub(super) async fn place(backend: &Backend, topic: &str, broker_name: &str) -> 
         return Ok(Place::Here);
     }
     let node = &backend.node;
-    let began = backend.node.env.clock.monotonic();
-    while handling(node, broker_name) == Some(Handling::Hold) && node.env.clock.monotonic() < began + HOLD {
-        node.env.clock.sleep(POLL_INTERVAL).await;
-    }
+    let is_released = || handling(node, broker_name) != Some(Handling::Hold);
+    Retry::every(&node.env.clock, POLL_INTERVAL).within(HOLD).until(is_released).await;
     let route = route(backend, topic).await?;
     let holder = holders(&route).into_iter().find(|holder| holder.queues.broker_name == broker_name);
     let unknown = || format!("broker `{}` is not in the route of topic `{topic}`", shown(broker_name));

@@ -11,14 +11,11 @@ use bytes::Bytes;
 use futures::future::{select, Either};
 
 use super::Flaw;
-use crate::env::{offload, Bucket, BucketCall, BucketError, Env, Listed};
+use crate::env::{offload, Bucket, BucketCall, BucketError, Env, Listed, Retry};
 use crate::proto::tier::{Name, Object};
 use crate::store::snapshot::SnapshotError;
 use crate::store::StoreError;
 
-/// The pauses between the attempts of one call.
-const PAUSES_MS: [u64; 2] = [100, 400];
-const PATIENT_PAUSE: Duration = Duration::from_secs(2);
 /// An attempt may take so long, and as long as its bytes take at [`BYTES_PER_MS`].
 const LIMIT_MS: u64 = 10_000;
 const BYTES_PER_MS: u64 = 100;
@@ -209,18 +206,21 @@ impl Objects {
         &self,
         attempt: impl Fn() -> F,
     ) -> Result<T, TierError> {
-        for pause in PAUSES_MS {
+        let mut retry = Retry::every(&self.env.clock, Duration::from_millis(100))
+            .with_backoff(4, Duration::from_millis(400))
+            .at_most(2);
+        while !retry.is_over() {
             match attempt().await {
-                Err(error) if error.may_pass() => self.env.clock.sleep(Duration::from_millis(pause)).await,
+                Err(error) if error.may_pass() => retry.pause().await,
                 result => return result,
             }
         }
-        let deadline = self.env.clock.monotonic() + self.patience;
+        let mut retry = Retry::every(&self.env.clock, Duration::from_secs(2)).within(self.patience);
         loop {
             match attempt().await {
-                Err(error) if error.may_pass() && !error.is_damage() && self.env.clock.monotonic() < deadline => {
+                Err(error) if error.may_pass() && !error.is_damage() && !retry.is_over() => {
                     tracing::warn!("{error}; trying again");
-                    self.env.clock.sleep(PATIENT_PAUSE).await;
+                    retry.pause().await;
                 }
                 result => return result,
             }

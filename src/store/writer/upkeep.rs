@@ -11,6 +11,7 @@ use futures::future::{FutureExt, Shared};
 use super::append::KEPT_ENTRIES;
 use super::lengths::Lengths;
 use super::LogWriter;
+use crate::env::trouble::Trouble;
 use crate::env::{offload_if_many, BoxFuture, Canary, Env, Millis};
 use crate::proto::PhysicalOffset;
 use crate::store::checkpoint::{Checkpoint, CheckpointFile};
@@ -18,7 +19,6 @@ use crate::store::config_file::ConfigFile;
 use crate::store::consume_queue::ConsumeQueue;
 use crate::store::error::{is_out_of_space, Refusal, StoreError};
 use crate::store::segment::Segment;
-use crate::store::trouble::Trouble;
 use crate::store::Store;
 
 /// Queues whose entries go to their files in one call of [`LogWriter::maintain`] at most.

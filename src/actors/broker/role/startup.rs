@@ -18,7 +18,7 @@ use crate::actors::broker::handle::RoleHandle;
 use crate::actors::broker::members::{all_others, all_slaves, ask, standing_of, LIMIT};
 use crate::actors::state::{Log, Node, Replication, Tables};
 use crate::broker::Effect;
-use crate::env::{Canary, Env};
+use crate::env::{Canary, Env, Retry};
 use crate::ha::leadership::startup::{succession, MasterLog, Member, SlaveLog, Succession};
 use crate::ha::leadership::Event;
 use crate::proto::body::ConsumerOffsetSerializeWrapper;
@@ -27,8 +27,6 @@ use crate::proto::remoting::own_request;
 use crate::proto::remoting::requests::KeptOffsetsResponse;
 use crate::store::FlushMode;
 
-/// How often a starting master polls for the end of a slave's promotion.
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a starting master waits for a slave's promotion. All timeouts of a promotion have passed by then.
 const PROMOTION_LIMIT: Duration = Duration::from_secs(30);
 
@@ -70,7 +68,7 @@ async fn successor(node: &Node, tables: &Tables) -> Option<String> {
     if node.env.canary(Canary::OldMasterNotTold) {
         return None;
     }
-    let until = node.env.clock.monotonic() + PROMOTION_LIMIT;
+    let mut retry = Retry::every(&node.env.clock, Duration::from_millis(500)).within(PROMOTION_LIMIT);
     let own = tables.topics().version().state_version;
     loop {
         let asked = all_others(node).await.into_iter().map(|address| async move {
@@ -80,9 +78,9 @@ async fn successor(node: &Node, tables: &Tables) -> Option<String> {
         let members: Vec<Member> = join_all(asked).await.into_iter().flatten().collect();
         match succession(own, &members) {
             Succession::By(address) => return Some(address),
-            Succession::Pending if node.env.clock.monotonic() <= until => {
+            Succession::Pending if !retry.is_over() => {
                 crate::sometimes!("a master started while a slave was promoted");
-                node.env.clock.sleep(POLL_INTERVAL).await;
+                retry.pause().await;
             }
             Succession::Pending | Succession::None => return None,
         }

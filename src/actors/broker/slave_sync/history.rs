@@ -9,16 +9,15 @@ use anyhow::{bail, ensure, Result};
 
 use crate::actors::ha::{FollowState, HaState};
 use crate::actors::locking::lock;
-use crate::env::Canary;
+use crate::env::{Canary, Retry};
 use crate::net::{ConnectionHandle, OwnedConnection, Remote, RemoteLimits};
 use crate::proto::body::{from_slice, HaRuntimeInfo};
 use crate::proto::remoting::{request, response, Command};
 use crate::store::epoch::Epochs;
 
 const RESPONSE_LIMIT: Duration = Duration::from_secs(3);
-/// How long the `Replica` gets to compare the logs, and how often this looks at the outcome.
+/// How long the `Replica` gets to compare the logs.
 const COMPARISON_LIMIT: Duration = Duration::from_secs(3);
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A connection to a master, over which tables may be copied.
 pub(super) struct MasterConnection {
@@ -59,7 +58,7 @@ impl MasterConnection {
 async fn check_history(ha: &HaState, connection: &ConnectionHandle) -> Result<()> {
     let env = ha.env();
     let store = ha.store();
-    let until = env.clock.monotonic() + COMPARISON_LIMIT;
+    let mut retry = Retry::every(&env.clock, Duration::from_millis(100)).within(COMPARISON_LIMIT);
     // An empty log fits any master.
     while store.end() > store.min() && !env.canary(Canary::TablesBeforeHistory) {
         let theirs = epochs_of_master(ha, connection).await?;
@@ -76,8 +75,8 @@ async fn check_history(ha: &HaState, connection: &ConnectionHandle) -> Result<()
         if let FollowState::Refusing(why) = following {
             bail!(why);
         }
-        ensure!(env.clock.monotonic() < until, "this log is not yet known to be a copy of the master's");
-        env.clock.sleep(POLL_INTERVAL).await;
+        ensure!(!retry.is_over(), "this log is not yet known to be a copy of the master's");
+        retry.pause().await;
     }
     Ok(())
 }

@@ -15,12 +15,11 @@ use crate::actors::ha::HaState;
 use crate::actors::security::Upstream;
 use crate::actors::state::Node;
 use crate::broker::metadata_sync::{ASK_EVERY_MS, HOLD_MS, RETRY_MS};
-use crate::env::{spawn, Canary};
+use crate::env::{spawn, Canary, Retry};
 use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::body::from_slice;
 use crate::proto::remoting::requests::WaitAccessChange;
 use crate::proto::remoting::{own_request, request, response, Command};
-use crate::store::Trouble;
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 const RESPONSE_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);
@@ -110,16 +109,16 @@ struct Copying {
 
 impl Copying {
     async fn run(&self) {
-        let mut trouble = Trouble::default();
+        let mut retry = Retry::every(&self.node.env.clock, Duration::from_millis(RETRY_MS));
         loop {
-            let outcome = self.over_one_connection(&mut trouble).await;
+            let outcome = self.over_one_connection(&mut retry).await;
             *self.node.access.upstream() = Upstream::Unknown;
-            trouble.note(WHAT, &outcome);
-            self.node.env.clock.sleep(Duration::from_millis(RETRY_MS)).await;
+            retry.note(WHAT, &outcome);
+            retry.pause().await;
         }
     }
 
-    async fn over_one_connection(&self, trouble: &mut Trouble) -> Result<()> {
+    async fn over_one_connection(&self, retry: &mut Retry) -> Result<()> {
         let Node { env, access, role, .. } = &*self.node;
         let (connection, _) = MasterConnection::new(&self.ha, &self.master, CONNECT_LIMIT).open().await?;
         let mut revision = None;
@@ -144,7 +143,7 @@ impl Copying {
                 }
                 code => bail!("{} refused with code {code}: {}", self.master, answer.remark.unwrap_or_default()),
             }
-            trouble.note(WHAT, &Ok::<_, String>(()));
+            retry.note(WHAT, &Ok::<_, String>(()));
         }
     }
 

@@ -10,8 +10,8 @@ use futures::{stream, StreamExt, TryStreamExt};
 
 use super::TierParts;
 use crate::actors::state::tier::{Concern, Tier};
-use crate::broker::tier::{pause_ms, Expiry, RangeContent, Work, HOUR_MS, RANGES_MAX};
-use crate::env::{invariant, offload, Millis};
+use crate::broker::tier::{Expiry, RangeContent, Work, HOUR_MS, RANGES_MAX};
+use crate::env::{invariant, offload, Millis, Retry};
 use crate::proto::tier::{Added, Catalog, Change, KeptBackup, LogRange, Name};
 use crate::store::tier::{tail, Backup, Head, Objects, Packer, QueueIndex, TierError};
 
@@ -92,14 +92,18 @@ impl Job {
     }
 
     async fn put_patiently(&self, name: Name, bytes: Bytes) -> Result<(), TierError> {
-        for failures in 1..PUT_FAILURES_MAX {
+        let mut retry = Retry::every(&self.parts.node.env.clock, Duration::from_secs(1))
+            .with_backoff(2, Duration::from_secs(8))
+            .at_most(PUT_FAILURES_MAX - 1);
+        loop {
             match self.objects.put(name, bytes.clone()).await {
-                Err(error) if error.may_pass() => self.tier.note(Concern::Job(Work::Pack), Some(error)),
+                Err(error) if error.may_pass() && !retry.is_over() => {
+                    self.tier.note(Concern::Job(Work::Pack), Some(error))
+                }
                 result => return result.map(drop),
             }
-            self.parts.node.env.clock.sleep(Duration::from_millis(pause_ms(failures))).await;
+            retry.pause().await;
         }
-        self.objects.put(name, bytes).await.map(drop)
     }
 
     /// Fails if the bucket has none of the catalog's newest objects. Going on in another place would spread the log over two.

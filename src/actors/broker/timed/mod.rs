@@ -23,7 +23,7 @@ use crate::actors::offloaded::Offloaded;
 use crate::actors::state::{Log, Node, NotApplied, Tables};
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::timer::Timer;
-use crate::env::{Canary, Millis};
+use crate::env::{Canary, Millis, Retry};
 use crate::proto::message::system;
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::TimerLog;
@@ -41,9 +41,8 @@ const RETRY_MS: i64 = 1_000;
 /// The same record is put again for retention after so long, or once the log has grown by so many times what the last turn wrote.
 const TRIM_EVERY_MS: i64 = 600_000;
 const TRIM_GROWTH: u64 = 16;
-/// How long a stop waits for the last deliveries to be on disk, and how often it looks.
-const STOP_LIMIT_MS: i64 = 2_000;
-const STOP_POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// How long a stop waits for the last deliveries to be on disk.
+const STOP_LIMIT: Duration = Duration::from_secs(2);
 
 /// Behind every record of the commit log.
 const NOTHING: PhysicalOffset = PhysicalOffset(u64::MAX);
@@ -309,9 +308,9 @@ impl State {
 
     /// The last settling, with all that was delivered.
     async fn settle_last(&mut self) -> Result<(), String> {
-        let deadline = self.node.now().plus(STOP_LIMIT_MS);
-        while matches!(self.try_settle().await, Ok(Settled::Waits)) && self.node.now() < deadline {
-            self.node.env.clock.sleep(STOP_POLL_INTERVAL).await;
+        let mut retry = Retry::every(&self.node.env.clock, Duration::from_millis(10)).within(STOP_LIMIT);
+        while matches!(self.try_settle().await, Ok(Settled::Waits)) && !retry.is_over() {
+            retry.pause().await;
         }
         let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(()) };
         timer.log().sync().await.map_err(|error| format!("the timer log: {error}"))

@@ -12,11 +12,10 @@ use super::survey::{list, misled, other_cluster};
 use super::voter::Voter;
 use super::Id;
 use crate::config::controller::{check_peer, CONTROLLERS_MAX};
-use crate::env::name_and_port;
+use crate::env::{name_and_port, Retry};
 
-/// How long [`Voter::add`] waits for the newcomer to learn the log, and how often it looks.
+/// How long [`Voter::add`] waits for the newcomer to learn the log.
 const LEARN_LIMIT: Duration = Duration::from_secs(8);
-const LEARN_PAUSE: Duration = Duration::from_millis(50);
 
 impl Voter {
     /// Makes the empty controller at `address` a voter. The error is the reason.
@@ -27,9 +26,9 @@ impl Voter {
         if listed.len() >= CONTROLLERS_MAX && !listed.iter().any(|known| known == address) {
             return Err(format!("a cluster can have {CONTROLLERS_MAX} controllers at most"));
         }
-        let until = self.site.env.clock.monotonic() + LEARN_LIMIT;
+        let mut retry = Retry::every(&self.site.env.clock, Duration::from_millis(50)).within(LEARN_LIMIT);
         let mut has_answered = false;
-        while self.site.env.clock.monotonic() < until {
+        while !retry.is_over() {
             match self.site.links.hello(address).await {
                 Ok(hello) => {
                     has_answered = true;
@@ -50,7 +49,7 @@ impl Voter {
                     ));
                 }
             }
-            self.site.env.clock.sleep(LEARN_PAUSE).await;
+            retry.pause().await;
         }
         Err(format!(
             "{address} has not caught up in time; `metaq cluster controllers` shows whether it is still learning"

@@ -19,15 +19,14 @@ use super::runtime::Moment;
 use super::serve::text;
 use super::site::Site;
 use super::{Observation, Types};
-use crate::env::Canary;
+use crate::env::{Canary, Retry};
 
 /// A controller that has not answered for this long counts as absent.
 const SILENCE: Duration = Duration::from_secs(1);
 /// How long a write or a read may wait for a majority.
 const MAJORITY_LIMIT: Duration = Duration::from_secs(3);
-/// How long a leader that stops waits for its successor, and how often it looks.
+/// How long a leader that stops waits for its successor.
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(1);
-const HAND_OVER_PAUSE: Duration = Duration::from_millis(10);
 /// Entries between two snapshots. Half as many stay in the log after one.
 const SNAPSHOT_EVERY: u64 = 32;
 
@@ -204,15 +203,12 @@ impl Voter {
         let roster = self.roster();
         let others = roster.voters.iter().flatten().copied().filter(|id| *id != self.id && self.is_alive(*id));
         let Some(successor) = others.max_by_key(|id| self.matched(*id)).filter(|_| self.leads()) else { return };
-        let clock = &self.site.env.clock;
         let term = self.term();
-        let until = clock.monotonic() + HAND_OVER_LIMIT;
+        let retry = Retry::every(&self.site.env.clock, Duration::from_millis(10)).within(HAND_OVER_LIMIT);
         if self.raft.trigger().transfer_leader(successor).await.is_ok() {
             // Its vote may be needed, and its acknowledgement of the successor's first entry.
             let has_ended = || self.machine.image().applied.is_some_and(|applied| applied.term > term);
-            while !has_ended() && clock.monotonic() < until {
-                clock.sleep(HAND_OVER_PAUSE).await;
-            }
+            retry.until(has_ended).await;
         }
     }
 }

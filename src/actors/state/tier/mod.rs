@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 use super::lock;
 use crate::actors::address::{Address, Stopping};
 use crate::broker::tier::Work;
-use crate::env::{Env, Millis};
+use crate::env::{Env, Millis, Retry};
 use crate::proto::tier::{Catalog, Change, Name, Object, TierRetentionPolicy, TierStatus};
 use crate::store::tier::{Objects, TierError};
 use crate::store::Store;
@@ -68,13 +68,13 @@ impl TierHandle {
             status.flushes_asked += 1;
             status.flushes_asked
         };
-        let deadline = tier.env.clock.monotonic() + LAST_BACKUP_LIMIT;
+        let mut retry = Retry::every(&tier.env.clock, Duration::from_millis(30)).within(LAST_BACKUP_LIMIT);
         while tier.report().flushes_done < asked {
-            if tier.env.clock.monotonic() >= deadline {
+            if retry.is_over() {
                 return tracing::warn!("stopping without a last backup");
             }
             self.wake();
-            tier.env.clock.sleep(LAST_BACKUP_LIMIT / 100).await;
+            retry.pause().await;
         }
     }
 

@@ -20,7 +20,7 @@ use super::work::{Bench, Extent};
 use super::Common;
 use crate::client::Client;
 use crate::env::real::process;
-use crate::env::Env;
+use crate::env::{Env, Retry};
 
 const GROUP: &str = "metaq_bench_pop";
 /// Messages that are sent and not acknowledged. The bound makes sends and acks equally many.
@@ -34,7 +34,6 @@ const INVISIBLE: Duration = Duration::from_secs(30);
 const RESPONSE_LIMIT: Duration = Duration::from_secs(15);
 /// How long the last messages may take. Those that are left are acknowledged by the next run, and not counted.
 const DRAIN_LIMIT: Duration = Duration::from_secs(2);
-const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Send, receive and acknowledge messages at the same time, by POP
 ///
@@ -174,10 +173,10 @@ impl<'a, P: Protocol> Load<'a, P> {
     }
 
     async fn wait(&self, limit: Duration, is_done: impl Fn() -> bool) -> Result<()> {
-        let end = self.env.clock.monotonic() + limit;
-        while self.env.clock.monotonic() < end && !is_done() {
+        let mut retry = Retry::every(&self.env.clock, Duration::from_millis(10)).within(limit);
+        while !retry.is_over() && !is_done() {
             ensure!(!process::interrupted(), "interrupted");
-            self.env.clock.sleep(POLL_INTERVAL).await;
+            retry.pause().await;
         }
         Ok(())
     }

@@ -13,8 +13,7 @@ use crate::cli::support::command::List;
 use crate::cli::support::output::tell;
 use crate::cli::support::show::ListArgs;
 use crate::cli::support::EXIT_REFUSED;
-
-const PAUSE: Duration = Duration::from_secs(1);
+use crate::env::Retry;
 
 #[derive(Debug, Args)]
 pub(super) struct WatchedHealth {
@@ -38,7 +37,7 @@ pub(super) fn run(mut command: List<WatchedHealth>) -> Result<ExitCode> {
 
 async fn watch(cluster: Cluster, args: WatchedHealth, list: ListArgs) -> Result<ExitCode> {
     let limit = args.timeout.or(args.exit_when_healthy.then_some(Duration::from_secs(60)));
-    let deadline = limit.map(|limit| cluster.env.clock.monotonic() + limit);
+    let mut retry = Retry::every(&cluster.env.clock, Duration::from_secs(1)).within(limit.unwrap_or(Duration::MAX));
     let mut shown = None;
     loop {
         let checks = check(&cluster, &args.check).await;
@@ -49,13 +48,13 @@ async fn watch(cluster: Cluster, args: WatchedHealth, list: ListArgs) -> Result<
         if !args.watch || healthy && args.exit_when_healthy {
             return Ok(verdict(&checks, &list));
         }
-        if deadline.is_some_and(|deadline| cluster.env.clock.monotonic() >= deadline) {
+        if retry.is_over() {
             if healthy {
                 return Ok(ExitCode::SUCCESS);
             }
             return Err(Failure::unreachable("the cluster did not become healthy in time").into());
         }
-        cluster.env.clock.sleep(PAUSE).await;
+        retry.pause().await;
     }
 }
 

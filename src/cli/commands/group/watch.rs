@@ -12,10 +12,8 @@ use crate::admin::text::{count, span, words};
 use crate::admin::{record, Cluster, Failure};
 use crate::cli::support::output::{say, write_data};
 use crate::cli::support::show::{print_json, ListArgs, Screen, Template};
-use crate::env::Millis;
+use crate::env::{Millis, Retry};
 
-/// Pause between samples.
-const PAUSE: Duration = Duration::from_secs(1);
 /// Rates are those of so many samples: members commit every 5 s.
 const SAMPLES: usize = 11;
 
@@ -67,7 +65,7 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
     let columns = Listing::from(Vec::<TotalLag>::new());
     let template = list.format.as_deref().map(|text| Template::parse(text, &columns)).transpose()?;
     let clock = &cluster.env.clock;
-    let deadline = watched.timeout.map(|timeout| clock.monotonic() + timeout);
+    let mut retry = Retry::every(clock, Duration::from_secs(1)).within(watched.timeout.unwrap_or(Duration::MAX));
     let mut samples = VecDeque::new();
     let mut brokers_seen = BTreeSet::new();
     if list.is_table() {
@@ -115,7 +113,7 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
             tell_expired(sum(&lag, |it| it.expired));
             return Ok(());
         }
-        if deadline.is_some_and(|deadline| clock.monotonic() >= deadline) {
+        if retry.is_over() {
             if !watched.exit_when_done {
                 return Ok(());
             }
@@ -130,7 +128,7 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
             let show = cluster.command(&words!("group explain {}", args.group));
             return Err(failure.hint(format!("{show} says why")).into());
         }
-        clock.sleep(PAUSE).await;
+        retry.pause().await;
     }
 }
 

@@ -27,7 +27,7 @@ use super::service::{has_short_response, BrokerService};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::published::Subscriber;
 use crate::actors::state::lock;
-use crate::env::{spawn, ConnectionId, Env, LogLimit, Pass};
+use crate::env::{spawn, ConnectionId, Env, LogLimit, Pass, Retry};
 use crate::frontend::Backend;
 use crate::net::{Budget, ConnectionHandle, Entrance, Gauge, Output, Service, SessionThreads};
 use crate::proto::remoting::{Head, RawFrame};
@@ -36,8 +36,8 @@ use crate::proto::remoting::{Head, RawFrame};
 const INTRODUCTION_BYTES_MAX: usize = 64 << 20;
 /// How long a stopping member goes on for clients to turn to the master.
 const NOTICE: Duration = Duration::from_millis(200);
-/// How much longer it waits for other members to take their links away, in so many steps.
-const LEAVE_STEPS: (Duration, u32) = (Duration::from_millis(20), 25);
+/// How much longer it waits for other members to take their links away.
+const LEAVE_LIMIT: Duration = Duration::from_millis(500);
 const LOG_EVERY: Duration = Duration::from_secs(10);
 
 /// Serves the connections of one member, through all of its runs.
@@ -126,10 +126,8 @@ impl MemberService {
         }
         self.wake_all();
         self.env.clock.sleep(NOTICE).await;
-        let (step, steps) = LEAVE_STEPS;
-        for _ in (0..steps).take_while(|_| self.relays.load(Ordering::Relaxed) > 0) {
-            self.env.clock.sleep(step).await;
-        }
+        let have_left = || self.relays.load(Ordering::Relaxed) == 0;
+        Retry::every(&self.env.clock, Duration::from_millis(20)).within(LEAVE_LIMIT).until(have_left).await;
     }
 
     fn handling(&self) -> Handling {

@@ -15,7 +15,7 @@ use super::unreadable;
 use crate::actors::state::{Log, Node};
 use crate::broker::transaction::named_by_op;
 use crate::broker::BrokerError;
-use crate::env::Canary;
+use crate::env::{Canary, Retry};
 use crate::ops::messages::reach_of_keys;
 use crate::proto::body::whereabouts::{FoundMessage, MessageState, MessageStates};
 use crate::proto::message::system::{self, SCHEDULE_TOPIC, TIMER_TOPIC, TRANS_CHECK_MAX_TIME_TOPIC, TRANS_HALF_TOPIC};
@@ -34,15 +34,11 @@ const CLOCK_STEP_MS: i64 = 5_000;
 
 /// Gives the index a moment to reach what is confirmed now. `false` if it is still behind.
 pub(crate) async fn await_index(node: &Node, log: &Log) -> bool {
-    const POLLS_MAX: usize = 100;
     let wanted = log.store.confirmed();
-    for _ in 0..POLLS_MAX {
-        if log.store.dispatched() >= wanted {
-            return true;
-        }
-        node.env.clock.sleep(Duration::from_millis(20)).await;
-    }
-    false
+    Retry::every(&node.env.clock, Duration::from_millis(20))
+        .at_most(100)
+        .until(|| log.store.dispatched() >= wanted)
+        .await
 }
 
 /// Looks for messages of one topic.

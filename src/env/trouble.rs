@@ -3,7 +3,7 @@
 use std::fmt::Display;
 use std::sync::Arc;
 
-use crate::env::{Env, Failures};
+use super::{Env, Failures};
 
 /// Whether something that is tried again and again works at present.
 #[derive(Debug, Default)]
