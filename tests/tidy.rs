@@ -81,6 +81,28 @@ const WORLD: [&str; 9] = [
 /// ractor's tables are the process's: in a simulation they would lead from one machine to another's actors, past the network.
 const BY_NAME: [&str; 6] =
     ["ractor::registry", "registry::registered", "pg::", "where_is(", "spawn(Some(", "spawn_linked(Some("];
+/// The one file that may read an error's text.
+const ERROR_TEXTS: &str = "proto/error_texts.rs";
+/// What the sources call an error or its text.
+const ERROR_NAMES: [&str; 8] = ["error", "cause", "failure", "refusal", "remark", "reason", "why", "message"];
+/// What may stand between such a name and a look at its text.
+const TO_TEXT: [&str; 9] =
+    ["()", "?", ".to_string", ".as_str", ".as_deref", ".as_ref", ".unwrap_or_default", ".to_lowercase", "}\")"];
+/// Ways to look at a text.
+const READS_TEXT: [&str; 12] = [
+    ".contains(",
+    ".starts_with(",
+    ".ends_with(",
+    ".strip_prefix(",
+    ".strip_suffix(",
+    ".split(",
+    ".split_once(",
+    ".find(",
+    " == \"",
+    " != \"",
+    " == Some(\"",
+    " != Some(\"",
+];
 
 fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
     let mut entries: Vec<_> = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).collect();
@@ -237,6 +259,40 @@ fn check_lines(source: &Source, findings: &mut Vec<String>) {
     }
 }
 
+/// Whether the code that follows an error's `name` searches or compares its text.
+fn reads_text(name: &str, following: &str) -> bool {
+    let mut rest = following;
+    while let Some(shorter) = TO_TEXT.iter().find_map(|step| rest.strip_prefix(step)) {
+        rest = shorter;
+    }
+    let is_text = name == "remark" || following.starts_with(".to_string()");
+    let is_compared = rest.starts_with(" == ") || rest.starts_with(" != ");
+    (is_text && is_compared) || READS_TEXT.iter().any(|way| rest.starts_with(way))
+}
+
+/// Matches on an error's text. It goes by the names of variables and fields, since it knows no types.
+fn check_error_texts(source: &Source, findings: &mut Vec<String>) {
+    if source.name == ERROR_TEXTS || source.name.contains("tests") || source.name.contains("fuzzing") {
+        return;
+    }
+    // An unindented line in a test's string would end the test module for `shipped_lines`.
+    let before_tests = source.text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+    // A chain of calls counts as one line.
+    let mut lines: Vec<(usize, String)> = Vec::new();
+    for (at, line) in shipped_lines(before_tests) {
+        let line = line.trim_start();
+        match lines.last_mut() {
+            Some((_, chain)) if line.starts_with('.') => chain.push_str(line),
+            _ => lines.push((at, line.to_owned())),
+        }
+    }
+    for (at, line) in lines {
+        if ERROR_NAMES.iter().any(|name| line.split(name).skip(1).any(|following| reads_text(name, following))) {
+            findings.push(format!("src/{}:{at}: reads an error's text: use its type or a `Reason`", source.name));
+        }
+    }
+}
+
 /// Import circles between actors, and uses of the old paths that `compat` adds below `actors`.
 fn check_actors(sources: &[Source], findings: &mut Vec<String>) {
     let mut uses: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
@@ -278,6 +334,7 @@ fn findings(sources: &[Source]) -> Vec<String> {
         check_imports(source, &allowed, &mut findings);
     }
     sources.iter().for_each(|source| check_lines(source, &mut findings));
+    sources.iter().for_each(|source| check_error_texts(source, &mut findings));
     check_actors(sources, &mut findings);
     findings
 }
@@ -331,6 +388,33 @@ fn each_way_to_leave_the_plan_is_seen() {
         ("actors/state/log.rs", "use crate::actors::broker::a::A;"),
     ];
     seen(&circle, r#"spans ["actors/broker/a", "actors/broker/b", "actors/state"]"#);
+}
+
+#[test]
+fn only_one_file_may_read_the_text_of_an_error() {
+    let count = |name: &str, text: &str| findings(&[Source { name: name.into(), text: text.into() }]).len();
+    for refused in [
+        r#"Refused { remark, .. } if remark.contains("not found") => 404,"#,
+        "if why.starts_with(REFUSED) {",
+        "status.message.ends_with(&expected)",
+        "remark == BrokerError::Sql92Disabled.to_string()",
+        "last_error.to_string() != known",
+        r#"reason == "timed out""#,
+        r#"format!("{error}").contains("TLS")"#,
+        "answer\n    .remark\n    .unwrap_or_default()\n    .strip_prefix(MOVED)",
+    ] {
+        assert_eq!(count("admin/a.rs", refused), 1, "{refused}");
+        assert_eq!(count(ERROR_TEXTS, refused), 0, "{refused}");
+        assert_eq!(count("admin/tests.rs", refused), 0, "{refused}");
+    }
+    for allowed in [
+        "error.reason() == Some(Reason::NoRights)",
+        "error == CallError::TimedOut",
+        "message.topic.starts_with(RETRY_PREFIX)",
+        "Response::error(code, error.to_string())",
+    ] {
+        assert_eq!(count("admin/a.rs", allowed), 0, "{allowed}");
+    }
 }
 
 /// Each asserted id, with the file that asserts it.

@@ -15,7 +15,7 @@ mod users;
 pub(crate) use plain::PlainAcl;
 pub(crate) use policy::{Entry, Policy, PolicyType, Resource, ENTRIES_MAX};
 pub(crate) use rights::{Actions, Kind, Need, Right};
-pub(crate) use rules::{Caller, Denied, Mode, Rules, Withheld, NO_RIGHTS, SMALL_BODY_BYTES};
+pub(crate) use rules::{Caller, Denied, Mode, Rules, Withheld, SMALL_BODY_BYTES};
 pub(crate) use source::Source;
 pub(crate) use usage::{Meter, Presence, Usage};
 #[cfg(feature = "operations")]

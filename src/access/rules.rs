@@ -9,12 +9,10 @@ use crate::config::security::{request_codes, AccessConfig};
 use crate::env::{Credentials, Secret};
 use crate::proto::addresses::Addresses;
 use crate::proto::body::access::UserLimits;
+use crate::proto::remoting::{response, Reason, Response};
 
 /// The body that is decoded for every user.
 pub(crate) const SMALL_BODY_BYTES: usize = 64 << 10;
-
-/// How the refusal of a larger body ends.
-pub(crate) const NO_RIGHTS: &str = "has no right at all";
 
 /// What a broker's settings say about access.
 #[derive(Debug, Default)]
@@ -106,15 +104,45 @@ pub(crate) enum Denied {
     Withheld(String),
     #[error("access denied: user `{user}` lacks the right {right}")]
     Lacks { user: String, right: Right<'static> },
-    #[error("access denied: user `{0}` {NO_RIGHTS}")]
+    #[error("access denied: user `{0}` has no right at all")]
     NoRights(String),
     #[error("access denied: only a super user may {0}")]
     NeedsSuper(&'static str),
     #[error("access denied: another user's connection has the client id `{}`", shown(.0))]
     ClientId(String),
+    #[error("access denied: these are not the NameServer's inner credentials, and no broker confirmed the user")]
+    Unconfirmed,
+    /// The broker that a NameServer asks has not checked who signed the request.
+    #[error("access denied: only the inner credentials may change this NameServer")]
+    NeedsInnerCredentials,
     /// A broker's refusal, which a NameServer passes on.
-    #[error("{0}")]
-    Other(String),
+    #[error("{remark}")]
+    ByBroker { reason: Option<Reason>, remark: String },
+}
+
+impl Denied {
+    pub(crate) fn reason(&self) -> Option<Reason> {
+        match self {
+            Denied::Unsigned | Denied::Signature(_) | Denied::Disabled(_) | Denied::Revoked(_) => {
+                Some(Reason::Unauthenticated)
+            }
+            Denied::Withheld(_) => None,
+            Denied::Lacks { .. } => Some(Reason::LacksRight),
+            Denied::NoRights(_) => Some(Reason::NoRights),
+            Denied::NeedsSuper(_) | Denied::ClientId(_) | Denied::Unconfirmed | Denied::NeedsInnerCredentials => {
+                Some(Reason::AccessDenied)
+            }
+            Denied::ByBroker { reason, .. } => *reason,
+        }
+    }
+
+    pub(crate) fn response(&self) -> Response {
+        let code = match self {
+            Denied::Withheld(_) => response::SERVICE_NOT_AVAILABLE,
+            _ => response::NO_PERMISSION,
+        };
+        Response::error(code, self.to_string()).with_reason(self.reason())
+    }
 }
 
 impl Caller {

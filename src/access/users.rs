@@ -9,7 +9,7 @@ use super::{shown, Entry, Policy, PolicyType};
 use crate::env::{Credentials, Secret};
 use crate::proto::addresses::Addresses;
 use crate::proto::body::access::{AclInfo, PolicyInfo, UserInfo, UserLimits};
-use crate::proto::remoting::response;
+use crate::proto::remoting::{response, Reason, Response};
 
 /// The encoded table, at most. It reaches a slave in one frame.
 pub(crate) const TABLE_BYTES_MAX: usize = 8 << 20;
@@ -36,6 +36,11 @@ pub(crate) enum ChangeError {
 }
 
 impl ChangeError {
+    pub(crate) fn response(&self) -> Response {
+        let reason = matches!(self, ChangeError::NeedsSuper | ChangeError::LastSuper).then_some(Reason::AccessDenied);
+        Response::error(self.code(), self.to_string()).with_reason(reason)
+    }
+
     pub(crate) fn code(&self) -> i32 {
         match self {
             ChangeError::Invalid(_) => response::INVALID_PARAMETER,

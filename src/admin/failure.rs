@@ -3,7 +3,8 @@
 use std::io;
 
 use crate::client::Error;
-use crate::proto::remoting::response;
+use crate::proto::error_texts::ConnectionFailure;
+use crate::proto::remoting::{response, Reason};
 use crate::store::OpenError;
 
 /// It gives a command's exit code, and a response's status.
@@ -132,16 +133,10 @@ const NO_NAMESERVER: &str = "is a NameServer running there? `metaq up` starts on
                              NAMESRV_ADDR selects another";
 
 fn client_hint(error: &Error) -> Option<&'static str> {
+    if let Some(failure) = error.connection_failure() {
+        return Some(tls_hint(failure));
+    }
     match error {
-        Error::NoNameServer { reason } | Error::Unreachable { reason, .. } if reason.contains("certificate") => {
-            Some("`--tls-ca FILE` names the CA or the server's certificate; `--tls-cert FILE` presents your own")
-        }
-        Error::NoNameServer { reason } | Error::Unreachable { reason, .. } if reason.contains("TLS") => {
-            Some("does the server have TLS? Its log says why it closed the connection")
-        }
-        Error::NoNameServer { reason } if reason.contains("was lost") => {
-            Some("if the server requires TLS, add `--tls-ca FILE`; its log says why it closed the connection")
-        }
         Error::NoNameServer { .. } => Some(NO_NAMESERVER),
         Error::NoRoute { .. } => Some("`metaq topic list` shows all topics, `metaq topic create TOPIC` creates one"),
         Error::NoBroker { .. } => {
@@ -151,30 +146,41 @@ fn client_hint(error: &Error) -> Option<&'static str> {
             Some("`metaq cluster health` shows which brokers respond")
         }
         Error::Busy { .. } => Some("try again, or reduce the number of requests in flight"),
-        Error::Refused { code, remark, .. } => match *code {
-            response::NO_PERMISSION if remark.starts_with("authentication") => {
-                Some("give credentials with `--user NAME --secret-file FILE`, or save them with `metaq context create`")
-            }
-            response::NO_PERMISSION if remark.contains("lacks the right") => {
-                Some("an administrator sees why with `metaq acl check`, and grants it with `metaq acl grant`")
-            }
-            response::NO_PERMISSION if remark.contains("may create") => {
-                Some("an administrator raises the limit with `metaq user update --topics`")
-            }
-            response::NO_PERMISSION if remark.contains("super user") || remark.starts_with("access denied") => None,
-            response::NO_PERMISSION => {
-                Some("`metaq topic show TOPIC` shows the permission; `topic update --perm rw` changes it")
-            }
-            response::SUBSCRIPTION_GROUP_NOT_EXIST => Some("`metaq group list` shows all groups"),
-            response::SYSTEM_ERROR if remark.contains("SQL92") => {
-                Some("SQL92 filters need `enablePropertyFilter=true` in broker.conf")
-            }
-            response::SYSTEM_BUSY if remark.contains("from the bucket") => Some("see `metaq tier status`"),
-            response::SYSTEM_BUSY => Some("the broker is busy; try again"),
-            _ => None,
-        },
+        Error::Refused { code, .. } => refusal_hint(*code, error.reason()),
         _ => None,
     }
+}
+
+fn tls_hint(failure: ConnectionFailure) -> &'static str {
+    match failure {
+        ConnectionFailure::Certificate => {
+            "`--tls-ca FILE` names the CA or the server's certificate; `--tls-cert FILE` presents your own"
+        }
+        ConnectionFailure::Handshake => "does the server have TLS? Its log says why it closed the connection",
+        ConnectionFailure::Closed => {
+            "if the server requires TLS, add `--tls-ca FILE`; its log says why it closed the connection"
+        }
+    }
+}
+
+fn refusal_hint(code: i32, reason: Option<Reason>) -> Option<&'static str> {
+    Some(match (reason, code) {
+        (Some(Reason::Unauthenticated), _) => {
+            "give credentials with `--user NAME --secret-file FILE`, or save them with `metaq context create`"
+        }
+        (Some(Reason::LacksRight), _) => {
+            "an administrator sees why with `metaq acl check`, and grants it with `metaq acl grant`"
+        }
+        (Some(Reason::TopicLimit), _) => "an administrator raises the limit with `metaq user update --topics`",
+        (Some(Reason::SqlFilterDisabled), _) => "SQL92 filters need `enablePropertyFilter=true` in broker.conf",
+        (Some(Reason::BucketBusy), _) => "see `metaq tier status`",
+        (None, response::NO_PERMISSION) => {
+            "`metaq topic show TOPIC` shows the permission; `topic update --perm rw` changes it"
+        }
+        (None, response::SUBSCRIPTION_GROUP_NOT_EXIST) => "`metaq group list` shows all groups",
+        (None, response::SYSTEM_BUSY) => "the broker is busy; try again",
+        _ => return None,
+    })
 }
 
 #[cfg(test)]

@@ -6,14 +6,11 @@
 use crate::proto::filter::FilterError;
 use crate::proto::message::names::NameError;
 use crate::proto::remoting::codes::response as code;
+use crate::proto::remoting::Reason;
 
 use super::transaction::Decision;
 
 const FAQ: &str = "\nSee https://rocketmq.apache.org/docs/bestPractice/06FAQ for further details.";
-
-/// How two remarks begin. Their code is the same, and gRPC has one for each.
-pub(crate) const WRONG_GROUP: &str = "wrong kind of group";
-pub(crate) const WRONG_PARENT: &str = "wrong parent topic";
 
 /// Why a request is refused. Its `Display` is the remark.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -25,9 +22,9 @@ pub enum BrokerError {
     LiteTopicsFull { limit: usize },
     #[error("the limit of {limit} subscriptions of lite topics is reached ({setting})")]
     LiteSubscriptionsFull { limit: usize, setting: &'static str },
-    #[error("{WRONG_GROUP}: group {group} {why}")]
+    #[error("wrong kind of group: group {group} {why}")]
     LiteGroup { group: String, why: &'static str },
-    #[error("{WRONG_PARENT}: topic {topic} {why}")]
+    #[error("wrong parent topic: topic {topic} {why}")]
     LiteParent { topic: String, why: String },
     #[error("{what}")]
     LiteRequest { what: &'static str },
@@ -394,6 +391,20 @@ impl BrokerError {
             | NoQueueEntry { .. }
             | EntryInBucket { .. }
             | NoMessageAtOffset { .. } => code::SYSTEM_ERROR,
+        }
+    }
+
+    /// The ext field `reason`, for the errors that a receiver tells from others of their code.
+    pub(crate) fn reason(&self) -> Option<Reason> {
+        match self {
+            BrokerError::LiteGroup { .. } => Some(Reason::WrongGroupKind),
+            BrokerError::LiteParent { .. } => Some(Reason::WrongLiteParent),
+            BrokerError::LiteNotSubscribed => Some(Reason::LiteNotSubscribed),
+            BrokerError::TopicLimit { .. } => Some(Reason::TopicLimit),
+            BrokerError::Sql92Disabled => Some(Reason::SqlFilterDisabled),
+            BrokerError::ProtectedKey => Some(Reason::ProtectedSetting),
+            BrokerError::BucketBusy { .. } => Some(Reason::BucketBusy),
+            _ => None,
         }
     }
 

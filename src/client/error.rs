@@ -1,6 +1,7 @@
 //! The client's error type, which also tells whether a retry can help.
 
-use crate::proto::remoting::response;
+use crate::proto::error_texts::{self, ConnectionFailure};
+use crate::proto::remoting::{response, Reason};
 
 /// Why a request to a server failed.
 ///
@@ -117,6 +118,24 @@ impl Error {
             _ => None,
         }
     }
+
+    /// The reason of a refusal, where its code does not say enough.
+    pub(crate) fn reason(&self) -> Option<Reason> {
+        match self {
+            Error::Refused { code, remark, .. } => error_texts::reason_of_client_remark(*code, remark),
+            _ => None,
+        }
+    }
+
+    /// Why no server was reached, if that points to TLS.
+    pub(crate) fn connection_failure(&self) -> Option<ConnectionFailure> {
+        match self {
+            Error::NoNameServer { reason } | Error::Unreachable { reason, .. } => {
+                error_texts::connection_failure(reason)
+            }
+            _ => None,
+        }
+    }
 }
 
 /// The codes after which RocketMQ's producers try another broker.
@@ -148,6 +167,25 @@ fn no_broker(broker: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::client::instance::refusal;
+    use crate::proto::remoting::Command;
+
+    #[test]
+    fn a_refusal_keeps_its_reason_whatever_its_words() {
+        let known = "access denied: user `u` lacks the right Pub on Topic:t";
+        for (sent, shown) in [(known, known), ("authentication is fine", "LACKS_RIGHT: authentication is fine")] {
+            let answer = Command { remark: Some(sent.into()), ..Command::request(response::NO_PERMISSION) };
+            let error = refusal("a:1", answer.with("reason", "LACKS_RIGHT"));
+            assert_eq!(error.reason(), Some(Reason::LacksRight));
+            assert_eq!(error, Error::Refused { address: "a:1".into(), code: 16, remark: shown.into() });
+        }
+    }
+
+    #[test]
+    fn a_nameserver_that_closes_the_connection_is_recognized() {
+        let reason = Error::Disconnected { address: "a:1".into() }.to_string();
+        assert_eq!(Error::NoNameServer { reason }.connection_failure(), Some(ConnectionFailure::Closed));
+    }
 
     #[test]
     fn errors_say_whether_a_retry_can_help() {

@@ -24,6 +24,7 @@ use crate::env::{spawn, Credentials, Env};
 use crate::net::tls::Connector;
 use crate::net::watched::Watched;
 use crate::net::Dialer;
+use crate::proto::error_texts;
 use crate::proto::remoting::{response, Command};
 
 /// Routes are fetched anew this often, and brokers told of the client's groups.
@@ -295,7 +296,7 @@ impl Shared {
 
 /// The error of an answer that is no success.
 pub(super) fn refusal(address: &str, answer: Command) -> Error {
-    let remark = answer.remark.unwrap_or_default();
+    let remark = error_texts::client_remark(answer.code, answer.reason(), answer.remark.unwrap_or_default());
     Error::Refused { address: address.to_owned(), code: answer.code, remark }
 }
 

@@ -25,3 +25,6 @@ pub(crate) mod actors {
         pub use crate::net::*;
     }
 }
+
+#[cfg(test)]
+mod error_tests;

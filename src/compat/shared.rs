@@ -236,7 +236,7 @@ impl Shared {
 
     /// Makes this slave the master.
     pub async fn promote(&self, despite_master: bool, despite_others: bool) -> Result<Promoted, String> {
-        self.backend.role.promote(despite_master, despite_others).await
+        self.backend.role.promote(despite_master, despite_others).await.map_err(|error| error.to_string())
     }
 
     /// Has this slave follow a master.

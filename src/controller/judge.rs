@@ -13,6 +13,7 @@ use crate::proto::controller::{
     Application, Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Wish, RETIRED,
 };
 use crate::proto::marks::PENDING_CHANGES_MAX;
+use crate::proto::remoting::Reason;
 
 /// How often [`Judge::on_tick`] is to be called, in ms.
 pub(crate) const TICK_MS: u64 = 125;
@@ -278,7 +279,8 @@ impl Judge {
         if groups.get(name).is_some_and(|group| group.retired && group.id_of(heartbeat.store).is_some()) {
             let way_back =
                 format!("`metaq broker retire {name} --undo` lets it return; an empty folder starts a new group");
-            return HeartbeatAnswer { refusal: Some(format!("{RETIRED}; {way_back}")), ..answer };
+            let reason = Some(Reason::GroupRetired.name().to_owned());
+            return HeartbeatAnswer { refusal: Some(format!("{RETIRED}; {way_back}")), reason, ..answer };
         }
         let group = groups.managed(name);
         answer.apply = group.is_none_or(|group| group.members.values().all(|it| it.start != heartbeat.start));

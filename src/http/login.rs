@@ -12,11 +12,12 @@ use hyper::{HeaderMap, StatusCode};
 use super::guard::header;
 use super::reply::Problem;
 use super::Site;
-use crate::access::{NO_RIGHTS, SMALL_BODY_BYTES};
+use crate::access::SMALL_BODY_BYTES;
 use crate::client::{Client, ClientOptions, Credentials, Error, Scope};
 use crate::config::security::AccessConfig;
 use crate::env::LogLimit;
-use crate::proto::remoting::{request, response};
+use crate::proto::error_texts;
+use crate::proto::remoting::{request, response, Reason};
 use crate::server::new_secret;
 
 pub(super) const COOKIE: &str = "metaq_session";
@@ -222,7 +223,7 @@ async fn ask_for_any_right(client: &Client) -> Result<(), Problem> {
     for broker in admin.brokers().await.unwrap_or_default() {
         let Some(master) = broker.broker_addrs.get(&0) else { continue };
         match admin.change_with(master, request::UNREGISTER_CLIENT, vec![0; SMALL_BODY_BYTES + 1]).await {
-            Err(Error::Refused { code: response::NO_PERMISSION, remark, .. }) if remark.ends_with(NO_RIGHTS) => {
+            Err(ref error @ Error::Refused { ref remark, .. }) if error.reason() == Some(Reason::NoRights) => {
                 verdict = Err(Problem::forbidden(remark));
             }
             _ => return Ok(()),
@@ -249,18 +250,17 @@ async fn ask_brokers(client: &Client) -> anyhow::Result<bool> {
     for address in addresses {
         match admin.broker_state(&address).await {
             Ok(_) => return Ok(true),
-            // RocketMQ 4 refuses with SYSTEM_ERROR. Only the text tells a missing right from a wrong secret.
-            Err(Error::Refused { code: response::NO_PERMISSION | response::SYSTEM_ERROR, remark, .. }) => {
-                return Ok(lacks_only_a_right(&remark))
+            // RocketMQ 4 refuses with SYSTEM_ERROR.
+            Err(
+                ref error @ Error::Refused { code: response::NO_PERMISSION | response::SYSTEM_ERROR, ref remark, .. },
+            ) => {
+                return Ok(match error.reason() {
+                    Some(reason) => reason.is_about_rights(),
+                    None => error_texts::apache_misses_right(remark),
+                });
             }
             Err(error) => failure = error.into(),
         }
     }
     Err(failure)
-}
-
-/// A refusal can repeat the user's name, so a wrong secret's is ruled out first.
-fn lacks_only_a_right(remark: &str) -> bool {
-    let is_right = ["access denied", "no permission to access", "Need admin permission"];
-    !remark.starts_with("authentication") && is_right.iter().any(|phrase| remark.contains(phrase))
 }

@@ -8,7 +8,8 @@ use serde_json::{json, Value};
 
 use crate::admin::failure::{self, Kind};
 use crate::client::Error;
-use crate::proto::remoting::response;
+use crate::proto::error_texts::says_not_found;
+use crate::proto::remoting::{response, Reason};
 
 const POLICY: &str = "default-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'self'";
 
@@ -84,17 +85,16 @@ impl Problem {
 /// An operation's failure.
 impl From<anyhow::Error> for Problem {
     fn from(error: anyhow::Error) -> Problem {
-        let status = match (error.chain().find_map(|cause| cause.downcast_ref::<Error>()), failure::kind(&error)) {
-            (Some(Error::Refused { code: response::NO_PERMISSION, remark, .. }), _) => {
-                match remark.starts_with("authentication") {
-                    true => StatusCode::UNAUTHORIZED,
-                    false => StatusCode::FORBIDDEN,
-                }
-            }
+        let cause = error.chain().find_map(|cause| cause.downcast_ref::<Error>());
+        let reason = cause.and_then(Error::reason);
+        let status = match (cause, failure::kind(&error)) {
+            _ if reason == Some(Reason::Unauthenticated) => StatusCode::UNAUTHORIZED,
+            (Some(Error::Refused { code: response::NO_PERMISSION, .. }), _) => StatusCode::FORBIDDEN,
             (Some(Error::NoRoute { .. }), _) => StatusCode::NOT_FOUND,
             (Some(Error::TimedOut { .. }), _) => StatusCode::GATEWAY_TIMEOUT,
-            // Brokers have one code for what they refuse and what they lack.
-            (Some(Error::Refused { remark, .. }), _) if remark.contains("not found") => StatusCode::NOT_FOUND,
+            (Some(Error::Refused { remark, .. }), _) if reason.is_none() && says_not_found(remark) => {
+                StatusCode::NOT_FOUND
+            }
             (_, Kind::Usage) => StatusCode::BAD_REQUEST,
             (_, Kind::Unreachable) => StatusCode::BAD_GATEWAY,
             (_, Kind::NotFound) => StatusCode::NOT_FOUND,

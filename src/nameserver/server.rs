@@ -10,7 +10,7 @@ use crate::proto::remoting::requests::{
     GetKvConfig, GetKvConfigResponse, GetKvListByNamespace, GetRouteInfoByTopic, GetTopicsByCluster, PutKvConfig,
     WipeWritePermOfBroker, WipeWritePermOfBrokerResponse,
 };
-use crate::proto::remoting::{own_request, request, response, ExtFields, FieldError, Head, Response};
+use crate::proto::remoting::{own_request, request, response, ExtFields, FieldError, Head, Reason, Response};
 
 use super::kv::{KvConfig, ORDER_TOPIC_CONFIG};
 use super::names::UnsavedNames;
@@ -261,7 +261,9 @@ impl NameServer {
                 self.routes.settings = settings;
                 Response::success()
             }
-            Err(error @ ChangeError::Protected) => Response::error(response::NO_PERMISSION, error.to_string()),
+            Err(error @ ChangeError::Protected) => {
+                Response::error(response::NO_PERMISSION, error.to_string()).with_reason(Some(Reason::ProtectedSetting))
+            }
             Err(error) => Response::error(response::SYSTEM_ERROR, error.to_string()),
         }
     }

@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use super::tls::Connector;
+use super::tls::{Connector, HandshakeFailed};
 use super::watched::Watched;
 use crate::env::{BoxFuture, Credentials, Env, Identity, OnBehalf, Stream};
 
@@ -28,7 +28,7 @@ impl Identity for Dialer {
     fn secure<'a>(&'a self, stream: Box<dyn Stream>, address: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Stream>>> {
         Box::pin(async move {
             let Some(tls) = &self.tls else { return Ok(stream) };
-            let failed = |error: io::Error| io::Error::other(format!("the TLS handshake failed: {error}"));
+            let failed = |error: io::Error| io::Error::other(HandshakeFailed(error));
             tls.get().connect(stream, address).await.map_err(failed)
         })
     }

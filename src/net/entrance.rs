@@ -10,10 +10,11 @@ use std::time::Duration;
 use futures::future::{select, Either};
 use tokio::sync::Semaphore;
 
-use super::tls::{is_about_version, Expiry, Port, ServerTls, CLIENT_OF_VERSION_1};
+use super::tls::{is_about_server_name, Expiry, Port, ServerTls, CLIENT_OF_VERSION_1};
 use super::Prefixed;
 use crate::env::{BoxFuture, Env, LogLimit, Pass, Stream};
 use crate::proto::addresses::Addresses;
+use crate::proto::error_texts::is_about_certificate_version;
 use crate::proto::foreign;
 use crate::proto::proxy::{self, Beginning};
 
@@ -203,9 +204,9 @@ impl Entrance {
 fn failed_handshake(error: io::Error) -> EntranceError {
     let illegal_name =
         "the TLS server name is not a host name; give a gRPC client one address or a DNS name, not a list";
-    match error.to_string().contains("ServerName") {
+    match is_about_server_name(&error) {
         true => EntranceError::Refused(illegal_name),
-        false if is_about_version(&error) => EntranceError::Refused(CLIENT_OF_VERSION_1),
+        false if is_about_certificate_version(&error) => EntranceError::Refused(CLIENT_OF_VERSION_1),
         false => EntranceError::Handshake(error),
     }
 }

@@ -7,9 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::error_texts;
 use super::marks::{PendingChange, Served};
+use super::remoting::Reason;
 
-/// Begins the refusal of a member whose group was retired.
+/// Begins the refusal of a member whose group was retired. Brokers of 0.4.0 look for these words.
 pub(crate) const RETIRED: &str = "its group was retired";
 
 /// The brokers of one name, as the controllers have committed it.
@@ -285,6 +287,9 @@ pub struct HeartbeatAnswer {
     pub awaited: Option<String>,
     /// Why the start will never be committed, and what to do.
     pub refusal: Option<String>,
+    /// The name of the refusal's [`Reason`], if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) reason: Option<String>,
     /// An operator wants the master of this epoch to hand over to this member.
     pub hand_over: Option<(i32, u64)>,
     /// Of the slaves that run and are no learners, by id.
@@ -295,6 +300,14 @@ pub struct HeartbeatAnswer {
     /// The wall-clock time at this controller, in ms. Followers tell it too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time: Option<i64>,
+}
+
+impl HeartbeatAnswer {
+    /// The reason of `refusal`. Its text decides only if no known reason came.
+    pub(crate) fn refusal_reason(&self) -> Option<Reason> {
+        let sent = self.reason.as_deref().and_then(Reason::named);
+        sent.or_else(|| error_texts::reason_of_refused_start(self.refusal.as_deref()?))
+    }
 }
 
 /// The master of a group that is not adopted yet. It serves in the role of its settings.

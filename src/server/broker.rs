@@ -162,6 +162,12 @@ impl BrokerHandle {
         self.facades.of(&self.runs.present())
     }
 
+    /// Why the controllers refuse it, if that is why it has [failed](BrokerHandle::failed).
+    #[cfg(feature = "tokio")]
+    pub(crate) fn start_refusal(&self) -> Option<crate::ha::member::messages::StartRefusal> {
+        self.runs.setup.failover.as_ref()?.start_refusal()
+    }
+
     /// Its addresses, settings and role.
     #[cfg(feature = "tokio")]
     pub(crate) fn node(&self) -> Arc<crate::actors::state::Node> {

@@ -3,7 +3,7 @@
 use tokio::sync::oneshot;
 
 use crate::actors::address::{Address, Stopping};
-use crate::ha::leadership::Event;
+use crate::ha::leadership::{Event, NotPromoted};
 use crate::proto::PhysicalOffset;
 
 /// Messages of the `Broker` actor.
@@ -27,7 +27,7 @@ pub(crate) struct PromotionRequest {
     /// Whether the controllers have elected this broker. With failover, any other request is refused.
     pub is_elected: bool,
     /// Gets the result once the broker accepts sends, or the promotion has failed.
-    pub done: oneshot::Sender<Result<Promoted, String>>,
+    pub done: oneshot::Sender<Result<Promoted, NotPromoted>>,
 }
 
 /// The result of a successful promotion.
@@ -53,14 +53,20 @@ impl RoleHandle {
     }
 
     /// Promotes this slave to master for an operator. After an error it is still a slave.
-    pub(crate) async fn promote(&self, despite_master: bool, despite_others: bool) -> Result<Promoted, String> {
+    pub(crate) async fn promote(&self, despite_master: bool, despite_others: bool) -> Result<Promoted, NotPromoted> {
         let request = |done| PromotionRequest { despite_master, despite_others, is_elected: false, done };
         self.ask(|done| RoleMessage::Promote(request(done))).await?
     }
 
     /// Promotes this slave to master after the controllers have elected it.
-    pub(crate) async fn take_over(&self) -> Result<Promoted, String> {
+    pub(crate) async fn take_over(&self) -> Result<Promoted, NotPromoted> {
         let request = |done| PromotionRequest { despite_master: true, despite_others: true, is_elected: true, done };
         self.ask(|done| RoleMessage::Promote(request(done))).await?
+    }
+}
+
+impl From<Stopping> for NotPromoted {
+    fn from(stopping: Stopping) -> NotPromoted {
+        NotPromoted::Refused(stopping.to_string())
     }
 }

@@ -6,7 +6,7 @@
 mod links;
 
 use std::ops::Deref;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::{watch, Notify};
@@ -16,13 +16,11 @@ use crate::actors::locking::lock;
 use crate::actors::published::{Published, Subscriber};
 use crate::config::broker::BrokerSettings;
 use crate::env::Env;
+use crate::ha::member::messages::StartRefusal;
 pub use crate::ha::member::standing::{FailoverStatus, Phase, Standing};
 use crate::ha::succession::Succession;
 use crate::proto::controller::{Fitness, Group, Heartbeat, MasterRequest, Wish};
 use crate::proto::marks::Served;
-
-/// Begins the reason of a failure that comes from a wrong set-up.
-pub(crate) const REFUSED: &str = "the controllers refuse this broker";
 
 /// How long the controllers get to confirm a probe: clients wait a second for their locks.
 const PROBE_LIMIT: Duration = Duration::from_millis(700);
@@ -43,6 +41,8 @@ pub(crate) struct Inner {
     pub(super) wanted_id: Option<u64>,
     /// As of the last tick.
     pub(super) succession: Mutex<Succession>,
+    /// Set before the failure, if that is a refusal by the controllers.
+    start_refusal: OnceLock<StartRefusal>,
     /// The run has to end.
     pub(super) reopen: Notify,
     /// Gets the reason when the broker cannot go on.
@@ -67,6 +67,7 @@ impl Failover {
             links: Links::new(env, settings.controllers(), interval),
             wanted_id: Some(settings.config.broker_id).filter(|id| *id > 0),
             succession: Mutex::default(),
+            start_refusal: OnceLock::new(),
             reopen: Notify::new(),
             failure,
         }))
@@ -108,6 +109,19 @@ impl Failover {
             tracing::error!("{}", reason.escape_debug());
             self.failure.send_replace(Some(reason));
         }
+    }
+
+    /// Fails the broker because the controllers refuse its start.
+    pub(crate) fn fail_as_refused(&self, kind: StartRefusal, why: &str) {
+        if self.failure.borrow().is_none() {
+            let _ = self.start_refusal.set(kind);
+        }
+        self.fail(format!("the controllers refuse this broker: {why}"));
+    }
+
+    #[cfg(feature = "tokio")]
+    pub(crate) fn start_refusal(&self) -> Option<StartRefusal> {
+        self.start_refusal.get().copied()
     }
 
     /// As it is now.

@@ -128,25 +128,26 @@ impl Guard {
             let applicants = groups.into_values().flat_map(|report| report.applicants).take(MASTERS_ASKED_MAX);
             verdict = self.ask_all(&Vec::from_iter(applicants), &command.with(LAST_RESORT, "true")).await;
         }
-        let unconfirmed =
-            "access denied: these are not the NameServer's inner credentials, and no broker confirmed the user";
-        match verdict.unwrap_or_else(|| Err(unconfirmed.to_owned())) {
+        match verdict.unwrap_or(Err(Denied::Unconfirmed)) {
             Ok(()) => {
                 what.inspect(|what| self.audit.permitted(source, Some(&user), code, what));
                 Ok(())
             }
-            Err(why) => Err(self.refuse(source, Some(&user), code, &Denied::Other(why))),
+            Err(denied) => Err(self.refuse(source, Some(&user), code, &denied)),
         }
     }
 
     /// Sends an access check to all `brokers` at once. Returns `None` if none approves or refuses it.
-    async fn ask_all(&self, brokers: &[String], command: &Command) -> Option<Result<(), String>> {
+    async fn ask_all(&self, brokers: &[String], command: &Command) -> Option<Result<(), Denied>> {
         let mut answers: FuturesUnordered<_> = brokers.iter().map(|broker| self.ask(broker, command.clone())).collect();
         let mut refusal = None;
         while let Some(answer) = answers.next().await {
             match answer {
                 Some(Command { code: response::SUCCESS, .. }) => return Some(Ok(())),
-                Some(Command { code: response::NO_PERMISSION, remark: Some(remark), .. }) => refusal = Some(remark),
+                Some(answer) if answer.code == response::NO_PERMISSION => {
+                    let reason = answer.reason();
+                    refusal = answer.remark.map(|remark| Denied::ByBroker { reason, remark }).or(refusal);
+                }
                 _ => {}
             }
         }
@@ -160,7 +161,7 @@ impl Guard {
 
     fn refuse(&self, source: Source, user: Option<&str>, code: i32, denied: &Denied) -> Response {
         self.audit.refused(source, user, code, denied);
-        Response::error(response::NO_PERMISSION, denied.to_string())
+        denied.response()
     }
 }
 

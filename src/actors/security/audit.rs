@@ -9,7 +9,7 @@ use super::refused::RefusedConsumers;
 use crate::access::{shown, Denied, Need, Source};
 use crate::env::{Clock, LogLimit, Millis, Pass};
 use crate::proto::body::changes::RecordedChange;
-use crate::proto::remoting::{own_request, request};
+use crate::proto::remoting::{own_request, request, Reason};
 
 /// The target of its log lines, for `METAQ_LOG`.
 const TARGET: &str = "metaq::audit_log";
@@ -116,11 +116,9 @@ impl AuditLog {
 fn reason(denied: &Denied) -> usize {
     match denied {
         Denied::Unsigned => 0,
-        Denied::Signature(_) | Denied::Disabled(_) | Denied::Revoked(_) | Denied::Withheld(_) => 1,
-        Denied::Other(remark) if remark.starts_with("authentication") => 1,
-        Denied::Lacks { .. } | Denied::NoRights(_) | Denied::NeedsSuper(_) | Denied::ClientId(_) | Denied::Other(_) => {
-            2
-        }
+        Denied::Withheld(_) => 1,
+        _ if denied.reason() == Some(Reason::Unauthenticated) => 1,
+        _ => 2,
     }
 }
 

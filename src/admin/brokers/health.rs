@@ -33,6 +33,7 @@ use crate::client::{Controllers, Error};
 use crate::env::{Millis, SKEW_MS_MAX};
 use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::{BrokerData, ClusterInfo};
+use crate::proto::remoting::response;
 
 /// Brokers that are asked at a time: a dead host takes a whole timeout.
 const PROBES_MAX: usize = 32;
@@ -70,11 +71,13 @@ record! {
     name: Option<String>, "NAME";
     address: String, "ADDRESS";
     what: String, "DETAILS";
+    /// The check failed only because the user may not ask this broker.
+    denied: bool, "";
 }
 
 impl HealthCheck {
     fn new(kind: &'static str, name: Option<&str>, address: &str, (state, what): Finding) -> HealthCheck {
-        HealthCheck { state, kind, name: name.map(str::to_owned), address: address.to_owned(), what }
+        HealthCheck { state, kind, name: name.map(str::to_owned), address: address.to_owned(), what, denied: false }
     }
 }
 
@@ -198,7 +201,8 @@ fn surveyed_rows(Survey { all, unlisted, controllers }: &Survey, reach: &Reach) 
     let controller = controllers.as_ref().map(|controllers| controllers.asked.as_str());
     for broker in all {
         let finding = findings::of_registered(broker, all, controller);
-        rows.push(HealthCheck::new("broker", Some(&broker.name), &broker.address, finding));
+        let denied = broker.state.as_ref().is_err_and(|error| error.code() == Some(response::NO_PERMISSION));
+        rows.push(HealthCheck { denied, ..HealthCheck::new("broker", Some(&broker.name), &broker.address, finding) });
     }
     for member in unlisted {
         rows.push(HealthCheck::new(

@@ -12,6 +12,7 @@ use crate::admin::text::size;
 use crate::admin::{note, record, Cluster, Failure, Plan};
 use crate::client::Error;
 use crate::proto::body::BrokerData;
+use crate::proto::remoting::Reason;
 use crate::store::epoch::Lineage;
 
 #[derive(Debug, Args)]
@@ -109,10 +110,11 @@ async fn promote_slave(cluster: Cluster, args: PromoteArgs, data: BrokerData, mu
         // Another one may have been writing what it had got of the master when it was asked where its log ends.
         let newest = choose(&slaves(&cluster, &data).await, &args)?.clone();
         if newest.id == chosen.id || tries == TRIES {
+            let is_unsafe = refused.reason() == Some(Reason::UnsafePromotion);
             let Error::Refused { remark, .. } = refused else { return Err(refused.into()) };
             let hint = "start the unreachable slaves; `--force` promotes anyway and loses messages that only they have";
             let failure = Failure::refused(&remark);
-            return Err(if remark.starts_with("AskOthers") { failure.hint(hint) } else { failure }.into());
+            return Err(if is_unsafe { failure.hint(hint) } else { failure }.into());
         }
         note!(cluster, "slave {} was not promoted, and slave {} now has a newer log: {refused}", chosen.id, newest.id);
         chosen = newest;

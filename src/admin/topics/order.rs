@@ -13,6 +13,7 @@ use crate::admin::{note, record, Cluster, Failure};
 use crate::broker::topics::QUEUES_MAX;
 use crate::client::Error;
 use crate::proto::body::{BrokerData, TopicConfig};
+use crate::proto::error_texts;
 use crate::proto::key_queues::{self, KeyQueues, ATTRIBUTE};
 use crate::proto::marks::{Edit, Row};
 use crate::proto::remoting::response;
@@ -139,7 +140,7 @@ pub async fn edit_topics(
 }
 
 fn refuses_lists(code: i32, remark: &str) -> bool {
-    code == response::REQUEST_CODE_NOT_SUPPORTED || remark.contains(&format!("unsupported key: {ATTRIBUTE}"))
+    code == response::REQUEST_CODE_NOT_SUPPORTED || error_texts::refuses_key_queues(remark)
 }
 
 /// Those of the topics that a broker has. For one, the right to that topic is enough.

@@ -13,7 +13,8 @@ use clap::Args;
 use futures::channel::oneshot;
 use futures::future::{join_all, select, Either};
 
-use super::{is_retirement, STOP_LIMIT};
+use super::failure::BrokerFailure;
+use super::STOP_LIMIT;
 use crate::actors::state::Node;
 use crate::admin::failure::UsageError;
 use crate::admin::text::words;
@@ -138,7 +139,7 @@ pub struct GroupThread {
     pub watched: Watched,
     stop: oneshot::Sender<()>,
     /// Why it cannot go on; `None` if it is retired, and just ends.
-    failure: oneshot::Receiver<Option<String>>,
+    failure: oneshot::Receiver<Option<BrokerFailure>>,
     stopped: oneshot::Receiver<Result<()>>,
     thread: Box<dyn Executor>,
 }
@@ -169,11 +170,11 @@ impl GroupThread {
                 broker.registered().await;
             }
             let _ = start.send(Ok((broker.node(), broker.address(), broker.watched())));
-            if let Either::Right((why, _)) = select(stop_requested, pin!(broker.failed())).await {
-                if is_retirement(&why) {
+            if let Either::Right((why, _)) = select(stop_requested, pin!(BrokerFailure::of(&broker))).await {
+                if why.is_retirement() {
                     tell!("note: {} is retired; its member here stops", broker.node().settings().config.broker_name);
                 }
-                let _ = fail.send(Some(why).filter(|why| !is_retirement(why)));
+                let _ = fail.send(Some(why).filter(|why| !why.is_retirement()));
             }
             let _ = end.send(broker.stop(STOP_LIMIT).await);
         };
@@ -185,11 +186,11 @@ impl GroupThread {
     }
 
     /// Completes with the reason if the member cannot go on.
-    pub async fn failed(&mut self) -> String {
+    pub async fn failed(&mut self) -> BrokerFailure {
         match (&mut self.failure).await {
             Ok(Some(why)) => why,
             Ok(None) => std::future::pending().await,
-            Err(_) => "a group's thread has ended".to_owned(),
+            Err(_) => BrokerFailure::Internal("a group's thread has ended".to_owned()),
         }
     }
 

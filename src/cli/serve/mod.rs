@@ -5,6 +5,7 @@ pub mod apply;
 pub mod args;
 pub mod console;
 mod enforced;
+mod failure;
 pub mod groups;
 pub mod grpc;
 mod own_name;
@@ -26,12 +27,12 @@ use anyhow::{anyhow, Result};
 use futures::future::{select, select_all, Either, LocalBoxFuture};
 
 use self::args::{BrokerArgs, NameserverArgs};
+use self::failure::BrokerFailure;
 use self::grpc::GrpcArgs;
 use self::own_name::Waited;
 use self::peers::PeersArgs;
 use self::secure::Secrets;
 use self::settings::{Given, OfNameServer};
-use crate::actors::failover::REFUSED;
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::{own_client_tls, with_tls_file};
 use crate::admin::address::{reachable, resolve, resolve_bind_address};
@@ -41,12 +42,11 @@ use crate::admin::text::words;
 use crate::admin::Cluster;
 use crate::cli::support::connect::StandardError;
 use crate::cli::support::output::{say, start_logging, tell, write_talk};
-use crate::cli::support::{signals, EXIT_BUG, EXIT_REFUSED};
+use crate::cli::support::signals;
 use crate::client::ClientOptions;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{real, Credentials, Env};
 use crate::http::{Host, Http, HttpArgs, Protection};
-use crate::proto::controller::RETIRED;
 use crate::server::{BrokerHandle, OwnHosts};
 
 /// How long a stop may take before the process ends anyway; what is not flushed by then is recovered at the next start.
@@ -192,19 +192,14 @@ pub fn broker(
 }
 
 /// Completes with the reason when one of these brokers can go on no longer.
-async fn first_failure(members: &[BrokerHandle]) -> String {
-    select_all(members.iter().map(|member| Box::pin(member.failed()))).await.0
-}
-
-/// Whether a broker has failed because its group was retired.
-fn is_retirement(why: &str) -> bool {
-    why.starts_with(&format!("{REFUSED}: {RETIRED}"))
+async fn first_failure(members: &[BrokerHandle]) -> BrokerFailure {
+    select_all(members.iter().map(|member| Box::pin(BrokerFailure::of(member)))).await.0
 }
 
 /// Waits until the process is asked to stop, or a broker has failed.
 async fn exit_code(
     stop: impl Future<Output = io::Result<()>>,
-    failure: impl Future<Output = String>,
+    failure: impl Future<Output = BrokerFailure>,
 ) -> Result<ExitCode> {
     match select(pin!(stop), pin!(failure)).await {
         Either::Left((signal, _)) => {
@@ -214,7 +209,7 @@ async fn exit_code(
         }
         Either::Right((why, _)) => {
             tell!("error: the broker is stopping: {why}");
-            Ok(ExitCode::from(if why.starts_with(REFUSED) { EXIT_REFUSED } else { EXIT_BUG }))
+            Ok(why.exit_code())
         }
     }
 }

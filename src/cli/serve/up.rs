@@ -19,9 +19,7 @@ use super::peers::{self, PeersArgs};
 use super::secure::{Secrets, SecureArgs};
 use super::settings::{self, Given, OfNameServer};
 use super::slaves::{master_member, member_config, start_members, until_in_sync};
-use super::{
-    enforced, exit_code, first_failure, is_retirement, own_cluster, print_broker, run, stop_members, store_of,
-};
+use super::{enforced, exit_code, first_failure, own_cluster, print_broker, run, stop_members, store_of};
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::with_tls_file;
 use crate::admin::address::{reachable, resolve};
@@ -238,7 +236,7 @@ impl Brokers {
         let has_others = !others.is_empty();
         let of_first = async {
             let why = first_failure(first).await;
-            if !has_others || !is_retirement(&why) {
+            if !has_others || !why.is_retirement() {
                 return why;
             }
             tell!("warning: the first replica group is retired; restart this node, so that another one takes the gRPC port");

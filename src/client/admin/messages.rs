@@ -6,6 +6,7 @@ use crate::client::message::Received;
 use crate::client::unpacking::unpack_list;
 use crate::env::Millis;
 use crate::proto::body::{from_slice, ConsumeMessageDirectlyResult};
+use crate::proto::error_texts;
 use crate::proto::message::ids::parse_offset_message_id;
 use crate::proto::message::properties;
 use crate::proto::message::trace::Trace;
@@ -169,7 +170,7 @@ impl Admin {
         for broker in self.brokers_of(topic).await? {
             let mut found = match self.read(&broker, &command).await {
                 Err(Error::Refused { code: response::QUERY_NOT_FOUND, remark, .. }) => {
-                    reach = remark.split_once("; ").map(|(_, reach)| reach.to_owned()).or(reach);
+                    reach = error_texts::index_reach(&remark).map(str::to_owned).or(reach);
                     continue;
                 }
                 answer => Received::all_in(&broker.broker_name, &answer?.body)?,

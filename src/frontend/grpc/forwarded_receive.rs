@@ -16,7 +16,7 @@ use super::calls::Call;
 use super::exchange::Responder;
 use super::links::{successful, unreadable, Forwarder, Link, WRITE_LIMIT_MS};
 use super::places::{self, Manner, Master};
-use super::receive::{deliver, nothing, while_wanted};
+use super::receive::{deliver, nothing, while_wanted, Attempt};
 use crate::actors::state::lock;
 use crate::broker::pop::{Hide, HELD_AFTER_LOSS_MS};
 use crate::env::spawn;
@@ -27,7 +27,7 @@ use crate::proto::grpc::{code, Status};
 use crate::proto::message::receipt::{Origin, Receipt};
 use crate::proto::message::{lite, properties, record, BodyCrc, RecordView};
 use crate::proto::remoting::requests::{PopLiteMessage, PopMessage, PopResponse, LEASE_HOLDER, UNDELIVERED};
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{request, response, Command, Reason};
 
 /// What a poll's task takes besides its filter, about.
 const POLL_BYTES: usize = 2 << 10;
@@ -39,7 +39,7 @@ pub(super) async fn receive(
     manner: Manner,
     master: &Master,
     responder: &mut Responder,
-) -> Result<(), Status> {
+) -> Result<Attempt, Status> {
     let client = &call.client;
     let responses = &call.connection.responses;
     let (answer, answered) = oneshot::channel();
@@ -71,6 +71,10 @@ pub(super) async fn receive(
     if matches!(response.code, response::POLLING_TIMEOUT | response::PULL_NOT_FOUND) {
         return Err(nothing());
     }
+    let is_refused = response.code != response::SUCCESS;
+    if is_refused && manner == Manner::Lite && response.reason() == Some(Reason::LiteNotSubscribed) {
+        return Ok(Attempt::NotSubscribed);
+    }
     let response = successful(response)?;
     let permit = call.connection.requests.acquire(0).map(|mut permit| {
         permit.overdraw(response.body.len());
@@ -87,7 +91,7 @@ pub(super) async fn receive(
         let confirm = || receipts.iter().for_each(|receipt| client.renewals.confirm(of, receipt));
         arrival::once_read(call, written, responder, confirm).await;
     }
-    Ok(())
+    Ok(Attempt::Delivered)
 }
 
 struct Poll {

@@ -16,7 +16,7 @@ use futures::future::{select, Either};
 
 use super::client::Client;
 use super::places::{self, Master};
-use super::status::of_remoting;
+use super::status::of_response;
 use super::{lite, relays};
 use crate::access::Caller;
 use crate::actors::state::lock;
@@ -147,7 +147,7 @@ impl Forwarder {
 pub(super) fn successful(response: Command) -> Result<Command, Status> {
     match response.code {
         response::SUCCESS => Ok(response),
-        code => Err(of_remoting(code, response.remark.unwrap_or_default())),
+        _ => Err(of_response(response)),
     }
 }
 

@@ -151,6 +151,13 @@ pub(super) async fn from_one(
     attempt(call, of, (wanted, manner), (broker_name, place), responder).await
 }
 
+/// How a receive at one broker has ended, unless with a status for the client.
+pub(super) enum Attempt {
+    Delivered,
+    /// The broker does not know the client's set of lite topics, as after a restart or an election.
+    NotSubscribed,
+}
+
 async fn attempt(
     call: &Call,
     of: Consuming<'_>,
@@ -166,15 +173,13 @@ async fn attempt(
         Place::Here => here(call, of, wanted, manner, broker_name, responder).await,
         Place::There(master) => Box::pin(forwarded_receive::receive(call, of, wanted, manner, master, responder)).await,
     };
-    match received {
-        Err(status)
-            if manner == Manner::Lite && status.message.starts_with(&BrokerError::LiteNotSubscribed.to_string()) =>
-        {
+    match received? {
+        Attempt::Delivered => Ok(()),
+        Attempt::NotSubscribed => {
             Box::pin(lite::catch_up(call, of, broker_name, place, true)).await?;
             // After "no new message" the consumer asks again at once.
             Err(nothing())
         }
-        received => received,
     }
 }
 
@@ -185,7 +190,7 @@ async fn here(
     manner: Manner,
     broker_name: &str,
     responder: &mut Responder,
-) -> Result<(), Status> {
+) -> Result<Attempt, Status> {
     let pop_context = call.backend().pop_context();
     let connection = &call.connection;
     // Nothing is leased to a peer that does not read.
@@ -197,7 +202,10 @@ async fn here(
             Manner::Plain | Manner::Fifo => pop::receive(pop_context, &connection.lane, wanted).await,
         }
     });
-    let delivery = while_wanted(call, responder, poll).await??;
+    let delivery = match while_wanted(call, responder, poll).await? {
+        Err(BrokerError::LiteNotSubscribed) => return Ok(Attempt::NotSubscribed),
+        delivery => delivery?,
+    };
     let messages = delivery.messages(broker_name);
     let messages: Vec<_> = messages
         .map(|(receipt, record)| (ReceiptHandle { receipt, position: record.physical_offset().0 }, record))
@@ -211,7 +219,7 @@ async fn here(
         let renew = || handles.iter().for_each(|handle| drop(pop::renew(pop_context, of.group, handle, holder, None)));
         arrival::once_read(call, written, responder, renew).await;
     }
-    Ok(())
+    Ok(Attempt::Delivered)
 }
 
 /// Runs `work` until the client cancels the call, leaves, or loses the right to it.

@@ -305,7 +305,7 @@ async fn forward(
     let _permit = lock(&call.connection.sending).flow.acquire(message.body.len())?;
     let response = link.call(&call.forwarder(), command, WRITE_LIMIT_MS).await?;
     if response.ext("msgId").is_none() && response.code != response::SUCCESS {
-        return Err(status::of_remoting(response.code, response.remark.unwrap_or_default()));
+        return Err(status::of_response(response));
     }
     let sent = SendResponse::decode(&response.ext_fields().map_err(unreadable)?).map_err(unreadable)?;
     let (_, position) = ids::parse_offset_message_id(&sent.msg_id).map_err(unreadable)?;
@@ -328,9 +328,9 @@ fn entry(message: &Checked, broker_name: &str, outcome: Outcome) -> SendResultEn
     let status = match code {
         response::SUCCESS => Status::ok(),
         response::FLUSH_DISK_TIMEOUT => {
-            status::of_remoting(code, "the message is stored, but its fsync timed out".into())
+            status::of_remoting(code, None, "the message is stored, but its fsync timed out".into())
         }
-        _ => status::of_remoting(code, "the message is stored at the master, but not at enough slaves".into()),
+        _ => status::of_remoting(code, None, "the message is stored at the master, but not at enough slaves".into()),
     };
     SendResultEntry { status: Some(status), transaction_id, offset: queue_offset, recall_handle, ..entry }
 }

@@ -12,7 +12,7 @@ use crate::frontend::Backend;
 use crate::net::{ConnectionHandle, Output};
 use crate::ops::access::Ticket;
 use crate::proto::remoting::signature::Signed;
-use crate::proto::remoting::{request, response, Head, Response};
+use crate::proto::remoting::{request, Head, Response};
 
 /// One connection's view of the rules.
 pub(super) struct Gate {
@@ -121,7 +121,7 @@ pub(super) fn check<'a>(
     let name = signed.as_ref().map(|signed| &*signed.user);
     let refused = |denied: Denied| {
         access.audit.refused(source, name, code, &denied);
-        denial(&denied)
+        denied.response()
     };
     let is_by = |secret: &_| signed.as_ref().is_some_and(|signed| signed.is_by(secret));
     let note_consumer = |denied: &Denied| {
@@ -152,11 +152,5 @@ pub(super) fn check<'a>(
 pub(super) fn refuse(access: &AccessControl, ticket: &Ticket, denied: &Denied) -> Response {
     access.audit.refused(ticket.caller.source(), ticket.caller.name(), ticket.code, denied);
     access.audit.refused_consumer(ticket.caller.peer, &ticket.needs, denied);
-    denial(denied)
-}
-
-fn denial(denied: &Denied) -> Response {
-    let code =
-        if matches!(denied, Denied::Withheld(_)) { response::SERVICE_NOT_AVAILABLE } else { response::NO_PERMISSION };
-    Response::error(code, denied.to_string())
+    denied.response()
 }

@@ -37,7 +37,7 @@ impl ReplyTo {
 
 /// An error as the answer to a request.
 pub fn refusal(error: &BrokerError) -> Response {
-    Response::error(error.code(), error.to_string())
+    Response::error(error.code(), error.to_string()).with_reason(error.reason())
 }
 
 /// The answer to a refused send: clients read region and trace switch from it too.

@@ -14,6 +14,7 @@ mod tests;
 use crate::broker::role::{Progress, Promotion, Role, Step};
 use crate::env::Millis;
 use crate::nameserver::Master;
+use crate::proto::remoting::Reason;
 
 /// How long a slave refuses to follow the old master after leaving it for another slave's promotion. If that promotion
 /// fails, it follows the old master again afterwards.
@@ -87,7 +88,23 @@ pub(crate) enum Command {
     /// The promotion has failed. Put the log writer back into slave mode.
     ResumeFollowing,
     /// Respond to the request for a promotion with this error.
-    RefusePromotion(String),
+    RefusePromotion(NotPromoted),
+}
+
+/// Why a slave has not become the master.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum NotPromoted {
+    /// The broker's role or state allows no promotion.
+    #[error("{0}")]
+    Refused(String),
+    #[error("{step:?} failed, this broker is a slave as before: {why}")]
+    StepFailed { step: Step, why: String },
+}
+
+impl NotPromoted {
+    pub(crate) fn reason(&self) -> Option<Reason> {
+        matches!(self, NotPromoted::StepFailed { step: Step::AskOthers, .. }).then_some(Reason::UnsafePromotion)
+    }
 }
 
 /// The state machine that decides one broker's role.
@@ -170,7 +187,7 @@ impl Leadership {
             Event::PromotionRequested { despite_master, despite_others } => {
                 match Promotion::begin(&self.role, despite_master) {
                     Ok(promotion) => self.run_step(promotion, despite_others, out),
-                    Err(error) => out.push(Command::RefusePromotion(error.to_string())),
+                    Err(error) => out.push(Command::RefusePromotion(NotPromoted::Refused(error.to_string()))),
                 }
             }
             Event::StepDone(result) => self.on_step_done(result, now, out),
@@ -271,7 +288,7 @@ impl Leadership {
             Progress::GivenUp { step, why } => {
                 out.push(Command::ResumeFollowing);
                 self.follow_again(now, out);
-                out.push(Command::RefusePromotion(format!("{step:?} failed, this broker is a slave as before: {why}")));
+                out.push(Command::RefusePromotion(NotPromoted::StepFailed { step, why }));
             }
         }
     }

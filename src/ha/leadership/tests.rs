@@ -103,7 +103,7 @@ fn a_promotion_takes_writes_only_after_its_last_slow_step() {
 fn a_promotion_that_fails_follows_again() {
     let (mut slave, role) = slave();
     promote(&mut slave, true);
-    let refusal = Command::RefusePromotion("StopFollowing failed, this broker is a slave as before: no".into());
+    let refusal = Command::RefusePromotion(NotPromoted::StepFailed { step: Step::StopFollowing, why: "no".into() });
     assert_eq!(
         on(&mut slave, Event::StepDone(Err("no".into())), 0),
         [Command::ResumeFollowing, follow("a", false), refusal]

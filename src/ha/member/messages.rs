@@ -138,6 +138,16 @@ pub(crate) enum Command {
     StopHeartbeats,
     /// The controllers will never commit this start: stop the broker.
     Fail {
+        kind: StartRefusal,
         refusal: String,
     },
+}
+
+/// Why the controllers refuse a broker's start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StartRefusal {
+    /// An operator has retired its replica group.
+    Retired,
+    /// Its store or its settings do not fit the group.
+    WrongSetup,
 }

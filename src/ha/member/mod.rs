@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 use self::adoption::CatchUp;
 use self::heartbeat::{MasterLink, Start};
-use self::messages::{Command, Event, Facts};
+use self::messages::{Command, Event, Facts, StartRefusal};
 use self::record::{MemberRecord, Stage};
 use self::standing::{Phase, Standing};
 use super::succession::{Others, Succession};
@@ -30,6 +30,7 @@ use crate::env::{invariant, Millis};
 use crate::nameserver::Master;
 use crate::proto::controller::{Application, Group, HeartbeatAnswer};
 use crate::proto::ha::member::Hello;
+use crate::proto::remoting::Reason;
 
 /// A run lasts at least this long, in ms, before it ends for a reason that the next one may meet again.
 const RETRY_AFTER_MS: u64 = 1_000;
@@ -283,9 +284,13 @@ impl Member {
     }
 
     fn on_leader_responded(&mut self, start: u64, answer: HeartbeatAnswer, out: &mut Vec<Command>) {
+        let kind = match answer.refusal_reason() {
+            Some(Reason::GroupRetired) => StartRefusal::Retired,
+            _ => StartRefusal::WrongSetup,
+        };
         self.leader = (start == self.standing.start).then_some(answer);
         let Some(HeartbeatAnswer { refusal, hand_over, .. }) = &self.leader else { return };
-        out.extend(refusal.clone().map(|refusal| Command::Fail { refusal }));
+        out.extend(refusal.clone().map(|refusal| Command::Fail { kind, refusal }));
         let order = *hand_over;
         let Some(mastership) = self.mastership() else { return };
         let to = order.filter(|(epoch, _)| *epoch == mastership.epoch).map(|(_, to)| to);

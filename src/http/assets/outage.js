@@ -11,7 +11,7 @@ const NAMED_MAX = 3;
 
 /** Whether a check failed only because the user may not ask that server.
  * @param {Check} check */
-export const isDenied = ({ state, what }) => state === "FAILED" && what.includes("NO_PERMISSION");
+export const isDenied = (check) => check.denied;
 
 /** @param {Check} check */
 export const isOutage = (check) => check.state === "FAILED" && !isDenied(check);

@@ -13,7 +13,7 @@ import { heading, POLL_MS, SLOW_POLL_MS } from "./view.js";
 
 /** @import {Group} from "./groups.js" */
 /** @import {View} from "./view.js" */
-/** @typedef {{state: string, kind: string, name: string | null, address: string, what: string}} Check */
+/** @typedef {{state: string, kind: string, name: string | null, address: string, what: string, denied: boolean}} Check */
 /** @typedef {{cluster: string, broker: string, id: number | null, role: string | null, address: string,
  *   memberId: number | null, epoch: number | null, inSync: string | null, isInSync: boolean | null, slaves: number | null,
  *   lag: string | null, version: string | null, state: string}} Broker */

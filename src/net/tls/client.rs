@@ -13,9 +13,10 @@ use rustls::{ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStor
 
 use super::pem::{self, Certificates};
 use super::stream::TlsStream;
-use super::{is_about_version, provider, Expiry, KeyFiles, Time, SERVER_OF_VERSION_1};
+use super::{provider, CertificateRefused, Expiry, KeyFiles, Time, SERVER_OF_VERSION_1};
 use crate::env::{Clock, Env, Stream};
 use crate::net::watched::{Files, Watched};
+use crate::proto::error_texts::is_about_certificate_version;
 
 /// Where Debian, Red Hat, SUSE, Alpine and macOS keep their CAs.
 const SYSTEM_CAS: [&str; 4] = [
@@ -97,7 +98,7 @@ impl Connector {
     /// Runs the handshake with the server at `host:port`.
     pub(crate) async fn connect(&self, stream: Box<dyn Stream>, address: &str) -> io::Result<Box<dyn Stream>> {
         if self.trusts_nobody {
-            return Err(io::Error::other(NO_CA));
+            return Err(io::Error::other(CertificateRefused(NO_CA.to_owned())));
         }
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
         let connection =
@@ -129,15 +130,15 @@ fn is_about_name(error: &rustls::Error) -> bool {
 }
 
 fn with_cure(error: io::Error) -> io::Error {
-    if is_about_version(&error) {
-        return io::Error::new(error.kind(), SERVER_OF_VERSION_1);
+    if is_about_certificate_version(&error) {
+        return io::Error::new(error.kind(), CertificateRefused(SERVER_OF_VERSION_1.to_owned()));
     }
     if !error.get_ref().and_then(|cause| cause.downcast_ref()).is_some_and(is_about_name) {
         return error;
     }
     let cure =
         "use a name that the certificate has, or issue one for this name; a broker advertises the name in brokerIP1";
-    io::Error::new(error.kind(), format!("{error}; {cure}"))
+    io::Error::new(error.kind(), CertificateRefused(format!("{error}; {cure}")))
 }
 
 /// Accepts a certificate that a trusted CA issued for the server's name, or one that is itself trusted, whatever its names.

@@ -13,6 +13,7 @@ mod server;
 mod stream;
 
 use std::fmt;
+use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,6 +37,16 @@ pub(crate) struct KeyFiles {
     pub key: PathBuf,
 }
 
+/// The handshake with a server has failed.
+#[derive(Debug, thiserror::Error)]
+#[error("the TLS handshake failed: {0}")]
+pub(super) struct HandshakeFailed(pub io::Error);
+
+/// A server's certificate cannot be verified. The text says what to do.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct CertificateRefused(String);
+
 /// `openssl x509 -req` without extensions makes such a certificate, before OpenSSL 3.2.
 pub(super) const CLIENT_OF_VERSION_1: &str = "the client's certificate, or one in its chain, is of X.509 version 1, and only \
     version 3 is verified; reissue it for the same key with `echo extendedKeyUsage=clientAuth > v3.ext && openssl x509 -in \
@@ -46,9 +57,34 @@ const SERVER_OF_VERSION_1: &str = "the server's certificate, or one in its chain
     server.pem -x509toreq -signkey server.key | openssl x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial \
     -days 365 -extfile v3.ext -out server-v3.pem`";
 
-/// rustls has no variant for this cause.
-pub(super) fn is_about_version(error: &std::io::Error) -> bool {
-    error.to_string().contains("UnsupportedCertVersion")
+/// Whether the certificate that a server presented is why a connection to it failed.
+pub(crate) fn is_about_certificate(error: &io::Error) -> bool {
+    use rustls::Error::{InvalidCertificate, NoCertificatesPresented};
+    let Some(HandshakeFailed(error)) = cause::<HandshakeFailed>(error) else { return false };
+    cause::<CertificateRefused>(error).is_some()
+        || matches!(cause::<rustls::Error>(error), Some(InvalidCertificate(_) | NoCertificatesPresented))
+}
+
+/// Whether a handshake failed because of the server name that the client sent.
+pub(super) fn is_about_server_name(error: &io::Error) -> bool {
+    use rustls::Error::{InvalidMessage, PeerMisbehaved};
+    use rustls::InvalidMessage::InvalidServerName;
+    use rustls::PeerMisbehaved::{
+        DuplicateServerNameTypes, ServerNameDifferedOnRetry, ServerNameMustContainOneHostName,
+    };
+    matches!(
+        cause::<rustls::Error>(error),
+        Some(
+            InvalidMessage(InvalidServerName)
+                | PeerMisbehaved(
+                    DuplicateServerNameTypes | ServerNameDifferedOnRetry | ServerNameMustContainOneHostName
+                )
+        )
+    )
+}
+
+fn cause<E: std::error::Error + 'static>(error: &io::Error) -> Option<&E> {
+    error.get_ref()?.downcast_ref()
 }
 
 #[allow(deprecated, reason = "ring has no post-quantum key exchange, but it builds with only a C compiler")]

@@ -15,6 +15,7 @@ mod head;
 mod json;
 mod language;
 pub(crate) mod on_behalf;
+mod reason;
 pub mod requests;
 pub(crate) mod signature;
 mod text;
@@ -30,6 +31,7 @@ pub use ext_list::ExtList;
 pub use frame::{FrameError, RawFrame, Serialization};
 pub use head::{Head, HeadError, FLAG_ONEWAY, FLAG_RESPONSE};
 pub use language::Language;
+pub(crate) use reason::Reason;
 pub use text::Text;
 pub use writer::ExtWriter;
 

@@ -63,7 +63,7 @@ fn settings_change_by_request() {
     assert!(text.contains("orderMessageEnable=true\n") && text.contains("listenPort=9876\n"), "{text}");
     let answer = world.send(1, request::UPDATE_NAMESRV_CONFIG, &[], b"orderMessageEnable=false\nkvConfigPath=/x\n");
     let refused = Response::error(response::NO_PERMISSION, "Can not update config in black list.");
-    assert_eq!(answer, refused);
+    assert_eq!(answer, refused.with("reason", "PROTECTED_SETTING"));
     let answer = world.send(1, request::UPDATE_NAMESRV_CONFIG, &[], b"orderMessageEnable=perhaps");
     assert_eq!(answer.code, response::SYSTEM_ERROR);
     assert!(world.server.settings().order_message_enable, "a refused change changes nothing");

@@ -42,6 +42,20 @@ async fn users_and_policies_outlast_a_restart_in_a_private_file() {
 }
 
 #[tokio::test]
+async fn the_reason_of_a_refusal_does_not_reveal_which_users_exist() {
+    let (broker, admin) = protected("").await;
+    let send = || send_command("Orders", "x", &[]);
+    let shop = admin.creates(&broker, "shop", &[]).await;
+    assert_eq!(shop.ask(send()).await.ext("reason"), Some("LACKS_RIGHT"));
+    assert_eq!(shop.client.ask(send()).await.ext("reason"), Some("UNAUTHENTICATED"));
+    for name in ["shop", "nobody"] {
+        let stranger = User::with(&broker, name, "a wrong secret").await;
+        assert_eq!(stranger.ask(send()).await.ext("reason"), Some("UNAUTHENTICATED"), "{name}");
+    }
+    assert_eq!(admin.get(send()).await.ext("reason"), None);
+}
+
+#[tokio::test]
 async fn wrong_changes_are_refused_with_their_reason() {
     let (broker, admin) = protected("").await;
     admin.creates(&broker, "shop", &[]).await;

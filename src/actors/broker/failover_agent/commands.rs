@@ -6,7 +6,6 @@ use super::{hand_over, Agent, AgentMessage, Parts};
 use crate::actors::broker::following;
 use crate::actors::broker::members::members_of;
 use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
-use crate::actors::failover::REFUSED;
 use crate::actors::ha::Followed;
 use crate::broker::role::MASTER_ID;
 use crate::env::{spawn, Canary};
@@ -80,7 +79,7 @@ impl Agent {
             Command::Reopen => failover.reopen.notify_one(),
             Command::SendHeartbeat(heartbeat) => failover.links.tell(*heartbeat, is_urgent),
             Command::StopHeartbeats => failover.links.stop(),
-            Command::Fail { refusal } => failover.fail(format!("{REFUSED}: {refusal}")),
+            Command::Fail { kind, refusal } => failover.fail_as_refused(kind, &refusal),
         }
         None
     }
@@ -115,7 +114,7 @@ impl Agent {
         spawn(async move {
             let outcome = role.take_over().await;
             if let Err(why) = &outcome {
-                tracing::error!(why, "the promotion failed: opening the store again");
+                tracing::error!(why = why.to_string(), "the promotion failed: opening the store again");
             }
             myself.tell(AgentMessage::Promoted { has_succeeded: outcome.is_ok() });
         });

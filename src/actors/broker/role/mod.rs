@@ -22,7 +22,7 @@ use tokio::sync::watch;
 
 pub(crate) use self::owner::RoleOwner;
 use super::handle::{PromotionRequest, RoleMessage};
-use crate::ha::leadership::Event;
+use crate::ha::leadership::{Event, NotPromoted};
 
 /// Owns the broker's role, and supervises its other actors.
 pub(crate) struct Broker;
@@ -69,7 +69,7 @@ impl Actor for Broker {
             RoleMessage::Report { event, done } => owner.on(event, done),
             RoleMessage::Promote(request) if owner.is_member() && !request.is_elected => {
                 let why = "the controllers elect this group's master: ask them, with `metaq broker promote`";
-                let _ = request.done.send(Err(why.to_owned()));
+                let _ = request.done.send(Err(NotPromoted::Refused(why.to_owned())));
                 None
             }
             RoleMessage::Promote(request) => {

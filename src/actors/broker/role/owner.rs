@@ -18,7 +18,7 @@ use crate::actors::broker::timed::TimerHandle;
 use crate::actors::state::{lock, Log, Node, Replication, Tables};
 use crate::broker::Effect;
 use crate::env::spawn;
-use crate::ha::leadership::{Command, Event, Leadership};
+use crate::ha::leadership::{Command, Event, Leadership, NotPromoted};
 use crate::nameserver::Master;
 use crate::proto::PhysicalOffset;
 
@@ -76,7 +76,11 @@ impl RoleOwner {
 
     /// Passes `event` to the rules, executes their commands, and notifies `done`. If the event ends a promotion,
     /// returns its result.
-    pub(crate) fn on(&self, event: Event, mut done: Option<oneshot::Sender<()>>) -> Option<Result<Promoted, String>> {
+    pub(crate) fn on(
+        &self,
+        event: Event,
+        mut done: Option<oneshot::Sender<()>>,
+    ) -> Option<Result<Promoted, NotPromoted>> {
         let mut commands = Vec::new();
         let mut promotion = None;
         self.leadership().on(event, self.node.now(), &mut commands);

@@ -8,12 +8,12 @@ use clap::Args;
 use crate::admin::brokers::target::{self, Target};
 use crate::admin::brokers::tier_orders::on_default_shortened;
 use crate::admin::{note, record, Cluster, Failure};
-use crate::client::Error;
-use crate::config::broker::{BrokerSettings, MOVED_TO};
+use crate::config::broker::BrokerSettings;
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
 use crate::config::properties;
-use crate::proto::remoting::request;
+use crate::proto::error_texts;
+use crate::proto::remoting::{request, Reason};
 
 #[derive(Debug, Args)]
 pub struct SetArgs {
@@ -74,7 +74,7 @@ pub async fn set(cluster: Cluster, args: SetArgs) -> Result<Vec<ChangedSetting>>
         if let Some(hours) = hours(&changes).filter(|new| hours(before) > Some(*new) && target.id == Some(0)) {
             on_default_shortened(&cluster, target, hours).await;
         }
-        if let Some(address) = remark.split("; ").find_map(|part| part.strip_prefix(MOVED_TO)) {
+        if let Some(address) = error_texts::new_address(&remark) {
             note!(cluster, "warning: clients are now sent to {address}, but the broker still listens where it did");
         }
     }
@@ -114,7 +114,7 @@ async fn send(cluster: &Cluster, target: &Target, changes: &Settings) -> Result<
     let mut text = String::new();
     changes.iter().for_each(|(key, value)| properties::write(&mut text, key, value));
     match cluster.admin.change_with(&target.address, code, text.into_bytes()).await {
-        Err(Error::Refused { remark, .. }) if remark.contains("black list") => {
+        Err(error) if error.reason() == Some(Reason::ProtectedSetting) => {
             let what = format!(
                 "{} refused: a request cannot change paths, security settings or keys in configBlackList",
                 target.address
@@ -128,14 +128,13 @@ async fn send(cluster: &Cluster, target: &Target, changes: &Settings) -> Result<
 /// When a saved value counts: `now`, after a `restart`, or `none` for an ignored key. Apache's servers do not say: `unknown`.
 fn effect(target: &Target, before: &Settings, key: &str, remark: &str) -> &'static str {
     let key_of_metaq = if target.is_nameserver() { "maxRouteEntries" } else { "halfMessagesMax" };
-    let listed = remark.split("; ").find_map(|part| part.strip_prefix("restart required for: "));
     let needs_restart = if target.is_nameserver() {
         // A NameServer's response does not name the keys that it reads only at its start.
         !NameServerSettings::is_live(key)
     } else {
-        listed.is_some_and(|keys| keys.split(", ").any(|listed| listed == key))
+        error_texts::needs_restart(remark, key)
     };
-    if !before.contains_key(key) || remark.contains(&format!("`{key}`")) {
+    if !before.contains_key(key) || error_texts::ignores_setting(remark, key) {
         "none"
     } else if !before.contains_key(key_of_metaq) {
         "unknown"

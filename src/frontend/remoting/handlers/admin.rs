@@ -201,9 +201,7 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
             let remark = Some(remarks.join("; ")).filter(|remark| !remark.is_empty());
             Ok(Response { remark, ..Response::success() })
         }
-        Err(error @ SettingsError::Refused(UpdateError::Protected)) => {
-            Err(Refused(Response::error(response::NO_PERMISSION, error.to_string())))
-        }
+        Err(SettingsError::Refused(UpdateError::Protected)) => Err(BrokerError::ProtectedKey.into()),
         Err(error) => Err(Refused(Response::error(response::SYSTEM_ERROR, error.to_string()))),
     }
 }

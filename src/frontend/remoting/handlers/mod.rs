@@ -37,6 +37,7 @@ use crate::broker::BrokerError;
 use crate::frontend::remoting::gate::refuse;
 use crate::frontend::remoting::responses::refusal;
 use crate::frontend::Backend;
+use crate::ha::leadership::NotPromoted;
 use crate::net::ConnectionHandle;
 use crate::ops::access::{Invalid, Ticket};
 use crate::proto::body::to_vec;
@@ -113,6 +114,12 @@ impl From<crate::proto::body::JsonError> for Refused {
 impl From<NotApplied> for Refused {
     fn from(error: NotApplied) -> Self {
         BrokerError::from(error).into()
+    }
+}
+
+impl From<NotPromoted> for Refused {
+    fn from(error: NotPromoted) -> Self {
+        Refused(Response::error(response::SYSTEM_ERROR, error.to_string()).with_reason(error.reason()))
     }
 }
 

@@ -9,6 +9,7 @@ use futures::future::join_all;
 
 use super::{json, Call};
 use crate::env::Env;
+use crate::net::tls::is_about_certificate;
 use crate::net::{connect, NoRequests, OwnedConnection};
 use crate::proto::body::usage::PeerRefusal;
 use crate::proto::remoting::{own_request, response, Command, Response};
@@ -34,7 +35,7 @@ async fn refusal_of(env: &Env, address: String) -> Option<PeerRefusal> {
         Ok(connection) => OwnedConnection(connection),
         Err(error) => {
             let why = error.to_string();
-            return why.contains("certificate").then_some(PeerRefusal { address, is_tls: true, why });
+            return is_about_certificate(&error).then_some(PeerRefusal { address, is_tls: true, why });
         }
     };
     // It needs a right, and a NameServer checks that before it finds the code unknown.

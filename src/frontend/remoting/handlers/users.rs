@@ -8,7 +8,7 @@ use futures::future::{select, Either};
 
 use super::{json, users_repeat, Call, Refused};
 use crate::access::requests::{changes_users, LAST_RESORT};
-use crate::access::{sealed, shown, subject_user, Caller, ChangeError, Entry, PolicyType, Table};
+use crate::access::{sealed, shown, subject_user, Caller, ChangeError, Denied, Entry, PolicyType, Table};
 use crate::actors::security::Upstream;
 use crate::broker::metadata_sync::HOLD_MS;
 use crate::broker::BrokerError;
@@ -27,7 +27,7 @@ const FORWARD_LIMIT: Duration = Duration::from_secs(4);
 
 impl From<ChangeError> for Refused {
     fn from(error: ChangeError) -> Refused {
-        Refused(Response::error(error.code(), error.to_string()))
+        Refused(error.response())
     }
 }
 
@@ -163,7 +163,8 @@ pub(super) async fn forward(call: &Call, command: Command, master: &str) -> Resu
     };
     let answer = OwnedConnection(connection).call_until(Request::forwarded(command), until).await;
     let answer = answer.map_err(|error| failed(error.to_string()))?;
-    Ok(Response { code: answer.code, remark: answer.remark, ..Response::success() })
+    let reason = answer.reason();
+    Ok(Response { code: answer.code, remark: answer.remark, ..Response::success() }.with_reason(reason))
 }
 
 fn users_in_force(call: &Call) -> Arc<Table> {
@@ -287,9 +288,6 @@ pub fn check_access(call: &Call) -> Result<Response, Refused> {
     let (caller, _) = gate::check(access, &rules, peer, &head, frame.body).map_err(Refused)?;
     match caller.name() {
         Some(_) => Ok(Response::success()),
-        None => Err(Refused(Response::error(
-            response::NO_PERMISSION,
-            "access denied: only the inner credentials may change this NameServer",
-        ))),
+        None => Err(Refused(Denied::NeedsInnerCredentials.response())),
     }
 }
