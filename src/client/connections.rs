@@ -17,8 +17,7 @@ use super::instance::Shared;
 use super::rules::backoff::Backoff;
 use super::server_requests::ServerRequests;
 use super::timing::{within, Deadline};
-use crate::env::Env;
-use crate::net::watched::Changes;
+use crate::env::{Changes, Env};
 use crate::net::{connect, CallError, ConnectionHandle, Request};
 use crate::proto::remoting::{response, Command};
 

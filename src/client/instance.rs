@@ -20,9 +20,8 @@ use super::requests::Requests;
 use super::rules::route::{Route, RouteTable};
 use super::scope::Scope;
 use super::trace::Tracer;
-use crate::env::{spawn, Credentials, Env};
+use crate::env::{spawn, Credentials, Env, Published};
 use crate::net::tls::Connector;
-use crate::net::watched::Watched;
 use crate::net::Dialer;
 use crate::proto::error_texts;
 use crate::proto::remoting::{response, Command};
@@ -86,7 +85,7 @@ pub(super) struct Shared {
     /// Told of what producers and consumers do and see, if somebody wants to know.
     pub recorder: OnceLock<Recorder>,
     /// Those that sign its requests: one, or none.
-    credentials: Arc<Watched<Vec<Arc<Credentials>>>>,
+    credentials: Published<Arc<Vec<Arc<Credentials>>>>,
     closed: AtomicBool,
 }
 
@@ -111,8 +110,8 @@ impl Client {
     pub(crate) fn within(env: &Env, nameservers: &str, scope: Scope, options: ClientOptions) -> Result<Client, Error> {
         let nameservers = NameServers::parse(nameservers)?;
         let tls = options.tls.map(|tls| Connector::follow(env, tls)).transpose().map_err(Error::Invalid)?;
-        let credentials = Watched::new(options.credentials.map(Arc::new).into_iter().collect(), Arc::default());
-        let dialing = Dialer { tls, credentials: Arc::clone(&credentials), on_behalf: options.on_behalf }.attach(env);
+        let credentials = Published::new(Arc::new(Vec::from_iter(options.credentials.map(Arc::new))));
+        let dialing = Dialer { tls, credentials: credentials.clone(), on_behalf: options.on_behalf }.attach(env);
         let address = env.net.own_address();
         let instance = env.rng.next_u64();
         // Two clients with one id would each be given the same queues: ids are random, so they cannot be configured
@@ -148,7 +147,7 @@ impl Client {
 
     /// Signs requests with other credentials from now on, also on open connections: for rotating a secret.
     pub fn set_credentials(&self, credentials: Credentials) {
-        self.shared.credentials.set(vec![Arc::new(credentials)]);
+        self.shared.credentials.set(Arc::new(vec![Arc::new(credentials)]));
     }
 
     /// The [`Env`] that this client uses for time, network and disk.

@@ -1,5 +1,6 @@
 //! `BrokerActor`, which is kept only for programs written against earlier releases. The real broker actor is `Broker`,
 //! in `src/actors/broker/role/mod.rs`.
+#![allow(clippy::disallowed_types, reason = "tokio's `watch` is part of the released signature")]
 
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use tokio::sync::watch;

@@ -23,6 +23,7 @@ mod marks;
 mod names;
 mod net;
 mod points;
+mod published;
 #[cfg(feature = "client")]
 pub mod real;
 mod retry;
@@ -61,6 +62,7 @@ pub(crate) use points::pause_point;
 pub use points::Point;
 #[cfg(not(feature = "sim"))]
 pub(crate) use points::Point;
+pub(crate) use published::{Changes, Published, Subscriber};
 pub(crate) use retry::Retry;
 pub use rng::Rng;
 pub(crate) use task::spawn;

@@ -4,14 +4,13 @@ use std::io;
 use std::sync::Arc;
 
 use super::tls::{Connector, HandshakeFailed};
-use super::watched::Watched;
-use crate::env::{BoxFuture, Credentials, Env, Identity, OnBehalf, Stream};
+use crate::env::{BoxFuture, Credentials, Env, Identity, OnBehalf, Published, Stream};
 
 /// Each new connection takes the current certificates, and each request the current credentials.
 pub(crate) struct Dialer {
-    pub tls: Option<Arc<Watched<Connector>>>,
+    pub tls: Option<Published<Arc<Connector>>>,
     /// The first one signs.
-    pub credentials: Arc<Watched<Vec<Arc<Credentials>>>>,
+    pub credentials: Published<Arc<Vec<Arc<Credentials>>>>,
     pub on_behalf: Option<OnBehalf>,
 }
 

@@ -13,6 +13,7 @@ mod http2;
 mod listener;
 mod output;
 mod prefixed;
+pub(crate) mod reload;
 mod remote;
 mod room;
 #[cfg(feature = "tokio")]
@@ -20,7 +21,6 @@ pub(crate) mod s3;
 mod session;
 mod threads;
 pub(crate) mod tls;
-pub(crate) mod watched;
 
 pub(crate) use budget::{Budget, BudgetOptions};
 pub(crate) use client::serve_dialed;

@@ -5,7 +5,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use tokio::sync::watch;
 
 use super::front::Front;
 use super::identity::OwnHosts;
@@ -16,7 +15,7 @@ use crate::actors::failover::{Failover, FailoverStatus};
 use crate::actors::ha::{HaMasterHandle, HaStatus};
 use crate::compat::Shared;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
-use crate::env::{Env, Listener};
+use crate::env::{Env, Listener, Published};
 use crate::frontend::metrics::{add_broker, Report};
 use crate::frontend::Backend;
 
@@ -82,7 +81,7 @@ impl BrokerHandle {
             (given, _) => given,
         };
         let mut advertised = hosts.advertised(env, address);
-        let failure = watch::Sender::default();
+        let failure = Published::default();
         if extra.advertised_port != 0 {
             advertised.set_port(extra.advertised_port);
         }
@@ -177,8 +176,7 @@ impl BrokerHandle {
     /// Completes with the reason if the broker cannot go on: an actor that it depends on has died.
     pub async fn failed(&self) -> String {
         let mut failure = self.runs.setup.failure.subscribe();
-        let reason = failure.wait_for(Option::is_some).await.map(|reason| reason.clone());
-        reason.ok().flatten().unwrap_or_else(|| "the broker's supervisor has ended".to_owned())
+        failure.wait_for(Option::clone).await
     }
 
     /// Stops from front to back: says goodbye to the NameServers, lets sessions take their last answers, saves the

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use anyhow::Result;
 use ractor::{Actor, ActorRef};
-use tokio::sync::watch;
 
 use super::children::{Children, TableFiles};
 use super::identity::{ha_port, role_of, OwnHosts};
@@ -35,7 +34,7 @@ use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::TopicTable;
 use crate::broker::Effect;
 use crate::config::broker::BrokerSettings;
-use crate::env::{offload, Canary, Env};
+use crate::env::{offload, Canary, Env, Published};
 use crate::frontend::neighbours::{self, NeighboursActor};
 use crate::frontend::Backend;
 use crate::ha::member::record::CleanStop;
@@ -52,7 +51,7 @@ pub(super) struct Setup {
     pub protection: Protection,
     pub authentication: Arc<SlaveAuthentication>,
     pub failover: Option<Failover>,
-    pub failure: watch::Sender<Option<String>>,
+    pub failure: Published<Option<String>>,
 }
 
 pub(super) struct Run {

@@ -12,8 +12,7 @@ use serde::Serialize;
 
 use crate::actors::by_name;
 use crate::actors::locking::lock;
-use crate::actors::published::Published;
-use crate::env::{spawn, Env, Millis, Retry, SKEW_MS_MAX};
+use crate::env::{spawn, Env, Millis, Published, Retry, SKEW_MS_MAX};
 use crate::net::{ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest};
 use crate::proto::remoting::{own_request, response, Command};

@@ -9,13 +9,12 @@ use std::ops::Deref;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use tokio::sync::{watch, Notify};
+use tokio::sync::Notify;
 
 use self::links::Links;
 use crate::actors::locking::lock;
-use crate::actors::published::{Published, Subscriber};
 use crate::config::broker::BrokerSettings;
-use crate::env::Env;
+use crate::env::{Env, Published, Subscriber};
 use crate::ha::member::messages::StartRefusal;
 pub use crate::ha::member::standing::{FailoverStatus, Phase, Standing};
 use crate::ha::succession::Succession;
@@ -46,7 +45,7 @@ pub(crate) struct Inner {
     /// The run has to end.
     pub(super) reopen: Notify,
     /// Gets the reason when the broker cannot go on.
-    failure: watch::Sender<Option<String>>,
+    failure: Published<Option<String>>,
 }
 
 impl Deref for Failover {
@@ -59,7 +58,7 @@ impl Deref for Failover {
 
 impl Failover {
     /// Sends nothing yet.
-    pub(crate) fn new(env: &Env, settings: &BrokerSettings, failure: watch::Sender<Option<String>>) -> Failover {
+    pub(crate) fn new(env: &Env, settings: &BrokerSettings, failure: Published<Option<String>>) -> Failover {
         let interval = Duration::from_millis(settings.extra.broker_heartbeat_interval);
         Failover(Arc::new(Inner {
             name: settings.config.broker_name.clone(),
@@ -107,7 +106,7 @@ impl Failover {
     pub(crate) fn fail(&self, reason: String) {
         if self.failure.borrow().is_none() {
             tracing::error!("{}", reason.escape_debug());
-            self.failure.send_replace(Some(reason));
+            self.failure.set(Some(reason));
         }
     }
 

@@ -60,7 +60,7 @@ impl Guard {
     /// Returns `None` if the NameServer has no inner credentials, and so no access control.
     pub(super) fn new(security: &Security, asks_slaves: bool) -> Option<Arc<Guard>> {
         let env = security.env.clone();
-        let members = Arc::clone(&security.members);
+        let members = security.members.clone();
         let guard =
             Guard { audit: Arc::clone(&security.audit), checks: Semaphore::new(CHECKS_MAX), env, members, asks_slaves };
         (!guard.members.get().is_empty()).then(|| Arc::new(guard))

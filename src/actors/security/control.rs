@@ -10,8 +10,8 @@ use anyhow::{anyhow, Context, Result};
 use super::{AuditLog, Members, Security};
 use crate::access::{ChangeError, Mode, PlainAcl, Rules, Table, Usage, Withheld, TABLE_BYTES_MAX};
 use crate::config::security::AccessConfig;
-use crate::env::{invariant, spawn, Canary, Env};
-use crate::net::watched::{Changes, Files, Watched};
+use crate::env::{invariant, spawn, Canary, Changes, Env, Published};
+use crate::net::reload::{follow_files, Files};
 use crate::store::private_file;
 
 /// Where a change of users goes that is asked of this broker.
@@ -31,10 +31,10 @@ pub(crate) struct AccessControl {
     mode: Arc<Mode>,
     members: Members,
     /// What `config/access.json` holds.
-    table: Arc<Watched<Table>>,
+    table: Published<Arc<Table>>,
     /// With `aclEnable`, it takes the table's place.
-    plain: Option<Arc<Watched<PlainAcl>>>,
-    withheld: Arc<Watched<Withheld>>,
+    plain: Option<Published<Arc<PlainAcl>>>,
+    withheld: Published<Arc<Withheld>>,
     /// The table's file. Its lock orders the changes.
     file: futures::lock::Mutex<PathBuf>,
     /// Counts the changes of the four above.
@@ -79,12 +79,12 @@ impl AccessControl {
             table.map_err(|reason| anyhow!("cannot read the users in {}: {reason}; {way_out}", path.display()))?;
         let file = PathBuf::from(&config.acl_file);
         let load = move |files: &mut Files<'_>| load_plain(files, &file);
-        let plain = config.acl_enable.then(|| Watched::follow(env, "plain_acl.yml", Arc::clone(changes), load));
+        let plain = config.acl_enable.then(|| follow_files(env, "plain_acl.yml", Arc::clone(changes), load));
         Ok(Arc::new(AccessControl {
             mode: Arc::new(Mode::new(config, cluster).map_err(|reason| anyhow!(reason))?),
-            members: Arc::clone(&security.members),
-            table: Watched::new(table, Arc::clone(changes)),
-            withheld: Watched::new(Withheld::default(), Arc::clone(changes)),
+            members: security.members.clone(),
+            table: Published::counted_by(Arc::new(table), Arc::clone(changes)),
+            withheld: Published::counted_by(Arc::default(), Arc::clone(changes)),
             plain: plain.transpose().map_err(|reason| anyhow!(reason))?,
             file: futures::lock::Mutex::new(path),
             changes: Arc::clone(changes),
@@ -98,10 +98,10 @@ impl AccessControl {
         AccessControl {
             env: env.clone(),
             mode: Arc::default(),
-            members: Watched::new(Vec::new(), Arc::default()),
-            table: Watched::new(Table::default(), Arc::default()),
+            members: Published::default(),
+            table: Published::default(),
             plain: None,
-            withheld: Watched::new(Withheld::default(), Arc::default()),
+            withheld: Published::default(),
             file: futures::lock::Mutex::default(),
             changes: Arc::default(),
             copying: Changes::default(),
@@ -147,7 +147,7 @@ impl AccessControl {
     /// Refuses exactly these users from now on. Those of `plain_acl.yml` are never out of date.
     pub(crate) fn withhold(&self, users: Withheld) {
         if *self.withheld.get() != users && !self.is_from_file() {
-            self.withheld.set(users);
+            self.withheld.set(Arc::new(users));
         }
     }
 
@@ -253,7 +253,7 @@ impl AccessControl {
             Arc::ptr_eq(&before, &self.table.get()),
             "INV-ACL-1: another change came in force while this one was saved"
         );
-        self.table.set(table);
+        self.table.set(Arc::new(table));
         Ok(())
     }
 

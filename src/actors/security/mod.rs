@@ -13,14 +13,14 @@ pub(crate) use self::audit::AuditLog;
 pub(crate) use self::control::{AccessControl, Snapshot, Upstream};
 use super::settings_file::SettingsFile;
 use crate::config::security::{inner_credentials, SecurityConfig, APACHE_TLS_FILE};
-use crate::env::{Credentials, Env};
+use crate::env::{Changes, Credentials, Env, Published};
+use crate::net::reload::{follow_files, Files};
 use crate::net::tls::{self, self_signed, ClientAuth, Connector, KeyFiles, ServerTls};
-use crate::net::watched::{Changes, Files, Watched};
 use crate::net::{Dialer, Entrance, TlsMode};
 use crate::store::private_file;
 
 /// The inner credentials.
-pub(crate) type Members = Arc<Watched<Vec<Arc<Credentials>>>>;
+pub(crate) type Members = Published<Arc<Vec<Arc<Credentials>>>>;
 
 /// Where a server runs.
 pub(crate) struct Site<'a> {
@@ -54,8 +54,8 @@ impl Security {
         let load = move |files: &mut Files<'_>| {
             file.as_ref().map_or(Ok(inline.clone()), |file| files.read(file, inner_credentials))
         };
-        let members = Watched::follow(env, "the inner credentials", Arc::clone(&changes), load)
-            .map_err(|reason| anyhow!(reason))?;
+        let members =
+            follow_files(env, "the inner credentials", Arc::clone(&changes), load).map_err(|reason| anyhow!(reason))?;
 
         let mode = mode(&config);
         let server = server_options(&config, &site);
@@ -85,12 +85,11 @@ impl Security {
         let connector = config.client_tls.then(|| Connector::follow_with(env, client_options(&config, own), expiry));
         let dialer = Dialer {
             tls: connector.transpose().map_err(|reason| anyhow!(reason))?,
-            credentials: Arc::clone(&members),
+            credentials: members.clone(),
             on_behalf: None,
         };
         let env = if config.client_tls || config.signs() { dialer.attach(env) } else { env.clone() };
-        let members =
-            if config.inner_credentials_enforced { members } else { Watched::new(Vec::new(), Arc::default()) };
+        let members = if config.inner_credentials_enforced { members } else { Published::default() };
         Ok(Security { audit: Arc::new(AuditLog::new(&env.clock)), env, entrance, members, changes })
     }
 }

@@ -14,8 +14,8 @@ use crate::client::ClientOptions;
 use crate::env::real::poll::{Poller, Socket};
 use crate::env::Credentials;
 use crate::env::{real, Clock, Stream};
+use crate::net::reload::Files;
 use crate::net::tls::Connector;
-use crate::net::watched::Files;
 use crate::proto::remoting::{frame, signature, Command, Head};
 use crate::proto::remoting::{ExtFields, Text};
 

@@ -21,10 +21,9 @@ use super::send::Sending;
 use crate::actors::security::Snapshot;
 use crate::actors::state::{lock, Lane, Node};
 use crate::broker::flow::SessionFlow;
-use crate::env::{Millis, Stream};
+use crate::env::{Changes, Millis, Stream};
 use crate::frontend::callers::Callers;
 use crate::frontend::Backend;
-use crate::net::watched::Changes;
 use crate::net::{next_connection_id, Budget, Http2Io};
 use crate::proto::grpc::frame;
 

@@ -10,9 +10,8 @@ use tokio::sync::mpsc;
 
 use super::connection::{self, End};
 use crate::actors::state::lock;
-use crate::env::{spawn, Clock, Listener, LogLimit, Pass, Stream};
+use crate::env::{spawn, Changes, Clock, Listener, LogLimit, Pass, Stream};
 use crate::frontend::Backend;
-use crate::net::watched::Changes;
 use crate::net::{admission, Budget, SessionThreads};
 
 /// Pause after a failed accept: most likely too many files are open.
@@ -28,7 +27,7 @@ pub(super) enum Phase {
     Closed = 2,
 }
 
-/// The steps of a port's stop. Not tokio's `watch`, which wakes its tasks in an order that no simulation repeats.
+/// The steps of a port's stop.
 #[derive(Default)]
 pub(super) struct Stop(Changes);
 

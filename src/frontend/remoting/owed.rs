@@ -9,7 +9,7 @@ use futures::future::{select, BoxFuture, Either};
 use super::handlers::pop;
 use super::responses::ReplyTo;
 use crate::broker::pull::flag;
-use crate::net::watched::Changes;
+use crate::env::Changes;
 use crate::net::Answer;
 use crate::proto::remoting::requests::PullHeader;
 use crate::proto::remoting::{request, response, Head, RawFrame, Response};

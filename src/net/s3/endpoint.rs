@@ -14,10 +14,9 @@ use hyper::client::conn::http1::{handshake, Connection, SendRequest};
 use hyper_util::rt::TokioIo;
 
 use super::XML_BYTES_MAX;
-use crate::env::{BucketError, Env, Millis, Stream};
+use crate::env::{BucketError, Env, Millis, Published, Stream};
 use crate::net::http2::Http2Io;
 use crate::net::tls::{ClientOptions, Connector};
-use crate::net::watched::Watched;
 
 const PROXY_HEAD_BYTES_MAX: usize = 8 << 10;
 const IDLE_CONNECTIONS_MAX: usize = 16;
@@ -38,7 +37,7 @@ pub(super) struct Endpoint {
     env: Env,
     /// The host, with its port unless that is the scheme's.
     pub authority: String,
-    tls: Option<Arc<Watched<Connector>>>,
+    tls: Option<Published<Arc<Connector>>>,
     proxy: Option<String>,
     idle: Mutex<Vec<(Link, Millis)>>,
 }

@@ -15,8 +15,8 @@ use time::format_description::well_known::Rfc3339;
 use super::endpoint::{Endpoint, Way};
 use super::{encoded, errors, key_file, text_of};
 use crate::env::real::process;
-use crate::env::{offload, BucketError, Env, Millis};
-use crate::net::watched::{Files, Watched};
+use crate::env::{offload, BucketError, Env, Millis, Published};
+use crate::net::reload::{follow_files, Files};
 
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
 /// Less than a request to the bucket may take. A command is killed before.
@@ -48,7 +48,7 @@ pub(crate) enum Source {
 
 pub(super) enum Login {
     None,
-    File(Arc<Watched<Credentials>>),
+    File(Published<Arc<Credentials>>),
     Temporary(Box<Temporary>),
 }
 
@@ -93,7 +93,7 @@ impl Login {
             Source::None => return Ok(Login::None),
             Source::File(path) => {
                 let load = move |files: &mut Files<'_>| files.read(&path, key_file::parse);
-                let followed = Watched::follow(env, "the bucket's credentials", Arc::default(), load);
+                let followed = follow_files(env, "the bucket's credentials", Arc::default(), load);
                 return followed.map(Login::File).map_err(|why| format!("tieredStoreCredentialsFile: {why}"));
             }
             Source::WebIdentity { url, role, token_file } => {

@@ -14,8 +14,8 @@ use rustls::{ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStor
 use super::pem::{self, Certificates};
 use super::stream::TlsStream;
 use super::{provider, CertificateRefused, Expiry, KeyFiles, Time, SERVER_OF_VERSION_1};
-use crate::env::{Clock, Env, Stream};
-use crate::net::watched::{Files, Watched};
+use crate::env::{Clock, Env, Published, Stream};
+use crate::net::reload::{follow_files, Files};
 use crate::proto::error_texts::is_about_certificate_version;
 
 /// Where Debian, Red Hat, SUSE, Alpine and macOS keep their CAs.
@@ -49,7 +49,7 @@ pub(crate) struct Connector {
 
 impl Connector {
     /// Loads the files, and again when they change. The error says which one is wrong.
-    pub(crate) fn follow(env: &Env, options: ClientOptions) -> Result<Arc<Watched<Connector>>, String> {
+    pub(crate) fn follow(env: &Env, options: ClientOptions) -> Result<Published<Arc<Connector>>, String> {
         Connector::follow_with(env, options, Expiry::new(&env.clock))
     }
 
@@ -58,14 +58,14 @@ impl Connector {
         env: &Env,
         options: ClientOptions,
         expiry: Arc<Expiry>,
-    ) -> Result<Arc<Watched<Connector>>, String> {
+    ) -> Result<Published<Arc<Connector>>, String> {
         let clock = Arc::clone(&env.clock);
         let load = move |files: &mut Files<'_>| {
             let connector = Connector::load(files, &options, &clock)?;
             options.identity.iter().try_for_each(|own| expiry.adopt("client", files, &own.certificate))?;
             Ok(connector)
         };
-        Watched::follow(env, "the certificates for connections to servers", Arc::default(), load)
+        follow_files(env, "the certificates for connections to servers", Arc::default(), load)
     }
 
     /// Loads the files once.

@@ -9,7 +9,7 @@ use yasna::{ASN1Result, BERReader, Tag};
 
 use super::pem;
 use crate::env::Clock;
-use crate::net::watched::Files;
+use crate::net::reload::Files;
 
 /// Automatic renewals usually come 30 days ahead.
 const WARN_AHEAD: Duration = Duration::days(21);

@@ -8,7 +8,7 @@ use rustls::sign::{CertifiedKey, SigningKey, SingleCertAndKey};
 use rustls::{InconsistentKeys, RootCertStore};
 
 use super::{provider, KeyFiles};
-use crate::net::watched::Files;
+use crate::net::reload::Files;
 
 pub(super) type Certificates = Vec<CertificateDer<'static>>;
 

@@ -13,8 +13,8 @@ use super::pem::{self, Certificates};
 use super::self_signed::Ensure;
 use super::stream::TlsStream;
 use super::{provider, Expiry, KeyFiles, Time};
-use crate::env::{Clock, Env, Stream};
-use crate::net::watched::{Files, Watched};
+use crate::env::{Clock, Env, Published, Stream};
+use crate::net::reload::{follow_files, Files};
 
 /// `tls.server.need.client.auth`, with the file of the CAs.
 #[derive(Clone, Debug)]
@@ -49,7 +49,7 @@ pub(crate) struct ServerTls {
     options: ServerOptions,
     /// For a self-signed certificate. A server that no client asks for TLS never creates one.
     create: Option<Ensure>,
-    loaded: futures::lock::Mutex<Option<Arc<Watched<Acceptor>>>>,
+    loaded: futures::lock::Mutex<Option<Published<Arc<Acceptor>>>>,
     pub expiry: Arc<Expiry>,
 }
 
@@ -67,9 +67,9 @@ impl ServerTls {
     /// The error says which file or setting is wrong.
     pub(crate) async fn acceptor(&self) -> Result<Arc<Acceptor>, String> {
         let mut loaded = self.loaded.lock().await;
-        if let Some(watched) = &*loaded {
+        if let Some(acceptor) = &*loaded {
             self.expiry.remind();
-            return Ok(watched.get());
+            return Ok(acceptor.get());
         }
         if let Some(create) = &self.create {
             create().await?;
@@ -81,7 +81,7 @@ impl ServerTls {
             let acceptor = Acceptor::load(files, &options, &clock)?;
             expiry.adopt("server", files, &options.identity.certificate).map(|()| acceptor)
         };
-        Ok(loaded.insert(Watched::follow(&self.env, "the server's certificates", Arc::default(), load)?).get())
+        Ok(loaded.insert(follow_files(&self.env, "the server's certificates", Arc::default(), load)?).get())
     }
 }
 

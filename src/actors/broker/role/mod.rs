@@ -18,10 +18,10 @@ use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
 
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
-use tokio::sync::watch;
 
 pub(crate) use self::owner::RoleOwner;
 use super::handle::{PromotionRequest, RoleMessage};
+use crate::env::Published;
 use crate::ha::leadership::{Event, NotPromoted};
 
 /// Owns the broker's role, and supervises its other actors.
@@ -30,7 +30,7 @@ pub(crate) struct Broker;
 #[derive(Clone, Default)]
 pub(crate) struct BrokerArguments {
     /// Gets the reason when a child actor has failed, which stops the broker.
-    pub failure: watch::Sender<Option<String>>,
+    pub failure: Published<Option<String>>,
     /// Set before the actor's address is bound. The owner needs the log writer, which is a child and so starts later.
     pub owner: Arc<OnceLock<Arc<RoleOwner>>>,
 }
@@ -96,7 +96,7 @@ impl Actor for Broker {
         if let SupervisionEvent::ActorFailed(_, error) = event {
             let reason = format!("an actor of the broker has failed: {error}");
             tracing::error!("{reason}");
-            state.arguments.failure.send_replace(Some(reason));
+            state.arguments.failure.set(Some(reason));
         }
         Ok(())
     }

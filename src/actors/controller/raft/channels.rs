@@ -11,7 +11,7 @@ use openraft_rt::{
 };
 use tokio::sync::{mpsc, oneshot};
 
-use crate::actors::published::{Published, Subscriber};
+use crate::env::{Published, Subscriber};
 
 pub(super) struct Channels;
 
@@ -107,7 +107,7 @@ impl<T: Send + Sync> WatchSender<Channels, T> for Published<T> {
         if !self.has_subscribers() {
             return Err(WatchSendError(value));
         }
-        self.send_modify(|old| *old = value);
+        self.set(value);
         Ok(())
     }
 

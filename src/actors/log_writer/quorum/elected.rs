@@ -14,7 +14,7 @@ use tokio::sync::Notify;
 
 use super::Quorum;
 use crate::actors::locking::lock;
-use crate::actors::published::Published;
+use crate::env::Published;
 use crate::ha::in_sync::{InSyncSet, MasterLog};
 use crate::proto::controller::{Alter, Group};
 use crate::proto::ha::member::Hello;

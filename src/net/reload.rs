@@ -1,89 +1,29 @@
-//! Values that can be replaced at run time, and reloaded when their files change: certificates, credentials,
-//! `plain_acl.yml`.
+//! Loads a value from files, and again when they change: certificates, credentials, `plain_acl.yml`.
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError, RwLock, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Notify;
-
-use crate::env::{offload, spawn, Disk, Env, Metadata};
+use crate::env::{offload, spawn, Changes, Disk, Env, Metadata, Published};
 
 /// How often the files are looked at. A change is loaded once it has stood for one such period, so that a certificate and its
 /// key are replaced together and a half-written file is not read.
 const POLL_EVERY: Duration = Duration::from_millis(500);
 const FILE_BYTES_MAX: usize = 8 << 20;
 
-/// Counts the replacements of one or several [`Watched`] values.
-#[derive(Default)]
-pub(crate) struct Changes {
-    count: AtomicU64,
-    notify: Notify,
-}
-
-impl Changes {
-    /// Read it before the values.
-    pub(crate) fn count(&self) -> u64 {
-        self.count.load(Ordering::Acquire)
-    }
-
-    /// Completes when the count is not `seen` any more.
-    pub(crate) async fn since(&self, seen: u64) {
-        // It gets every notification from here on, also before its first poll.
-        let notified = self.notify.notified();
-        if self.count() == seen {
-            notified.await;
-        }
-    }
-
-    /// Completes when the count is at least `wanted`.
-    pub(crate) async fn reached(&self, wanted: u64) {
-        while let Some(seen) = Some(self.count()).filter(|seen| *seen < wanted) {
-            self.since(seen).await;
-        }
-    }
-
-    pub(crate) fn add(&self) {
-        self.count.fetch_add(1, Ordering::Release);
-        self.notify.notify_waiters();
-    }
-}
-
-/// The current version of a value.
-pub(crate) struct Watched<T> {
-    value: RwLock<Arc<T>>,
+/// Loads a value, and again whenever a file that `load` has read changes. A failed reload is logged and keeps the old value.
+pub(crate) fn follow_files<T: Send + Sync + 'static>(
+    env: &Env,
+    what: &'static str,
     changes: Arc<Changes>,
-}
-
-impl<T: Send + Sync + 'static> Watched<T> {
-    pub(crate) fn new(value: T, changes: Arc<Changes>) -> Arc<Watched<T>> {
-        Arc::new(Watched { value: RwLock::new(Arc::new(value)), changes })
+    load: impl Fn(&mut Files<'_>) -> Result<T, String> + Send + Sync + 'static,
+) -> Result<Published<Arc<T>>, String> {
+    let mut files = Files::on(&*env.disk);
+    let published = Published::counted_by(Arc::new(load(&mut files)?), changes);
+    if !files.stamps.is_empty() {
+        spawn(reload(env.clone(), what, published.clone(), files.stamps, Arc::new(load)));
     }
-
-    /// Loads a value, and again whenever a file that `load` has read changes. A failed reload is logged and keeps the old value.
-    pub(crate) fn follow(
-        env: &Env,
-        what: &'static str,
-        changes: Arc<Changes>,
-        load: impl Fn(&mut Files<'_>) -> Result<T, String> + Send + Sync + 'static,
-    ) -> Result<Arc<Watched<T>>, String> {
-        let mut files = Files::on(&*env.disk);
-        let watched = Watched::new(load(&mut files)?, changes);
-        if !files.stamps.is_empty() {
-            spawn(reload(env.clone(), what, Arc::downgrade(&watched), files.stamps, Arc::new(load)));
-        }
-        Ok(watched)
-    }
-
-    pub(crate) fn get(&self) -> Arc<T> {
-        Arc::clone(&self.value.read().unwrap_or_else(PoisonError::into_inner))
-    }
-
-    pub(crate) fn set(&self, value: T) {
-        *self.value.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(value);
-        self.changes.add();
-    }
+    Ok(published)
 }
 
 /// Paths, and how each was when it was read.
@@ -131,13 +71,13 @@ impl Files<'_> {
 async fn reload<T: Send + Sync + 'static>(
     env: Env,
     what: &'static str,
-    watched: Weak<Watched<T>>,
+    published: Published<Arc<T>>,
     mut loaded: Stamps,
     load: Arc<Load<T>>,
 ) {
     let mut seen = loaded.clone();
     let mut failure = None;
-    while watched.strong_count() > 0 {
+    while published.is_shared() {
         env.clock.sleep(POLL_EVERY).await;
         let disk = Arc::clone(&env.disk);
         let paths = seen.clone();
@@ -156,17 +96,17 @@ async fn reload<T: Send + Sync + 'static>(
         .await;
         loaded = stamps.clone();
         seen = stamps;
-        match (value, watched.upgrade()) {
-            (Ok(value), Some(watched)) => {
-                watched.set(value);
+        match value {
+            Ok(value) => {
+                published.set(Arc::new(value));
                 failure = None;
                 tracing::info!("reloaded {what}");
             }
-            (Err(reason), _) if failure.as_ref() != Some(&reason) => {
+            Err(reason) if failure.as_ref() != Some(&reason) => {
                 tracing::error!(reason, "cannot reload {what}; the previous version stays in use");
                 failure = Some(reason);
             }
-            _ => {}
+            Err(_) => {}
         }
     }
 }
