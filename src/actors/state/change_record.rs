@@ -15,9 +15,9 @@ use crate::broker::tier::HOUR_MS;
 use crate::env::Point;
 use crate::proto::body::changes::{ChangeList, ChangeQuery, RecordedChange};
 use crate::proto::message::system::CHANGES_TOPIC;
-use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed};
+use crate::proto::message::{parse, BodyCrc, Parsed};
 use crate::proto::QueueOffset;
-use crate::store::{AppendBatch, StoreError, TagsCode};
+use crate::store::{AppendBatch, StoreError, SystemTopic};
 
 /// Of a queue, only so many of the last records are read. Copies lie among them.
 const READ_MAX: usize = 3 * CHANGES_MAX;
@@ -124,26 +124,11 @@ impl Log {
         queue_id: u32,
         changes: impl Iterator<Item = &'a RecordedChange>,
     ) -> Result<AppendBatch, StoreError> {
-        let queue = self.store.queue_or_create(CHANGES_TOPIC, queue_id)?;
+        let topic = SystemTopic::open(&self.store, CHANGES_TOPIC, queue_id, self.node.advertised)?;
         let mut batch = AppendBatch { makes_room: queue_id == ADMINISTRATORS, ..AppendBatch::default() };
         for change in changes {
-            let record = NewRecord {
-                topic: CHANGES_TOPIC,
-                queue_id: queue_id as i32,
-                flag: 0,
-                sys_flag: 0,
-                born_timestamp: change.time,
-                born_host: self.node.advertised,
-                store_host: self.node.advertised,
-                reconsume_times: 0,
-                prepared_transaction_offset: 0,
-                body: &encode(change, bytes_max(self.store.options().segment_size) / 4),
-                properties: "",
-                edits: &[],
-            };
-            let start = batch.bytes.len();
-            encode_record(&mut batch.bytes, &record).map_err(|_| StoreError::Malformed)?;
-            batch.push(start, queue.clone(), TagsCode::Fixed(0));
+            let body = encode(change, bytes_max(self.store.options().segment_size) / 4);
+            topic.append_to(&mut batch, change.time, &body, "")?;
         }
         Ok(batch)
     }

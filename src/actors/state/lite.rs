@@ -7,10 +7,10 @@ use super::{Log, Tables};
 use crate::broker::groups::GroupView;
 use crate::broker::lite::{idle_ms_max, LiteGroup};
 use crate::env::Canary;
+use crate::proto::message::lite;
 use crate::proto::message::system::LITE_ENDS_TOPIC;
-use crate::proto::message::{encode_record, lite, NewRecord};
 use crate::store::lite::{Change, Ends, IncarnationView};
-use crate::store::{AppendBatch, StoreError, TagsCode};
+use crate::store::{AppendBatch, StoreError, SystemTopic};
 
 /// Incarnations that one record ends, if a segment has four times their bytes.
 const RECORD_INCARNATIONS_MAX: usize = 4096;
@@ -93,22 +93,8 @@ fn over(log: &Log, tables: &Tables) -> Vec<(u64, u64)> {
 }
 
 fn record_of(log: &Log, ends: &Ends) -> Result<AppendBatch, StoreError> {
-    let record = NewRecord {
-        topic: LITE_ENDS_TOPIC,
-        queue_id: 0,
-        flag: 0,
-        sys_flag: 0,
-        born_timestamp: log.node.wall(),
-        born_host: log.node.advertised,
-        store_host: log.node.advertised,
-        reconsume_times: 0,
-        prepared_transaction_offset: 0,
-        body: &ends.encode(),
-        properties: lite::MARK,
-        edits: &[],
-    };
+    let topic = SystemTopic::open(&log.store, LITE_ENDS_TOPIC, 0, log.node.advertised)?;
     let mut batch = AppendBatch::default();
-    encode_record(&mut batch.bytes, &record).map_err(|_| StoreError::Malformed)?;
-    batch.push(0, log.store.queue_or_create(LITE_ENDS_TOPIC, 0)?, TagsCode::Fixed(0));
+    topic.append_to(&mut batch, log.node.wall(), &ends.encode(), lite::MARK)?;
     Ok(batch)
 }

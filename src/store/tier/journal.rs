@@ -7,10 +7,10 @@
 use std::net::SocketAddr;
 
 use super::{Flaw, TierError};
-use crate::proto::message::{encode_record, system, NewRecord};
+use crate::proto::message::system;
 use crate::proto::tier::Change;
 use crate::store::snapshot::{self, Kind};
-use crate::store::{AppendBatch, Store, StoreError, TagsCode};
+use crate::store::{AppendBatch, Store, SystemTopic};
 
 const VERSION: u8 = 1;
 pub(super) const CHANGE: Kind = Kind { magic: *b"metaqTCC", version: 1 };
@@ -64,30 +64,15 @@ pub(crate) fn batches(
     change: &Change,
 ) -> Result<Vec<AppendBatch>, TierError> {
     let bytes = snapshot::encode(CHANGE, change)?;
-    let queue = store.queue_or_create(system::TIER_TOPIC, 0)?;
+    let topic = SystemTopic::open(store, system::TIER_TOPIC, 0, host)?;
     let parts: Vec<_> =
         (0u32..).zip(bytes.chunks(PART_BYTES_MAX.min(store.options.segment_size / 4) as usize)).collect();
     let count = (parts.len() as u32).to_be_bytes();
     let batch = |parts: &[(u32, &[u8])]| {
         let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };
         for (number, part) in parts {
-            let record = NewRecord {
-                topic: system::TIER_TOPIC,
-                queue_id: 0,
-                flag: 0,
-                sys_flag: 0,
-                born_timestamp: store.env.clock.now(),
-                born_host: host,
-                store_host: host,
-                reconsume_times: 0,
-                prepared_transaction_offset: 0,
-                body: &[&[VERSION][..], &id.to_be_bytes(), &number.to_be_bytes(), &count, part].concat(),
-                properties: "",
-                edits: &[],
-            };
-            let start = batch.bytes.len();
-            encode_record(&mut batch.bytes, &record).map_err(|_| StoreError::Malformed)?;
-            batch.push(start, queue.clone(), TagsCode::Fixed(0));
+            let body = [&[VERSION][..], &id.to_be_bytes(), &number.to_be_bytes(), &count, part].concat();
+            topic.append_to(&mut batch, store.env.clock.now(), &body, "")?;
         }
         Ok(batch)
     };

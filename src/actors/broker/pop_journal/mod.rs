@@ -16,9 +16,9 @@ use crate::actors::state::{store_failure, DeadLetter, Gathered, JournalMessage, 
 use crate::broker::pop::{attempts, dead_letter_op_record, records, Incarnation, Ledger, Number, Op, Turn};
 use crate::broker::{BrokerError, Effect, Report};
 use crate::env::{offload, pause_point, Canary, Point};
-use crate::proto::message::{encode_record, system, NewRecord};
+use crate::proto::message::system;
 use crate::proto::PhysicalOffset;
-use crate::store::{AppendBatch, ConsumeQueue, GroupId, TagsCode, Trouble};
+use crate::store::{AppendBatch, StoreError, SystemTopic, Trouble};
 
 /// How often offsets are published while there are ledgers.
 const TICK_EVERY: Duration = Duration::from_secs(1);
@@ -196,7 +196,7 @@ impl State {
                 let appended = log.writer.append_regardless(Point::PopJournal, batch).await;
                 (appended.map_err(|_| failed("the log writer has stopped")), own)
             }
-            Err(error) => (Err(error), 0),
+            Err(error) => (Err(store_failure(&error)), 0),
         };
         let stored = |item: usize| {
             appended.as_ref().map_err(Clone::clone)?.results[item].as_ref().map_err(store_failure).copied()
@@ -244,9 +244,10 @@ impl State {
     }
 
     /// The turn's records, and how many they are. Behind them each dead letter follows its `Op::DeadLetter`, as one unit.
-    fn batch(&self, turn: &Turn, letters: &[DeadLetter]) -> Result<(AppendBatch, usize), BrokerError> {
+    fn batch(&self, turn: &Turn, letters: &[DeadLetter]) -> Result<(AppendBatch, usize), StoreError> {
+        let node = &self.parts.node;
         let store = &self.parts.log.store;
-        let queue = store.queue_or_create(system::POP_JOURNAL_TOPIC, 0).map_err(|error| store_failure(&error))?;
+        let journal = SystemTopic::open(store, system::POP_JOURNAL_TOPIC, 0, node.advertised)?;
         // Consumers have to go on when the disk is too full for sends.
         let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };
         let bytes_max = BODY_BYTES_MAX.min(store.options().segment_size / 4) as usize;
@@ -254,7 +255,7 @@ impl State {
         let attempts = attempts::encode(&turn.attempts, bytes_max / 4);
         for (index, body) in bodies.iter().enumerate() {
             let properties = if index + 1 == bodies.len() { &attempts } else { "" };
-            self.push(&mut batch, &queue, body, properties)?;
+            journal.append_to(&mut batch, node.wall(), body, properties)?;
         }
         for DeadLetter { dead_lettering, record, queue: dead_queue, tags_code, .. } in letters {
             let op = Op::DeadLetter {
@@ -262,39 +263,13 @@ impl State {
                 offset: dead_lettering.offset,
                 bytes: record.len() as u32,
             };
-            let unit = self.push(&mut batch, &queue, &dead_letter_op_record(&op, turn.replay_from.0), "")?;
+            let body = dead_letter_op_record(&op, turn.replay_from.0);
+            let unit = journal.append_to(&mut batch, node.wall(), &body, "")?;
             let start = batch.bytes.len();
             batch.bytes.extend_from_slice(record);
             batch.push_to_group(start, Arc::clone(dead_queue), *tags_code, unit);
         }
         Ok((batch, bodies.len()))
-    }
-
-    fn push(
-        &self,
-        batch: &mut AppendBatch,
-        queue: &Arc<ConsumeQueue>,
-        body: &[u8],
-        properties: &str,
-    ) -> Result<GroupId, BrokerError> {
-        let node = &self.parts.node;
-        let start = batch.bytes.len();
-        let record = NewRecord {
-            topic: system::POP_JOURNAL_TOPIC,
-            queue_id: 0,
-            flag: 0,
-            sys_flag: 0,
-            born_timestamp: node.wall(),
-            born_host: node.advertised,
-            store_host: node.advertised,
-            reconsume_times: 0,
-            prepared_transaction_offset: 0,
-            body,
-            properties,
-            edits: &[],
-        };
-        encode_record(&mut batch.bytes, &record).map_err(|error| failed(&error.to_string()))?;
-        Ok(batch.push(start, Arc::clone(queue), TagsCode::Fixed(0)).group)
     }
 
     /// Forgets open messages that retention has deleted.

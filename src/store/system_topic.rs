@@ -1,0 +1,52 @@
+//! Builds the records of the four journals that a broker keeps in its commit log: POP ledgers, the tier's catalog,
+//! recorded changes, and the ends of lite topics.
+//!
+//! Each journal replays its records and survives retention in its own way. DESIGN.md's decisions say why.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use super::{AppendBatch, ConsumeQueue, GroupId, Store, StoreError, TagsCode};
+use crate::env::Millis;
+use crate::proto::message::{encode_record, NewRecord};
+
+/// One queue of a system topic, opened for appending.
+pub(crate) struct SystemTopic {
+    queue: Arc<ConsumeQueue>,
+    /// The broker's address, which is both the born host and the store host of each record.
+    host: SocketAddr,
+}
+
+impl SystemTopic {
+    /// Creates the queue if it is missing.
+    pub(crate) fn open(store: &Store, topic: &str, queue_id: u32, host: SocketAddr) -> Result<SystemTopic, StoreError> {
+        Ok(SystemTopic { queue: store.queue_or_create(topic, queue_id)?, host })
+    }
+
+    /// Adds a record to `batch` as a new unit, and returns the unit's id. The caller hands the batch to the log writer.
+    pub(crate) fn append_to(
+        &self,
+        batch: &mut AppendBatch,
+        born_timestamp: Millis,
+        body: &[u8],
+        properties: &str,
+    ) -> Result<GroupId, StoreError> {
+        let record = NewRecord {
+            topic: self.queue.topic(),
+            queue_id: self.queue.id() as i32,
+            flag: 0,
+            sys_flag: 0,
+            born_timestamp,
+            born_host: self.host,
+            store_host: self.host,
+            reconsume_times: 0,
+            prepared_transaction_offset: 0,
+            body,
+            properties,
+            edits: &[],
+        };
+        let start = batch.bytes.len();
+        encode_record(&mut batch.bytes, &record).map_err(|_| StoreError::Malformed)?;
+        Ok(batch.push(start, Arc::clone(&self.queue), TagsCode::Fixed(0)).group)
+    }
+}
