@@ -18,6 +18,9 @@ mod signal;
 mod timing;
 mod waiting;
 
+#[cfg(all(test, feature = "client"))]
+mod tests;
+
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -25,6 +28,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
 use crate::env::{spawn, BuggifySite, Canary, Env, Millis};
 use crate::proto::body::ExpiredQueues;
+use crate::proto::message::{lite, patch_offsets};
 use crate::store::{
     AppendBatch, AppendItem, AppendResult, Deduplication, FlushMode, GroupId, JobDone, LogWriter, Progress, StoreError,
     SyncDone,
@@ -309,8 +313,11 @@ impl State {
         let mut all = Vec::with_capacity(self.joined.items.len());
         append(writer, &mut self.joined, &mut all).await;
         let mut all = all.into_iter();
-        for PendingBatch { batch, mut results, wait, reply, .. } in parts {
+        let mut base = 0;
+        for PendingBatch { mut batch, mut results, wait, reply, .. } in parts {
             results.extend(all.by_ref().take(batch.items.len()));
+            patch_as_written(&mut batch, &results, &self.joined.bytes[base..]);
+            base += batch.bytes.len();
             self.appended(myself, Appended { batch, results, durability: Durability::AsPromised }, wait, reply);
         }
     }
@@ -461,6 +468,20 @@ fn join(joined: &mut AppendBatch, batch: &AppendBatch) {
         group: GroupId(first.wrapping_add(item.group.0.wrapping_sub(before))),
         ..item.clone()
     }));
+}
+
+/// Gives the records of `batch` the offsets and store times that the writer put into their joined copies. `written`
+/// begins with those copies.
+fn patch_as_written(batch: &mut AppendBatch, results: &[AppendResult], written: &[u8]) {
+    for (item, result) in batch.items.iter().zip(results) {
+        let Some(stored) = result.as_ref().ok().filter(|stored| stored.repeated.is_none()) else { continue };
+        let range = item.start..item.start + item.len;
+        let record = &mut batch.bytes[range.clone()];
+        patch_offsets(record, stored.queue_offset, stored.physical, stored.store_time);
+        if lite::is_marked(record) {
+            lite::copy_numbers(&written[range], record);
+        }
+    }
 }
 
 /// Locks the pending queue, even if the lock is poisoned.

@@ -27,7 +27,8 @@ pub enum Durability {
 
 /// The log writer's reply to an append.
 pub struct Appended {
-    /// The batch, returned so that the caller can reuse its buffers.
+    /// The batch, returned so that the caller can reuse its buffers. Each record that was written has its offsets and
+    /// store time, as in the log.
     pub batch: AppendBatch,
     /// One result for each item of the batch, in the same order.
     pub results: Vec<AppendResult>,

@@ -90,6 +90,13 @@ pub(crate) fn fill(record: &mut [u8], incarnation: u64, offset: u64) {
     }
 }
 
+/// Copies the numbers that [`fill`] has written from one copy of a record to another.
+pub(crate) fn copy_numbers(filled: &[u8], record: &mut [u8]) {
+    let offset_end = record.len() - 1 - MARK.len();
+    let start = offset_end - DIGITS;
+    record[start..].copy_from_slice(&filled[start..]);
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::{encode_record, parse, BodyCrc, Edit, NewRecord, Parsed};
