@@ -269,8 +269,12 @@ impl State {
         let mut rest = writing.drain(..).peekable();
         while let Some(first) = rest.next() {
             // Joining saves system calls under SYNC_FLUSH. ASYNC_FLUSH writes small batches through the mapping.
+            // A full disk takes or refuses a whole write, so its batches must agree in `makes_room`.
+            let makes_room = first.batch.makes_room;
             let joins = |bytes: usize, next: &PendingBatch| {
-                self.flush == FlushMode::Sync && bytes + next.batch.bytes.len() <= JOINED_BYTES_MAX
+                self.flush == FlushMode::Sync
+                    && next.batch.makes_room == makes_room
+                    && bytes + next.batch.bytes.len() <= JOINED_BYTES_MAX
             };
             if !rest.peek().is_some_and(|next| joins(first.batch.bytes.len(), next)) {
                 self.write_one(myself, first).await;
@@ -278,6 +282,7 @@ impl State {
             }
             let mut parts = vec![first];
             self.joined.clear();
+            self.joined.makes_room = makes_room;
             join(&mut self.joined, &parts[0].batch);
             while let Some(next) = rest.next_if(|next| joins(self.joined.bytes.len(), next)) {
                 join(&mut self.joined, &next.batch);

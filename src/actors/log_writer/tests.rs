@@ -5,7 +5,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::env::real;
 use crate::proto::message::{encode_record, NewRecord};
-use crate::store::{open, Opened, Store, StoreOptions, TagsCode};
+use crate::store::{open, Opened, Refusal, Store, StoreOptions, TagsCode};
 
 const TOPIC: &str = "Orders";
 
@@ -99,4 +99,23 @@ async fn joined_batches_come_back_as_they_are_in_the_log() {
     let segment = fixture.folder.path().join("commitlog/00000000000000000000");
     let log = real::env().disk.read_to_end(&segment, 1 << 20).unwrap();
     assert_eq!(returned, log[..returned.len()]);
+}
+
+#[tokio::test]
+async fn a_full_disk_takes_exactly_the_batches_that_make_room() {
+    let fixture = Fixture::start().await;
+    fixture.append_together([fixture.batch("")]).await;
+    fixture.store.set_disk_full(Some("the disk is full".to_owned()));
+    let flags = [false, true, true, false, false, true];
+    let batches = flags.map(|makes_room| AppendBatch { makes_room, ..fixture.batch("") });
+
+    let replies = fixture.append_together(batches).await;
+
+    for (makes_room, appended) in flags.into_iter().zip(replies) {
+        match &appended.results[0] {
+            Ok(_) => assert!(makes_room, "an ordinary send was stored"),
+            Err(StoreError::Refused { refusal: Refusal::DiskFull, .. }) if !makes_room => {}
+            Err(error) => panic!("a batch with makes_room={makes_room} failed: {error}"),
+        }
+    }
 }
