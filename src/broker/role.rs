@@ -7,10 +7,10 @@
 //! A slave becomes the master in [`Step`]s, one after the other:
 //!
 //! ```text
-//! slave ─▶ StopFollowing ─▶ AskOthers ─▶ StopCopying ─▶ LowerOffsets ─▶ BeginEpoch ─▶ SaveRole
-//!   ▲            └──────────────┴─────────────┴──────────────┴─────────────┴────────────┤
-//!   └──────────── a step that fails: it follows again                                   ▼
-//!                                         master ◀─ Register ◀─ TakeWrites ◀─ Supersede ┘
+//! slave ─▶ StopFollowing ─▶ AskOthers ─▶ StopCopying ─▶ LowerOffsets ─▶ BeginEpoch ─▶ LoadTransactions ─▶ SaveRole
+//!   ▲            └──────────────┴─────────────┴──────────────┴─────────────┴────────────────┴───────────────┤
+//!   └──────────── a step that fails: it follows again                                                       ▼
+//!                                                             master ◀─ Register ◀─ TakeWrites ◀─ Supersede ┘
 //! ```
 //!
 //! Until `TakeWrites`, sends are refused with a code that makes clients retry (ROL-10). A [`Promotion`] only says which
