@@ -33,7 +33,7 @@ pub(crate) async fn connect<S: Service>(
         let connection = connection.clone();
         spawn(async move {
             if turns_out_misled(&env, &address, peer.ip(), &connection).await {
-                tracing::info!(address, was = %peer.ip(), "the name leads to another address now; connecting again");
+                tracing::info!(address, was = %peer.ip(), "the host name now resolves to another address; reconnecting");
                 connection.close();
                 on_misled();
             }

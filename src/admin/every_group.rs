@@ -211,7 +211,7 @@ impl Cluster {
             match self.store_pending_changes(known, &missed).await {
                 Ok(()) => note!(self, "note: {} gets the change when it returns", named(&missed.lacking)),
                 Err(error) => {
-                    why = format!("the controllers cannot note that: {}", story(&error));
+                    why = format!("the controllers cannot record the pending change: {}", story(&error));
                     left.append(&mut missed.lacking);
                 }
             }
@@ -240,7 +240,7 @@ impl Cluster {
         loop {
             let outcome = match known.leader() {
                 Some(leader) => self.admin.defer_change(leader, missed).await.map_err(anyhow::Error::from),
-                None => Err(Failure::unreachable("none leads a majority").into()),
+                None => Err(Failure::unreachable("no controller leads a majority").into()),
             };
             match outcome {
                 Err(error) if is_passing(&error) && !retry.is_over() => retry.pause().await,

@@ -219,7 +219,7 @@ impl Report {
             Report::OffsetMoved { group, .. } => ("offset moved", Arc::clone(group)),
             Report::LateEnd { id, .. } => ("late end", Arc::clone(&id.group)),
             Report::TransactionGivenUp { id, .. } => ("transaction given up", Arc::clone(&id.group)),
-            Report::NobodyToAsk { group } => ("nobody to ask", Arc::clone(group)),
+            Report::NobodyToAsk { group } => ("no producer for a back-check", Arc::clone(group)),
             Report::HalfMessagesLost { .. } => ("half messages lost", "".into()),
             Report::OpenMessagesLost { group, .. } => ("open messages lost", Arc::clone(group)),
             Report::NoDeadLetter { group, .. } => ("no dead letter", Arc::clone(group)),

@@ -88,7 +88,7 @@ pub enum BrokerError {
     SendRate { user: String, rate: i64 },
     #[error("user `{user}` has {limit} connections, which is its limit")]
     ConnectionLimit { user: String, limit: i64 },
-    #[error("the broker has no room for a connection, and {party} holds as many as anybody")]
+    #[error("the broker has no free connection slot, and nobody holds more slots than {party}")]
     NoSeat { party: String },
     #[error("user `{user}` may create {limit} topics, and has {created}")]
     TopicLimit { user: String, limit: i64, created: usize },

@@ -146,7 +146,7 @@ enum Command {
     Context(context::ContextArgs),
     Audit(audit::AuditArgs),
     Bench(bench::BenchArgs),
-    /// Tiered storage in a bucket: status, flush, check, shorten, take-over
+    /// Object storage in a bucket: status, flush, check, shorten, take-over
     Tier(tier::TierArgs),
     /// A stopped broker's files: check, parked, restore
     Store(store::StoreArgs),

@@ -197,9 +197,10 @@ impl Connections {
         let abandoned = pin!(link.abandoned.since(link.abandoned.count()));
         match select(Box::pin(self.connect(link, deadline, limit)), abandoned).await {
             Either::Left((handle, _)) => handle,
-            Either::Right(_) => {
-                Err(Error::Unreachable { address: link.address.clone(), reason: "it has left the routes".to_owned() })
-            }
+            Either::Right(_) => Err(Error::Unreachable {
+                address: link.address.clone(),
+                reason: "it is no longer in the routes".to_owned(),
+            }),
         }
     }
 

@@ -46,7 +46,7 @@ pub enum SetError {
     #[error("a request can have {REQUEST_KEYS_MAX} keys and {} bytes at most", properties::BYTES_MAX)]
     TooLarge,
     /// There is no such key, and it resembles one that protects the server.
-    #[error("unknown setting `{key}`, did you mean `{nearest}`? It bears on security: correct it or remove it")]
+    #[error("unknown setting `{key}`, did you mean `{nearest}`? It affects security: correct it or remove it")]
     NearMiss {
         /// The key asked for.
         key: String,
@@ -161,7 +161,7 @@ pub(super) fn changed<S: Serialize + DeserializeOwned>(
         return Ok(None);
     }
     if server == Server::Broker && is_implied_by_failover(key, value) {
-        return Err(SetError::bad_value(key, value, "only with enableFailover do controllers choose it".to_owned()));
+        return Err(SetError::bad_value(key, value, "controllers choose it only with enableFailover".to_owned()));
     }
     let changed = with(settings, key, value).map_err(|error| match error {
         SetError::UnknownKey { key: shown, nearest: served } => {

@@ -25,7 +25,7 @@ settings! {
     config_store_path: PathBuf = "namesrv/namesrv.properties".into(), path;
     /// Interval between scans for brokers whose heartbeat has expired, in ms.
     scan_not_active_broker_interval: u64 = 5_000;
-    /// Include the pinned queue list of an ordered topic in its route.
+    /// Include the key queues of an ordered topic in its route.
     order_message_enable: bool = false, live;
     /// Return the configuration of ordered topics to brokers when they register.
     return_order_topic_config_to_broker: bool = true, live;

@@ -44,7 +44,7 @@ impl Contacts {
         let since = self.get(&heartbeat.name, heartbeat.start).map(|known| known.since);
         if since.is_none() {
             if self.count >= CONTACTS_MAX {
-                return Err(format!("this controller hears from {CONTACTS_MAX} brokers already"));
+                return Err(format!("this controller is at its limit of {CONTACTS_MAX} brokers"));
             }
             self.count += 1;
         }

@@ -212,7 +212,9 @@ impl Groups {
             Some(known) if !known.manual && !known.retired || known.version >= group.version => {
                 return Err(Refusal::Stale)
             }
-            None if self.0.len() >= GROUPS_MAX => return because(format!("the controllers keep {GROUPS_MAX} groups")),
+            None if self.0.len() >= GROUPS_MAX => {
+                return because(format!("the controllers are at their limit of {GROUPS_MAX} replica groups"))
+            }
             _ => {}
         }
         self.0.insert(name.to_owned(), group.clone());
@@ -338,11 +340,11 @@ fn alter_set(group: &mut Group, epoch: i32, alter: &Alter, canaries: &Canaries) 
     let may_join = |id: &u64| group.members.get(id).is_some_and(|member| !member.learner);
     let trusted: BTreeSet<u64> = alter.set.difference(&alter.doubted).copied().collect();
     if !trusted.contains(&master) || !alter.set.iter().all(may_join) || !alter.doubted.is_subset(&alter.set) {
-        return because("the set has to hold the master, and members only");
+        return because("the in-sync set must contain the master, and only members of the replica group");
     }
     let shrinks = !group.set.is_subset(&alter.set);
     if shrinks && trusted.len() < alter.min_in_sync && !canaries.has(Canary::ShrinkBelowMin) {
-        return because("the set would have fewer than minInSyncReplicas trusted members");
+        return because("the in-sync set would have fewer than minInSyncReplicas trusted members");
     }
     group.set = alter.set.clone();
     group.doubted = alter.doubted.clone();

@@ -325,7 +325,7 @@ impl Judge {
         let step = match wish {
             Wish::Probe => return Ok(None),
             Wish::Alter(alter) => Step::Alter { epoch: *epoch, alter: alter.clone() },
-            Wish::Served(served) if served.len() > PENDING_CHANGES_MAX => return because("too many marks"),
+            Wish::Served(served) if served.len() > PENDING_CHANGES_MAX => return because("too many pending changes"),
             Wish::Served(served) => Step::Served { epoch: *epoch, served: served.clone() },
             Wish::HandOver(to) => {
                 let id = successor(&self.ballot(name, group, now), *to, &self.load(groups))?;
@@ -358,7 +358,8 @@ impl Judge {
             return match order {
                 Order::Promote { force: true, .. } => Ok(Ordered::First(change(Step::Adopt(Box::new(group))))),
                 _ => because(format!(
-                    "the group is not adopted yet: it waits for {}; `metaq broker promote --force` goes on without",
+                    "the group is not adopted yet: it waits for {}; `metaq broker promote --force` elects a master \
+                     without waiting",
                     adoption.awaited().unwrap_or_else(|| "one more time-out".to_owned())
                 )),
             };

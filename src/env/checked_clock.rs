@@ -127,7 +127,7 @@ impl CheckedClock {
         if state.doubt.replace((doubted, since)).is_none() {
             tracing::warn!(
                 by_seconds = step_ms / 1_000,
-                "the clock was set forward; that lets nothing expire for an hour"
+                "the clock was set forward; expiry ignores the jump for an hour"
             );
         }
         Some(Doubt { step_ms, left_ms })

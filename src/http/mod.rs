@@ -162,7 +162,7 @@ impl Http {
         if ports.is_empty() {
             return Ok(Http::default());
         }
-        let thread = env.net.start_thread("http".to_owned())?.context("HTTP needs a thread")?;
+        let thread = env.net.start_thread("http".to_owned())?.context("cannot start a thread for the HTTP server")?;
         let env = env.clone();
         let runtime = Handle::current();
         let (started, outcome) = oneshot::channel();

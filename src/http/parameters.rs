@@ -48,14 +48,14 @@ pub(super) fn parse(query: &str, body: &[u8], takes_json: impl Fn(&str) -> bool)
         for value in values.into_iter().map(RawValue::get).filter(|value| *value != "null") {
             let wrong = |what: &str| Problem::bad_request(format!("`{name}` {what}"));
             let text = match value.as_bytes()[0] {
-                b'"' => serde_json::from_str(value).map_err(|_| wrong("has an escape that is no character"))?,
+                b'"' => serde_json::from_str(value).map_err(|_| wrong("has an invalid escape sequence"))?,
                 b'{' if has_binary => {
                     let Binary { base64 } =
                         serde_json::from_str(value).map_err(|_| wrong(r#"is a string, or {"base64": "…"}"#))?;
                     parameters.entry("base64".to_owned()).or_default().push(base64);
                     continue;
                 }
-                b'{' | b'[' if !takes_json(&name) => return Err(wrong("is no string, number or boolean")),
+                b'{' | b'[' if !takes_json(&name) => return Err(wrong("is not a string, number or boolean")),
                 _ => value.to_owned(),
             };
             // One list keeps the order of text and binary bodies.

@@ -70,7 +70,7 @@ impl Admission {
         let (slot, is_provisional) = descriptors.slots.enter(peer.ip().to_canonical(), bounds);
         if is_provisional && self.logged.pass((), self.env.clock.monotonic_ms()).is_some() {
             if let Some(occupancy) = descriptors.slots.occupancy(bounds.of_process, 100) {
-                tracing::warn!("{occupancy}; others get in by closing one of those");
+                tracing::warn!("{occupancy}; new connections of others will evict one of these");
             }
         }
         (slot, is_provisional)
@@ -143,7 +143,7 @@ impl Counted {
             slot.watch(cx.waker());
         }
         match slot.is_evicted() {
-            true => Poll::Ready(Err(io::Error::other("another connection needed its place"))),
+            true => Poll::Ready(Err(io::Error::other("it was evicted to free a connection slot"))),
             false => poll,
         }
     }

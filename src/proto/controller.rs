@@ -224,7 +224,7 @@ impl std::fmt::Display for Fitness {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Fitness::Fit => "has room",
-            Fitness::Tight => "has little room",
+            Fitness::Tight => "is low on disk space",
             Fitness::WrongClock => "has a wrong clock",
             Fitness::Full => "has a disk above diskSpaceCleanForciblyRatio",
             Fitness::Refusing => "has a full disk or cannot write",

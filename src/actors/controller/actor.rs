@@ -222,11 +222,15 @@ impl State {
 
 fn log(broker: &str, step: &Step) {
     match step {
-        Step::Adopt(group) => tracing::info!(broker, members = group.members.len(), "the controllers adopted a group"),
+        Step::Adopt(group) => tracing::info!(
+            broker,
+            members = group.members.len(),
+            "the controllers adopted a replica group for automatic failover"
+        ),
         Step::Elect { id, .. } => tracing::info!(broker, member = id, "the controllers elected a master"),
         Step::Depose { .. } => tracing::warn!(broker, "the master is lost, and no trusted member runs"),
         Step::Forget { id, .. } => {
-            tracing::info!(broker, member = id, "the controllers forgot a member that was replaced")
+            tracing::info!(broker, member = id, "the controllers removed a member that was replaced")
         }
         _ => {}
     }

@@ -69,7 +69,7 @@ impl Request {
             request::CONTROLLER_GET_SYNC_STATE_DATA if body.len() > NAMES_BYTES_MAX => invalid("too many broker names"),
             request::CONTROLLER_GET_SYNC_STATE_DATA => serde_json::from_slice(body)
                 .map(Request::Sets)
-                .or_else(|_| invalid("the body is no list of broker names")),
+                .or_else(|_| invalid("the body is not a list of broker names")),
             request::CONTROLLER_ELECT_MASTER if text("designateElect") != "true" => Err(not_for_brokers()),
             request::CONTROLLER_ELECT_MASTER => match text("brokerId").parse::<i64>() {
                 Ok(id) => Ok(Request::Elect { group: group(), id: u64::try_from(id).ok() }),

@@ -77,7 +77,7 @@ pub struct Status {
 #[non_exhaustive]
 pub enum Declined {
     /// Nothing was proposed. Ask the leader.
-    #[error("this controller is not the leader; {}", .leader.as_ref().map_or("it knows none".to_owned(), |it| format!("ask {it}")))]
+    #[error("this controller is not the leader; {}", .leader.as_ref().map_or("no leader is known".to_owned(), |it| format!("ask {it}")))]
     NotLeader {
         /// Its address, if it is known.
         leader: Option<String>,
@@ -191,7 +191,7 @@ impl ControllerHandle {
         if matches!(order, Order::Promote { .. }) && has_others {
             let choice = Change { name: order.name().to_owned(), step: Step::Choose { epoch: group.epoch } };
             if let Err(why) = self.consensus.propose(choice).await {
-                tracing::warn!(broker = order.name(), %why, "the chosen master may be moved to spread the load");
+                tracing::warn!(broker = order.name(), %why, "cannot record the chosen master; the balancer may move it");
             }
         }
         Ok(group)

@@ -209,7 +209,7 @@ impl Links {
             if link.address != *leader {
                 self.env.clock.sleep(ASK_OTHERS_AFTER).await;
             }
-            let connection = lock(&link.connection).clone().ok_or("no controller leads")?;
+            let connection = lock(&link.connection).clone().ok_or("the controllers have no leader")?;
             self.call::<Group>(&connection, own_request::CHANGE_GROUP, request, limit).await
         };
         let mut calls: FuturesUnordered<_> = self.all().into_iter().map(ask).collect();

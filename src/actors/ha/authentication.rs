@@ -113,7 +113,7 @@ impl SlaveAuthentication {
 }
 
 const NO_MEMBER: &str =
-    "it is no member: a slave needs the inner credentials, a certificate of haTrustCertPath, or an address in \
+    "the peer is not authenticated: a slave needs the inner credentials, a certificate of haTrustCertPath, or an address in \
                          haAllowedAddresses";
 
 /// A slave's stream to its master. It handles a challenge, if one comes, transparently to the caller.
@@ -166,7 +166,7 @@ impl Stream for Proving {
                         }
                         None => {
                             return Poll::Ready(Err(refusal(
-                                "the master serves only members; set the inner credentials",
+                                "the master serves only authenticated slaves; set the inner credentials",
                             )))
                         }
                     };

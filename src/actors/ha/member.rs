@@ -97,7 +97,10 @@ impl HaState {
     pub(crate) async fn begin_elected_epoch(&self, end: PhysicalOffset, number: i32) -> Result<(), String> {
         let mut epochs = Epochs::clone(&self.epochs());
         if let Some(last) = epochs.last().filter(|last| last.number >= number) {
-            return Err(format!("this log has epoch {}, and the controllers gave out {number}", last.number));
+            return Err(format!(
+                "this log already has epoch {}, so it cannot begin the elected epoch {number}",
+                last.number
+            ));
         }
         epochs.begin_numbered(end, number);
         self.save_epochs(epochs).await.map_err(|error| error.to_string())

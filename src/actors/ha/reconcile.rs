@@ -139,7 +139,7 @@ impl Following {
         let cause = match MasterLink::open(self, protocol, true).await?.compare(from, &own).await? {
             Compared::Equal => return Ok(()),
             Compared::Different => "has other records than this log",
-            Compared::Expired => "has deleted the records that could show this log to be a copy of its own,",
+            Compared::Expired => "has deleted the records needed to compare the two logs",
         };
         Err(End::Refused(format!(
             "the master {cause} before {end}: move this slave's store away to have it copy the master anew"

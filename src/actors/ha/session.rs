@@ -44,7 +44,7 @@ pub(super) enum End {
     Stopped,
     #[error("another connection claims to be slave {id}: it has reconnected, or two slaves have that brokerId")]
     Replaced { id: u64 },
-    #[error("the slave was told of another epoch than this master's")]
+    #[error("the slave expects a different epoch from this master's")]
     OtherEpoch,
 }
 

@@ -65,10 +65,10 @@ impl Shedder {
         }
         match (was_fresh, rules.freshness() == Freshness::Fresh) {
             (true, false) => tracing::warn!(
-                "this NameServer does not hear the controllers' leader or a master, so its routes may be stale; \
-                 sending clients on to other NameServers"
+                "this NameServer has lost contact with the controllers' leader or a master, so its routes may be stale; \
+                 disconnecting clients so that they try other NameServers"
             ),
-            (false, true) => tracing::info!("this NameServer hears its cluster again, and keeps its clients"),
+            (false, true) => tracing::info!("this NameServer is in contact with its cluster again"),
             _ => {}
         }
         let due = rules.on_tick(now);

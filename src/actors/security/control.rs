@@ -245,7 +245,7 @@ impl AccessControl {
         }
         if !self.env.canary(Canary::UsersNotSaved) || before.users.is_empty() {
             private_file::save(&*self.env.disk, &path, &content).await.map_err(|error| {
-                tracing::error!(%error, "users and policies stay as they were");
+                tracing::error!(%error, "cannot save users and policies; the previous ones stay in use");
                 ChangeError::Failed(error.to_string())
             })?;
         }

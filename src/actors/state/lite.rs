@@ -65,7 +65,7 @@ pub(crate) fn expire(log: &Log, tables: &Tables) -> Result<(), StoreError> {
         drop(log.writer.append(record_of(log, &Ends(incarnations.to_vec()))?, false));
     }
     if !ended.is_empty() {
-        tracing::info!(count = ended.len(), "ending lite topics that are idle or have no message left");
+        tracing::info!(count = ended.len(), "expiring lite topics that are idle or have no message left");
     }
     Ok(())
 }

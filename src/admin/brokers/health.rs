@@ -136,7 +136,7 @@ fn clock_rows(all: &[Broker], asked: Range<Millis>) -> Vec<HealthCheck> {
     let row = |broker: &Broker| {
         let time = broker.text(CLOCK)?.parse::<i64>().ok()?;
         let skew = time.saturating_sub(time.max(asked.start.0).min(asked.end.0));
-        let what = format!("its clock is {} that of this command: set one of them right", skew_text(skew));
+        let what = format!("its clock is {} that of this command: correct one of the clocks", skew_text(skew));
         (skew.unsigned_abs() > SKEW_MS_MAX)
             .then(|| HealthCheck::new("broker", Some(&broker.name), &broker.address, (State::Warning, what)))
     };

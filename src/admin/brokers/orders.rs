@@ -74,7 +74,9 @@ async fn elect(cluster: &Cluster, leader: &str, name: &str, id: Option<u64>, for
     cluster.until(ROUTE_LIMIT, has_master).await;
     let Some((id, master)) = group.master.zip(group.master_member()) else {
         let failure = Failure::unreachable(format!("{name} has no master yet"));
-        return Err(failure.hint(format!("{} says who is awaited", cluster.command("cluster health"))).into());
+        return Err(failure
+            .hint(format!("{} shows which members it waits for", cluster.command("cluster health")))
+            .into());
     };
     note!(cluster, "member {id} at {} is the master of {name}, in epoch {}", master.address, group.epoch);
     if force && group.unsure_epoch == group.epoch {

@@ -182,7 +182,7 @@ pub async fn take_over(cluster: Cluster, _: NoArgs) -> Result<Plan<Vec<RestoredC
     let is_owner = |status: &TierStatus| !status.is_read_only && !status.is_replaced;
     let copies = Vec::from_iter(masters(&cluster).await?.into_iter().filter(|(_, status)| !is_owner(status)));
     if copies.is_empty() {
-        return Err(Failure::refused("no master only reads its bucket").into());
+        return Err(Failure::refused("every master already owns its bucket").into());
     }
     let row = |(master, status): &(Target, TierStatus)| RestoredCopy {
         broker: master.name.clone(),
@@ -215,5 +215,5 @@ async fn carry_out(
         return Ok(());
     }
     let why = status.errors.first().map_or("it has restarted, or the bucket is slow", |error| error);
-    Err(Failure::unreachable(format!("{} has not carried the order out: {why}", master.name)).into())
+    Err(Failure::unreachable(format!("{} has not applied the change: {why}", master.name)).into())
 }

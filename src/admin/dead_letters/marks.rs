@@ -152,6 +152,8 @@ impl<'a> Marker<'a> {
     async fn store(&self, queue: &MessageQueue, offsets: Vec<(i64, i64)>) -> Result<()> {
         let body = serde_json::to_vec(&StateChange { queue: queue.queue_id, state: self.state, offsets })?;
         let stored = self.cluster.admin.append_beside(queue, &self.topic, body).await;
-        stored.with_context(|| format!("cannot store a mark in {} at {}", self.topic, queue.broker_name))
+        stored.with_context(|| {
+            format!("cannot store the state of dead letters in {} at {}", self.topic, queue.broker_name)
+        })
     }
 }

@@ -109,7 +109,7 @@ impl Origins {
         if let [first, second] = Vec::from_iter(&self.0)[..] {
             note!(
                 cluster,
-                "warning: letters of both {first} and {second} go to {to}; `--to-own-topic` sends each to its own"
+                "warning: dead letters of both {first} and {second} go to {to}; `--to-own-topic` sends each to its own"
             );
         }
     }

@@ -26,7 +26,7 @@ pub struct ListWaiting {
 }
 
 record! {
-    WaitingMessage, "no message waits for its time";
+    WaitingMessage, "no delayed messages are waiting";
     due: Option<Millis>, "DUE";
     broker: String, "BROKER";
     id: String, "ID";

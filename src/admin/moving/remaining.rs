@@ -120,7 +120,7 @@ impl Remaining {
         };
         match named(self.left.iter().filter(|left| left.blocks).map(line)) {
             nothing if nothing.is_empty() => {
-                format!("a second empty round, {}", span(patience.settle.as_millis() as i64))
+                format!("a second check that finds nothing, after {}", span(patience.settle.as_millis() as i64))
             }
             left => left,
         }
@@ -155,7 +155,7 @@ pub(super) async fn scan(
             messages: None,
             until: None,
             blocks: true,
-            detail: "messages have arrived since the last round".to_owned(),
+            detail: "messages have arrived since the last check".to_owned(),
         });
     }
     let is_done = is_empty && earlier == Some(since) && since.has_lasted(patience.settle, now);
@@ -192,7 +192,7 @@ impl Round<'_> {
         let key_queues = std::collections::BTreeMap::from_iter(key_queues);
         sends.extend((!key_queues.is_empty()).then(|| {
             format!(
-                "it has pinned queues of {}, which `metaq topic update TOPIC --ordered pause` moves",
+                "it has key queues of {}, which `metaq topic update TOPIC --ordered pause` moves",
                 named(key_queues.keys())
             )
         }));

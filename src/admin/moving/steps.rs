@@ -183,7 +183,7 @@ impl Step<'_> {
     async fn reopen(&mut self) -> Result<Option<String>> {
         for (topic, list) in self.cluster.admin.key_queues_by_topic().await? {
             if list.contains_key(&self.journal.old) && !self.journal.pins.contains_key(&topic) {
-                note!(self.cluster, "warning: the queues of {topic} were pinned meanwhile, and move without a pause");
+                note!(self.cluster, "warning: the key queues of {topic} were set meanwhile, and move without a pause");
                 self.journal.pins.insert(topic, list);
             }
         }

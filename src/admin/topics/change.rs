@@ -46,7 +46,7 @@ pub struct CreateTopic {
     /// Permission (perm)
     #[arg(long, default_value = "rw")]
     pub perm: Permission,
-    /// Ordered topic: pin its queue list, which favours order over availability (see `metaq topic order`)
+    /// Ordered topic: give it key queues, which favours order over availability (see `metaq topic order`)
     #[arg(short = 'o', long)]
     pub order: bool,
     /// Kind of messages (the attribute `message.type`); without one, a topic takes all kinds but `priority` and `lite`
@@ -94,7 +94,7 @@ pub struct UpdateTopic {
 pub struct DeleteTopic {
     /// Topic name
     pub topic: String,
-    /// Keep the pinned queue list (see `metaq topic order`) for a later topic of this name
+    /// Keep the list of key queues (see `metaq topic order`) for a later topic of this name
     #[arg(long)]
     pub keep_order: bool,
 }

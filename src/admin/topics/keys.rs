@@ -93,7 +93,7 @@ pub struct Move {
     pub from: KeyQueues,
     pub to: KeyQueues,
     pub wanted: Wanted,
-    /// The NameServers pin it.
+    /// The NameServers store it.
     pub is_at_nameservers: bool,
     /// No broker takes its sends, as after a pause that was interrupted.
     is_closed: bool,
@@ -119,7 +119,9 @@ impl KeyPlan {
     /// Changes nothing, and warns of keys that move without a pause.
     pub async fn of(cluster: &Cluster, mut wanted: BTreeMap<String, Wanted>, args: &OrderedArgs) -> Result<KeyPlan> {
         if args.ordered == Some(Ordered::Pause) && cluster.limits.time.is_some() {
-            return Err(Failure::usage("a pause takes longer than a request may").hint("use the command line").into());
+            return Err(Failure::usage("a pause takes longer than an HTTP request may run")
+                .hint("use the command line")
+                .into());
         }
         wanted.retain(|_, it| it.is_ordered || it.was_ordered || it.list.is_some());
         let (ordered, freed): (BTreeMap<_, _>, BTreeMap<_, _>) =
@@ -137,7 +139,7 @@ impl KeyPlan {
             let stays_closed = |it: &&Move| it.is_closed && it.wanted.closed.len() == it.wanted.queues.len();
             let closed = named(self.moves.iter().filter(stays_closed).map(|it| &it.topic));
             if !closed.is_empty() {
-                note!(cluster, "warning: {closed} take no sends, and stay so; if a pause was interrupted, `metaq cluster apply FILE --ordered pause` with your definition opens them all");
+                note!(cluster, "warning: {closed} stay closed to sends; if a pause was interrupted, `metaq cluster apply FILE --ordered pause` with your definition opens them all");
             }
             return;
         }
@@ -199,7 +201,7 @@ impl KeyPlan {
             cluster.admin.fix_queues(&it.topic, &it.to).await?;
             note!(
                 cluster,
-                "pinned {} queues of topic {}",
+                "set {} key queues of topic {}",
                 it.to.values().map(|queues| i64::from(*queues)).sum::<i64>(),
                 it.topic
             );

@@ -25,10 +25,10 @@ const ROUTE_LIMIT: Duration = Duration::from_secs(2);
 pub struct OrderTopic {
     /// Topic name
     pub topic: String,
-    /// Pin N queues on a broker; repeat for each broker
+    /// Set N key queues on a broker; repeat for each broker
     #[arg(long, value_name = "BROKER:N", value_delimiter = ';', value_parser = broker_queues, conflicts_with = "free")]
     pub fix: Vec<(String, i32)>,
-    /// Unpin the queue list, so that clients use the queues of the live brokers
+    /// Clear the list of key queues, so that clients use the queues of the live brokers
     #[arg(long)]
     pub free: bool,
 }
@@ -53,7 +53,8 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
         store_lists(&cluster, [(args.topic.clone(), left)].into()).await?;
         note!(
             cluster,
-            "unpinned the queues of topic {}; unless its type is FIFO or LITE, clients use the queues of the live brokers",
+            "cleared the key queue list of topic {}; unless its type is FIFO or LITE, \
+             clients use the queues of the live brokers",
             args.topic
         );
         return Ok(None);
@@ -65,9 +66,9 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
     let route = cluster.admin.route(&args.topic).await.unwrap_or_default();
     let in_force = route.order_topic_conf.as_deref().map(key_queues::parse).filter(|list| !list.is_empty());
     let Some(queues) = in_force.or(cluster.admin.fixed_queues(&args.topic).await?) else {
-        let failure = Failure::refused(format!("topic `{}` has no pinned queues", args.topic));
+        let failure = Failure::refused(format!("topic `{}` has no key queues", args.topic));
         let fix = cluster.command(&words!("topic order {} --fix BROKER:N", args.topic));
-        return Err(failure.hint(format!("{fix} pins them")).into());
+        return Err(failure.hint(format!("{fix} sets them")).into());
     };
     Ok(Some(queues.into_iter().map(|(broker, queues)| PinnedQueues { broker, queues }).collect()))
 }
@@ -96,9 +97,9 @@ async fn fix(cluster: &Cluster, topic: &str, queues: KeyQueues) -> Result<()> {
         cluster.admin.route(topic).await.is_ok_and(|route| route.order_topic_conf.is_some())
     });
     let total: i64 = queues.values().map(|queues| i64::from(*queues)).sum();
-    note!(cluster, "pinned {total} queues of topic {topic}");
+    note!(cluster, "set {total} key queues of topic {topic}");
     if !seen.await {
-        note!(cluster, "warning: clients do not see the pinned queues: the NameServers need orderMessageEnable=true");
+        note!(cluster, "warning: clients do not see the key queues: the NameServers need orderMessageEnable=true");
     }
     Ok(())
 }

@@ -32,16 +32,16 @@ enum TopicCommand {
     Update(Change<UpdateTopic>),
     /// Delete a topic and its messages
     Delete(Confirm<DeleteTopic>),
-    /// Show or pin the queue list of an ordered topic (orderConf)
+    /// Show or set the key queues of an ordered topic (orderConf)
     ///
     /// Producers map keys to the queues in a topic's route. When a broker is down, its
     /// queues leave the route and keys move to other queues, which breaks their order.
-    /// Pinned queues stay in the route, so sends to a broker that is down fail until
+    /// Key queues stay in the route, so sends to a broker that is down fail until
     /// it is back. NameServers need `orderMessageEnable=true`.
     ///
     ///   metaq topic order Orders                                      show the list
-    ///   metaq topic order Orders --fix broker-a:8 --fix broker-b:8    pin these
-    ///   metaq topic order Orders --free                               unpin
+    ///   metaq topic order Orders --fix broker-a:8 --fix broker-b:8    set it
+    ///   metaq topic order Orders --free                               clear it
     #[command(verbatim_doc_comment)]
     Order(List<OrderTopic>),
     /// Show message counts and throughput per topic

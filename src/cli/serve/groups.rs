@@ -178,7 +178,7 @@ impl GroupThread {
             }
             let _ = end.send(broker.stop(STOP_LIMIT).await);
         };
-        let thread = env.net.start_thread(name.clone())?.context("a replica group needs a thread")?;
+        let thread = env.net.start_thread(name.clone())?.context("cannot start a thread for the replica group")?;
         thread.spawn(Box::pin(serve));
         let started = started.await.unwrap_or_else(|_| Err(anyhow!("its thread has ended")));
         let (node, address, watched) = started.with_context(|| format!("{name} did not start"))?;

@@ -81,7 +81,7 @@ fn parse(text: &str, lite_topic: &Option<String>) -> Result<ReceiptHandle, Statu
     // The handle has the name. An ordinary group that reads the parent may repeat a message's name too.
     match (handle.receipt.lite_topic.as_deref(), lite_topic.as_deref()) {
         (Some(own), Some(named)) if !named.is_empty() && named != own => {
-            Err(invalid("the receipt handle is one of another lite topic"))
+            Err(invalid("the receipt handle belongs to another lite topic"))
         }
         _ => Ok(handle),
     }

@@ -234,9 +234,9 @@ impl Member {
         self.version = group.version;
         let is_deposed = self.mastership().is_some_and(|own| (group.master, group.epoch) != (Some(id), own.epoch));
         if matches!(self.state, State::Manual(_)) {
-            self.resign("the group was adopted", out);
+            self.resign("the controllers have adopted the replica group", out);
         } else if is_deposed || !self.is_committed(&group, id) {
-            self.resign("its mastership or its start has ended", out);
+            self.resign("the controllers have deposed it, or no longer list this incarnation of it", out);
         }
         self.standing.group = Some(Arc::clone(&group));
         self.standing.id = Some(id);

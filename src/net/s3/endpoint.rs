@@ -167,7 +167,7 @@ async fn tunnel(env: &Env, proxy: &str, address: &str) -> Result<Box<dyn Stream>
         Some(200..300) => Ok(stream),
         Some(status @ 500..) => Err(failed(io::Error::other(format!("it responded with {status}")))),
         Some(status) => Err(BucketError::Refused(format!("the proxy {proxy} refused {address} with {status}"))),
-        None => Err(BucketError::Refused(format!("{proxy} is no HTTP proxy; check tieredStoreProxy"))),
+        None => Err(BucketError::Refused(format!("{proxy} is not an HTTP proxy; check tieredStoreProxy"))),
     }
 }
 

@@ -140,11 +140,11 @@ impl Temporary {
         match (key, issued.as_mut().filter(|it| now < it.expires_at)) {
             (Ok(key), _) => Ok(issued.insert(Issued::of(key, env)).credentials.clone()),
             (Err(why), Some(old)) => {
-                tracing::warn!(why, "cannot renew the bucket's key; the old one is still valid");
+                tracing::warn!(why, "cannot renew the bucket's access key; the old one is still valid");
                 old.renew_at = now.plus(RETRY_MS).min(old.expires_at);
                 Ok(old.credentials.clone())
             }
-            (Err(why), None) => Err(BucketError::Unavailable(format!("cannot get a key: {why}"))),
+            (Err(why), None) => Err(BucketError::Unavailable(format!("cannot get an access key: {why}"))),
         }
     }
 
@@ -195,7 +195,7 @@ impl Issuer {
                 from_json(&printed.map_err(|error| format!("tieredStoreCredentialsCommand: {error}"))?)
             }
         };
-        key.ok_or_else(|| "what its source sent has no AccessKeyId and SecretAccessKey".to_owned())
+        key.ok_or_else(|| "the credential provider's response has no AccessKeyId and SecretAccessKey".to_owned())
     }
 }
 

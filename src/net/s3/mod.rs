@@ -132,7 +132,7 @@ impl Bucket for S3 {
         let request = Request::builder().uri(format!("/{}?{query}", bucket_path.trim_end_matches('/')));
         Box::pin(async move {
             let page = parse_listing(&self.call(request, Bytes::new(), XML_BYTES_MAX).await?, own);
-            page.ok_or_else(|| BucketError::Refused("the response is no listing of objects".to_owned()))
+            page.ok_or_else(|| BucketError::Refused("the response is not a listing of objects".to_owned()))
         })
     }
 }

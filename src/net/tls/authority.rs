@@ -23,13 +23,13 @@ impl Authority {
 
     /// One that [`Authority::new`] has made, to issue further certificates. Its [`Authority::certificate`] is not the original.
     pub(crate) fn reopen(certificate: &str, key: &str, now: Millis) -> Result<Authority, String> {
-        let key = KeyPair::from_pem(key).map_err(|error| format!("the authority's key cannot be read: {error}"))?;
+        let key = KeyPair::from_pem(key).map_err(|error| format!("the CA's key cannot be read: {error}"))?;
         let holds_key =
             |der: &CertificateDer<'_>| der.windows(key.public_key_raw().len()).any(|it| it == key.public_key_raw());
         let own = CertificateDer::pem_slice_iter(certificate.as_bytes()).flatten().find(holds_key);
-        let own = own.ok_or("the authority's certificate does not go with its key")?;
-        let name = name_in(&own)
-            .ok_or("`metaq secure init` has not made this authority; issue certificates with its own tool")?;
+        let own = own.ok_or("the CA's certificate does not match its key")?;
+        let name =
+            name_in(&own).ok_or("`metaq secure init` did not create this CA; issue certificates with its own tool")?;
         Authority::named(name, key, now).map_err(|error| error.to_string())
     }
 

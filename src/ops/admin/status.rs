@@ -109,7 +109,7 @@ impl Status<'_> {
         // Sends and local reads go on until the disk is full. But a store that has lost its bucket must not stay in service.
         if let Some(tier) = log.tier.get() {
             let notices = tier.report().notices.clone();
-            let mut lines = tier.errors().into_iter().chain(notices).map(|line| format!("tiered storage: {line}"));
+            let mut lines = tier.errors().into_iter().chain(notices).map(|line| format!("object storage: {line}"));
             health.errors.extend(lines.by_ref().take(usize::from(tier.fails(Concern::Owner))));
             health.warnings.extend(lines);
         }
@@ -120,10 +120,10 @@ impl Status<'_> {
 
 fn clock_warnings(clock: &CheckedClock) -> impl Iterator<Item = String> {
     let skew =
-        clock.skew_ms().map(|skew| format!("its clock is {} the controllers', so it goes by theirs", skew_text(skew)));
+        clock.skew_ms().map(|skew| format!("its clock is {} the controllers', so it uses their time", skew_text(skew)));
     let doubt = clock.doubt().map(|Doubt { step_ms, left_ms }| {
         format!(
-            "its clock was set forward by {} s, which lets nothing expire for {} more minutes: correct it, or confirm it with \
+            "its clock was set forward by {} s, which expiry ignores for {} more minutes: correct it, or confirm it with \
              `metaq broker clean all expired-log`",
             step_ms / 1_000,
             left_ms.div_ceil(60_000)

@@ -74,7 +74,7 @@ impl Follower {
             self.next += 1;
         }
         if is_master && self.standing == Standing::BeforeState {
-            self.standing = Standing::Broken("the commit log lacks the catalog's State".to_owned());
+            self.standing = Standing::Broken("the commit log lacks a snapshot of the catalog".to_owned());
         }
         Ok(())
     }
@@ -228,7 +228,7 @@ fn read(
     offset: u64,
     bytes: &mut Vec<u8>,
 ) -> Result<Result<u64, Flaw>, StoreError> {
-    const UNREADABLE: Flaw = Flaw::Corrupt("the commit log does not give it back");
+    const UNREADABLE: Flaw = Flaw::Corrupt("it cannot be read from the commit log");
     let mut entries = Vec::new();
     store.entries_unconfirmed_too(queue, QueueOffset(offset), 1, &mut entries)?;
     let Some((_, entry)) = entries.pop() else { return Ok(Err(UNREADABLE)) };

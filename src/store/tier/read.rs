@@ -138,7 +138,7 @@ impl Store {
         match &view.catalog {
             Some(catalog) if catalog.to >= log_min => Ok(inspect(catalog)),
             None if view.has_none => Ok(None),
-            _ => Err(StoreError::Bucket { what: "this broker does not know its catalog at present".into() }),
+            _ => Err(StoreError::Bucket { what: "this broker has no up-to-date catalog of the bucket".into() }),
         }
     }
 

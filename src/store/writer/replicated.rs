@@ -56,7 +56,7 @@ pub enum ReplicateError {
     },
     /// The master keeps messages in a bucket that this broker does not know. Once promoted, it would let groups skip them.
     #[error(
-        "the master's log has a catalog of tiered storage: give this broker the master's tieredStoreUrl; if the master \
+        "the master's log has a catalog of object storage: give this broker the master's tieredStoreUrl; if the master \
          has given its bucket up, that is `forget`"
     )]
     NeedsBucket,

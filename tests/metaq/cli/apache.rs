@@ -29,7 +29,7 @@ fn mqadmins_names_and_options_work() {
     done(&["updateOrderConf", "-t", "Ordered", "-m", "put", "-v", "broker-a:4;broker-b:4"]);
     assert_eq!(server.json(&["topic", "order", "Ordered"])[1], serde_json::json!({"broker": "broker-b", "queues": 4}));
     done(&["updateOrderConf", "-t", "Ordered", "-m", "delete"]);
-    server.fails(&["topic", "order", "Ordered"], 1, &["topic `Ordered` has no pinned queues"]);
+    server.fails(&["topic", "order", "Ordered"], 1, &["topic `Ordered` has no key queues"]);
     assert!(done(&["topicList", "-n", server.nameserver(), "-c"]).contains("Orders"));
     for body in ["one", "-two"] {
         done(&["sendMessage", "-t", "Orders", "-p", body, "-k", "k1", "-c", "tagA"]);

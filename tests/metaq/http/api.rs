@@ -38,7 +38,7 @@ fn bad_requests_get_their_status_and_a_reason() {
         ("POST /topics", "[", 400, "not a JSON object"),
         ("POST /topics", "{}", 400, "`topic` is missing"),
         ("POST /topics", r#"{"topic":"U","queues":"many"}"#, 400, "many"),
-        ("POST /topics", r#"{"topic":{}}"#, 400, "no string"),
+        ("POST /topics", r#"{"topic":{}}"#, 400, "not a string"),
         ("POST /topics", r#"{"topic":"T","queues":1}"#, 409, "exists"),
         ("POST /topics/T/messages", r#"{"body":[]}"#, 400, "`body` is missing"),
         ("POST /topics/T/messages", r#"{"body":"x","file":"x"}"#, 400, "unknown parameter `file`"),

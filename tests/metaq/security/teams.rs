@@ -77,7 +77,7 @@ fn gr_5_leaked_connections_lock_out_neither_the_administrator_nor_another_team()
         site.add_team("leak", "");
         site.add_team("shop", "");
         let (peers, why) = site.leak("leak");
-        assert!(peers.len() >= 25 && why.contains("user `leak` holds as many as anybody"), "{} {why}", peers.len());
+        assert!(peers.len() >= 25 && why.contains("nobody holds more slots than user `leak`"), "{} {why}", peers.len());
         site.says("shop", "send shop x", 0, "");
         let health = site.admin("cluster health");
         assert!(health.contains(bound) && health.contains("of them by user `leak`"), "{health}");

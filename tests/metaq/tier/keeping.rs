@@ -263,7 +263,7 @@ fn a_slave_says_that_its_key_fails() {
     let slave = (trio.master() + 1) % 3;
     trio.stop(slave);
     trio.start_node(slave);
-    trio.until("cluster health", |ran| ran.says("as the master, this slave would fail"));
+    trio.until("cluster health", |ran| ran.says("this slave could not use the bucket"));
 }
 
 #[tokio::test]

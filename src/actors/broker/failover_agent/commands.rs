@@ -31,7 +31,7 @@ impl Agent {
                 return Some(self.save(record).await);
             }
             Command::Admit { id } => {
-                tracing::info!(id, "joined the group");
+                tracing::info!(id, "joined the replica group");
                 let _ = role.report(leadership::Event::Admitted { id }).await;
             }
             Command::Register => registrar.register(),
@@ -43,10 +43,13 @@ impl Agent {
             }
             Command::AwaitElection => {
                 replication.replica.stop().await;
-                tracing::info!("the group has no master");
+                tracing::info!("the replica group has no master");
             }
             Command::CopyManualMaster(master) => {
-                tracing::info!(master = master.address, "copying the running master before the group is adopted");
+                tracing::info!(
+                    master = master.address,
+                    "replicating from the running master until the controllers adopt the replica group"
+                );
                 following::start(replication, slave_sync, master, None);
             }
             Command::StopFollowing => following::stop(replication, slave_sync).await,
@@ -64,7 +67,7 @@ impl Agent {
             }
             Command::LogUnfit(fitness) => tracing::warn!("this master {fitness}, and another member can take over"),
             Command::HandOver { to } => {
-                tracing::info!("handing the mastership over");
+                tracing::info!("handing the master's role over to another member");
                 spawn(hand_over::run(self.parts.clone(), self.myself.clone(), to));
             }
             Command::AllowStop => self.stop_waiters.clear(),
@@ -114,7 +117,7 @@ impl Agent {
         spawn(async move {
             let outcome = role.take_over().await;
             if let Err(why) = &outcome {
-                tracing::error!(why = why.to_string(), "the promotion failed: opening the store again");
+                tracing::error!(why = why.to_string(), "the promotion failed; reopening the store");
             }
             myself.tell(AgentMessage::Promoted { has_succeeded: outcome.is_ok() });
         });

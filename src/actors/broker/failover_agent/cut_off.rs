@@ -41,8 +41,10 @@ async fn monitor(parts: &Parts) {
             continue;
         }
         match is_cut_off {
-            true => tracing::warn!("this broker can neither serve nor reach a master; sending clients on to others"),
-            false => tracing::info!("this broker takes clients again"),
+            true => tracing::warn!(
+                "this broker can neither serve nor reach a master; refusing clients so that they try other members"
+            ),
+            false => tracing::info!("this broker accepts clients again"),
         }
     }
 }

@@ -87,7 +87,10 @@ fn drop_outdated(
         are_offsets_final && offset > Some(ledger.next() as i64)
     };
     if book.drop_where(|ledger| ledger.is_of_queue() && (was_at_apache || is_overtaken(ledger))) {
-        tracing::info!("another broker has served this store since: POP consumers go on at the offsets that it left");
+        tracing::info!(
+            "another broker has served this store in the meantime; POP consumers resume at the offsets \
+             that it committed"
+        );
     }
     match was_at_apache {
         true => take_over(parts, book),

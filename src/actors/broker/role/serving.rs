@@ -16,7 +16,7 @@ const SILENT_AFTER_BEATS: u64 = 6;
 pub(crate) enum NotServing {
     #[error("the broker is not the master")]
     NoMaster,
-    #[error("the broker may have been replaced: nobody confirms that it is the master")]
+    #[error("the broker may have been replaced: it cannot confirm that it is still the master")]
     CutOff,
 }
 

@@ -108,7 +108,7 @@ async fn take_offsets(node: &Node, log: &Log, tables: &Tables, kept: &[Kept]) {
 /// Removes the still empty epoch that this start began, so that the next start reaches the same verdict.
 async fn withdraw_epoch(replication: &Replication) {
     if let Err(error) = replication.ha.withdraw_epoch().await {
-        tracing::warn!(%error, "cannot withdraw the epoch that this start began");
+        tracing::warn!(%error, "cannot remove the empty epoch that was created at startup");
     }
 }
 

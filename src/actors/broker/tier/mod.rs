@@ -175,7 +175,7 @@ impl State {
                 return Ok(());
             }
             let catalog = Catalog::new(node.env.rng.next_u64(), log.store.min().0, node.wall());
-            tracing::info!(id = format!("{:016x}", catalog.id), "beginning a catalog of tiered storage");
+            tracing::info!(id = format!("{:016x}", catalog.id), "creating the catalog for object storage");
             self.write(catalog.id, &Change::State(Box::new(catalog))).await?;
         }
         let Some((id, _)) = self.follower.id().zip(self.follower.state_at()) else { return Ok(()) };

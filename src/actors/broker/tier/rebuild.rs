@@ -94,7 +94,7 @@ pub(super) async fn rebuild(
 
 async fn read_index(objects: &Objects, index: Object) -> Result<(LogRange, Vec<QueueIndex>), TierError> {
     let Name::Index { from, run } = index.name else {
-        return Err(TierError::Other(format!("{} is no index", index.name)));
+        return Err(TierError::Other(format!("{} is not an index object", index.name)));
     };
     objects.read(index.name, 0..index.len, move |bytes: Bytes| Head::decode_all(&bytes, from, run)).await
 }

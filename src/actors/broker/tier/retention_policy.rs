@@ -31,8 +31,10 @@ impl Job {
             Err(error) => {
                 let cure = match error.may_pass() {
                     true => "",
-                    false => "; a restore would fail too. The key needs the right to list, and tieredStorePathStyle has to be false exactly \
-                              if the URL's host names the bucket",
+                    false => {
+                        "; a restore would fail too. The access key needs the ListBucket permission, and \
+                         tieredStorePathStyle has to be false exactly if the URL's host names the bucket"
+                    }
                 };
                 self.tier.note(Concern::RetentionPolicy, Some(format!("{error}{cure}")));
                 self.tier.governance().known = None;
@@ -125,7 +127,7 @@ impl Job {
                 topic,
                 from_hours = it.hours,
                 to_hours = it.new_hours,
-                "the bucket's retention is shortened within a day"
+                "the bucket's retention will be shortened within a day"
             );
         }
     }

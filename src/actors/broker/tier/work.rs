@@ -16,7 +16,7 @@ use crate::proto::body::config_files::ConfigFile;
 use crate::proto::tier::{Change, Dropped, Shortening};
 use crate::store::tier::{Backup, Origin, TierError};
 
-const UNKNOWN_OWNER: &str = "nothing is deleted in the bucket while its charter cannot be read";
+const UNKNOWN_OWNER: &str = "nothing is deleted in the bucket while its retention policy cannot be read";
 const SHORTENINGS_MAX: usize = 100;
 const NOTICES_MAX: usize = 5;
 const KEY_TRIED_EVERY_MS: u64 = 600_000;
@@ -114,7 +114,10 @@ impl Worker {
         let role = self.parts.node.role.clone();
         spawn(async move {
             let failure = tier.objects.of(id).list_policies().await.err().filter(|_| !role.takes_writes());
-            tier.note(Concern::Key, failure.map(|error| format!("as the master, this slave would fail: {error}")));
+            tier.note(
+                Concern::Key,
+                failure.map(|error| format!("this slave could not use the bucket if it became the master: {error}")),
+            );
         });
     }
 

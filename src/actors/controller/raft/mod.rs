@@ -131,7 +131,9 @@ impl Consensus {
             };
             match end {
                 None => break,
-                Some(End::Renew(reason)) => tracing::warn!("this controller gives up its files and rejoins: {reason}"),
+                Some(End::Renew(reason)) => {
+                    tracing::warn!("this controller discards its Raft state and rejoins: {reason}")
+                }
                 Some(End::Failed(reason)) => {
                     self.site.report(format!("cannot work with {}: {reason}", self.site.folder.display()), true);
                     if let Either::Left(_) = select(stopping.as_mut(), self.site.env.clock.sleep(REOPEN_PAUSE)).await {

@@ -54,7 +54,7 @@ impl Voter {
                 let is_the_leaders =
                     last.is_none_or(|last| (last.term, last.leader) <= (ballot.term, ballot.candidate));
                 if !ballot.won || !is_the_leaders || !is_sequence(after, &records) {
-                    return Err("these entries are not a leader's log".to_owned());
+                    return Err("the Raft log entries are not valid".to_owned());
                 }
                 let request = AppendEntriesRequest {
                     vote: ballot.into(),
@@ -66,7 +66,7 @@ impl Voter {
                     Err(AppendError::HigherVote(higher)) => return Ok(Reply::Ballot(higher.into())),
                     Err(AppendError::Conflict { .. }) => Reply::Conflict,
                     Ok(stored) if stored.map(Place::from) == last.or(after) => Reply::Done,
-                    Ok(_) => return Err("the entries were stored in part".to_owned()),
+                    Ok(_) => return Err("only some of the Raft log entries were stored".to_owned()),
                 };
                 if let (Reply::Done, Some(last)) = (&reply, last) {
                     self.site.observe(|| Observation::Stored { voter: self.id, term: ballot.term, index: last.index });
@@ -101,7 +101,7 @@ impl Voter {
                 if !ballot.won
                     || image.applied.is_none_or(|last| (last.term, last.leader) > (ballot.term, ballot.candidate))
                 {
-                    return Err("this snapshot is not a leader's".to_owned());
+                    return Err("the Raft snapshot is not valid".to_owned());
                 }
                 let snapshot = Snapshot { meta: image.meta(), snapshot: *image };
                 let answer = self.raft.install_full_snapshot(ballot.into(), snapshot).await.map_err(text)?;
@@ -113,7 +113,7 @@ impl Voter {
                 Ok(Reply::Done)
             }
             Message::Renew { run } if run == self.site.run => {
-                self.renew("the leader says that they are a copy, or of a voter that was removed");
+                self.renew("the leader reports that this state is a copy, or belongs to a removed voter");
                 Ok(Reply::Done)
             }
             Message::Renew { .. } => Err("this controller has restarted since".to_owned()),

@@ -45,7 +45,7 @@ pub(super) fn misled(address: &str, home: &str) -> String {
 
 /// What comes before advice about an address that is a name.
 fn unless_stale(address: &str) -> &'static str {
-    name_and_port(address).map_or("", |_| "If the name is stale, this ends by itself. If it lasts: ")
+    name_and_port(address).map_or("", |_| "A stale DNS entry can cause this for a while. If it persists: ")
 }
 
 /// Whether `address` is a name that may have led to the wrong node, which has sent `hello`. An empty controller knows nobody.
@@ -117,7 +117,7 @@ fn first_start(own: &Hello, answered: &[(&String, &Hello)], silent: &str) -> Fin
     }
     match answered.iter().position(|(_, hello)| hello.run == own.run) {
         Some(0) => Finding::Found(voters),
-        Some(_) => Finding::Waiting(format!("waiting for {} to found the cluster", answered[0].0)),
+        Some(_) => Finding::Waiting(format!("waiting for {} to bootstrap the cluster", answered[0].0)),
         None => Finding::Wrong(not_listed(own)),
     }
 }
@@ -162,7 +162,7 @@ fn without_leader(own: &Hello, responses: &Responses, silent: &str) -> Finding {
     if processes.len() * 2 >= voters.len().max(1) {
         let lost: Vec<String> = strangers.iter().map(|(address, _)| (*address).clone()).collect();
         return Finding::Wrong(format!(
-            "no controller majority can form: `{}` do not have their folders controller/. Give them back; or stop all \
+            "no controller majority can form: `{}` do not have their folders controller/. Restore those folders; or stop all \
              controllers, remove that folder at each and start them again, and the brokers' groups are adopted anew",
             list(&lost)
         ));

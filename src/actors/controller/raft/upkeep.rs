@@ -70,7 +70,7 @@ impl Voter {
     fn compare_peers(&self, listed: &[String]) {
         if listed != self.site.peers {
             tracing::warn!(
-                "the cluster's controllers are `{}`, and --peers has `{}`. The cluster's list counts: change it with `metaq \
+                "the cluster's controllers are `{}`, and --peers has `{}`. The cluster's list applies: change it with `metaq \
                  cluster controllers`, or correct --peers for the next start",
                 list(listed),
                 list(&self.site.peers)
@@ -138,8 +138,10 @@ impl Voter {
             state.cluster = cluster;
         }
         match self.raft.initialize(voters).await {
-            Ok(()) => tracing::info!(cluster = %Id(cluster), "founded a cluster of controllers"),
-            Err(error) if error.api_error().is_some() => self.renew("they hold a vote in a cluster that is gone"),
+            Ok(()) => tracing::info!(cluster = %Id(cluster), "bootstrapped a cluster of controllers"),
+            Err(error) if error.api_error().is_some() => {
+                self.renew("this state has a vote from a cluster that no longer exists")
+            }
             // `ended` reports it.
             Err(_) => {}
         }

@@ -151,7 +151,7 @@ impl Quorum {
         let in_sync_min = self.0.in_sync_min.load(Ordering::Relaxed);
         let reason = match self.in_sync() {
             _ if self.is_stuck() => {
-                "the in-sync set confirms nothing at present: too few of its members are in reach".to_owned()
+                "the in-sync set cannot confirm writes: too few of its members are reachable".to_owned()
             }
             in_sync if in_sync < in_sync_min && !self.is_for_member() => {
                 format!("in-sync replicas not enough: {in_sync}, and minInSyncReplicas is {in_sync_min}")

@@ -215,10 +215,10 @@ impl Tier {
             Some(error) => {
                 let was_failing = failures.insert(concern, (error.clone(), self.env.clock.monotonic_ms())).is_some();
                 if !was_failing {
-                    tracing::warn!(error, "tiered storage fails; `metaq tier status` shows the latest error");
+                    tracing::warn!(error, "object storage is failing; `metaq tier status` shows the latest error");
                 }
             }
-            None if failures.remove(&concern).is_some() => tracing::info!(?concern, "tiered storage works again"),
+            None if failures.remove(&concern).is_some() => tracing::info!(?concern, "object storage works again"),
             None => {}
         }
     }

@@ -99,7 +99,10 @@ pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all
                     words!("`metaq broker retire {}`", name)
                 ),
                 false => {
-                    format!("has no master, and waits for {awaited}; {force} goes on without, and can lose messages")
+                    format!(
+                        "has no master, and waits for {awaited}; {force} elects one without waiting, \
+                         and can lose messages"
+                    )
                 }
             }
         }
@@ -130,7 +133,7 @@ pub fn of_unlisted(
     controller: Option<&str>,
 ) -> Finding {
     let what = match membership {
-        None => "waits to join its group; its log says for what".to_owned(),
+        None => "is waiting to join its replica group; its log says why".to_owned(),
         Some(Membership { id, .. }) if *is_joining => format!("member {id} runs, and is not registered yet"),
         Some(Membership { id, .. }) if *is_cut_off => format!("member {id} {}", cut_off(controller)),
         Some(Membership { id, in_set: true, .. }) => {

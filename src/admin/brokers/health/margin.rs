@@ -22,7 +22,9 @@ pub fn of_voters(all: &Controllers) -> Option<String> {
         false => format!("bring back {}", missed.join(" or ")),
     };
     let voters = count(reached.len() as i64, "voter");
-    Some(format!("{voters} in reach, and an election needs {needed}: after one more loss nobody is elected; {step}"))
+    Some(format!(
+        "{voters} in reach, and an election needs {needed}: after one more loss no master can be elected; {step}"
+    ))
 }
 
 /// The addresses in `--peers` lists that are no controllers. `peers` has each with a NameServer that lists it.

@@ -140,7 +140,7 @@ fn a_node_that_is_cut_off_is_not_called_down() {
     lose(&mut all, 3);
     let rows = [
         "controller c:9873: runs, but the leader a:9871 does not reach it",
-        "after one more loss nobody is elected; bring back c:9873",
+        "after one more loss no master can be elected; bring back c:9873",
         "one more loss stops sends … bring member 3 back",
         "member 3 runs, but its heartbeats do not reach the controller a:9871",
     ];

@@ -124,7 +124,7 @@ fn inner_credentials(env: &Env, dir: &Path) -> Result<String> {
         Ok([credentials]) => Ok(credentials),
         Err(_) => {
             let failure = Failure::refused(format!(
-                "the hosts' folders in {} do not have one {INNER_CREDENTIALS}",
+                "the hosts' folders in {} do not all have the same {INNER_CREDENTIALS}",
                 dir.display()
             ));
             Err(failure.hint("copy that of a running node into each of them").into())

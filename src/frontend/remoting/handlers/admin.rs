@@ -56,7 +56,10 @@ pub async fn update_static_topic(call: &Call) -> Result<Response, Refused> {
     }
     let response = update_topic(call).await?;
     let topic = shown(call.command.ext("topic").unwrap_or_default());
-    tracing::info!(topic, "created an ordinary topic in place of a static one; its queue ids count for each broker");
+    tracing::info!(
+        topic,
+        "created an ordinary topic in place of a static one; each broker numbers its queues separately"
+    );
     Ok(response)
 }
 

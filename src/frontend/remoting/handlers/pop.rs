@@ -214,7 +214,7 @@ fn handle(
         .get(topic)
         .ok_or_else(|| BrokerError::PullTopicNotExist { topic: topic.to_string() })?;
     if let Some(name) = call.command.ext(LITE_TOPIC).filter(|name| !name.is_empty()) {
-        let receipt = Receipt::parse(extra_info).ok_or_else(|| illegal("extraInfo is no receipt handle"))?;
+        let receipt = Receipt::parse(extra_info).ok_or_else(|| illegal("extraInfo is not a receipt handle"))?;
         let receipt =
             Receipt { lite_topic: Some(name.into()), origin: Origin::Topic, offset: *offset as u64, ..receipt };
         return Ok(handle_of(call.backend.pop_context(), consumer_group, topic, &receipt));
@@ -231,7 +231,7 @@ fn handle(
         }
         return Err(Refused(Response::error(response::NO_MESSAGE, format!("offset {offset} is not in the queue"))));
     };
-    let receipt = Receipt::parse(extra_info).ok_or_else(|| illegal("extraInfo is no receipt handle"))?;
+    let receipt = Receipt::parse(extra_info).ok_or_else(|| illegal("extraInfo is not a receipt handle"))?;
     let token = Token { pop_time: receipt.pop_time, epoch: epoch_of(receipt.revive_queue) };
     Ok(Handle { queue: QueueKey::new(Arc::clone(view.name()), queue_id), incarnation: None, offset, token })
 }

@@ -47,7 +47,7 @@ pub fn order(call: &Call) -> Result<Response, Refused> {
             backend.tier.wake();
         }
         TierOrder::TakeOver if Origin::of_store(&*backend.node.env.disk, backend.log.store.root()).lacks_objects => {
-            let why = "this copy was restored with --skip-damaged, and would give some offsets out twice; restore an earlier backup";
+            let why = "this copy was restored with --skip-damaged, and would assign some offsets twice; restore an earlier backup";
             return Err(why.to_owned().into());
         }
         TierOrder::TakeOver => backend.tier.take_over(),

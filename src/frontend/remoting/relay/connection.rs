@@ -26,7 +26,7 @@ use crate::proto::remoting::{own_request, request, response, version, Head, RawF
 
 /// Bytes of one client's requests that are held or on their way, above which no more are read.
 const REQUEST_BYTES_MAX: usize = 4 << 20;
-const REOPENING: &str = "the broker is opening its store again";
+const REOPENING: &str = "the broker is reopening its store";
 const CUT_OFF: &str = "this broker is cut off from its group";
 const STOPPING: &str = "this broker is stopping and is not the master";
 

@@ -132,6 +132,6 @@ fn sessions_max_counts_both_ports_of_a_broker() {
     let mut peers = [server.broker(), broker_port(&server, -2)].map(Peer::connect);
     peers.iter_mut().for_each(|peer| drop(peer.get(&make_topics(1))));
     let mut third = Peer::connect(broker_port(&server, -2));
-    assert!(third.ask(&make_topics(1)).unwrap().remark.unwrap().contains("no room for a connection"));
+    assert!(third.ask(&make_topics(1)).unwrap().remark.unwrap().contains("no free connection slot"));
     assert!(third.is_closed());
 }

@@ -14,7 +14,7 @@ pub(super) async fn follow(node: &Node, tables: &Tables, writable: Option<bool>)
     }
     let permission = config.broker_permission ^ WRITE;
     match tables.flusher.update_settings(format!("brokerPermission={permission}\n")).await? {
-        Ok(_) => tracing::info!(permission, "took the write bit of the master's brokerPermission"),
+        Ok(_) => tracing::info!(permission, "copied the write bit of the master's brokerPermission"),
         // `configBlackList` pins this member's value. `metaq cluster health` shows the difference.
         Err(SettingsError::Refused(_)) => {}
         Err(error) => return Err(error.into()),

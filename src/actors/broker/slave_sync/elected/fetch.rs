@@ -108,7 +108,7 @@ impl Fetch<'_> {
             // A connection outlasts the run of a master, and any broker responds to those requests.
             let check = Command::request(own_request::CHECK_MASTER).with("epoch", &question.epoch.to_string());
             let master: StillMaster = from_slice(&self.call(check).await?.body)?;
-            ensure!(master.run == marks.run, "the master has opened its store again");
+            ensure!(master.run == marks.run, "the master has reopened its store");
             let transactions = fetched.offsets.as_mut().map(take_transactions);
             let transactions = transactions.filter(|theirs| !theirs.offset_table.is_empty());
             if delays.is_some() || transactions.is_some() {
