@@ -245,6 +245,9 @@ fn check_lines(source: &Source, findings: &mut Vec<String>) {
         if source.name != "env/task.rs" {
             forbid(&["concurrency::spawn("], "compiles the executor once more: use env::spawn");
         }
+        if source.name != "env/supervision/actor.rs" && module != "client" {
+            forbid(&["Actor::spawn"], "its tasks would panic unnoticed: use env::spawn_actor");
+        }
         if !owns_role {
             forbid(&CHANGES_ROLE, "only ha::leadership changes the role");
         }
@@ -376,6 +379,7 @@ fn each_way_to_leave_the_plan_is_seen() {
     seen(&[("cli/support/a.rs", "use crate::cli::commands::topic;")], "only the folders before it");
     seen(&[("cli/serve/a.rs", "use crate::cli::Cli;")], "only the folders before it");
     seen(&[("http/a.rs", "use crate::cli::support::output::say;")], "may not use `cli`");
+    seen(&[("net/a.rs", "Actor::spawn(None, A, ()).await?;")], "env::spawn_actor");
     seen(&[("ops/a.rs", "node.role.fence();")], "only ha::leadership");
     seen(&[("actors/a.rs", "standing.phase = Phase::Master;")], "only ha::member");
     seen(&[("actors/a.rs", "Effect::Register => register(),\n_ => {}")], "would be dropped");

@@ -8,6 +8,7 @@ use ractor::{Actor, ActorCell, ActorRef, Message, SpawnErr};
 use tokio::sync::oneshot;
 
 use crate::broker::BrokerError;
+use crate::env::spawn_actor;
 
 /// The error of a request to an actor that is not running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -39,7 +40,7 @@ impl<M: Message> Address<M> {
         arguments: A::Arguments,
         supervisor: ActorCell,
     ) -> Result<(), SpawnErr> {
-        self.bind(Actor::spawn_linked(None, actor, arguments, supervisor).await?.0);
+        self.bind(spawn_actor(actor, arguments, Some(supervisor)).await?);
         Ok(())
     }
 

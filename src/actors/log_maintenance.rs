@@ -14,7 +14,7 @@ use super::address::{Address, Stopping};
 use super::ha::HaState;
 use super::log_writer::DispatchSignal;
 use crate::actors::offloaded::Offloaded;
-use crate::env::Env;
+use crate::env::{spawn_actor, Env};
 use crate::proto::PhysicalOffset;
 use crate::store::retention::{DiskGuard, RetentionPolicy};
 use crate::store::{Dispatched, Dispatcher, Store, Trouble};
@@ -117,8 +117,7 @@ impl LogMaintenance {
         supervisor: &ActorRef<M>,
     ) -> anyhow::Result<(ActorRef<MaintenanceMessage>, DispatchSignal)> {
         let queued = Arc::new(AtomicBool::new(false));
-        let (actor, _) =
-            Actor::spawn_linked(None, LogMaintenance, (arguments, Arc::clone(&queued)), supervisor.get_cell()).await?;
+        let actor = spawn_actor(LogMaintenance, (arguments, Arc::clone(&queued)), Some(supervisor.get_cell())).await?;
         let to = actor.clone();
         let wake = move || drop(to.send_after(GATHER, || MaintenanceMessage::Dispatch));
         Ok((actor, DispatchSignal::new(queued, wake)))

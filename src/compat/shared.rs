@@ -171,7 +171,7 @@ impl Shared {
         if self.backend.role.actor().is_some() {
             return Ok(());
         }
-        let arguments = BrokerArguments { owner: Arc::new(self.owner.clone().into()), ..BrokerArguments::default() };
+        let arguments = BrokerArguments { owner: Arc::new(self.owner.clone().into()) };
         self.backend.role.spawn(Broker, arguments, supervisor).await
     }
 

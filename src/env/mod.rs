@@ -29,6 +29,7 @@ pub mod real;
 mod retry;
 mod rng;
 mod connection_slots;
+mod supervision;
 mod task;
 pub(crate) mod trouble;
 
@@ -65,6 +66,7 @@ pub(crate) use points::Point;
 pub(crate) use published::{Changes, Published, Subscriber};
 pub(crate) use retry::Retry;
 pub use rng::Rng;
+pub(crate) use supervision::{catch_panic, isolate_connection, spawn_actor, TaskScope};
 pub(crate) use task::spawn;
 
 /// One node's access to the operating system, real or simulated. Cheap to clone.

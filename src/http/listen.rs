@@ -15,13 +15,12 @@ use hyper::service::service_fn;
 use hyper::{Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::guard::Peer;
 use super::reply::{Problem, Reply};
 use super::{routes, Purpose, Site};
-use crate::env::{Listener, Stream};
+use crate::env::{isolate_connection, spawn, Listener, Stream};
 
 /// Bytes of responses that clients have not read, over all connections.
 pub(super) const UNREAD_BYTES_MAX: usize = 64 << 20;
@@ -38,13 +37,13 @@ const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
 pub(super) async fn accept(site: Arc<Site>, mut listener: Box<dyn Listener>, purpose: Purpose) {
     let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     while let Ok(place) = Arc::clone(&places).acquire_owned().await {
-        let Ok((stream, _)) = listener.accept().await else {
+        let Ok((stream, peer)) = listener.accept().await else {
             site.env.clock.sleep(PAUSE_AFTER_ERROR).await;
             continue;
         };
         let site = Arc::clone(&site);
-        Handle::current().spawn(async move {
-            if let Err(error) = serve(site, stream, purpose).await {
+        spawn(async move {
+            if let Some(Err(error)) = isolate_connection(peer, Box::pin(serve(site, stream, purpose))).await {
                 tracing::debug!(%error, "an HTTP connection failed");
             }
             drop(place);

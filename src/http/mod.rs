@@ -32,7 +32,7 @@ use crate::admin::address::{reachable, resolve, resolve_bind_address};
 use crate::client::{ClientOptions, Credentials};
 use crate::config::broker::{BrokerSettings, ExtraConfig};
 use crate::config::security::SecurityConfig;
-use crate::env::{Env, Executor, Millis};
+use crate::env::{spawn, Env, Executor, Millis};
 use crate::net::Entrance;
 use crate::server::Watched;
 
@@ -248,7 +248,7 @@ async fn open(
             Purpose::Console => format!("console     {url}"),
             Purpose::Exporter { .. } => format!("metrics     {url}/metrics"),
         });
-        Handle::current().spawn(listen::accept(Arc::clone(&site), listener, purpose));
+        spawn(listen::accept(Arc::clone(&site), listener, purpose));
     }
     Ok((site, lines))
 }

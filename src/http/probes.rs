@@ -53,6 +53,7 @@ pub(super) async fn mastership(site: &Site, query: Option<&str>) -> Reply {
     });
     verdict(match select(asked, site.env.clock.sleep(STALL_LIMIT)).await {
         Either::Left((Ok(failure), _)) => failure,
+        Either::Left((Err(error), _)) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
         Either::Left((Err(_), _)) | Either::Right(_) => Some(STALLED.to_owned()),
     })
 }

@@ -12,7 +12,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
 use super::session::{End, Malformed, Session};
 use super::{admission, Budget, BudgetOptions, ConnectionHandle, Service};
-use crate::env::{spawn, ConnectionId, Env, Listener, LogLimit, Millis, Pass, Stream};
+use crate::env::{isolate_connection, spawn, spawn_actor, ConnectionId, Env, Listener, LogLimit, Millis, Pass, Stream};
 
 /// How often idle connections are looked for.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
@@ -115,7 +115,7 @@ impl ListenerHandle {
         let address = listener.local_addr()?;
         let listener = admission::for_clients(env, listener, &budget, options.connections_max);
         let arguments = Arguments { env: env.clone(), listener, service, options, budget };
-        let (actor, _) = Actor::spawn(None, ListenerActor::<S>::default(), arguments).await?;
+        let actor = spawn_actor(ListenerActor::<S>::default(), arguments, None).await?;
         Ok(ListenerHandle { actor, address })
     }
 
@@ -264,7 +264,7 @@ impl<S: Service> State<S> {
             if let Some(Err(error)) = moves.then(|| session.stream.adopt()) {
                 tracing::debug!(%peer, %error, "the listener's thread keeps polling this connection");
             }
-            let end = enter(session).await;
+            let end = enter(session, peer).await;
             tracing::debug!(%peer, %end, "connection ended");
             let malformed = match end {
                 End::Malformed(malformed) => Some(malformed),
@@ -315,11 +315,13 @@ impl<S: Service> State<S> {
 }
 
 /// Runs a session behind its service's entrance.
-async fn enter<S: Service>(mut session: Session<S>) -> End {
+async fn enter<S: Service>(mut session: Session<S>, peer: SocketAddr) -> End {
     if let Some(entrance) = session.service.entrance() {
-        session.stream = match entrance.admit(session.stream).await {
-            Ok(stream) => stream,
-            Err(error) => return End::Broken(std::io::Error::other(error)),
+        let admitted = isolate_connection(peer, Box::pin(entrance.admit(session.stream))).await;
+        session.stream = match admitted {
+            Some(Ok(stream)) => stream,
+            Some(Err(error)) => return End::Broken(std::io::Error::other(error)),
+            None => return End::Panicked,
         };
     }
     session.run().await

@@ -17,7 +17,7 @@ use super::budget::{SessionBudget, Stalled, UNWRITTEN_BYTES_MAX};
 use super::calls::Calls;
 use super::connection::Outbound;
 use super::{CallError, ConnectionHandle, Output, Request, Service};
-use crate::env::{BoxFuture, Clock, Identity, Stream};
+use crate::env::{isolate_connection, BoxFuture, Clock, Identity, Stream};
 use crate::proto::foreign;
 use crate::proto::remoting::frame::{self, FrameError};
 use crate::proto::remoting::{with_lossy_values, Command, Head, HeadError, RawFrame, Serialization};
@@ -66,6 +66,9 @@ pub(super) enum End {
     /// The peer holds memory that other connections need.
     #[error("{0}")]
     Stalled(Stalled),
+    /// Serving the connection has met a bug.
+    #[error("its task has panicked")]
+    Panicked,
 }
 
 /// What of a peer's input cannot be answered.
@@ -118,7 +121,7 @@ impl<S: Service> Session<S> {
             linger: None,
             active: false,
         };
-        let end = poll_fn(|cx| running.poll(cx)).await;
+        let end = isolate_connection(peer, poll_fn(|cx| running.poll(cx))).await.unwrap_or(End::Panicked);
         running.session.service.disconnected(running.state);
         end
     }

@@ -1,10 +1,13 @@
 //! A running broker: how it starts and stops.
 
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use futures::future::{select, Either};
+use futures::FutureExt;
 
 use super::front::Front;
 use super::identity::OwnHosts;
@@ -15,7 +18,7 @@ use crate::actors::failover::{Failover, FailoverStatus};
 use crate::actors::ha::{HaMasterHandle, HaStatus};
 use crate::compat::Shared;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
-use crate::env::{Env, Listener, Published};
+use crate::env::{Env, Listener, Published, TaskScope};
 use crate::frontend::metrics::{add_broker, Report};
 use crate::frontend::Backend;
 
@@ -23,6 +26,7 @@ use crate::frontend::Backend;
 pub struct BrokerHandle {
     runs: Arc<Runs>,
     facades: Facades,
+    tasks: TaskScope,
 }
 
 impl BrokerHandle {
@@ -48,6 +52,16 @@ impl BrokerHandle {
     /// Whatever keeps it from serving, named.
     #[doc(hidden)]
     pub async fn start_with_grpc(
+        env: &Env,
+        settings: BrokerSettings,
+        address: SocketAddr,
+        grpc: Option<Box<dyn Listener>>,
+    ) -> Result<Self> {
+        let start = BrokerHandle::start_in_scope(env, settings, address, grpc).boxed();
+        TaskScope::nested().run(&*env.clock, start).await?
+    }
+
+    async fn start_in_scope(
         env: &Env,
         mut settings: BrokerSettings,
         address: SocketAddr,
@@ -93,7 +107,11 @@ impl BrokerHandle {
         let (run, file) = Run::start(&setup, settings, None).await.inspect_err(end_heartbeats)?;
         let front = Front::open(env, &run.backend, listener, grpc).await.inspect_err(end_heartbeats)?;
         run.announce(file).await?;
-        Ok(BrokerHandle { runs: Runs::new(setup, front, run), facades: Facades::default() })
+        Ok(BrokerHandle {
+            runs: Runs::new(setup, front, run),
+            facades: Facades::default(),
+            tasks: TaskScope::current(),
+        })
     }
 
     /// The address it listens on.
@@ -173,10 +191,16 @@ impl BrokerHandle {
         Arc::clone(&self.backend().node)
     }
 
-    /// Completes with the reason if the broker cannot go on: an actor that it depends on has died.
+    /// Completes with the reason if the broker cannot go on: one of its actors or tasks has died. Stop it then.
     pub async fn failed(&self) -> String {
-        let mut failure = self.runs.setup.failure.subscribe();
-        failure.wait_for(Option::clone).await
+        let mut of_member = self.runs.setup.failure.subscribe();
+        let of_member = pin!(of_member.wait_for(Option::clone));
+        let of_task = pin!(self.tasks.failed());
+        let first = select(of_task, of_member).await;
+        match first {
+            Either::Left((failure, _)) => failure.to_string(),
+            Either::Right((reason, _)) => reason,
+        }
     }
 
     /// Stops from front to back: says goodbye to the NameServers, lets sessions take their last answers, saves the
@@ -185,7 +209,7 @@ impl BrokerHandle {
     /// # Errors
     /// What could not be saved; the next start recovers it.
     pub async fn stop(self, limit: Duration) -> Result<()> {
-        self.runs.stop(limit).await
+        self.tasks.run(&*self.runs.setup.env.clock, Box::pin(self.runs.stop(limit))).await?
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ractor::{Actor, ActorCell, SpawnErr};
+use ractor::{ActorCell, SpawnErr};
 
 use crate::actors::broker::delayed::{DelayActor, DelayArguments};
 use crate::actors::broker::log_repair::LogRepair;
@@ -17,6 +17,7 @@ use crate::actors::broker::timed::{TimerActor, TimerArguments};
 use crate::actors::broker::transaction_checker::{TransactionArguments, TransactionChecker};
 use crate::actors::settings_file::SettingsFile;
 use crate::actors::state::{NotApplied, Saved};
+use crate::env::spawn_actor;
 use crate::frontend::Backend;
 use crate::store::tier::Follower;
 
@@ -68,7 +69,7 @@ impl Children {
     pub(super) async fn start_writers(&self, delay_file: Saved) -> Result<(), SpawnErr> {
         let Backend { node, log, tables, replication, transactions, role, .. } = &*self.backend;
         let supervisor = || self.supervisor.clone();
-        Actor::spawn_linked(None, LogRepair, (node.clone(), log.clone()), supervisor()).await?;
+        spawn_actor(LogRepair, (node.clone(), log.clone()), Some(supervisor())).await?;
 
         // The first writer: it looks for a commit that a crash cut in two at the log's end.
         let arguments = TransactionArguments {

@@ -11,7 +11,7 @@ use super::security::share_with_nameserver;
 use crate::actors::nameserver::NameServerHandle;
 use crate::config::broker::BrokerSettings;
 use crate::config::nameserver::NameServerSettings;
-use crate::env::Env;
+use crate::env::{Env, TaskScope};
 
 /// Small files: a test needs no gigabyte.
 pub(super) const SMALL: &str = "brokerName=broker-a\nbrokerIP1=127.0.0.1\nmappedFileSizeCommitLog=16777216\n\
@@ -40,7 +40,9 @@ const STOP_LIMIT: Duration = Duration::from_secs(30);
 pub struct Embedded {
     nameserver: NameServerHandle,
     address: String,
-    broker: BrokerHandle,
+    pub(super) broker: BrokerHandle,
+    /// Encloses the scopes of both servers.
+    tasks: TaskScope,
 }
 
 impl Embedded {
@@ -51,6 +53,10 @@ impl Embedded {
     /// # Errors
     /// For settings that cannot be, or whatever keeps one of the servers from serving.
     pub async fn start(env: &Env, data: &Path, settings: &str) -> Result<Embedded> {
+        TaskScope::nested().run(&*env.clock, Box::pin(Embedded::start_in_scope(env, data, settings))).await?
+    }
+
+    async fn start_in_scope(env: &Env, data: &Path, settings: &str) -> Result<Embedded> {
         let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
         let mut all = BrokerSettings::default();
         all.config.store_path_root_dir = data.display().to_string();
@@ -73,7 +79,7 @@ impl Embedded {
             }
         };
         broker.registered().await;
-        Ok(Embedded { nameserver, address, broker })
+        Ok(Embedded { nameserver, address, broker, tasks: TaskScope::current() })
     }
 
     /// Where clients find it, `HOST:PORT`.
@@ -81,13 +87,18 @@ impl Embedded {
         &self.address
     }
 
+    /// Completes with the reason if an actor or task of either server has died. Stop them then.
+    pub async fn failed(&self) -> String {
+        self.tasks.failed().await.to_string()
+    }
+
     /// Stops the broker, everything flushed, and the NameServer.
     ///
     /// # Errors
-    /// If the store cannot be flushed.
+    /// If the store cannot be flushed, or a server has [failed](Embedded::failed).
     pub async fn stop(self) -> Result<()> {
         let stopped = self.broker.stop(STOP_LIMIT).await;
         self.nameserver.stop().await;
-        stopped
+        self.tasks.failure().map_or(stopped, |failure| Err(failure.into()))
     }
 }

@@ -32,4 +32,6 @@ pub(crate) use security::new_secret;
 pub(crate) use security::{new_inner_credentials, share_with_nameserver};
 
 #[cfg(all(test, feature = "tokio"))]
+mod panic_tests;
+#[cfg(all(test, feature = "tokio"))]
 mod tests;

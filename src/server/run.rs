@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use ractor::{Actor, ActorRef};
+use ractor::ActorRef;
 
 use super::children::{Children, TableFiles};
 use super::identity::{ha_port, role_of, OwnHosts};
@@ -34,7 +34,7 @@ use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::TopicTable;
 use crate::broker::Effect;
 use crate::config::broker::BrokerSettings;
-use crate::env::{offload, Canary, Env, Published};
+use crate::env::{offload, spawn_actor, Canary, Env, Published};
 use crate::frontend::neighbours::{self, NeighboursActor};
 use crate::frontend::Backend;
 use crate::ha::member::record::CleanStop;
@@ -51,6 +51,7 @@ pub(super) struct Setup {
     pub protection: Protection,
     pub authentication: Arc<SlaveAuthentication>,
     pub failover: Option<Failover>,
+    /// Why a member with failover cannot go on, such as a refusal by the controllers.
     pub failure: Published<Option<String>>,
 }
 
@@ -131,8 +132,8 @@ impl Run {
             failover.begin_run(env.rng.next_u64() >> 11, is_member);
         }
 
-        let supervision = BrokerArguments { failure: setup.failure.clone(), owner: Arc::default() };
-        let (root, _) = Actor::spawn(None, Broker, supervision.clone()).await?;
+        let supervision = BrokerArguments { owner: Arc::default() };
+        let root = spawn_actor(Broker, supervision.clone(), None).await?;
         let replication = OpenedReplication::open(env, config, &store, &mut writer)?;
         replication.ha.set_authentication(Arc::clone(&setup.authentication));
         if is_member {

@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use futures::future::{select, Either};
-use ractor::Actor;
 
 use self::actor::{Arguments, ControllerActor, Message};
 #[cfg(any(test, fuzzing))]
@@ -25,7 +24,7 @@ use self::raft::Consensus;
 pub(crate) use self::raft::{address_in_cluster, Setup};
 use super::address::{Address, Stopping};
 use crate::controller::{check_size, Change, Ordered, Refusal, Step};
-use crate::env::{Clock, ConnectionId, Retry};
+use crate::env::{spawn_actor, Clock, ConnectionId, Retry};
 use crate::nameserver::ManagedGroup;
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Overview, Wish};
 use crate::proto::marks::MissedChange;
@@ -128,7 +127,7 @@ impl ControllerHandle {
             .with_context(|| format!("cannot use the controller's folder {}", folder.display()))?;
         let clock = Arc::clone(&env.clock);
         let arguments = Arguments { env, consensus: Arc::clone(&consensus), options };
-        actor.bind(Actor::spawn(None, ControllerActor, arguments).await?.0);
+        actor.bind(spawn_actor(ControllerActor, arguments, None).await?);
         let wait_max = Duration::from_millis(options.timeout_ms / 2);
         Ok(ControllerHandle { actor, consensus, clock, wait_max, has_inner_credentials: options.has_inner_credentials })
     }

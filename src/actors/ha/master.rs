@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 
 use super::session::{End, Session};
 use super::HaState;
-use crate::env::{spawn, Listener, LogLimit, Millis, Pass, Stream};
+use crate::env::{spawn, spawn_actor, Listener, LogLimit, Millis, Pass, Stream};
 use crate::ha::link::Link;
 use crate::net::admission;
 
@@ -112,7 +112,7 @@ impl HaMasterHandle {
         let address = listener.local_addr()?;
         let listener = admission::for_replication(ha.env(), listener);
         let arguments = HaMasterArguments { ha, listener, options };
-        let (actor, _) = Actor::spawn_linked(None, HaMaster, arguments, supervisor.get_cell()).await?;
+        let actor = spawn_actor(HaMaster, arguments, Some(supervisor.get_cell())).await?;
         Ok(HaMasterHandle { actor, address })
     }
 

@@ -20,7 +20,7 @@ use super::damage::MasterDamage;
 use super::master_link::{MasterLink, RECORD_BYTES_MAX};
 use super::{FollowState, Followed, HaState};
 use crate::actors::log_writer::{Change, LogWriterHandle};
-use crate::env::{spawn, Canary, Millis, Retry};
+use crate::env::{spawn, spawn_actor, Canary, Millis, Retry};
 use crate::ha::follower::{FollowError, Protocol};
 use crate::store::config_file::ConfigSaveError;
 use crate::store::{ReplicateError, StoreError};
@@ -99,7 +99,7 @@ impl ReplicaHandle {
         arguments: ReplicaArguments,
         supervisor: &ActorRef<M>,
     ) -> anyhow::Result<ReplicaHandle> {
-        let (actor, _) = Actor::spawn_linked(None, Replica, arguments, supervisor.get_cell()).await?;
+        let actor = spawn_actor(Replica, arguments, Some(supervisor.get_cell())).await?;
         Ok(ReplicaHandle { actor })
     }
 

@@ -11,7 +11,7 @@ use std::task::{Context, Poll};
 
 use super::alarm::Alarm;
 use super::HaState;
-use crate::env::{offload, Millis, Stream};
+use crate::env::{isolate_connection, offload, Millis, Stream};
 use crate::ha::link::{Link, LinkError};
 use crate::ha::replicas::SlaveId;
 use crate::ha::Pulse;
@@ -46,6 +46,8 @@ pub(super) enum End {
     Replaced { id: u64 },
     #[error("the slave expects a different epoch from this master's")]
     OtherEpoch,
+    #[error("its task has panicked")]
+    Panicked,
 }
 
 /// A connection to a slave.
@@ -79,15 +81,19 @@ pub(super) struct Session {
 impl Session {
     /// Authenticates and serves the slave, and returns why the session ended.
     pub(super) async fn run(mut self) -> End {
-        self.stream = match self.ha.admit(self.stream).await {
-            Ok(stream) => stream,
-            Err(error) => return error.into(),
+        let admitted = isolate_connection(self.peer, Box::pin(self.ha.admit(self.stream))).await;
+        self.stream = match admitted {
+            Some(Ok(stream)) => stream,
+            Some(Err(error)) => return error.into(),
+            None => return End::Panicked,
         };
         // Behind a load balancer, the PROXY header gives the peer's real address.
         self.peer = self.stream.peer_addr().unwrap_or(self.peer);
-        let end = match self.serve().await {
-            Ok(()) => End::Stopped,
-            Err(end) => foreign::refusal(&self.beginning).map_or(end, End::Foreign),
+        let served = isolate_connection(self.peer, Box::pin(self.serve())).await;
+        let end = match served {
+            Some(Ok(())) => End::Stopped,
+            Some(Err(end)) => foreign::refusal(&self.beginning).map_or(end, End::Foreign),
+            None => End::Panicked,
         };
         if let Some(slave) = self.slave {
             self.ha.quorum().closed(slave, self.number);

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ractor::{Actor, ActorRef};
+use ractor::ActorRef;
 use tokio::sync::oneshot;
 
 use super::following::{Change, Replicate, Replicated};
@@ -11,7 +11,7 @@ use super::reply::{Appended, Durability, Inbox, Reply, Ticket};
 use super::timing::Timing;
 use super::{lock, Arguments, DispatchSignal, LogMessage, LogSignal, LogWriterActor, LogWriterOptions, Quorum};
 use crate::broker::admin::statistics::Histogram;
-use crate::env::{Canaries, Env, Point};
+use crate::env::{spawn_actor, Canaries, Env, Point};
 use crate::ha::part_buffer::PartBuffer;
 use crate::proto::body::ExpiredQueues;
 use crate::proto::PhysicalOffset;
@@ -69,7 +69,7 @@ impl LogWriterHandle {
         timing.set(&options);
         let arguments =
             Arguments { env, writer, pending: row, flush, timing: Arc::clone(&timing), dispatch, quorum, signal };
-        let (actor, _) = Actor::spawn_linked(None, LogWriterActor, arguments, supervisor.get_cell()).await?;
+        let actor = spawn_actor(LogWriterActor, arguments, Some(supervisor.get_cell())).await?;
         Ok(LogWriterHandle { actor, pending, timing, faults })
     }
 

@@ -28,7 +28,7 @@ use crate::broker::flow::Permit;
 use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
 use crate::config::security::SecurityConfig;
-use crate::env::{spawn, Canary, ConnectionId, Env, Millis};
+use crate::env::{spawn, spawn_actor, Canary, ConnectionId, Env, Millis, TaskScope};
 use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer};
 use crate::net::tls::Expiry;
 use crate::net::{Charge, ConnectionHandle, Gauge, ListenerHandle, ListenerOptions};
@@ -46,8 +46,8 @@ pub struct NameServerHandle {
     actor: ActorRef<NameServerMessage>,
     listener: ListenerHandle,
     controller: Option<ControllerHandle>,
-    #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "only the HTTP port reads it"))]
     pub(crate) security: Security,
+    tasks: TaskScope,
     _lock: Lock,
 }
 
@@ -88,7 +88,8 @@ impl NameServerHandle {
         address: SocketAddr,
         data: &Path,
     ) -> Result<Self> {
-        NameServerHandle::launch(env, settings, security, controller, address, data, None).await
+        let launch = Box::pin(NameServerHandle::launch(env, settings, security, controller, address, data, None));
+        TaskScope::nested().run(&*env.clock, launch).await?
     }
 
     /// [`NameServerHandle::start_with_controller`] for the simulator's checkers.
@@ -102,7 +103,9 @@ impl NameServerHandle {
         data: &Path,
         observer: Observer,
     ) -> Result<Self> {
-        NameServerHandle::launch(env, settings, security, controller, address, data, Some(observer)).await
+        let launch =
+            Box::pin(NameServerHandle::launch(env, settings, security, controller, address, data, Some(observer)));
+        TaskScope::nested().run(&*env.clock, launch).await?
     }
 
     async fn launch(
@@ -155,7 +158,7 @@ impl NameServerHandle {
             expiry,
             controller: controller.clone(),
         };
-        let (actor, _) = Actor::spawn(None, NameServerActor, arguments).await?;
+        let actor = spawn_actor(NameServerActor, arguments, None).await?;
         let shedder = Shedder::start(env, controller.clone(), config.close_clients_beside_master);
         let service = Arc::new(NameServerService::new(actor.clone(), controller.clone(), shedder, &security));
         let listener = match ListenerHandle::serve(env, listener, service, ListenerOptions::default()).await {
@@ -168,7 +171,7 @@ impl NameServerHandle {
                 return Err(error);
             }
         };
-        Ok(NameServerHandle { actor, listener, controller, security, _lock })
+        Ok(NameServerHandle { actor, listener, controller, security, tasks: TaskScope::current(), _lock })
     }
 
     /// The address on which the NameServer listens.
@@ -181,11 +184,17 @@ impl NameServerHandle {
         self.controller.clone()
     }
 
+    /// Completes with the reason if one of its actors or tasks has died, or one of its controller's. Stop it then.
+    pub async fn failed(&self) -> String {
+        self.tasks.failed().await.to_string()
+    }
+
     /// Shuts the NameServer down, after its connections have written their last responses. If its controller is the
     /// Raft leader, it transfers the leadership first.
     pub async fn stop(self) {
         if let Some(controller) = &self.controller {
-            controller.stop().await;
+            // The error is the failure of a task, which is logged already.
+            let _ = self.tasks.run(&*self.security.env.clock, Box::pin(controller.stop())).await;
         }
         self.listener.drain(DRAIN_LIMIT).await;
         self.actor.stop(None);

@@ -10,7 +10,7 @@ use std::task::Poll;
 use futures::future::{select, Either};
 use tokio::sync::{oneshot, OwnedSemaphorePermit, Semaphore};
 
-use crate::env::{offload, spawn, Canary, Disk, Env};
+use crate::env::{catch_panic, offload, spawn, Canary, Disk, Env};
 use crate::net::Gauge;
 
 /// Threads that read for clients at one time. Each keeps all records of its pull in the device's queue.
@@ -82,11 +82,12 @@ impl Lane {
                 Either::Left(_) => return,
                 Either::Right((place, _)) => place,
             };
-            let read = offload(&*lane.disk, async move { read() }).await;
-            let charge = lane.responses.map(|responses| responses.charge(bytes(&read)));
-            let _ = send.send((read, charge));
+            let outcome = catch_panic(Box::pin(offload(&*lane.disk, async move { read() }))).await;
+            let charge = lane.responses.map(|responses| responses.charge(outcome.as_ref().map_or(0, bytes)));
+            let _ = send.send((outcome, charge));
         });
-        result.await.expect("a read ends unless it panics").0
+        // A panic goes to the caller, as it would if the pages had been cached.
+        result.await.expect("the task responds to a caller that waits").0.unwrap_or_else(|panic| panic.resume())
     }
 
     async fn place(&self) -> Option<OwnedSemaphorePermit> {

@@ -6,10 +6,10 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 
+use super::supervision::stop_needed;
 use crate::admin::Failure;
 use crate::cli::support::login::{Login, LoginArgs};
 use crate::cli::support::output::{say, tell, write_talk};
-use crate::cli::support::signals;
 use crate::config::security::SecurityConfig;
 use crate::env::real;
 use crate::http::{Host, Http, HttpArgs, Protection, DEFAULT_ADDRESS};
@@ -50,7 +50,7 @@ pub fn run(ConsoleArgs { http_cert, http_key, mut http, login }: ConsoleArgs) ->
     let protection = Protection::Unknown(Some(Box::new(login.client_options()?)));
     let host = Host { security, folder: PathBuf::new(), names: Vec::new(), protection, exporter: None };
     super::run(async move {
-        let stop = signals::stop_requested();
+        let stop = stop_needed();
         let http = Http::start(&real::env(), http, false, host, write_talk).await?;
         http.serve(login.nameservers().to_owned(), None, Vec::new());
         http.lines.iter().for_each(|line| say!("{line}"));

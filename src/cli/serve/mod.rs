@@ -13,6 +13,7 @@ pub mod peers;
 pub mod secure;
 pub mod settings;
 mod slaves;
+mod supervision;
 pub mod up;
 
 use std::future::Future;
@@ -33,6 +34,7 @@ use self::own_name::Waited;
 use self::peers::PeersArgs;
 use self::secure::Secrets;
 use self::settings::{Given, OfNameServer};
+use self::supervision::{stop_needed, supervise};
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::{own_client_tls, with_tls_file};
 use crate::admin::address::{reachable, resolve, resolve_bind_address};
@@ -42,10 +44,9 @@ use crate::admin::text::words;
 use crate::admin::Cluster;
 use crate::cli::support::connect::StandardError;
 use crate::cli::support::output::{say, start_logging, tell, write_talk};
-use crate::cli::support::signals;
 use crate::client::ClientOptions;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
-use crate::env::{real, Credentials, Env};
+use crate::env::{real, spawn, Credentials, Env};
 use crate::http::{Host, Http, HttpArgs, Protection};
 use crate::server::{BrokerHandle, OwnHosts};
 
@@ -87,7 +88,7 @@ pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs
     let address = listen.map_or_else(|| resolve_bind_address(&settings.bind_address, settings.listen_port), Ok)?;
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
-        let stop = signals::stop_requested();
+        let stop = stop_needed();
         let env = real::env();
         let enforced = with_tls_file(&env, &security)?;
         let kv_config = settings.kv_config_path.clone();
@@ -150,7 +151,7 @@ pub fn broker(
     }
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
-        let mut stop = pin!(signals::stop_requested());
+        let mut stop = pin!(stop_needed());
         let env = real::env();
         if own_name::wait(&env, &settings.config, &mut stop).await? == Waited::Stopped {
             return Ok(ExitCode::SUCCESS);
@@ -257,8 +258,10 @@ pub fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> 
     // One thread for sessions and log writer is the fastest on few cores: an actor message to another thread costs
     // more than the work it asks for. Syncs run on tokio's blocking threads.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.spawn(real::process::keep_trimming_heap());
-    let outcome = runtime.block_on(serving);
+    let outcome = runtime.block_on(supervise(Box::pin(async move {
+        spawn(real::process::keep_trimming_heap());
+        serving.await
+    })));
     // Whatever still waits on the disk may not keep a stopped process alive.
     runtime.shutdown_timeout(Duration::from_secs(1));
     outcome

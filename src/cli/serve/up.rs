@@ -19,6 +19,7 @@ use super::peers::{self, PeersArgs};
 use super::secure::{Secrets, SecureArgs};
 use super::settings::{self, Given, OfNameServer};
 use super::slaves::{master_member, member_config, start_members, until_in_sync};
+use super::supervision::stop_needed;
 use super::{enforced, exit_code, first_failure, own_cluster, print_broker, run, stop_members, store_of};
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::with_tls_file;
@@ -26,7 +27,6 @@ use crate::admin::address::{reachable, resolve};
 use crate::admin::text::words;
 use crate::admin::Failure;
 use crate::cli::support::output::{say, tell, write_talk};
-use crate::cli::support::signals;
 use crate::config::broker::BrokerSettings;
 use crate::env::{real, Env, Listener};
 use crate::http::{Host, Http, HttpArgs};
@@ -58,7 +58,7 @@ pub fn up(
     let has_peers = !controller.peers().is_empty();
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
-        let mut stop = pin!(signals::stop_requested());
+        let mut stop = pin!(stop_needed());
         let env = real::env();
         let broker_address = resolve(&args.broker)?;
         let definition = apply.read(&env)?;

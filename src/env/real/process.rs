@@ -48,7 +48,11 @@ pub(crate) fn resident_memory() -> io::Result<u64> {
 /// Runs `work` on one of the runtime's blocking threads, where it may start a runtime of its own. `None` if it panics.
 #[cfg(feature = "tokio")]
 pub(crate) async fn on_blocking_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-    tokio::task::spawn_blocking(work).await.ok()
+    let ended = tokio::task::spawn_blocking(work).await;
+    if let Some(error) = ended.as_ref().err().filter(|error| error.is_panic()) {
+        tracing::error!(%error, "a job on a blocking thread has panicked");
+    }
+    ended.ok()
 }
 
 /// Runs a program and returns its standard output, which must fit a pipe's buffer. Kills it after `limit`. `command` is

@@ -6,7 +6,8 @@ use futures::channel::oneshot;
 use futures::future::select;
 use tokio::runtime::{Builder, Handle};
 
-use crate::env::{BoxFuture, Executor};
+use crate::env::supervision::supervised;
+use crate::env::{BoxFuture, Executor, TaskScope};
 
 /// A thread with a runtime of its own. Tasks do not move between threads, so a connection keeps its caches and buffers.
 pub(super) struct Thread {
@@ -34,7 +35,7 @@ impl Thread {
 
 impl Executor for Thread {
     fn spawn(&self, task: BoxFuture<'static, ()>) {
-        self.runtime.spawn(task);
+        self.runtime.spawn(supervised(task));
     }
 }
 
@@ -42,7 +43,8 @@ impl Executor for Thread {
 pub(super) async fn offload(work: BoxFuture<'static, ()>) {
     let (_waiting, dropped) = oneshot::channel::<()>();
     let runtime = Handle::current();
-    let ended = tokio::task::spawn_blocking(move || drop(runtime.block_on(select(dropped, work)))).await;
+    let scope = TaskScope::current();
+    let ended = tokio::task::spawn_blocking(move || drop(runtime.block_on(select(dropped, scope.enter(work))))).await;
     if let Some(panic) = ended.err().and_then(|error| error.try_into_panic().ok()) {
         std::panic::resume_unwind(panic);
     }

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 
 use super::connection::{self, End};
 use crate::actors::state::lock;
-use crate::env::{spawn, Changes, Clock, Listener, LogLimit, Pass, Stream};
+use crate::env::{isolate_connection, spawn, Changes, Clock, Listener, LogLimit, Pass, Stream};
 use crate::frontend::Backend;
 use crate::net::{admission, Budget, SessionThreads};
 
@@ -130,8 +130,10 @@ impl Port {
             if let Some(Err(error)) = moves.then(|| stream.adopt()) {
                 tracing::debug!(%peer, %error, "the listener's thread keeps polling this connection");
             }
-            let end = connection::serve(&port.backend, &port.budget, stream, &port.stop).await;
-            port.log(peer, &end);
+            let serving = Box::pin(connection::serve(&port.backend, &port.budget, stream, &port.stop));
+            if let Some(end) = isolate_connection(peer, serving).await {
+                port.log(peer, &end);
+            }
             drop(counted);
         };
         match moves {

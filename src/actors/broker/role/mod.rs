@@ -21,16 +21,14 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 
 pub(crate) use self::owner::RoleOwner;
 use super::handle::{PromotionRequest, RoleMessage};
-use crate::env::Published;
+use crate::env::TaskScope;
 use crate::ha::leadership::{Event, NotPromoted};
 
 /// Owns the broker's role, and supervises its other actors.
 pub(crate) struct Broker;
 
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(crate) struct BrokerArguments {
-    /// Gets the reason when a child actor has failed, which stops the broker.
-    pub failure: Published<Option<String>>,
     /// Set before the actor's address is bound. The owner needs the log writer, which is a child and so starts later.
     pub owner: Arc<OnceLock<Arc<RoleOwner>>>,
 }
@@ -91,12 +89,11 @@ impl Actor for Broker {
         &self,
         _: ActorRef<RoleMessage>,
         event: SupervisionEvent,
-        state: &mut State,
+        _: &mut State,
     ) -> Result<(), ActorProcessingErr> {
         if let SupervisionEvent::ActorFailed(_, error) = event {
-            let reason = format!("an actor of the broker has failed: {error}");
-            tracing::error!("{reason}");
-            state.arguments.failure.set(Some(reason));
+            // No child is restarted: a broker that cannot trust its log must not respond.
+            TaskScope::current().fail(error.to_string());
         }
         Ok(())
     }

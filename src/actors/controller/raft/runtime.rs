@@ -6,7 +6,6 @@
 use std::fmt;
 use std::future::Future;
 use std::ops::{Add, AddAssign, Sub, SubAssign};
-use std::panic::AssertUnwindSafe;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -98,12 +97,7 @@ impl AsyncRuntime for EnvRuntime {
 /// Runs a task of openraft's with the `Env` of the one that starts it.
 fn spawn_boxed(task: BoxFuture<'static, ()>) {
     let env = ENV.get();
-    if env.is_simulated() {
-        // A panic fails the simulation.
-        crate::env::spawn(scoped(&env, task));
-    } else {
-        crate::env::spawn(scoped(&env, AssertUnwindSafe(task).catch_unwind().map(drop)));
-    }
+    crate::env::spawn(scoped(&env, task));
 }
 
 /// A time of the node's monotonic clock.

@@ -1,0 +1,85 @@
+//! Starts actors inside a [`TaskScope`]. ractor spawns their tasks itself, so a wrapper enters the scope for each callback.
+
+use std::future::Future;
+use std::pin::pin;
+
+use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SpawnErr, SupervisionEvent};
+
+use super::{catch_panic, TaskScope};
+
+/// Starts an actor in the caller's scope. Its panic or error goes to `supervisor`. Without one, it fails the scope.
+pub(crate) async fn spawn_actor<A: Actor>(
+    actor: A,
+    arguments: A::Arguments,
+    supervisor: Option<ActorCell>,
+) -> Result<ActorRef<A::Msg>, SpawnErr> {
+    let scoped = Scoped { actor, scope: TaskScope::current(), has_supervisor: supervisor.is_some() };
+    let (actor, _) = match supervisor {
+        Some(supervisor) => Actor::spawn_linked(None, scoped, arguments, supervisor).await?,
+        None => Actor::spawn(None, scoped, arguments).await?,
+    };
+    Ok(actor)
+}
+
+struct Scoped<A> {
+    actor: A,
+    scope: TaskScope,
+    has_supervisor: bool,
+}
+
+type Handled = Result<(), ActorProcessingErr>;
+
+impl<A> Scoped<A> {
+    /// Runs one of the actor's callbacks. Its failure gets the actor's name, which ractor does not know.
+    async fn call(&self, callback: impl Future<Output = Handled> + Unpin) -> Handled {
+        let reason = match catch_panic(self.scope.enter(callback)).await {
+            Ok(Ok(())) => return Ok(()),
+            Ok(Err(error)) => format!("the actor {} has failed: {error}", std::any::type_name::<A>()),
+            Err(panic) => format!("the actor {} has panicked: {panic}", std::any::type_name::<A>()),
+        };
+        if !self.has_supervisor {
+            self.scope.fail(reason.clone());
+        }
+        Err(reason.into())
+    }
+}
+
+impl<A: Actor> Actor for Scoped<A> {
+    type Msg = A::Msg;
+    type State = A::State;
+    type Arguments = A::Arguments;
+
+    /// A failure here is the error of [`spawn_actor`].
+    async fn pre_start(
+        &self,
+        myself: ActorRef<A::Msg>,
+        arguments: A::Arguments,
+    ) -> Result<A::State, ActorProcessingErr> {
+        self.scope.enter(Box::pin(self.actor.pre_start(myself, arguments))).await
+    }
+
+    async fn post_start(&self, myself: ActorRef<A::Msg>, state: &mut A::State) -> Handled {
+        let callback = pin!(self.actor.post_start(myself, state));
+        self.call(callback).await
+    }
+
+    async fn handle(&self, myself: ActorRef<A::Msg>, message: A::Msg, state: &mut A::State) -> Handled {
+        let callback = pin!(self.actor.handle(myself, message, state));
+        self.call(callback).await
+    }
+
+    async fn handle_supervisor_evt(
+        &self,
+        myself: ActorRef<A::Msg>,
+        event: SupervisionEvent,
+        state: &mut A::State,
+    ) -> Handled {
+        let callback = pin!(self.actor.handle_supervisor_evt(myself, event, state));
+        self.call(callback).await
+    }
+
+    async fn post_stop(&self, myself: ActorRef<A::Msg>, state: &mut A::State) -> Handled {
+        let callback = pin!(self.actor.post_stop(myself, state));
+        self.call(callback).await
+    }
+}
