@@ -8,6 +8,8 @@
 //! 4. A batch gets its reply once it is as durable as the settings require: after `Synced` under SYNC_FLUSH, and after
 //!    `Replicated` if sends wait for slaves. If it needs neither, it gets the reply in step 2.
 //!
+//! Records that are this durable are *confirmed*. Consumers read only those, whereas slaves copy all that is appended.
+//!
 //! In *slave mode* the writer refuses batches, and appends the master's bytes instead (`Replicate`).
 
 mod following;

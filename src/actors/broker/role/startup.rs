@@ -1,4 +1,5 @@
-//! The checks of a broker that starts in the role of master, before it serves clients.
+//! The checks of a broker that starts in the role of master, before it serves clients. Once the controllers manage its
+//! replica group, a broker always starts as a slave, and skips them.
 //!
 //! 1. Was a slave promoted meanwhile? The master asks the other brokers of its replica group, and waits for a promotion
 //!    in progress. If it was replaced, it is fenced, because its new messages would be truncated later. If no broker

@@ -148,6 +148,7 @@ impl State {
         let items = writes.batch.items.len();
         let group = writes.batch.next_group();
         // The committed message and the op record form one unit: adjacent in the log, and appended both or not at all.
+        // A crash can still lose the op record alone, which `find_committed` detects.
         let unit = match decision {
             Decision::Commit => self.push_committed(position, writes).map(Some),
             _ => Ok(None),

@@ -4,8 +4,8 @@
 //! A half message is stored like any send, and the actor later reads it from the half queue. A producer responds to a
 //! back-check with an ordinary commit or rollback.
 //!
-//! One actor does all of this, so a decision never races with a back-check. Requests that arrive during an append wait
-//! in the mailbox, and share the next append.
+//! One actor does all of this, and the first decision that it stores is final. Requests that arrive during an append
+//! wait in the mailbox, and share the next append.
 
 mod checks;
 mod ends;
@@ -82,7 +82,7 @@ pub enum TransactionMessage {
         done: oneshot::Sender<Result<(), StoreError>>,
     },
     /// Stores the queued requests. If there are none, rewrites the open half messages in segments that retention wants
-    /// to delete.
+    /// to delete. A round of back-checks is separate: see `Check` and `Ask`.
     Round,
     /// Starts a round of back-checks. Sent every `transactionCheckInterval`.
     Check,
