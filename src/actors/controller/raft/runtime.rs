@@ -97,7 +97,17 @@ impl AsyncRuntime for EnvRuntime {
 /// Runs a task of openraft's with the `Env` of the one that starts it.
 fn spawn_boxed(task: BoxFuture<'static, ()>) {
     let env = ENV.get();
-    crate::env::spawn(scoped(&env, task));
+    if env.is_simulated() {
+        // A panic fails the simulation.
+        crate::env::spawn(scoped(&env, task));
+        return;
+    }
+    // openraft asserts on what its peers send. One bad message must not stop the brokers of this process.
+    crate::env::spawn(scoped(&env, async move {
+        if let Err(panic) = crate::env::catch_panic(task).await {
+            tracing::error!("a Raft task has panicked: {panic}");
+        }
+    }));
 }
 
 /// A time of the node's monotonic clock.
