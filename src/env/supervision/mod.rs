@@ -101,9 +101,9 @@ impl TaskScope {
     where
         F: Future<Output = T> + Unpin,
     {
-        let scope = self.clone();
+        let mut scope = Some(self.clone());
         poll_fn(move |cx| {
-            let _outer = RestoreScope(CURRENT.replace(Some(scope.clone())));
+            let _entered = Entered::swap_in(&mut scope);
             Pin::new(&mut work).poll(cx)
         })
     }
@@ -136,11 +136,19 @@ fn inherited() -> Option<TaskScope> {
     CURRENT.with_borrow(Option::clone)
 }
 
-/// Puts the outer scope back at the end of a poll, also after a panic.
-struct RestoreScope(Option<TaskScope>);
+/// Swaps a task's scope with the thread's for one poll, and back also after a panic. A clone for each poll would have all
+/// threads write one reference count.
+struct Entered<'a>(&'a mut Option<TaskScope>);
 
-impl Drop for RestoreScope {
+impl<'a> Entered<'a> {
+    fn swap_in(scope: &'a mut Option<TaskScope>) -> Self {
+        *scope = CURRENT.replace(scope.take());
+        Entered(scope)
+    }
+}
+
+impl Drop for Entered<'_> {
     fn drop(&mut self) {
-        CURRENT.set(self.0.take());
+        *self.0 = CURRENT.replace(self.0.take());
     }
 }
