@@ -250,11 +250,7 @@ fn expectation(cause: &Error) -> Option<&str> {
             Some("a whole number of up to 18 digits, without quotes or leading zeros")
         }
         Error::NumericUnderscoresDisabled { .. } => Some("a whole number without `_`"),
-        Error::Unexpected { expected, .. } if expected.contains("sequence") => Some("a list"),
-        Error::Unexpected { expected, .. } if expected.contains("mapping") => {
-            Some("keys with values, as in `key: value`")
-        }
-        Error::Unexpected { expected, .. } if expected.contains("scalar") => Some("a single value"),
+        Error::Unexpected { expected, .. } => crate::proto::error_texts::expected_yaml(expected),
         Error::ExternallyTaggedEnumExpectedScalarOrMapping { .. } => Some("a single value"),
         Error::SerdeInvalidType { expected, .. } | Error::SerdeInvalidValue { expected, .. } => Some(expected),
         _ => None,

@@ -114,7 +114,7 @@ impl Backend {
         Status { node, log, tables, replication, long_polls, half_messages, timer }
     }
 
-    /// The parts that tiered storage uses.
+    /// The parts that object storage uses.
     pub(crate) fn tier_parts(&self) -> TierParts {
         let Backend { node, log, tables, replication, .. } = self;
         TierParts { node: node.clone(), log: log.clone(), tables: tables.clone(), replication: replication.clone() }

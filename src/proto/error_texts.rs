@@ -124,3 +124,10 @@ pub(crate) fn connection_failure(reason: &str) -> Option<ConnectionFailure> {
 pub(crate) fn is_about_certificate_version(error: &std::io::Error) -> bool {
     error.to_string().contains("UnsupportedCertVersion")
 }
+
+/// What the YAML parser has expected, in an operator's words. The parser names it only as text.
+pub(crate) fn expected_yaml(expected: &str) -> Option<&'static str> {
+    let kinds =
+        [("sequence", "a list"), ("mapping", "keys with values, as in `key: value`"), ("scalar", "a single value")];
+    kinds.into_iter().find(|(token, _)| expected.contains(token)).map(|(_, words)| words)
+}

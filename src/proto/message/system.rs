@@ -21,7 +21,7 @@ pub const TRANS_CHECK_MAX_TIME_TOPIC: &str = "TRANS_CHECK_MAX_TIME_TOPIC";
 pub const TRANS_RESUMED_TOPIC: &str = "rmq_sys_trans_resumed";
 /// The journal of POP consumers; our own, and known to no client.
 pub(crate) const POP_JOURNAL_TOPIC: &str = "rmq_sys_pop";
-/// The catalog of tiered storage; our own, and known to no client.
+/// The catalog of object storage; our own, and known to no client.
 pub(crate) const TIER_TOPIC: &str = "rmq_sys_tier";
 /// The record of changes; our own, and known to no client.
 pub(crate) const CHANGES_TOPIC: &str = "rmq_sys_changes";
