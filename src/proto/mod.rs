@@ -5,7 +5,10 @@ pub(crate) mod allocation;
 pub mod body;
 #[doc(hidden)]
 pub mod controller;
-#[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "some items serve only the command line"))]
+#[cfg_attr(
+    not(all(feature = "client", feature = "operations")),
+    allow(dead_code, reason = "some items serve only the command line")
+)]
 pub(crate) mod error_texts;
 pub mod filter;
 pub(crate) mod foreign;

@@ -50,7 +50,7 @@ impl Fixture {
         let quorum = Quorum::new(&env, Arc::clone(&store), 1, QuorumLimits { gap_max: 4096, in_sync_min: 1 });
         let signals = (quorum, LogSignal::default());
         let dispatch = DispatchSignal::new(Arc::default(), || {});
-        let (supervisor, _) = Actor::spawn(None, Supervisor, ()).await.unwrap();
+        let supervisor = crate::env::spawn_actor(Supervisor, (), None).await.unwrap();
         let writer = LogWriterHandle::start(&env, writer, options, dispatch, signals, &supervisor).await.unwrap();
         Fixture { store, writer, folder }
     }

@@ -67,7 +67,7 @@ async fn copy_all(rules: &mut CatchUp, parts: &Parts, mut open: Vec<PendingChang
 fn record(rules: &mut CatchUp, pending: &PendingChange, outcome: Result<()>) -> Result<()> {
     outcome.with_context(|| format!("the missed change of {}", pending.row))?;
     crate::sometimes!("a replica group caught up on a change");
-    tracing::info!(deleted = pending.deletion.is_some(), "caught up on a change of {}", pending.row);
+    tracing::info!("caught up on a change of {}", pending.row);
     rules.on_done(pending);
     Ok(())
 }
