@@ -21,6 +21,7 @@ pub mod limits;
 pub mod messages;
 pub mod moving;
 pub mod offsets;
+pub(crate) mod persist;
 mod plan;
 pub mod record;
 pub mod rights;

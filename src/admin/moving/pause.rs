@@ -10,19 +10,17 @@ use super::owed::{lags, Queues};
 use super::remaining::{digest, Since};
 use super::rules::named;
 use super::side::Side;
-use crate::admin::failure::{self, story, Kind};
+use crate::admin::persist::persist;
 use crate::admin::text::{span, words};
 use crate::admin::topics::keys::{Move, OrderedArgs};
 use crate::admin::topics::order::{edit_topics, store_lists};
 use crate::admin::topics::routes::unrouted;
 use crate::admin::{note, Cluster};
-use crate::env::{Canary, Retry};
+use crate::env::Canary;
 use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::body::TopicConfig;
 
 const SETTLE: Duration = Duration::from_secs(60);
-/// Steps may fail for so long, which outlasts an election.
-pub(crate) const FAILING_LIMIT: Duration = Duration::from_secs(60);
 
 /// How far the paused topics are.
 pub(super) enum Progress {
@@ -147,24 +145,4 @@ async fn sides(cluster: &Cluster) -> Result<Vec<Side>> {
         sides.push(Side::of(cluster, &broker.broker_name).await?);
     }
     Ok(sides)
-}
-
-/// Repeats a step until it awaits nothing, and says what it awaits.
-async fn persist(cluster: &Cluster, mut step: impl AsyncFnMut() -> Result<Option<String>>) -> Result<()> {
-    let mut retry = Retry::every(&cluster.env.clock, Duration::from_millis(500)).within(FAILING_LIMIT);
-    loop {
-        let line = match step().await {
-            Ok(None) => return Ok(()),
-            Ok(Some(awaited)) => {
-                retry.reset();
-                format!("  waiting for {awaited}")
-            }
-            Err(error) if failure::kind(&error) == Kind::Usage || retry.is_over() => return Err(error),
-            Err(error) => format!("warning: {}; trying again", story(&error)),
-        };
-        if retry.is_new_reason(&line) {
-            note!(cluster, "{line}");
-        }
-        retry.pause().await;
-    }
 }

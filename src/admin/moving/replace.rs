@@ -10,7 +10,6 @@ use serde_json::{json, Value};
 
 use super::copy::missing;
 use super::journal::{Journal, Ordered, Stage, FILE_BYTES_MAX};
-use super::pause::FAILING_LIMIT;
 use super::remaining::{rest_after, Patience};
 use super::rules::{named, objections};
 use super::side::Side;
@@ -18,6 +17,7 @@ use super::steps::advance;
 use crate::admin::definition::file::written;
 use crate::admin::definition::inventory::users_of;
 use crate::admin::failure::{self, story, Kind};
+use crate::admin::persist::FAILING_LIMIT;
 use crate::admin::text::{count, span, words};
 use crate::admin::topics::order::is_ordered;
 use crate::admin::{note, record, Cluster, Failure, Plan};
