@@ -8,6 +8,7 @@
 
 #[cfg(feature = "tokio")]
 pub mod address;
+mod at_master;
 pub mod brokers;
 pub mod changes;
 pub mod cluster;

@@ -128,7 +128,7 @@ pub(crate) async fn change_users(
     let changed = access.change(change).await;
     if node.member().is_some() && access.has_members() && !node.env.canary(Canary::TablesNotAwaited) {
         // Also after a refusal: "the user exists" must not rest on a change that can still be lost.
-        stamp(replication).await.map_err(|error| ChangeError::Failed(error.to_string()))?;
+        stamp(replication).await.map_err(|error| ChangeError::NotConfirmed(error.to_string()))?;
         return changed.map(|()| Vec::new());
     }
     changed?;

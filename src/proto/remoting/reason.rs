@@ -30,6 +30,8 @@ pub(crate) enum Reason {
     WrongLiteParent,
     /// The broker does not know the client's set of lite topics.
     LiteNotSubscribed,
+    /// The master has made a change, and its in-sync set has not saved it in time.
+    NotConfirmed,
     /// Other slaves may have acknowledged messages that the one to be promoted lacks.
     UnsafePromotion,
     /// The broker's replica group was retired.
@@ -38,7 +40,7 @@ pub(crate) enum Reason {
 
 impl Reason {
     /// The names on the wire. They never change, and docs/compatibility.md lists them.
-    pub(crate) const NAMES: [(Reason, &'static str); 13] = [
+    pub(crate) const NAMES: [(Reason, &'static str); 14] = [
         (Reason::Unauthenticated, "UNAUTHENTICATED"),
         (Reason::LacksRight, "LACKS_RIGHT"),
         (Reason::NoRights, "NO_RIGHTS"),
@@ -50,6 +52,7 @@ impl Reason {
         (Reason::WrongGroupKind, "WRONG_GROUP_KIND"),
         (Reason::WrongLiteParent, "WRONG_LITE_PARENT"),
         (Reason::LiteNotSubscribed, "LITE_NOT_SUBSCRIBED"),
+        (Reason::NotConfirmed, "NOT_CONFIRMED"),
         (Reason::UnsafePromotion, "UNSAFE_PROMOTION"),
         (Reason::GroupRetired, "GROUP_RETIRED"),
     ];
