@@ -5,6 +5,7 @@ mod differences;
 mod failover;
 mod findings;
 mod margin;
+mod modes;
 mod peers;
 mod reach;
 mod roster;
@@ -122,6 +123,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         rows.extend(roster::rows(known, &rows));
     }
     rows.extend(differences);
+    rows.extend(modes::find(cluster, &survey.all).await);
     rows.extend(refusals);
     rows.extend(clocks);
     if let Some(expected) = args.expect_brokers.filter(|expected| survey.all.len() < *expected) {

@@ -135,6 +135,7 @@ export const SENTENCES = [
   ["member {#} is the master, epoch {#}, {#} of {#} slaves in sync", "成员 {0} 是主节点，任期 {1}，{2} / {3} 个从节点已同步"],
   ["member {#} is down or out of reach: start it, check its network, or retire it with {}", "成员 {0} 已宕机或不可达：请启动它、检查网络，或用 {1} 将其移除"],
   ["no member is registered: start them, or remove the group with {}", "没有已注册的成员：请启动它们，或用 {0} 移除该副本组"],
+  ["consume modes differ between {} and {}; {} sets the first one's everywhere", "{0} 与 {1} 的消费模式不一致；{2} 会把前者的模式设置到所有 Broker"],
   ["has missed changes of {+}; it catches up once it and {} have a master", "错过了 {0} 的变更；它和 {1} 都有主节点后会自动补齐"],
   ["brokerPermission allows no writes, as after {}", "brokerPermission 不允许写入，例如执行 {0} 之后"],
   ["{+} and {#} waiting message", "{0}和 {1} 条等待中的消息"],
