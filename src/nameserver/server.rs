@@ -124,7 +124,7 @@ impl NameServer {
             request::GET_KVLIST_BY_NAMESPACE => self.list_kv(ext),
             request::UPDATE_NAMESRV_CONFIG => Ok(self.update_settings(body, effects)),
             request::GET_NAMESRV_CONFIG => Ok(Response::success().with_body(self.settings().to_properties())),
-            own_request::GET_UNROUTED_BROKERS => Ok(json(&self.routes.unrouted.list())),
+            own_request::GET_UNROUTED_BROKERS => Ok(self.unrouted_brokers(ext)),
             own_request::REPORT_FENCED => Ok(self.report_fenced(now, body)),
             other => Ok(Response::not_supported(other)),
         };

@@ -8,7 +8,7 @@ use clap::Args;
 use super::settings;
 use super::undo::last_move;
 use crate::admin::messages::place::{From, Place};
-use crate::admin::messages::range::{ends, named, Range};
+use crate::admin::messages::range::{ends, named, require_all_queues, Range};
 use crate::admin::text::{count, span, words};
 use crate::admin::{note, record, Cluster, Failure, Needs, Plan};
 use crate::broker::lite::LiteGroup;
@@ -49,7 +49,7 @@ record! {
 }
 
 pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueReset>, Vec<QueueReset>>> {
-    cluster.every_group(Needs::Messages).await?;
+    require_all_queues(&cluster, &args.topic).await?;
     settings(&cluster, &args.group).await?;
     cluster.route(&args.topic).await?;
     let mut queues = cluster.admin.queues(&args.topic).await?;

@@ -2,6 +2,7 @@
 
 mod brokers;
 mod controllers;
+mod departed;
 mod groups;
 mod lag;
 mod members;

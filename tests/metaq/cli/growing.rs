@@ -148,6 +148,7 @@ fn ev_4_dj_7_a_result_without_one_group_is_a_failure() {
     server.done("topic create T -q 1");
     server.done("topic create OnlyB -b broker-b");
     server.done("group create g");
+    server.done("topic create %DLQ%g -q 1");
     let whole = write(&server, &server.done("cluster export"));
     stop_second(&server, second);
     for command in [
