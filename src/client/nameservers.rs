@@ -14,6 +14,7 @@ use super::rules::route::{Route, MASTER_ID, TEMPLATE_TOPIC};
 use super::timing::{within, Deadline};
 use crate::proto::body::route::{FAILOVER_EPOCHS, MAY_BE_STALE, MEMBER_ADDRESSES};
 use crate::proto::body::{from_slice, BrokerData, ClusterInfo, TopicList, TopicRouteData};
+use crate::proto::message::names::{dlq_topic, group_of_retry_topic};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
 use crate::proto::remoting::{request, response, Command};
 
@@ -160,10 +161,14 @@ impl Shared {
     pub async fn fetch_route_or_template(&self, topic: &str, queues: i32) -> Result<Route, Error> {
         match self.fetch_route(topic).await {
             Ok(data) => Ok(Route::new(topic, data)),
-            Err(error @ Error::NoRoute { .. }) => match self.fetch_route(TEMPLATE_TOPIC).await {
-                Ok(data) => Ok(Route::from_template(topic, data, queues)),
-                Err(_) => Err(error),
-            },
+            Err(error @ Error::NoRoute { .. }) => {
+                let template = match (self.fetch_route(TEMPLATE_TOPIC).await, group_of_retry_topic(topic)) {
+                    // Brokers create retry topics without a template. The dead letters show which brokers serve the group.
+                    (Err(_), Some(group)) => self.fetch_route(&dlq_topic(group)).await,
+                    (template, _) => template,
+                };
+                template.map(|data| Route::from_template(topic, data, queues)).map_err(|_| error)
+            }
             Err(error) => Err(error),
         }
     }

@@ -225,8 +225,7 @@ fn check_expiration(config: &TopicConfig) -> Result<(), Failure> {
 
 /// An existing topic keeps the attributes that the command does not name, and so its type.
 async fn wanted_by_create(cluster: &Cluster, config: &TopicConfig) -> Result<Wanted> {
-    let was_ordered =
-        at_all_brokers(cluster, async |all| Ok(is_ordered_anywhere(all, &config.topic_name).await)).await?;
+    let was_ordered = at_all_brokers(cluster, async |all| is_ordered_anywhere(all, &config.topic_name).await).await?;
     let names_type = config.attributes.contains_key(ATTRIBUTE_MESSAGE_TYPE);
     let mut wanted = Wanted {
         was_ordered,

@@ -77,15 +77,21 @@ pub fn is_ordered(topic: &TopicConfig) -> bool {
     topic.order || key_queues::has_ordered_type(topic)
 }
 
-/// `false` also if the topic does not exist yet, or this user may not look at it.
-pub async fn is_ordered_anywhere(cluster: &Cluster, topic: &str) -> bool {
-    let Ok(route) = cluster.admin.route(topic).await else { return false };
+/// `false` if the topic does not exist yet. For a user who may not look at it, its route decides.
+pub async fn is_ordered_anywhere(cluster: &Cluster, topic: &str) -> Result<bool> {
+    let route = match cluster.admin.route(topic).await {
+        Err(Error::NoRoute { .. }) => return Ok(false),
+        route => route?,
+    };
+    let mut outcome = Ok(route.order_topic_conf.is_some());
     for broker in &route.broker_datas {
-        if let Ok(reports) = cluster.admin.topic_reports(broker, Some(topic), None).await {
-            return reports.rows.iter().any(|report| is_ordered(&report.config));
+        match cluster.admin.topic_reports(broker, Some(topic), None).await {
+            Ok(reports) => return Ok(reports.rows.iter().any(|report| is_ordered(&report.config))),
+            Err(error) if matches!(error.code(), Some(response::NO_PERMISSION | response::TOPIC_NOT_EXIST)) => {}
+            Err(error) => outcome = Err(error.into()),
         }
     }
-    false
+    outcome
 }
 
 /// Stores the key queues at the NameServers and in the topic, and says if clients see neither.
