@@ -403,12 +403,17 @@ impl Cluster {
         Failure::not_found(format!("broker `{broker}` is not registered")).hint(format!("{near}list all with {list}"))
     }
 
+    /// A registered broker that is not among `holders`.
+    pub async fn lacking(&self, holders: &BTreeSet<String>) -> Option<String> {
+        let brokers = self.admin.clusters().await.unwrap_or_default().broker_addr_table;
+        brokers.into_keys().find(|broker| !holders.contains(broker))
+    }
+
     /// The error of `topic create` or `group create`, by `kind`, for a name that the brokers in `holders` have.
     pub async fn exists_already(&self, kind: &str, name: &str, holders: &BTreeSet<String>) -> Failure {
         let failure = Failure::refused(format!("{kind} `{name}` already exists"));
         let update = self.command(&words!("{} update {}", kind, name));
-        let mut others = self.admin.clusters().await.unwrap_or_default().broker_addr_table.into_keys();
-        let Some(lacking) = others.find(|broker| !holders.contains(broker)) else {
+        let Some(lacking) = self.lacking(holders).await else {
             return failure.hint(format!("{update} changes it"));
         };
         let create = self.command(&words!("{} create {} --broker {}", kind, name, lacking));

@@ -6,6 +6,7 @@ mod failover;
 mod findings;
 mod margin;
 mod modes;
+mod own_secret;
 mod peers;
 mod reach;
 mod roster;
@@ -126,6 +127,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     rows.extend(modes::find(cluster, &survey.all).await);
     rows.extend(refusals);
     rows.extend(clocks);
+    rows.extend(own_secret::row(cluster, &survey.all));
     if let Some(expected) = args.expect_brokers.filter(|expected| survey.all.len() < *expected) {
         let what = format!("{} of {expected} expected brokers are registered", survey.all.len());
         rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));

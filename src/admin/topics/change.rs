@@ -12,6 +12,7 @@ use super::groups_of;
 use super::keys::{at_all_brokers, KeyPlan, OrderedArgs, Wanted};
 use super::order::{configs_at, is_ordered_anywhere};
 use super::shrink::{warn_of_unread_queues, Backlog};
+use super::unfinished::refuse_existing;
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::definition::checks::refusal;
 use crate::admin::each_broker::{only_master, ROUTE_CHANGES_AT_ONCE};
@@ -25,10 +26,11 @@ use crate::broker::attributes::SETTABLE_TOPIC_ATTRIBUTES;
 use crate::broker::lite::{is_lite_parent, EXPIRATION};
 use crate::broker::topics::QUEUES_MAX;
 use crate::proto::body::topic::ATTRIBUTE_MESSAGE_TYPE;
-use crate::proto::body::{permission, BrokerData, QueueData, TopicConfig};
+use crate::proto::body::{permission, BrokerData, QueueData, TopicConfig, TopicRouteData};
 use crate::proto::key_queues;
 use crate::proto::marks::{Edit, Row};
 use crate::proto::message::system::is_system_topic;
+use crate::proto::remoting::response;
 
 /// How long NameServers may take to hear of a change.
 const ROUTE_LIMIT: Duration = Duration::from_secs(10);
@@ -175,25 +177,17 @@ impl Permission {
 }
 
 pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<()> {
-    if !args.replace {
-        if let Ok(route) = cluster.admin.route(&args.topic).await {
-            let holders = route.queue_datas.into_iter().map(|queues| queues.broker_name).collect();
-            return Err(cluster.exists_already("topic", &args.topic, &holders).await.into());
-        }
-    }
     let mut config = TopicConfig::new(&args.topic, args.queues, args.perm.bits());
     config.read_queue_nums = args.read_queues.unwrap_or(args.queues);
     config.order = args.order;
     config.attributes.extend(args.attributes);
     config.attributes.extend(args.message_type.map(MessageType::attribute));
     check_expiration(&config)?;
+    let ordered = if args.replace { OrderedArgs::default() } else { refuse_existing(&cluster, &config).await? };
     let abandoned = abandoned_by(&cluster, &config).await;
-    let keys = KeyPlan::of(
-        &cluster,
-        [(args.topic.clone(), wanted_by_create(&cluster, &config).await?)].into(),
-        &OrderedArgs::default(),
-    )
-    .await?;
+    let keys =
+        KeyPlan::of(&cluster, [(args.topic.clone(), wanted_by_create(&cluster, &config).await?)].into(), &ordered)
+            .await?;
     let edits = vec![(Row::Topic(args.topic.clone()), if args.replace { Edit::Replace } else { Edit::Add })];
     let put =
         async |_: &BrokerData, master: &str| Ok(cluster.admin.put_topic_on(master, &config).await.map(|()| true)?);
@@ -410,11 +404,23 @@ pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<Plan<Vec<Dele
     if is_system_topic(&args.topic) {
         return Err(Failure::refused(format!("`{}` is a system topic", args.topic)).into());
     }
-    let route = cluster.route(&args.topic).await?;
-    let stats = cluster.admin.topic_stats(&args.topic).await?;
-    let groups = groups_of(&cluster, &args.topic).await?;
+    let route = match cluster.route(&args.topic).await {
+        // A deletion drops the NameServers' key queues last, and may have been interrupted before that.
+        Err(error) if failure::kind(&error) == Kind::NotFound && !args.keep_order => {
+            cluster.admin.fixed_queues(&args.topic).await?.map(|_| TopicRouteData::default()).ok_or(error)?
+        }
+        route => route?,
+    };
+    let mut queues = Vec::new();
+    for broker in &route.broker_datas {
+        match cluster.admin.topic_stats_on(broker, &args.topic).await {
+            Err(error) if error.code() == Some(response::TOPIC_NOT_EXIST) => {}
+            stats => queues.extend(stats?.offset_table),
+        }
+    }
+    let groups = if queues.is_empty() { Vec::new() } else { groups_of(&cluster, &args.topic).await? };
     let mut of_brokers: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
-    for (queue, offsets) in &stats.offset_table {
+    for (queue, offsets) in &queues {
         let of_broker = of_brokers.entry(&queue.broker_name).or_default();
         of_broker.0 += 1;
         of_broker.1 += offsets.max_offset - offsets.min_offset;

@@ -6,6 +6,7 @@ pub mod lite;
 pub mod order;
 pub(super) mod routes;
 pub(super) mod shrink;
+mod unfinished;
 
 use std::collections::{BTreeMap, BTreeSet};
 

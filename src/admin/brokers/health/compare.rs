@@ -59,6 +59,8 @@ pub struct Table {
     automatic: Option<String>,
     /// The names that another broker need not have.
     optional: BTreeSet<String>,
+    /// The write queues of each topic.
+    queues: BTreeMap<String, i32>,
     /// The last name that was read, if more follow.
     read_to: Option<String>,
 }
@@ -108,6 +110,7 @@ impl Table {
         for mut topic in topics {
             topic.attributes.remove(crate::broker::attributes::CREATOR);
             table.optional.extend(is_automatic(&topic).then(|| topic.topic_name.clone()));
+            table.queues.insert(topic.topic_name.clone(), topic.write_queue_nums);
             table.entries.insert(topic.topic_name.clone(), text(&topic));
         }
         table
@@ -146,6 +149,25 @@ pub fn tables([one, other]: [Side<'_>; 2]) -> Option<String> {
     });
     named(differing.collect())
         .or_else(|| read_to.filter(|_| digests_differ).map(|last| format!("names after `{last}`")))
+}
+
+/// What [`tables`] accepts, but an interrupted command leaves too: other numbers of queues, and a name that only one side
+/// has and a first use would create.
+pub fn variations([one, other]: [Side<'_>; 2]) -> Option<String> {
+    let (ours, theirs) = one.table.zip(other.table)?;
+    let read_to = ours.read_to.iter().chain(&theirs.read_to).min();
+    let mut found = Vec::new();
+    for (has, lacks, label) in [(ours, theirs, one.label), (theirs, ours, other.label)] {
+        let read = has.entries.keys().take_while(|name| read_to.is_none_or(|last| *name <= last));
+        let alone = read.filter(|name| !lacks.entries.contains_key(*name));
+        let accepted = alone.filter(|name| has.optional.contains(*name) || has.get(name) == lacks.get(name));
+        found.extend(accepted.map(|name| format!("`{name}` (only at {label})")));
+    }
+    for (name, queues) in &ours.queues {
+        let others = theirs.queues.get(name).filter(|others| *others != queues);
+        found.extend(others.map(|others| format!("`{name}` ({queues} and {others} queues)")));
+    }
+    named(found)
 }
 
 fn named(mut all: Vec<String>) -> Option<String> {

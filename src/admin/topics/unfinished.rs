@@ -1,0 +1,49 @@
+//! Recognizes a topic that an interrupted `topic create` has made at only some replica groups.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+
+use super::keys::OrderedArgs;
+use super::order::{configs_at, is_ordered};
+use crate::admin::moving::{named, Ordered};
+use crate::admin::{note, Cluster};
+use crate::proto::body::topic::ATTRIBUTE_CREATOR;
+use crate::proto::body::{BrokerData, TopicConfig};
+use crate::proto::key_queues;
+
+/// Fails if the topic exists, unless some brokers lack it and the others have it as `wanted`. Returns what to do with its
+/// keys: they spread over all brokers only while it has no message.
+pub(super) async fn refuse_existing(cluster: &Cluster, wanted: &TopicConfig) -> Result<OrderedArgs> {
+    let topic = &wanted.topic_name;
+    let Ok(route) = cluster.admin.route(topic).await else { return Ok(OrderedArgs::default()) };
+    let holders: BTreeSet<String> = route.queue_datas.into_iter().map(|queues| queues.broker_name).collect();
+    if cluster.lacking(&holders).await.is_none() || !all_have(cluster, &route.broker_datas, wanted).await {
+        return Err(cluster.exists_already("topic", topic, &holders).await.into());
+    }
+    note!(cluster, "note: topic {topic} exists with these settings at {}; creating it at the others", named(&holders));
+    if !is_ordered(wanted) || !is_unused(cluster, topic).await {
+        return Ok(OrderedArgs::default());
+    }
+    note!(cluster, "warning: the keys of {topic} move to other queues; it has no message yet");
+    Ok(OrderedArgs { ordered: Some(Ordered::Ignore), ..OrderedArgs::default() })
+}
+
+async fn all_have(cluster: &Cluster, brokers: &[BrokerData], wanted: &TopicConfig) -> bool {
+    let is_wanted = |mut found: TopicConfig| {
+        found.attributes.retain(|key, _| key != ATTRIBUTE_CREATOR && key != key_queues::ATTRIBUTE);
+        found == *wanted
+    };
+    for broker in brokers {
+        if !configs_at(cluster, broker, &[&wanted.topic_name]).await.is_ok_and(|found| found.into_iter().all(is_wanted))
+        {
+            return false;
+        }
+    }
+    true
+}
+
+async fn is_unused(cluster: &Cluster, topic: &str) -> bool {
+    let stats = cluster.admin.topic_stats(topic).await;
+    stats.is_ok_and(|stats| stats.offset_table.values().all(|queue| queue.max_offset == 0))
+}
