@@ -43,7 +43,7 @@ impl Difference {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Change {
     pub rows: Vec<Difference>,
     /// With a sign before each attribute's key, here and in `groups`.
@@ -87,6 +87,23 @@ impl Change {
             Some(refusal) => Err(Failure::usage(refusal)),
             None => Ok(self),
         }
+    }
+
+    /// The same for a master that may have part of it. A broker refuses to remove an attribute twice.
+    pub(super) fn repeated_at(&self, has: &Inventory) -> Change {
+        let drop_removed = |signed: &mut Attributes, present: Option<&Attributes>| {
+            signed.retain(|key, _| {
+                key.strip_prefix('-').is_none_or(|key| present.is_some_and(|it| it.contains_key(key)))
+            });
+        };
+        let mut change = self.clone();
+        for topic in &mut change.topics {
+            drop_removed(&mut topic.attributes, has.topics.get(&topic.topic_name).map(|it| &it.attributes));
+        }
+        for group in &mut change.groups {
+            drop_removed(&mut group.attributes, has.groups.get(&group.group_name).map(|it| &it.config.attributes));
+        }
+        change
     }
 
     /// Adds the rows of the entries that differ, and returns those.

@@ -20,6 +20,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use clap::builder::NonEmptyStringValueParser;
 use clap::Args;
+use futures::future::join_all;
 
 use self::change::Change;
 pub use self::change::Difference;
@@ -69,6 +70,24 @@ struct Master {
 impl Master {
     fn unfinished(&self) -> String {
         format!("{} was changed in part or not at all; repeat the command", self.broker.broker_name)
+    }
+
+    /// Runs `step` at the group's master until it is confirmed. It gets what is left of the change.
+    async fn confirm(
+        &self,
+        cluster: &Cluster,
+        mut step: impl AsyncFnMut((&BrokerData, &str), &Change) -> Result<()>,
+    ) -> Result<()> {
+        let mut is_repeat = false;
+        let attempt = async |broker: &BrokerData, address: &str| {
+            let broker = only_master(broker);
+            if !std::mem::replace(&mut is_repeat, true) {
+                return step((&broker, address), &self.change).await;
+            }
+            let has = Inventory::of(cluster, &broker).await?;
+            step((&broker, address), &self.change.repeated_at(&has)).await
+        };
+        cluster.at_master(&self.broker, || false, attempt).await.with_context(|| self.unfinished())
     }
 }
 
@@ -184,16 +203,14 @@ async fn plan(
     let plan = Plan::new(what.clone(), rows.clone(), async move {
         free_key_queues(&cluster, &masters).await?;
         for master in &masters {
-            prepare(&cluster, master, &keys, &mut secrets).await.with_context(|| master.unfinished())?;
+            prepare(&cluster, master, &keys, &mut secrets).await?;
         }
         let put_topics = async || {
-            for master in &masters {
-                put_topics(&cluster, master).await.with_context(|| master.unfinished())?;
-            }
-            Ok(())
+            let outcomes = join_all(masters.iter().map(|master| put_topics(&cluster, master))).await;
+            outcomes.into_iter().collect::<Result<()>>()
         };
         keys.carry_out(&cluster, put_topics).await?;
-        prune::delete(&cluster, &masters, &unnamed).await?;
+        prune::delete(&cluster, &unnamed).await?;
         cluster.closing_note(format!("done: {what}"));
         Ok(rows)
     });
@@ -319,18 +336,25 @@ async fn free_key_queues(cluster: &Cluster, masters: &[Master]) -> Result<()> {
 
 /// Users, groups, and without the right to send, the new topics that are about to be paused.
 async fn prepare(cluster: &Cluster, master: &Master, keys: &KeyPlan, secrets: &mut Secrets) -> Result<()> {
-    let Master { broker, address, has, change } = master;
-    secrets.put_users(cluster, (broker, address), &change.users).await?;
-    change.put_groups(cluster, address).await?;
+    let Master { has, change, .. } = master;
     let paused: BTreeSet<&String> = keys.paused().into_iter().map(|it| &it.topic).collect();
     let new =
         change.topics.iter().filter(|it| paused.contains(&it.topic_name) && !has.topics.contains_key(&it.topic_name));
     let closed: Vec<_> = new.map(|topic| TopicConfig { perm: topic.perm & !WRITE, ..topic.clone() }).collect();
-    Ok(cluster.admin.put_topics_on(address, &closed).await?)
+    let put = async |(broker, address): (&BrokerData, &str), change: &Change| {
+        secrets.put_users(cluster, (broker, address), &change.users).await?;
+        change.put_groups(cluster, address).await?;
+        Ok(cluster.admin.put_topics_on(address, &closed).await?)
+    };
+    master.confirm(cluster, put).await
 }
 
-async fn put_topics(cluster: &Cluster, Master { broker, address, change, .. }: &Master) -> Result<()> {
-    cluster.admin.put_topics_on(address, &change.topics).await?;
+async fn put_topics(cluster: &Cluster, master: &Master) -> Result<()> {
+    let put = async |(_, address): (&BrokerData, &str), change: &Change| {
+        Ok(cluster.admin.put_topics_on(address, &change.topics).await?)
+    };
+    master.confirm(cluster, put).await?;
+    let Master { broker, change, .. } = master;
     // A broker registers its topics in the order in which it got them.
     let last = &change.topics[change.topics.len().saturating_sub(1)..];
     let is_routed =
