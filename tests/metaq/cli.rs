@@ -19,6 +19,7 @@ mod letters;
 mod lite;
 mod looking;
 mod moving;
+mod nameservers;
 mod operating;
 mod peers;
 mod popping;

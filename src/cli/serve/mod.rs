@@ -221,7 +221,7 @@ fn own_cluster(env: &Env, settings: &BrokerSettings, credentials: Option<Credent
     let tls = own_client_tls(env, &security, Path::new(&settings.config.store_path_root_dir));
     let session = Session {
         nameservers: settings.config.namesrv_addr.clone(),
-        options: ClientOptions { credentials, tls, on_behalf: None },
+        options: ClientOptions { credentials, tls, ..ClientOptions::new() },
         scope: ScopeArgs::partial(),
         awaits_brokers: false,
         hint_flags: String::new(),

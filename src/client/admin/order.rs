@@ -64,7 +64,7 @@ impl Admin {
         let value = print(&all);
         let header =
             PutKvConfig { namespace: Some(NAMESPACE.into()), key: Some(topic.into()), value: value.as_str().into() };
-        self.tell_nameservers(Command::request(request::PUT_KV_CONFIG).with_ext(&header)).await
+        self.tell_nameservers(Command::request(request::PUT_KV_CONFIG).with_ext(&header)).await.map(drop)
     }
 
     /// Undoes [`Admin::fix_queues`]: routes list the queues of live brokers again.
@@ -76,30 +76,7 @@ impl Admin {
             return self.fix_queues(topic, &BTreeMap::new()).await;
         }
         let header = DeleteKvConfig { namespace: NAMESPACE.into(), key: topic.into() };
-        self.tell_nameservers(Command::request(request::DELETE_KV_CONFIG).with_ext(&header)).await
-    }
-
-    /// Tells all NameServers, also after one has failed.
-    pub(super) async fn tell_nameservers(&self, command: Command) -> Result<(), Error> {
-        self.tell_responding_nameservers(command).await?.map_or(Ok(()), Err)
-    }
-
-    /// Succeeds if any has made the change and none has refused it, with the error of one that did not respond.
-    pub(super) async fn tell_responding_nameservers(&self, command: Command) -> Result<Option<Error>, Error> {
-        let addresses = self.client.nameservers.addresses();
-        let mut silent = BTreeMap::new();
-        for address in addresses {
-            match self.tell(address, command.clone()).await {
-                Err(refusal @ Error::Refused { .. }) => return Err(refusal),
-                told => silent.extend(told.err().map(|error| (address.clone(), error))),
-            }
-        }
-        let is_changed = addresses.iter().any(|address| !silent.contains_key(address));
-        self.missed_masters().nameservers.extend(silent.keys().filter(|_| is_changed).cloned());
-        match silent.into_values().next() {
-            Some(error) if !is_changed => Err(error),
-            error => Ok(error),
-        }
+        self.tell_nameservers(Command::request(request::DELETE_KV_CONFIG).with_ext(&header)).await.map(drop)
     }
 
     /// The key queues of all topics, also at brokers outside the client's scope.

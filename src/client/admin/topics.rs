@@ -159,7 +159,7 @@ impl Admin {
             DeleteTopicInNamesrv { topic: topic.into(), cluster_name: scope.cluster.as_deref().map(Into::into) };
         let command = Command::request(request::DELETE_TOPIC_IN_NAMESRV).with_ext(&header);
         // A NameServer that is down has no routes, and gets them from the brokers at its start.
-        self.tell_responding_nameservers(command).await.map(drop)
+        self.tell_nameservers(command).await.map(drop)
     }
 
     /// The first and next offset of each queue, and the store time of its newest message.
