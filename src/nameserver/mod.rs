@@ -9,6 +9,7 @@
 mod brokers;
 mod departed;
 mod failover;
+mod key_lists;
 mod kv;
 mod names;
 mod registration;

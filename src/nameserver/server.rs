@@ -12,7 +12,7 @@ use crate::proto::remoting::requests::{
 };
 use crate::proto::remoting::{own_request, request, response, ExtFields, FieldError, Head, Reason, Response};
 
-use super::kv::{KvConfig, ORDER_TOPIC_CONFIG};
+use super::kv::KvConfig;
 use super::names::UnsavedNames;
 use super::registration::legal_name;
 use super::views::UnitList;
@@ -149,8 +149,7 @@ impl NameServer {
                 return Ok(Response::error(response::TOPIC_NOT_EXIST, remark));
             }
         }
-        let configured = self.kv.get(ORDER_TOPIC_CONFIG, &topic).filter(|_| settings.order_message_enable);
-        route.order_topic_conf = configured.or_else(|| self.routes.key_queues(&topic)).map(str::to_owned);
+        route.order_topic_conf = self.key_queues(&topic).map(str::to_owned);
         if ext.bool(body::route::MEMBER_ADDRESSES) != Some(true) {
             self.routes.show_service_addresses(&mut route);
         }

@@ -4,6 +4,7 @@ mod compare;
 mod differences;
 mod failover;
 mod findings;
+mod key_lists;
 mod margin;
 mod modes;
 mod own_secret;
@@ -125,6 +126,9 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     }
     rows.extend(differences);
     rows.extend(modes::find(cluster, &survey.all).await);
+    if !responding.is_empty() {
+        rows.extend(key_lists::find(cluster).await);
+    }
     rows.extend(refusals);
     rows.extend(clocks);
     rows.extend(own_secret::row(cluster, &survey.all));

@@ -12,7 +12,7 @@ use crate::admin::text::words;
 use crate::admin::{note, record, Cluster, Failure};
 use crate::broker::topics::QUEUES_MAX;
 use crate::client::Error;
-use crate::proto::body::{BrokerData, TopicConfig};
+use crate::proto::body::{BrokerData, TopicConfig, TopicRouteData};
 use crate::proto::error_texts;
 use crate::proto::key_queues::{self, KeyQueues, ATTRIBUTE};
 use crate::proto::marks::{Edit, Row};
@@ -47,10 +47,12 @@ record! {
 
 /// `None` after a change.
 pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<PinnedQueues>>> {
+    let route = cluster.admin.route(&args.topic).await.unwrap_or_default();
     if args.free {
+        let live = key_queues::in_route(&TopicRouteData { order_topic_conf: None, ..route.clone() });
+        warn_if_keys_move(&cluster, &args.topic, &route, &live);
         cluster.admin.unfix_queues(&args.topic).await?;
-        let left = cluster.admin.fixed_queues(&args.topic).await?;
-        store_lists(&cluster, [(args.topic.clone(), left)].into()).await?;
+        store_lists(&cluster, [(args.topic.clone(), None)].into()).await?;
         note!(
             cluster,
             "cleared the key queue list of topic {}; unless its type is FIFO or LITE, \
@@ -60,10 +62,11 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
         return Ok(None);
     }
     if !args.fix.is_empty() {
-        fix(&cluster, &args.topic, args.fix.into_iter().collect()).await?;
+        let queues = args.fix.into_iter().collect();
+        warn_if_keys_move(&cluster, &args.topic, &route, &queues);
+        fix(&cluster, &args.topic, queues).await?;
         return Ok(None);
     }
-    let route = cluster.admin.route(&args.topic).await.unwrap_or_default();
     let in_force = route.order_topic_conf.as_deref().map(key_queues::parse).filter(|list| !list.is_empty());
     let Some(queues) = in_force.or(cluster.admin.fixed_queues(&args.topic).await?) else {
         let failure = Failure::refused(format!("topic `{}` has no key queues", args.topic));
@@ -71,6 +74,13 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
         return Err(failure.hint(format!("{fix} sets them")).into());
     };
     Ok(Some(queues.into_iter().map(|(broker, queues)| PinnedQueues { broker, queues }).collect()))
+}
+
+fn warn_if_keys_move(cluster: &Cluster, topic: &str, route: &TopicRouteData, to: &KeyQueues) {
+    let from = key_queues::in_route(route);
+    if !from.is_empty() && from != *to {
+        note!(cluster, "warning: the keys of {topic} move to other queues, so their messages can overtake once");
+    }
 }
 
 pub fn is_ordered(topic: &TopicConfig) -> bool {
@@ -97,7 +107,8 @@ pub async fn is_ordered_anywhere(cluster: &Cluster, topic: &str) -> Result<bool>
 /// Stores the key queues at the NameServers and in the topic, and says if clients see neither.
 async fn fix(cluster: &Cluster, topic: &str, queues: KeyQueues) -> Result<()> {
     cluster.admin.fix_queues(topic, &queues).await?;
-    let all = cluster.admin.key_queues_by_topic().await?.remove(topic).unwrap_or_else(|| queues.clone());
+    let mut all = cluster.admin.key_queues_elsewhere(topic).await?;
+    all.extend(queues.clone());
     at_all_brokers(cluster, async |cluster| store_lists(cluster, [(topic.to_owned(), Some(all))].into()).await).await?;
     let seen = cluster.until(ROUTE_LIMIT, async || {
         cluster.admin.route(topic).await.is_ok_and(|route| route.order_topic_conf.is_some())

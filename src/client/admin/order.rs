@@ -27,7 +27,7 @@ impl Admin {
     }
 
     /// The entries of brokers outside the client's scope. NameServers keep one value a topic for all clusters.
-    async fn key_queues_elsewhere(&self, topic: &str) -> Result<BTreeMap<String, i32>, Error> {
+    pub(crate) async fn key_queues_elsewhere(&self, topic: &str) -> Result<BTreeMap<String, i32>, Error> {
         if self.client.scope.is_all() {
             return Ok(BTreeMap::new());
         }

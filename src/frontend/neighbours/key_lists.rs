@@ -19,12 +19,12 @@ pub(super) async fn round(rules: &mut KeyLists, parts: &Parts) -> Result<()> {
     if !has_topics || !survey::others(parts).await.is_ok_and(|others| are_routes_complete(&others)) {
         return Ok(());
     }
-    let ordered_at_nameservers = survey::pairs(node, ORDER_TOPIC_CONFIG).await?;
+    let ordered_at_nameservers = survey::agreed_keys(node, ORDER_TOPIC_CONFIG).await?;
     let mut confirmed = Vec::new();
     for topic in rules.next_topics() {
         let has_type = tables.topic_directory.get(&topic).is_some_and(|it| key_queues::has_ordered_type(it.config()));
         let RouteResponse::Route(route) = route_lookup::ask_all(node, &topic, None).await else { continue };
-        if has_type || ordered_at_nameservers.contains_key(&*topic) {
+        if has_type || ordered_at_nameservers.contains(&*topic) {
             confirmed.extend(rules.on_route(&topic, &route).map(|list| (topic, list)));
         }
     }

@@ -122,6 +122,14 @@ export const SENTENCES = [
   // Health
   ["{+} registered", "已注册 {0}"],
   ["master", "主节点"],
+  [
+    "the NameServers differ in the key queues of {}: set them with {}, or clear them with {}",
+    "各 NameServer 上 {0} 的顺序队列列表不一致：用 {1} 设置，或用 {2} 清除",
+  ],
+  [
+    "the key queues of {} override its entry in ORDER_TOPIC_CONFIG: set both with {}",
+    "{0} 自身的顺序队列列表覆盖了 ORDER_TOPIC_CONFIG 中的配置：用 {1} 同时设置两者",
+  ],
   ["slave {#}", "从节点 {0}"],
   ["disk {#}% full", "磁盘已用 {0}%"],
   ["disk {#}% full: writes stop soon, or have stopped", "磁盘已用 {0}%：即将或已经停止写入"],

@@ -3,7 +3,7 @@
 use metaq::proto::body::{to_vec, ClusterInfo};
 use metaq::proto::remoting::{request, response, Response};
 
-use crate::support::{free_address, route, ScriptedServer, Server, Tools};
+use crate::support::{free_address, route, serve, ScriptedServer, Server, Tools};
 
 const PAUSE: &str = "topic update T --queues 3 --ordered pause --settle 0.2";
 
@@ -57,4 +57,26 @@ async fn gp_1_a_pause_does_not_wait_for_stale_routes() {
     let (server, tools) = beside(&cut_off.address);
     tools.exits(PAUSE, 0, "is down or cut off");
     assert_eq!(server.rows("topic order T", "{queues}"), "3");
+}
+
+#[test]
+fn gp_7_a_nameserver_that_missed_a_change_shows_the_topics_own_list() {
+    let [first, second] = [(); 2].map(|()| Server::start_nameserver(&["--set", "orderMessageEnable=true"]));
+    let both = Tools::new(format!("{};{}", first.nameserver(), second.nameserver()));
+    let _broker = Server::spawn(serve::broker(&first.directory().join("a"), &["-n", &both.nameservers]));
+    both.until("cluster health", |ran| ran.code == Some(0));
+    both.done("topic create T -q 2 --order");
+    first.done("topic delete T --yes");
+    first.done("topic create T -q 3 --order");
+    second.until("topic order T --format {queues}", |ran| ran.out == "3\n");
+    assert!(!both.done("cluster health").contains("key queues"));
+
+    // As Apache's `updateOrderConf` does.
+    both.done("cluster kv put ORDER_TOPIC_CONFIG T broker-a:1");
+    assert!(both.run("cluster health").out.contains("the key queues of T override its entry"));
+
+    first.done("topic order T --free");
+    both.until("cluster health", |ran| ran.out.contains("the NameServers differ in the key queues of T"));
+    both.done("topic order T --free");
+    assert!(!both.done("cluster health").contains("key queues"));
 }
