@@ -14,6 +14,7 @@ use crate::actors::address::Stopping;
 use crate::actors::broker::slave_sync::stamps::stamp;
 use crate::actors::state::{Log, Node, Replication, Tables};
 use crate::broker::groups::GroupView;
+use crate::broker::neighbours::key_lists::lacks_list;
 use crate::broker::role::MASTER_ID;
 use crate::broker::{BrokerError, Effect};
 use crate::config::broker::Update;
@@ -22,8 +23,8 @@ use crate::ops::only_on_master;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 use crate::proto::message::names;
 
-/// How long the creation of a topic waits to learn of its consumer groups at other brokers. That goes on afterwards.
-const SEEDING_LIMIT: Duration = Duration::from_millis(500);
+/// How long a change of a topic waits for its key queues, or to learn of its consumer groups at other brokers. That goes on afterwards.
+const ROUND_LIMIT: Duration = Duration::from_millis(500);
 
 /// Creates or changes topics: all of them or none. New ones count for `user`.
 pub(crate) async fn update_topics(
@@ -32,10 +33,18 @@ pub(crate) async fn update_topics(
     user: Option<&User>,
     configs: Vec<TopicConfig>,
 ) -> Result<(), BrokerError> {
+    // The tool may go on to a further broker, so a topic that has just got its first keys needs its list now.
+    let awaits_list = |config: &TopicConfig| {
+        tables.topic_directory.get(&config.topic_name).is_some_and(|stored| lacks_list(stored.config()))
+            && node.statistics.has_puts(&config.topic_name)
+    };
+    if configs.iter().any(awaits_list) {
+        select(pin!(tables.neighbours.next_round()), node.env.clock.sleep(ROUND_LIMIT)).await;
+    }
     let creates = configs.iter().any(|config| tables.topic_directory.get(&config.topic_name).is_none());
     save_topics(node, tables, user, configs).await?;
     if creates && tables.neighbours.exist() {
-        select(pin!(tables.neighbours.next_round()), node.env.clock.sleep(SEEDING_LIMIT)).await;
+        select(pin!(tables.neighbours.next_round()), node.env.clock.sleep(ROUND_LIMIT)).await;
     } else if creates {
         tables.neighbours.wake();
     }
