@@ -103,7 +103,7 @@ impl NameServer {
         let answer = match head.code {
             request::GET_ROUTEINFO_BY_TOPIC => self.route(now, ext),
             request::REGISTER_BROKER => self.register_broker(now, connection, ext, body, effects),
-            request::UNREGISTER_BROKER => self.unregister_broker(connection, ext, effects),
+            request::UNREGISTER_BROKER => self.unregister_broker(now, connection, ext, effects),
             request::BROKER_HEARTBEAT => self.broker_heartbeat(now, connection, ext),
             request::QUERY_DATA_VERSION => self.query_data_version(now, connection, ext, body),
             request::GET_BROKER_CLUSTER_INFO => Ok(json(&self.routes.cluster_info())),
@@ -151,6 +151,7 @@ impl NameServer {
         }
         route.order_topic_conf = self.key_queues(&topic).map(str::to_owned);
         if ext.bool(body::route::MEMBER_ADDRESSES) != Some(true) {
+            self.routes.bridge_switch_overs(now, &topic, &mut route);
             self.routes.show_service_addresses(&mut route);
         }
         let epochs = self.routes.epochs(&route);
