@@ -63,7 +63,7 @@ impl Cluster {
                 let Some(now) = listed.routed.as_ref().filter(|_| is_passing(&error) && !is_over) else {
                     return Err(error);
                 };
-                if retry.is_new_reason(&story(&error)) {
+                if has_failover && retry.is_new_reason(&story(&error)) {
                     note!(self, "note: repeating the change at {name}: {}", story(&error));
                 }
                 is_repeat = true;

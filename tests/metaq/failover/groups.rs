@@ -125,6 +125,26 @@ fn gr_4_gr_8_a_new_group_has_the_users_and_one_that_was_down_catches_up() {
     admin.until("cluster health", |ran| ran.says("secrets differ between broker-a and broker-b"));
 }
 
+/// `-b` leaves what an interruption after the first request does.
+#[test]
+fn gp_5_the_same_line_finishes_a_change_of_the_own_secret() {
+    let cluster = Secure::start();
+    let admin = &cluster.admin;
+    let _second = cluster.add_host()();
+    cluster.form_second();
+    std::fs::write(cluster.path("given"), "a given one").unwrap();
+    let given = format!("user update admin --reset-secret --new-secret-file {}", text(&cluster.path("given")));
+    for line in [given.as_str(), "user update admin --reset-secret", "user rotate admin"] {
+        admin.done(&format!("{line} -b broker-a"));
+        admin.until("cluster health", |ran| ran.says("repeat"));
+        let printed = admin.done(line);
+        let secret = if line == given { "a given one" } else { &printed };
+        std::fs::write(cluster.path("secure/admin.secret"), secret).unwrap();
+        cluster.await_second("up::");
+        admin.until("cluster health", |ran| ran.code == Some(0) && !ran.says("repeat"));
+    }
+}
+
 #[test]
 fn gr_6_a_retired_group_stops_and_its_store_is_refused_until_that_is_undone() {
     let cluster = Secure::start();

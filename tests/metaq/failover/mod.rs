@@ -11,4 +11,5 @@ mod released;
 mod secure;
 mod service_address;
 mod secure_init;
+mod unconfirmed;
 mod wrong;
