@@ -399,6 +399,12 @@ pub enum Canary {
     MoveSeedsNoOffsets,
     /// `broker replace` moves a paused topic before its consumer groups have caught up.
     MovePausesWithLag,
+    /// A repeated command does not see that its topic is paused, and leaves it closed.
+    PauseNotResumed,
+    /// `cluster health` says nothing of a paused topic.
+    HealthIgnoresPause,
+    /// `broker replace` ends by dropping the lists of key queues that name one broker.
+    ReplaceDropsKeyQueues,
     /// A broker counts as empty while timed messages wait in it.
     RemainingSkipsTimers,
     /// `broker replace` drains the old broker without opening the topics at the new one.

@@ -3,8 +3,8 @@
 //! Text is all that comes from Apache RocketMQ, and from metaq up to 0.4.0, which sends no [`Reason`]. It is also all that
 //! the released variants of `client::Error` can hold. Those releases read our texts in turn, so `compat/error_tests.rs` pins them.
 
-use super::key_queues;
 use super::remoting::{response, Reason};
+use super::{key_pause, key_queues};
 
 // Apache RocketMQ, and metaq up to 0.4.0.
 
@@ -56,6 +56,11 @@ pub(crate) fn says_not_found(remark: &str) -> bool {
 /// Whether a broker does not know the topic attribute for key queues.
 pub(crate) fn refuses_key_queues(remark: &str) -> bool {
     remark.contains(&format!("unsupported key: {}", key_queues::ATTRIBUTE))
+}
+
+/// Whether a broker does not know the topic attribute for a pause.
+pub(crate) fn refuses_key_pause(remark: &str) -> bool {
+    remark.contains(&format!("unsupported key: {}", key_pause::ATTRIBUTE))
 }
 
 // Remarks that carry values. Their parts are separated by `; `.

@@ -15,6 +15,7 @@ pub(crate) mod foreign;
 #[doc(hidden)]
 pub mod grpc;
 pub mod ha;
+pub(crate) mod key_pause;
 pub(crate) mod key_queues;
 pub mod marks;
 pub mod message;

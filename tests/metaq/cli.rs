@@ -21,6 +21,7 @@ mod looking;
 mod moving;
 mod nameservers;
 mod operating;
+mod pausing;
 mod peers;
 mod popping;
 mod promoting;

@@ -6,6 +6,7 @@ mod failover;
 mod findings;
 mod key_lists;
 mod margin;
+mod moves;
 mod modes;
 mod own_secret;
 mod peers;
@@ -124,6 +125,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         rows.retain(|row| row.name.as_ref().is_none_or(|name| !known.retired.contains(name) || survey.has(name)));
         rows.extend(roster::rows(known, &rows));
     }
+    rows.extend(moves::find(cluster, &responding, &survey.all).await);
     rows.extend(differences);
     rows.extend(modes::find(cluster, &survey.all).await);
     if !responding.is_empty() {

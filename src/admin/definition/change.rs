@@ -12,7 +12,7 @@ use crate::admin::topics::keys::Move;
 use crate::admin::{record, Cluster, Failure};
 use crate::broker::attributes::{alter, changes, Attribute, SETTABLE_GROUP_ATTRIBUTES, SETTABLE_TOPIC_ATTRIBUTES};
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
-use crate::proto::key_queues;
+use crate::proto::key_queues::{self, KeyQueues};
 
 record! {
     /// A step of a plan: one field, or an entry as a whole.
@@ -31,14 +31,18 @@ record! {
 impl Difference {
     /// The row of a topic whose keys move.
     pub fn of_keys(moved: &Move) -> Difference {
+        Difference::of_lists(&moved.topic, &moved.from, &moved.to)
+    }
+
+    pub fn of_lists(topic: &str, from: &KeyQueues, to: &KeyQueues) -> Difference {
         Difference {
             kind: TopicEntry::NOUN,
-            name: moved.topic.clone(),
+            name: topic.to_owned(),
             action: "update",
             field: Some("keyQueues".to_owned()),
-            old: Some(key_queues::print(&moved.from)),
-            new: Some(key_queues::print(&moved.to)),
-            brokers: moved.to.keys().cloned().collect(),
+            old: Some(key_queues::print(from)),
+            new: Some(key_queues::print(to)),
+            brokers: to.keys().cloned().collect(),
         }
     }
 }

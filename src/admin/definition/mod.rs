@@ -30,7 +30,7 @@ use self::inventory::{users_of, Inventory};
 pub use self::users::Secrets;
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::each_broker::only_master;
-use crate::admin::moving::named;
+use crate::admin::moving::{named, pause};
 use crate::admin::text::count;
 use crate::admin::topics::keys::{KeyPlan, OrderedArgs, Wanted};
 use crate::admin::topics::routes::unrouted;
@@ -182,7 +182,12 @@ async fn plan(
         unnamed.extend(rows);
         masters.push(master);
     }
+    if args.keys.cancels() {
+        let plan = pause::cancel::plan(&cluster, &Vec::from_iter(ordered.keys()), &args.keys).await?;
+        return Ok(Planned { has_drifted: plan.question.is_some(), plan });
+    }
     let keys = plan_keys(&cluster, &definition, &masters, ordered, &args.keys).await?;
+    keys.keep_closed(masters.iter_mut().flat_map(|master| &mut master.change.topics));
     refuse_lockout(&cluster, &masters)?;
     warn_of_shorter_retentions(&cluster, &masters).await?;
     prune::name_surplus(&cluster, &surplus);

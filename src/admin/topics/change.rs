@@ -19,6 +19,7 @@ use crate::admin::each_broker::{only_master, ROUTE_CHANGES_AT_ONCE};
 use crate::admin::failure::{self, Kind};
 use crate::admin::groups::remove::members_of;
 use crate::admin::messages::waiting;
+use crate::admin::moving::pause;
 use crate::admin::moving::rules::named;
 use crate::admin::text::{count, words};
 use crate::admin::{note, record, Cluster, Failure, Plan};
@@ -27,10 +28,10 @@ use crate::broker::lite::{is_lite_parent, EXPIRATION};
 use crate::broker::topics::QUEUES_MAX;
 use crate::proto::body::topic::ATTRIBUTE_MESSAGE_TYPE;
 use crate::proto::body::{permission, BrokerData, QueueData, TopicConfig, TopicRouteData};
-use crate::proto::key_queues;
 use crate::proto::marks::{Edit, Row};
 use crate::proto::message::system::is_system_topic;
 use crate::proto::remoting::response;
+use crate::proto::{key_pause, key_queues};
 
 /// How long NameServers may take to hear of a change.
 const ROUTE_LIMIT: Duration = Duration::from_secs(10);
@@ -253,12 +254,21 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
             .into());
     }
     let before = present_configs(&cluster, &args.topic).await?;
+    if args.keys.cancels() {
+        return pause::cancel::plan(&cluster, &[&args.topic], &args.keys).await?.apply.await.map(drop);
+    }
     let mut configs = before.clone();
+    if args.keys.ordered.is_some() {
+        pause::assume_finished(&cluster, &mut configs);
+    } else if args.perm.is_some() && before.iter().any(|(_, it)| it.attributes.contains_key(key_pause::ATTRIBUTE)) {
+        return Err(pause::refusal(&cluster, &args.topic).into());
+    }
     let kept = set_queues(&cluster, &args, &mut configs).await?;
-    let mut wanted = Wanted::default();
+    let mut wanted = Wanted { is_named: args.queues.is_some() || args.keys.ordered.is_some(), ..Wanted::default() };
     for ((broker, config), (_, old)) in configs.iter_mut().zip(&before) {
         config.perm = args.perm.map_or(config.perm, |perm| perm.applied_to(config.perm));
         config.attributes.remove(key_queues::ATTRIBUTE);
+        config.attributes.remove(key_pause::ATTRIBUTE);
         config.attributes.extend(args.attributes.iter().cloned());
         config.attributes.extend(args.message_type.map(MessageType::attribute));
         if args.attributes.iter().any(|(key, _)| key == EXPIRATION) {
@@ -275,6 +285,7 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
     let concerns_keys = args.queues.is_some() || args.message_type.is_some() || args.keys.ordered.is_some();
     let wanted = BTreeMap::from_iter(concerns_keys.then(|| (args.topic.clone(), wanted)));
     let keys = KeyPlan::of(&cluster, wanted, &args.keys).await?;
+    keys.keep_closed(configs.iter_mut().map(|(_, config)| config));
     let put = async |broker: &BrokerData, master: &str| {
         let Some((name, config)) = configs.iter().find(|(name, _)| *name == broker.broker_name) else {
             // It has returned since, or has just caught up.

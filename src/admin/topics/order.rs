@@ -8,6 +8,7 @@ use clap::Args;
 
 use super::keys::at_all_brokers;
 use crate::admin::each_broker::only_master;
+use crate::admin::moving::pause::refuse_paused;
 use crate::admin::text::words;
 use crate::admin::{note, record, Cluster, Failure};
 use crate::broker::topics::QUEUES_MAX;
@@ -48,6 +49,9 @@ record! {
 /// `None` after a change.
 pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<PinnedQueues>>> {
     let route = cluster.admin.route(&args.topic).await.unwrap_or_default();
+    if args.free || !args.fix.is_empty() {
+        refuse_paused(&cluster, &args.topic).await?;
+    }
     if args.free {
         let live = key_queues::in_route(&TopicRouteData { order_topic_conf: None, ..route.clone() });
         warn_if_keys_move(&cluster, &args.topic, &route, &live);
@@ -136,7 +140,7 @@ pub async fn store_lists(cluster: &Cluster, lists: BTreeMap<String, Option<KeyQu
 }
 
 /// At each master, replaces those of the topics for which `edit` returns something. Its attributes have signs.
-pub async fn edit_topics(
+async fn edit_topics(
     cluster: &Cluster,
     topics: &[&String],
     edit: impl Fn(&str, &TopicConfig) -> Option<TopicConfig>,
@@ -162,7 +166,7 @@ fn refuses_lists(code: i32, remark: &str) -> bool {
 }
 
 /// Those of the topics that a broker has. For one, the right to that topic is enough.
-pub(super) async fn configs_at(cluster: &Cluster, broker: &BrokerData, topics: &[&String]) -> Result<Vec<TopicConfig>> {
+pub async fn configs_at(cluster: &Cluster, broker: &BrokerData, topics: &[&String]) -> Result<Vec<TopicConfig>> {
     if let [topic] = topics {
         return Ok(match cluster.admin.topic_reports(broker, Some(topic), None).await {
             Err(error) if error.code() == Some(response::TOPIC_NOT_EXIST) => Vec::new(),

@@ -11,6 +11,7 @@ mod modes;
 mod nameservers;
 mod offsets;
 mod order;
+mod replacements;
 mod reports;
 mod roster;
 mod running_info;

@@ -72,6 +72,11 @@ impl Status<'_> {
         ]
     }
 
+    /// The topics whose keys need an operator. This takes a pass over a table too.
+    pub(crate) fn key_findings(&self) -> Vec<(String, String)> {
+        self.tables.topics().key_findings(&self.node.settings().config.broker_name)
+    }
+
     /// Checks every condition that a send has to pass, whatever its topic, and adds the background work that fails.
     fn health(&self) -> Health {
         let Status { node, log, replication, half_messages, .. } = self;

@@ -13,10 +13,10 @@ use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{
     to_vec, BrokerData, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicConfigList,
 };
-use crate::proto::key_queues;
+use crate::proto::{key_pause, key_queues};
 
 /// The attributes that name brokers and users of the cluster that a file is from.
-const OF_ONE_CLUSTER: [&str; 2] = [key_queues::ATTRIBUTE, ATTRIBUTE_CREATOR];
+const OF_ONE_CLUSTER: [&str; 3] = [key_queues::ATTRIBUTE, key_pause::ATTRIBUTE, ATTRIBUTE_CREATOR];
 use crate::proto::remoting::request;
 
 /// The settings of a topic or a group.
