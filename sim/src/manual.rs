@@ -1,4 +1,5 @@
-//! The bounds that the manual promises and the simulator enforces. To change one, change it here and on its page.
+//! What the simulator takes from the manual: its commands, and the bounds that it promises. To change a bound, change it here
+//! and on its page.
 
 use std::time::Duration;
 
@@ -15,6 +16,16 @@ pub(crate) const GRPC_GOES_ON: Duration = Duration::from_secs(55);
 pub(crate) const HAND_OVER: Duration = Duration::from_secs(9);
 /// A record that nobody could repair is asked for again after a minute, when scrubbing next meets it.
 pub(crate) const REPAIR_AGAIN: Duration = Duration::from_secs(70);
+
+/// The commands of the CLI. A test of the product keeps their reference up to date.
+pub(crate) fn commands() -> Vec<&'static str> {
+    let reference = include_str!("../../docs/reference/commands.md");
+    let headings =
+        Vec::from_iter(reference.lines().filter_map(|line| line.split_once("# `metaq ")?.1.strip_suffix('`')));
+    let is_noun =
+        |name: &str| name != "cluster config" && headings.iter().any(|other| other.starts_with(&format!("{name} ")));
+    headings.iter().copied().filter(|name| !is_noun(name)).collect()
+}
 
 #[cfg(test)]
 mod tests {
