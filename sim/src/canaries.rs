@@ -260,6 +260,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::JoinBeforeEpochStart, "failover_chain", &[failover::TRUSTED]),
     row(Canary::TablesNotAwaited, "failover_tables", &[model::FACTS, model::VALID, model::SHOWN, model::LOCKS]),
     row(Canary::TablesNotAwaited, "failover_drain_users", &[failover::TABLES]),
+    row(Canary::SettingsNotCopied, "failover_settings", &[failover::TABLES]),
     row(Canary::LeaseFromAnswer, "failover_order", &[scenarios::failover::order::LEASED]),
     row(Canary::EmptyVoterKeepsId, "failover_voter", &[failover::VOTERS]),
     row(Canary::SlaveLossElects, "failover_slave", &[failover::STAYS]),

@@ -43,7 +43,6 @@ pub(crate) mod encoding;
 pub mod keys;
 pub mod nameserver;
 pub(crate) mod near_miss;
-#[cfg(feature = "operations")]
 pub(crate) mod promises;
 pub mod properties;
 mod rows;

@@ -469,6 +469,8 @@ pub enum Canary {
     PopAttemptsNotReplayed,
     /// A member does not copy the subscriptions of its master's clients.
     SubscriptionsNotCopied,
+    /// A member does not copy the promised settings that requests have changed at its master.
+    SettingsNotCopied,
     /// Receives take messages from a queue that a member of their group pulls.
     ReceiversIgnorePullers,
 }

@@ -14,7 +14,7 @@ use super::identity::OwnHosts;
 use super::run::{Run, Setup};
 use super::runs::{Runs, Watched};
 use super::security;
-use crate::actors::failover::{Failover, FailoverStatus};
+use crate::actors::failover::{Failover, FailoverStatus, GroupSettings};
 use crate::actors::ha::{HaMasterHandle, HaStatus};
 use crate::compat::Shared;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
@@ -99,7 +99,12 @@ impl BrokerHandle {
         if extra.advertised_port != 0 {
             advertised.set_port(extra.advertised_port);
         }
-        let failover = settings.extra.enable_failover.then(|| Failover::new(env, &settings, failure.clone()));
+        let failover = if settings.extra.enable_failover {
+            let group_settings = GroupSettings::load_into(env, &mut settings)?;
+            Some(Failover::new(env, &settings, group_settings, failure.clone()))
+        } else {
+            None
+        };
         let authentication = Arc::new(authentication);
         let setup =
             Setup { env: env.clone(), hosts, address, advertised, protection, authentication, failover, failure };

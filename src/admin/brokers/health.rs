@@ -8,6 +8,7 @@ mod key_lists;
 mod margin;
 mod moves;
 mod modes;
+mod nameserver_settings;
 mod own_secret;
 mod peers;
 mod reach;
@@ -128,6 +129,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     rows.extend(moves::find(cluster, &responding, &survey.all).await);
     rows.extend(differences);
     rows.extend(modes::find(cluster, &survey.all).await);
+    rows.extend(nameserver_settings::find(cluster, &responding).await);
     if !responding.is_empty() {
         rows.extend(key_lists::find(cluster).await);
     }

@@ -35,6 +35,7 @@ use self::peers::PeersArgs;
 use self::secure::Secrets;
 use self::settings::{Given, OfNameServer};
 use self::supervision::{stop_needed, supervise};
+use crate::actors::failover::GroupSettings;
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::{own_client_tls, with_tls_file};
 use crate::admin::address::{reachable, resolve, resolve_bind_address};
@@ -141,6 +142,9 @@ pub fn broker(
     if args.print {
         settings.access.check().map_err(|reason| anyhow!("settings: {reason}"))?;
         settings.security = with_tls_file(&real::env(), &settings.security)?;
+        if settings.extra.enable_failover {
+            GroupSettings::load_into(&real::env(), &mut settings)?;
+        }
         settings.to_properties().lines().for_each(|line| say!("{line}"));
         return Ok(ExitCode::SUCCESS);
     }

@@ -10,7 +10,7 @@ use crate::client::nameservers::read_body;
 use crate::proto::body::{ConsumeStatsList, KvTable, ProducerTableInfo};
 use crate::proto::remoting::requests::{
     AddWritePermOfBroker, DeleteKvConfig, GetBrokerConsumeStats, GetKvListByNamespace, PutKvConfig, QueryConsumeQueue,
-    WipeWritePermOfBroker,
+    WipeWritePermOfBroker, MASTER_ONLY,
 };
 use crate::proto::remoting::{request, response, Command};
 
@@ -53,6 +53,12 @@ impl Admin {
     /// Sends a change of this `code` with a body. Returns the server's remark, which may be empty.
     pub(crate) async fn change_with(&self, address: &str, code: i32, body: Vec<u8>) -> Result<String, Error> {
         Ok(self.change(address, Command::request(code).with_body(body)).await?.remark.unwrap_or_default())
+    }
+
+    /// Changes a broker's settings, unless an election has made it a slave. Returns its remark, which may be empty.
+    pub(crate) async fn configure_master(&self, address: &str, text: String) -> Result<String, Error> {
+        let command = Command::request(request::UPDATE_BROKER_CONFIG).with(MASTER_ONLY, "true").with_body(text);
+        Ok(self.change(address, command).await?.remark.unwrap_or_default())
     }
 
     /// Makes all queues of a broker read-only, or readable and writable, in the memory of every NameServer.

@@ -139,6 +139,8 @@ export const SENTENCES = [
   ["has no master: start it, or run {}", "没有主节点：请启动它，或执行 {0}"],
   ["has no master: an election is due", "没有主节点，即将选举"],
   ["is not replicating from its master", "未从主节点复制"],
+  ["settings differ between the NameServers {} and {}: {}; run {}, or edit their settings files",
+    "NameServer {0} 与 {1} 的配置不一致：{2}；请运行 {3}，或修改它们的配置文件"],
   ["slave {#} is missing", "缺少从节点 {0}"],
   ["member {#} is the master, epoch {#}, {#} of {#} slaves in sync", "成员 {0} 是主节点，任期 {1}，{2} / {3} 个从节点已同步"],
   ["member {#} is down or out of reach: start it, check its network, or retire it with {}", "成员 {0} 已宕机或不可达：请启动它、检查网络，或用 {1} 将其移除"],

@@ -18,6 +18,7 @@ use crate::broker::neighbours::key_lists::lacks_list;
 use crate::broker::role::MASTER_ID;
 use crate::broker::{BrokerError, Effect};
 use crate::config::broker::Update;
+use crate::config::promises;
 use crate::env::{pause_point, spawn, Canary, Env};
 use crate::ops::only_on_master;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
@@ -207,12 +208,27 @@ pub(crate) async fn set_readable(
     Ok(is_readable)
 }
 
-/// After a change of settings: with failover, waits until the whole in-sync set has saved a drain or its end (INV-FO-8).
-pub(crate) async fn confirm_drain(node: &Node, replication: &Replication, update: &Update) -> Result<(), BrokerError> {
+/// After a change of settings, with failover: a master makes the promised ones its group's, and waits until the whole in-sync
+/// set has saved them, or a drain or its end (INV-FO-8).
+pub(crate) async fn share_settings(node: &Node, replication: &Replication, update: &Update) -> Result<(), BrokerError> {
+    let Some(failover) = &node.failover else { return Ok(()) };
     // The id stays when a master is deposed, whose last changes must fail.
-    let has_led = node.member().is_some() && node.role.broker_id() == MASTER_ID;
-    if !has_led || !update.now.iter().any(|key| key == "brokerPermission") || node.env.canary(Canary::TablesNotAwaited)
-    {
+    let has_led = node.role.broker_id() == MASTER_ID;
+    let changed_keys = Vec::from_iter(update.changes.iter().map(|(key, _)| key.clone()));
+    let saved = failover.group_settings.change(|values| {
+        for (key, value) in &node.settings().stored_promises {
+            // A slave adds no key. It updates those that it has, because a master of an older release sends none.
+            if changed_keys.contains(key) && (has_led || values.contains_key(key)) {
+                values.insert(key.clone(), value.clone());
+            }
+        }
+    });
+    saved
+        .await
+        .map_err(|error| BrokerError::NotApplied { what: format!("only this member has the change: {error:#}") })?;
+
+    let is_copied = changed_keys.iter().any(|key| key == "brokerPermission" || promises::is_promised(key));
+    if !has_led || !is_copied || node.member().is_none() || node.env.canary(Canary::TablesNotAwaited) {
         return Ok(());
     }
     stamp(replication).await.map_err(|error| BrokerError::NotApplied { what: error.to_string() })

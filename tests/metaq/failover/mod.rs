@@ -11,5 +11,6 @@ mod released;
 mod secure;
 mod service_address;
 mod secure_init;
+mod settings;
 mod unconfirmed;
 mod wrong;

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::config::promises::PROMISES;
 use crate::proto::body::access::{AclInfo, UserInfo};
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 use crate::proto::message::system::is_system_group;
@@ -35,11 +34,6 @@ pub type Settings = BTreeMap<String, String>;
 /// Whether the members of a group should agree on this key.
 pub fn is_group_key(key: &str) -> bool {
     key == "serviceAddress" || !OWN_KEYS.contains(&key) && PLACES.iter().all(|place| !key.contains(place))
-}
-
-/// Whether the masters of a cluster should.
-pub fn is_cluster_key(key: &str) -> bool {
-    PROMISES.iter().any(|(promised, _)| *promised == key)
 }
 
 /// The shared keys that differ, in words. A key that only one side has is one that the other's release lacks.

@@ -17,7 +17,7 @@ use crate::admin::topics::Kinds;
 use crate::admin::Cluster;
 use crate::broker::admin::digests;
 use crate::broker::admin::health::FENCED;
-use crate::config::properties;
+use crate::config::{promises, properties};
 
 /// Of a broker's consumer groups or topics, this much is read: about 1,200 groups, or 2,000 topics.
 const GROUPS_BYTES: usize = 512 << 10;
@@ -113,7 +113,7 @@ async fn of_masters(cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>])
     };
     let mut rows = Vec::new();
     for other in others {
-        let keys = compare::settings([&first.settings, &other.settings], compare::is_cluster_key);
+        let keys = compare::settings([&first.settings, &other.settings], promises::is_promised);
         let step = "run `metaq cluster config set all --slaves KEY=VALUE`, or edit their settings files";
         rows.extend(keys.map(|keys| row(other, "settings", &keys, step)));
     }
