@@ -131,9 +131,8 @@ impl Denied {
             Denied::Withheld(_) => None,
             Denied::Lacks { .. } => Some(Reason::LacksRight),
             Denied::NoRights(_) => Some(Reason::NoRights),
-            Denied::NeedsSuper(_) | Denied::ClientId(_) | Denied::Unconfirmed | Denied::NeedsInnerCredentials => {
-                Some(Reason::AccessDenied)
-            }
+            Denied::NeedsSuper(_) | Denied::ClientId(_) | Denied::NeedsInnerCredentials => Some(Reason::AccessDenied),
+            Denied::Unconfirmed => Some(Reason::UserUnchecked),
             Denied::ByBroker { reason, .. } => *reason,
         }
     }

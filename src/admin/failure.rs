@@ -94,7 +94,7 @@ pub fn kind(error: &anyhow::Error) -> Kind {
 pub(super) fn is_passing(error: &anyhow::Error) -> bool {
     let cause = error.downcast_ref::<Error>();
     kind(error) == Kind::Unreachable
-        || cause.and_then(Error::reason) == Some(Reason::NotConfirmed)
+        || matches!(cause.and_then(Error::reason), Some(Reason::NotConfirmed | Reason::UserUnchecked))
         || matches!(
             cause.and_then(Error::code),
             Some(response::SYSTEM_BUSY | response::SERVICE_NOT_AVAILABLE | response::CONTROLLER_NOT_LEADER)

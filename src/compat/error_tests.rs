@@ -54,7 +54,7 @@ fn refusals_of_access_control_keep_their_texts() {
         ),
         (
             Denied::Unconfirmed,
-            "ACCESS_DENIED",
+            "USER_UNCHECKED",
             "access denied: these are not the NameServer's inner credentials, and no broker confirmed the user",
         ),
         (

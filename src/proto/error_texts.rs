@@ -18,6 +18,7 @@ pub(crate) fn reason_of_remark(code: i32, remark: &str) -> Option<Reason> {
         response::NO_PERMISSION if begins("authentication") => Reason::Unauthenticated,
         response::NO_PERMISSION if begins("access denied: user") && has("lacks the right") => Reason::LacksRight,
         response::NO_PERMISSION if begins("access denied: user") && has("has no right at all") => Reason::NoRights,
+        response::NO_PERMISSION if begins("access denied: these are not the NameServer's") => Reason::UserUnchecked,
         response::NO_PERMISSION if begins("access denied") => Reason::AccessDenied,
         response::NO_PERMISSION if begins("only a super user") => Reason::AccessDenied,
         response::NO_PERMISSION if begins("this is the last enabled super user") => Reason::AccessDenied,

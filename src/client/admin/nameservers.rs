@@ -7,7 +7,7 @@ use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::proto::body::route::MAY_BE_STALE;
 use crate::proto::body::ClusterInfo;
-use crate::proto::remoting::Command;
+use crate::proto::remoting::{Command, Reason};
 
 impl Admin {
     /// What each of the client's NameServers says of the cluster. Healthy ones say the same.
@@ -56,6 +56,8 @@ impl Admin {
         for (address, outcome) in working.iter().zip(outcomes) {
             match outcome {
                 Ok(()) => lacking.retain(|other| other != address),
+                // It is cut off from the brokers, and has not noticed that yet.
+                Err(error) if is_made && error.reason() == Some(Reason::UserUnchecked) => {}
                 Err(error) if error.code().is_some() || !is_made => return Err(error),
                 Err(_) => self.client.watch(address),
             }

@@ -16,6 +16,8 @@ pub(crate) enum Reason {
     NoRights,
     /// Access control refuses, and no policy can change that.
     AccessDenied,
+    /// A NameServer has reached no broker that could check the user.
+    UserUnchecked,
     /// The user has created as many topics as it may.
     TopicLimit,
     /// No request may change this setting.
@@ -40,11 +42,12 @@ pub(crate) enum Reason {
 
 impl Reason {
     /// The names on the wire. They never change, and docs/compatibility.md lists them.
-    pub(crate) const NAMES: [(Reason, &'static str); 14] = [
+    pub(crate) const NAMES: [(Reason, &'static str); 15] = [
         (Reason::Unauthenticated, "UNAUTHENTICATED"),
         (Reason::LacksRight, "LACKS_RIGHT"),
         (Reason::NoRights, "NO_RIGHTS"),
         (Reason::AccessDenied, "ACCESS_DENIED"),
+        (Reason::UserUnchecked, "USER_UNCHECKED"),
         (Reason::TopicLimit, "TOPIC_LIMIT"),
         (Reason::ProtectedSetting, "PROTECTED_SETTING"),
         (Reason::SqlFilterDisabled, "SQL_FILTER_DISABLED"),

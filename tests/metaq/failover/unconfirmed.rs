@@ -4,7 +4,7 @@ use metaq::env::Credentials;
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::support::trio::Trio;
-use crate::support::{eventually_blocking, put, Client, Process, Tools};
+use crate::support::{eventually_blocking, put, Client, Process, Server, Tools};
 
 const SECRET: &str = "of the admin";
 
@@ -68,6 +68,17 @@ fn gp_8_a_cut_off_master_serves_only_super_users_and_a_deletion_names_a_missing_
     trio.kill((trio.master() + 1) % 3);
     trio.group_when(|group| group.set.len() == 2);
     trio.exits("user delete shop --yes", 0, "not yet at the slaves with id");
+}
+
+#[test]
+fn a_deletion_passes_over_a_nameserver_that_cannot_check_the_user() {
+    let trio = start_with_users();
+    trio.done("topic create Gone");
+    let inner = trio.settings.iter().find(|setting| setting.starts_with("innerCredentialsFile")).unwrap();
+    let without_brokers = Server::start_nameserver(&["--set", inner]);
+    let nameservers = format!("{};{}", trio.nameservers, without_brokers.nameserver());
+    let admin = Tools { connection: trio.connection.clone(), ..Tools::new(nameservers) };
+    admin.exits("topic delete Gone --yes", 0, "was not changed; the others were");
 }
 
 #[test]
