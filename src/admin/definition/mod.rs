@@ -35,6 +35,7 @@ use crate::admin::text::count;
 use crate::admin::topics::keys::{KeyPlan, OrderedArgs, Wanted};
 use crate::admin::topics::routes::unrouted;
 use crate::admin::topics::shrink::{warn_of_unread_queues, Backlog};
+use crate::admin::topics::unfinished::spreads_keys;
 use crate::admin::topics::Kinds;
 use crate::admin::users::merge_brokers;
 use crate::admin::{note, Cluster, Failure, Plan};
@@ -322,6 +323,14 @@ async fn plan_keys(
     let changed: BTreeSet<&String> =
         masters.iter().flat_map(|master| &master.change.topics).map(|it| &it.topic_name).collect();
     wanted.retain(|topic, it| changed.contains(topic) || it.list.is_some() || args.ordered.is_some());
+    // An interrupted run has created such a topic at some brokers, and has not stored its key queues. It still counts as new.
+    for (topic, it) in wanted.iter_mut().filter(|(_, it)| it.was_ordered && it.is_ordered && args.ordered.is_none()) {
+        let holders = masters.iter().filter(|master| master.has.topics.contains_key(topic)).count();
+        let is_listed = masters.iter().any(|master| master.has.key_queues.contains_key(topic));
+        if holders < it.queues.len() && !is_listed && spreads_keys(cluster, topic).await {
+            it.was_ordered = false;
+        }
+    }
     KeyPlan::of(cluster, wanted, args).await
 }
 

@@ -6,7 +6,7 @@ pub mod lite;
 pub mod order;
 pub(super) mod routes;
 pub(super) mod shrink;
-mod unfinished;
+pub(super) mod unfinished;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,7 @@
 //! `metaq topic order`: shows or sets a topic's key queues, which stay in its route even while their broker is down.
 
-use std::collections::BTreeMap;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -148,9 +149,14 @@ async fn edit_topics(
     if topics.is_empty() {
         return Ok(());
     }
+    let written = RefCell::new(BTreeSet::new());
     let change = async |broker: &BrokerData, master: &str| {
         let present = configs_at(cluster, &only_master(broker), topics).await?;
-        let edited: Vec<_> = present.iter().filter_map(|topic| edit(&broker.broker_name, topic)).collect();
+        let mut edited: Vec<_> = present.iter().filter_map(|topic| edit(&broker.broker_name, topic)).collect();
+        if !written.borrow_mut().insert(broker.broker_name.clone()) && edited.is_empty() {
+            // The master shows an earlier attempt. Only a write gets that confirmed.
+            edited.extend(present.first().map(|topic| TopicConfig { attributes: BTreeMap::new(), ..topic.clone() }));
+        }
         match cluster.admin.put_topics_on(master, &edited).await {
             Err(Error::Refused { code, remark, .. }) if refuses_lists(code, &remark) => {}
             outcome => outcome?,

@@ -1,4 +1,4 @@
-//! Recognizes a topic that an interrupted `topic create` has made at only some replica groups.
+//! Recognizes a topic that an interrupted command has made at only some replica groups.
 
 use std::collections::BTreeSet;
 
@@ -12,8 +12,7 @@ use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{BrokerData, TopicConfig};
 use crate::proto::key_queues;
 
-/// Fails if the topic exists, unless some brokers lack it and the others have it as `wanted`. Returns what to do with its
-/// keys: they spread over all brokers only while it has no message.
+/// Fails if the topic exists, unless some brokers lack it and the others have it as `wanted`. Returns what to do with its keys.
 pub(super) async fn refuse_existing(cluster: &Cluster, wanted: &TopicConfig) -> Result<OrderedArgs> {
     let topic = &wanted.topic_name;
     let Ok(route) = cluster.admin.route(topic).await else { return Ok(OrderedArgs::default()) };
@@ -22,11 +21,8 @@ pub(super) async fn refuse_existing(cluster: &Cluster, wanted: &TopicConfig) -> 
         return Err(cluster.exists_already("topic", topic, &holders).await.into());
     }
     note!(cluster, "note: topic {topic} exists with these settings at {}; creating it at the others", named(&holders));
-    if !is_ordered(wanted) || !is_unused(cluster, topic).await {
-        return Ok(OrderedArgs::default());
-    }
-    note!(cluster, "warning: the keys of {topic} move to other queues; it has no message yet");
-    Ok(OrderedArgs { ordered: Some(Ordered::Ignore), ..OrderedArgs::default() })
+    let spreads = is_ordered(wanted) && spreads_keys(cluster, topic).await;
+    Ok(OrderedArgs { ordered: spreads.then_some(Ordered::Ignore), ..OrderedArgs::default() })
 }
 
 async fn all_have(cluster: &Cluster, brokers: &[BrokerData], wanted: &TopicConfig) -> bool {
@@ -43,7 +39,13 @@ async fn all_have(cluster: &Cluster, brokers: &[BrokerData], wanted: &TopicConfi
     true
 }
 
-async fn is_unused(cluster: &Cluster, topic: &str) -> bool {
+/// Whether the keys of a half-made topic are to use all its brokers. They do while it has no message. The caller is warned,
+/// because the first may be on its way.
+pub async fn spreads_keys(cluster: &Cluster, topic: &str) -> bool {
     let stats = cluster.admin.topic_stats(topic).await;
-    stats.is_ok_and(|stats| stats.offset_table.values().all(|queue| queue.max_offset == 0))
+    let is_unused = stats.is_ok_and(|stats| stats.offset_table.values().all(|queue| queue.max_offset == 0));
+    if is_unused {
+        note!(cluster, "warning: the keys of {topic} move to other queues; it has no message yet");
+    }
+    is_unused
 }
