@@ -30,3 +30,17 @@ pub(crate) async fn persist(cluster: &Cluster, mut step: impl AsyncFnMut() -> Re
         retry.pause().await;
     }
 }
+
+/// Repeats a step whose outcome is unknown. A refusal ends it at once.
+pub(crate) async fn ask_again<T>(cluster: &Cluster, mut step: impl AsyncFnMut() -> Result<T>) -> Result<T> {
+    let mut judged = None;
+    persist(cluster, async || {
+        match step().await {
+            Err(error) if failure::is_passing(&error) => return Err(error),
+            outcome => judged = Some(outcome),
+        }
+        Ok(None)
+    })
+    .await?;
+    judged.expect("the last step was judged")
+}

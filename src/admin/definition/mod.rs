@@ -33,6 +33,7 @@ use crate::admin::each_broker::only_master;
 use crate::admin::moving::{named, pause};
 use crate::admin::text::count;
 use crate::admin::topics::keys::{KeyPlan, OrderedArgs, Wanted};
+use crate::admin::topics::removal::put_checked;
 use crate::admin::topics::routes::unrouted;
 use crate::admin::topics::shrink::{warn_of_unread_queues, Backlog};
 use crate::admin::topics::unfinished::spreads_keys;
@@ -364,8 +365,8 @@ async fn prepare(cluster: &Cluster, master: &Master, keys: &KeyPlan, secrets: &m
 }
 
 async fn put_topics(cluster: &Cluster, master: &Master) -> Result<()> {
-    let put = async |(_, address): (&BrokerData, &str), change: &Change| {
-        Ok(cluster.admin.put_topics_on(address, &change.topics).await?)
+    let put = async |(broker, address): (&BrokerData, &str), change: &Change| {
+        put_checked(cluster, (broker.broker_name.as_str(), address), &master.has.topics, change.topics.clone()).await
     };
     master.confirm(cluster, put).await?;
     let Master { broker, change, .. } = master;

@@ -12,6 +12,7 @@ use crate::admin::definition::change::Change;
 use crate::admin::definition::inventory::{is_applications, users_of, Inventory};
 use crate::admin::definition::{keep_backlogs, note_keys, summary, Difference, Secrets};
 use crate::admin::topics::keys::{KeyPlan, OrderedArgs};
+use crate::admin::topics::removal::put_checked;
 use crate::admin::{note, Cluster, Failure, Plan};
 
 #[derive(Debug, Args)]
@@ -87,7 +88,10 @@ pub async fn init(
             copy(&cluster, &old, &mut new, added).await?;
             let mut opened = Change::of(&args.broker, &new.has, &wants).topics;
             keys.keep_closed(&mut opened);
-            keys.carry_out(&cluster, async || Ok(cluster.admin.put_topics_on(&new.master, &opened).await?)).await?;
+            let put = async || {
+                put_checked(&cluster, (new.name(), new.master.as_str()), &new.has.topics, opened.clone()).await
+            };
+            keys.carry_out(&cluster, put).await?;
         }
         cluster.closing_note(format!("done: {what}"));
         Ok(rows)

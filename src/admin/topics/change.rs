@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::groups_of;
 use super::keys::{at_all_brokers, KeyPlan, OrderedArgs, Wanted};
 use super::order::{configs_at, is_ordered_anywhere};
+use super::removal::Removal;
 use super::shrink::{warn_of_unread_queues, Backlog};
 use super::unfinished::refuse_existing;
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
@@ -296,8 +297,13 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
             );
             return Ok(false);
         };
-        cluster.admin.put_topic_on(master, config).await?;
-        wait_for_routes(&cluster, config, std::slice::from_ref(name)).await;
+        let mut config = config.clone();
+        let old = before.iter().find(|(of, _)| of == name && !args.force);
+        let removal =
+            Removal::check(&cluster, name, [&mut config], |_| old.map(|(_, old)| old.read_queue_nums)).await?;
+        cluster.admin.put_topic_on(master, &config).await?;
+        wait_for_routes(&cluster, &config, std::slice::from_ref(name)).await;
+        removal.confirm(&cluster).await?;
         Ok(true)
     };
     let edits = vec![(Row::Topic(args.topic.clone()), Edit::Update)];

@@ -38,6 +38,10 @@ pub trait Entry: Clone + Serialize + DeserializeOwned {
     fn as_topic(&self) -> Option<&TopicConfig> {
         None
     }
+
+    fn as_topic_mut(&mut self) -> Option<&mut TopicConfig> {
+        None
+    }
 }
 
 impl Entry for TopicConfig {
@@ -74,6 +78,10 @@ impl Entry for TopicConfig {
     }
 
     fn as_topic(&self) -> Option<&TopicConfig> {
+        Some(self)
+    }
+
+    fn as_topic_mut(&mut self) -> Option<&mut TopicConfig> {
         Some(self)
     }
 }
