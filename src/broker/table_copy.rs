@@ -85,6 +85,8 @@ pub(crate) struct News {
     pub groups: Option<Delta<GroupEntry>>,
     /// Whether the master's `brokerPermission` allows writes. Older releases do not say.
     pub writable: Option<bool>,
+    /// The master's `unfinishedRetirement`. Older releases do not say.
+    pub retirement: Option<String>,
     /// The promised settings that requests have changed. Older releases do not say.
     pub group_settings: Option<Values>,
     /// All promised settings that are in effect at the master. Older releases name none.

@@ -45,6 +45,7 @@ pub mod nameserver;
 pub(crate) mod near_miss;
 pub(crate) mod promises;
 pub mod properties;
+pub(crate) mod retirement;
 mod rows;
 pub mod security;
 pub(crate) mod values;

@@ -407,6 +407,8 @@ pub enum Canary {
     ReplaceDropsKeyQueues,
     /// A broker counts as empty while timed messages wait in it.
     RemainingSkipsTimers,
+    /// `broker retire` counts the messages only before its question, and does not close the replica group.
+    RetireChecksOnlyBefore,
     /// `broker replace` drains the old broker without opening the topics at the new one.
     MoveOpensNothing,
     /// Retention deletes segments that the bucket does not have.

@@ -139,6 +139,12 @@ impl BrokerHandle {
         self.runs.front.grpc_address()
     }
 
+    /// With failover: serves gRPC clients at the address that a retired member of this process has left.
+    #[cfg(feature = "tokio")]
+    pub(crate) async fn take_grpc(&self, address: SocketAddr) -> Result<()> {
+        self.tasks.run(&*self.runs.setup.env.clock, Box::pin(self.runs.take_grpc(address))).await?
+    }
+
     /// Completes once its NameServers have been told of it, as it is now.
     pub async fn registered(&self) {
         let _ = self.runs.present().children.owner.registrar.registered().await;

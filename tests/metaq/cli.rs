@@ -25,6 +25,7 @@ mod pausing;
 mod peers;
 mod popping;
 mod promoting;
+mod retiring;
 mod rolling;
 mod saving;
 mod scripts;

@@ -131,7 +131,6 @@ impl Failover {
         self.fail(format!("the controllers refuse this broker: {why}"));
     }
 
-    #[cfg(feature = "tokio")]
     pub(crate) fn start_refusal(&self) -> Option<StartRefusal> {
         self.start_refusal.get().copied()
     }

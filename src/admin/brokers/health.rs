@@ -5,6 +5,7 @@ mod differences;
 mod failover;
 mod findings;
 mod key_lists;
+mod leaving;
 mod margin;
 mod moves;
 mod modes;
@@ -125,6 +126,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     if let Some(Ok(known)) = &known {
         rows.retain(|row| row.name.as_ref().is_none_or(|name| !known.retired.contains(name) || survey.has(name)));
         rows.extend(roster::rows(known, &rows));
+        rows.extend(leaving::rows(cluster, known).await);
     }
     rows.extend(moves::find(cluster, &responding, &survey.all).await);
     rows.extend(differences);

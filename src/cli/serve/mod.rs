@@ -10,6 +10,7 @@ pub mod groups;
 pub mod grpc;
 mod own_name;
 pub mod peers;
+mod retired;
 pub mod secure;
 pub mod settings;
 mod slaves;

@@ -18,7 +18,7 @@ use crate::broker::neighbours::key_lists::lacks_list;
 use crate::broker::role::MASTER_ID;
 use crate::broker::{BrokerError, Effect};
 use crate::config::broker::Update;
-use crate::config::promises;
+use crate::config::{promises, retirement};
 use crate::env::{pause_point, spawn, Canary, Env};
 use crate::ops::only_on_master;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
@@ -227,7 +227,9 @@ pub(crate) async fn share_settings(node: &Node, replication: &Replication, updat
         .await
         .map_err(|error| BrokerError::NotApplied { what: format!("only this member has the change: {error:#}") })?;
 
-    let is_copied = changed_keys.iter().any(|key| key == "brokerPermission" || promises::is_promised(key));
+    let is_copied = changed_keys
+        .iter()
+        .any(|key| key == "brokerPermission" || key == retirement::KEY || promises::is_promised(key));
     if !has_led || !is_copied || node.member().is_none() || node.env.canary(Canary::TablesNotAwaited) {
         return Ok(());
     }

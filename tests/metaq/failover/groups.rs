@@ -161,6 +161,7 @@ fn gr_6_a_retired_group_stops_and_its_store_is_refused_until_that_is_undone() {
     cluster.admin.done("broker retire broker-b --undo --yes");
     let second = start_second();
     cluster.await_second("up::");
+    assert!(!cluster.admin.run("cluster health").says("unfinished"));
 
     second.stop();
     cluster.admin.until("cluster health", |ran| ran.code == Some(1) && ran.says("`metaq broker retire broker-b`"));
@@ -192,7 +193,7 @@ fn gr_9_three_nodes_grow_one_by_one_and_a_host_is_vacated() {
     trio.until("cluster health", |ran| ran.err.ends_with("healthy\n"));
     let masters = || trio.rows("cluster groups", "{master}");
     let vacated = masters().split('|').next().unwrap().to_owned();
-    trio.done(&format!("cluster vacate {vacated}"));
+    assert!(!trio.exits(&format!("cluster vacate {vacated}"), 0, "has no master").says("stops now"));
     let now = masters();
     assert!(hosts.iter().all(|host| now.contains(host) == (*host != vacated)), "{now}");
     trio.fails("cluster vacate nowhere", 1, &["has a member on `nowhere`"]);

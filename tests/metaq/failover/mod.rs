@@ -6,6 +6,7 @@ mod groups;
 mod growing;
 mod large_tables;
 mod operating;
+mod retiring;
 mod moving;
 mod released;
 mod secure;

@@ -10,7 +10,7 @@ use crate::broker::{attributes, BrokerError, Effect};
 use crate::config::broker::{UpdateError, MOVED_TO};
 use crate::frontend::remoting::responses::refusal;
 use crate::frontend::Backend;
-use crate::ops::admin::changes;
+use crate::ops::admin::{changes, closing};
 use crate::proto::body::lists::{DeletedGroups, QueueMapping};
 use crate::proto::body::topic::TopicConfigList;
 use crate::proto::body::{
@@ -198,6 +198,7 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
             changes::share_settings(node, &call.backend.replication, &update).await?;
             let address = node.route_address();
             let mut remarks = vec![update.to_string()];
+            closing::await_sends(node, &call.backend.log, &update).await?;
             if address != old_address {
                 // A NameServer that misses it is told again.
                 let _ = tables.apply(vec![Effect::Register]).await;

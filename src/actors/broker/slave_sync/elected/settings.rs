@@ -1,5 +1,5 @@
-//! The settings that a slave copies from its elected master: a drain, and the promised settings that requests have
-//! changed.
+//! The settings that a slave copies from its elected master: a drain, an unfinished retirement, and the promised
+//! settings that requests have changed.
 
 use std::sync::atomic::Ordering;
 
@@ -8,7 +8,7 @@ use anyhow::Result;
 use crate::actors::failover::Failover;
 use crate::actors::state::{Node, SettingsError, Tables};
 use crate::broker::table_copy::News;
-use crate::config::{promises, properties};
+use crate::config::{promises, properties, retirement};
 use crate::env::Canary;
 use crate::proto::body::permission::WRITE;
 
@@ -18,6 +18,9 @@ pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, ne
     if news.writable.is_some_and(|writable| writable != own.config.is_writable()) {
         let permission = own.config.broker_permission ^ WRITE;
         take(tables, "brokerPermission", &permission.to_string()).await?;
+    }
+    if let Some(line) = news.retirement.as_ref().filter(|line| **line != own.extra.unfinished_retirement) {
+        take(tables, retirement::KEY, line).await?;
     }
     if let Some(of_group) = news.group_settings.as_ref().filter(|_| !node.env.canary(Canary::SettingsNotCopied)) {
         for (key, value) in promises::to_take(&own.config, &own.stored_promises, of_group) {

@@ -83,6 +83,7 @@ pub(crate) async fn news(
                 topics,
                 groups,
                 writable: Some(settings.config.is_writable()),
+                retirement: Some(settings.extra.unfinished_retirement.clone()),
                 group_settings: Some(failover.group_settings.values()),
                 promises: settings.promises.clone(),
                 subscriptions,
