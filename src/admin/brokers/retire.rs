@@ -162,8 +162,8 @@ async fn finish(cluster: &Cluster, known: &KnownGroups, name: &str) -> Result<()
     let at_nameservers = cluster.admin.key_queues_by_topic().await?;
     for (topic, list) in keyed.iter().filter(|(topic, _)| at_nameservers.contains_key(*topic)) {
         match list.is_empty() {
-            true => cluster.admin.unfix_queues(topic).await?,
-            false => cluster.admin.fix_queues(topic, list).await?,
+            true => cluster.admin.delete_order_entry(topic).await?,
+            false => cluster.admin.put_order_entry(topic, list).await?,
         }
     }
     keyed.retain(|_, list| !list.is_empty());

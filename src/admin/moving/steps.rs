@@ -179,7 +179,7 @@ impl Step<'_> {
         for topic in
             cluster.admin.key_queues_by_topic().await?.keys().filter(|topic| self.journal.paused.contains_key(*topic))
         {
-            cluster.admin.unfix_queues(topic).await?;
+            cluster.admin.delete_order_entry(topic).await?;
         }
         // From now on routes have the new lists, so no client keeps an old one beyond the pause.
         self.store_lists(|topic| self.journal.paused.contains_key(topic)).await?;
@@ -226,7 +226,7 @@ impl Step<'_> {
         }
         // The NameServers' key queues come first: with them a producer sees all queues at once, however the brokers open them.
         for (topic, before) in &self.journal.pins {
-            self.cluster.admin.fix_queues(topic, &moved_key_queues(self.journal, before)).await?;
+            self.cluster.admin.put_order_entry(topic, &moved_key_queues(self.journal, before)).await?;
         }
         self.end_pause().await.map(|()| None)
     }
@@ -246,7 +246,7 @@ impl Step<'_> {
     async fn undo(&mut self) -> Result<Option<String>> {
         set_broker_writable(self.cluster, self.old.name(), true).await?;
         for (topic, before) in &self.journal.pins {
-            self.cluster.admin.fix_queues(topic, before).await?;
+            self.cluster.admin.put_order_entry(topic, before).await?;
         }
         store_lists(
             self.cluster,

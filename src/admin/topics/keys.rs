@@ -270,7 +270,7 @@ impl KeyPlan {
             None => it.wanted.stores_at_nameservers,
         };
         for it in self.moves.iter().filter(|it| !it.to.is_empty()).filter(is_due) {
-            cluster.admin.fix_queues(&it.topic, &it.to).await?;
+            cluster.admin.put_order_entry(&it.topic, &it.to).await?;
             note!(
                 cluster,
                 "set {} key queues of topic {}",
@@ -400,7 +400,7 @@ async fn drained(cluster: &Cluster, brokers: impl Iterator<Item = &String>) -> B
 
 /// A list of one cluster's brokers would keep all keys away from the other's.
 async fn is_in_other_clusters(cluster: &Cluster, topic: &str, own: &TopicRouteData) -> bool {
-    for nameserver in cluster.admin.nameservers().iter().filter(|_| cluster.is_narrowed()) {
+    for nameserver in cluster.admin.awaited_nameservers().iter().filter(|_| cluster.is_narrowed()) {
         if let Ok(whole) = cluster.admin.route_at(nameserver, topic).await {
             return whole.is_some_and(|whole| whole.without_standbys().broker_datas.len() > own.broker_datas.len());
         }

@@ -56,7 +56,7 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
     if args.free {
         let live = key_queues::in_route(&TopicRouteData { order_topic_conf: None, ..route.clone() });
         warn_if_keys_move(&cluster, &args.topic, &route, &live);
-        cluster.admin.unfix_queues(&args.topic).await?;
+        cluster.admin.delete_order_entry(&args.topic).await?;
         store_lists(&cluster, [(args.topic.clone(), None)].into()).await?;
         note!(
             cluster,
@@ -111,7 +111,7 @@ pub async fn is_ordered_anywhere(cluster: &Cluster, topic: &str) -> Result<bool>
 
 /// Stores the key queues at the NameServers and in the topic, and says if clients see neither.
 async fn fix(cluster: &Cluster, topic: &str, queues: KeyQueues) -> Result<()> {
-    cluster.admin.fix_queues(topic, &queues).await?;
+    cluster.admin.put_order_entry(topic, &queues).await?;
     let mut all = cluster.admin.key_queues_elsewhere(topic).await?;
     all.extend(queues.clone());
     at_all_brokers(cluster, async |cluster| store_lists(cluster, [(topic.to_owned(), Some(all))].into()).await).await?;

@@ -124,7 +124,7 @@ impl Admin {
     /// A topic of that name that is made later begins without them.
     pub(crate) async fn drop_key_queues(&self, topic: &str) -> Result<(), Error> {
         match self.fixed_queues(topic).await? {
-            Some(_) => self.unfix_queues(topic).await,
+            Some(_) => self.delete_order_entry(topic).await,
             None => Ok(()),
         }
     }

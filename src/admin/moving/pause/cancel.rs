@@ -87,7 +87,7 @@ async fn restore_lists(cluster: &Cluster, pauses: &Pauses) -> Result<()> {
     store_lists(cluster, at_brokers.map(|(topic, pause)| (topic.clone(), Some(pause.from.clone()))).collect()).await?;
     let at_nameservers = cluster.admin.key_queues_by_topic().await?;
     for (topic, pause) in listed().filter(|(topic, _)| at_nameservers.contains_key(*topic)) {
-        cluster.admin.fix_queues(topic, &pause.from).await?;
+        cluster.admin.put_order_entry(topic, &pause.from).await?;
     }
     // A group whose change is only pending still registers the new list.
     cluster.every_master().await.map(drop)

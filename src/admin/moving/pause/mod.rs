@@ -168,7 +168,7 @@ async fn close(cluster: &Cluster, moves: &[&Move], reopened: &Reopened) -> Resul
     let lists = moves.iter().filter(|it| it.is_stored).map(|it| (it.topic.clone(), Some(it.to.clone())));
     store_lists(cluster, lists.collect()).await?;
     for it in moves.iter().filter(|it| it.at_nameservers.is_some()) {
-        cluster.admin.fix_queues(&it.topic, &it.to).await?;
+        cluster.admin.put_order_entry(&it.topic, &it.to).await?;
     }
     Ok(())
 }
