@@ -157,7 +157,8 @@ def play_teams(options: argparse.Namespace, folder: Path) -> int:
 
 
 def up(options: argparse.Namespace, folder: Path) -> int:
-    with hosts_for(plan(options, options.service_address, options.old), folder) as deployment:
+    its_plan = replace(plan(options, options.service_address, options.old), groups=options.groups)
+    with hosts_for(its_plan, folder) as deployment:
         deployment.start()
         keep.keep(deployment)
     return 0
@@ -199,7 +200,9 @@ def common_parser(program: str, description: str) -> argparse.ArgumentParser:
 
 def up_parser() -> argparse.ArgumentParser:
     parser = common_parser("tests/production/run up", "Start the set-up without clients, and keep it until Ctrl-C.")
-    parser.add_argument("--service-address", action="store_true", help="put the nodes behind HAProxy")
+    add = parser.add_argument
+    add("--groups", type=count, default=1, metavar="N", help="replica groups; HAProxy serves three (default: 1)")
+    add("--service-address", action="store_true", help="put the nodes behind HAProxy")
     return parser
 
 
