@@ -13,7 +13,7 @@ from pathlib import Path
 from harness import process, toolchain
 from harness.report import Report
 
-from . import bucket, figures, growth, keep, lite, matrix, procedures, soak, teams, trial
+from . import bucket, commands, figures, growth, keep, lite, matrix, procedures, soak, teams, trial
 from .bucket import servers
 from .cases import CASES, MANUAL, SHORT
 from .deployment import Plan, hosts_for
@@ -43,6 +43,8 @@ def main() -> int:
             options, action, programs = bucket_parser().parse_args(words), play_bucket, FOR_BUCKET
         case ["growth", *words]:
             options, action, programs = growth_parser().parse_args(words), play_growth, FOR_HOSTS | FOR_CLIENTS
+        case ["commands", *words]:
+            options, action, programs = parse_for_commands(words), play_commands, FOR_HOSTS | FOR_CLIENTS
         case ["lite", *words]:
             parser = common_parser("tests/production/run lite", "Lite topics at two replica groups, with elections.")
             options, action, programs = parser.parse_args(words), play_lite, FOR_HOSTS | FOR_CLIENTS
@@ -119,6 +121,15 @@ def play_growth(options: argparse.Namespace, folder: Path) -> int:
     toolchain.python_sdk()
     report = Report()
     growth.play(plan(options, service_address=True, old=options.old), report, folder)
+    code: int = report.close()
+    return code
+
+
+def play_commands(options: argparse.Namespace, folder: Path) -> int:
+    toolchain.java_sdk()
+    report = Report()
+    names = commands.matching(options.cases or ["*"])
+    commands.play(names, plan(options, service_address=True, old=None), report, folder)
     code: int = report.close()
     return code
 
@@ -228,6 +239,15 @@ def bucket_parser() -> argparse.ArgumentParser:
 
 def growth_parser() -> argparse.ArgumentParser:
     return common_parser("tests/production/run growth", "Upgrade, grow and shrink a cluster under ordered traffic.")
+
+
+def parse_for_commands(words: list[str]) -> argparse.Namespace:
+    parser = common_parser("tests/production/run commands", "Commands that are killed, or run with a host down.")
+    parser.add_argument("cases", nargs="*", metavar="CASE", help="such as pause-killed or '*-host-down' (default: all)")
+    options = parser.parse_intermixed_args(words)
+    if unknown := [pattern for pattern in options.cases if not commands.matching([pattern])]:
+        parser.error(f"no such case: {', '.join(unknown)}; there are {', '.join(commands.matching(['*']))}")
+    return options
 
 
 def parse_for_matrix(words: list[str]) -> argparse.Namespace:
