@@ -19,7 +19,7 @@ use super::{note, Cluster, Failure};
 use crate::client::{Error, KnownGroups};
 use crate::env::Retry;
 use crate::proto::body::BrokerData;
-use crate::proto::marks::{Edit, MissedChange, Row, PENDING_CHANGES_MAX};
+use crate::proto::marks::{Edit, KeptFields, MissedChange, Row, PENDING_CHANGES_MAX, SHARED_PENDING_CHANGES_MAX};
 use crate::proto::roster::Listed;
 
 /// How long a replica group that runs gets to catch up, and the controllers' leader to respond.
@@ -135,9 +135,27 @@ impl Cluster {
         edits: Vec<(Row, Edit)>,
         change: impl AsyncFn(&BrokerData, &str) -> Result<bool>,
     ) -> Result<BTreeSet<String>> {
+        self.change_or_defer(afterwards, MissedChange { edits, ..MissedChange::default() }, change).await
+    }
+
+    /// [`Cluster::change_every_group`] for updates of topics that leave the `kept` fields alone.
+    pub async fn change_every_group_keeping(
+        &self,
+        edits: Vec<(Row, Edit)>,
+        kept: KeptFields,
+        change: impl AsyncFn(&BrokerData, &str) -> Result<bool>,
+    ) -> Result<BTreeSet<String>> {
+        self.change_or_defer(self, MissedChange { edits, kept, ..MissedChange::default() }, change).await
+    }
+
+    async fn change_or_defer(
+        &self,
+        afterwards: &Cluster,
+        mut missed: MissedChange,
+        change: impl AsyncFn(&BrokerData, &str) -> Result<bool>,
+    ) -> Result<BTreeSet<String>> {
         let known = self.admin.known_groups().await?;
         self.has_named_lost.set(true);
-        let mut missed = MissedChange { edits, ..MissedChange::default() };
         let mut reached = Vec::new();
         for (name, listed) in &known.roster {
             let is_behind = missed.edits.iter().any(|(row, _)| listed.lacks(row));
@@ -198,10 +216,12 @@ impl Cluster {
     }
 
     fn refuse_undeferrable(&self, known: &KnownGroups, missed: &MissedChange) -> Result<(), Failure> {
+        let stored: usize = known.roster.values().map(|listed| listed.pending_changes().len()).sum();
+        let has_shared_room = stored + missed.edits.len() * missed.lacking.len() <= SHARED_PENDING_CHANGES_MAX;
         let is_deferrable = |listed: &Listed| {
             let added = missed.edits.iter().filter(|(row, _)| !listed.lacks(row)).count();
             let has_room = added == 0 || listed.pending_changes().len() + added <= PENDING_CHANGES_MAX;
-            listed.managed.is_some() && known.leader().is_some() && has_room
+            listed.managed.is_some() && known.leader().is_some() && (has_room || has_shared_room)
         };
         let undeferrable = missed.lacking.iter().find(|name| !is_deferrable(&known.roster[*name]));
         match undeferrable.filter(|_| !self.accepts_partial()) {

@@ -29,7 +29,7 @@ use crate::broker::lite::{is_lite_parent, EXPIRATION};
 use crate::broker::topics::QUEUES_MAX;
 use crate::proto::body::topic::ATTRIBUTE_MESSAGE_TYPE;
 use crate::proto::body::{permission, BrokerData, QueueData, TopicConfig, TopicRouteData};
-use crate::proto::marks::{Edit, Row};
+use crate::proto::marks::{Edit, KeptFields, Row};
 use crate::proto::message::system::is_system_topic;
 use crate::proto::remoting::response;
 use crate::proto::{key_pause, key_queues};
@@ -92,6 +92,17 @@ pub struct UpdateTopic {
     pub expire_now: bool,
     #[command(flatten)]
     pub keys: OrderedArgs,
+}
+
+impl UpdateTopic {
+    fn kept_fields(&self) -> KeptFields {
+        KeptFields {
+            read_queues: self.read_queues.or(self.queues).is_none(),
+            write_queues: self.queues.is_none(),
+            // A pause changes the permission too.
+            permission: self.perm.is_none() && self.keys.ordered.is_none(),
+        }
+    }
 }
 
 #[derive(Debug, Args)]
@@ -307,7 +318,8 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
         Ok(true)
     };
     let edits = vec![(Row::Topic(args.topic.clone()), Edit::Update)];
-    let changed = keys.carry_out(&cluster, async || cluster.change_every_group(edits, put).await).await?.len() as i64;
+    let change = async || cluster.change_every_group_keeping(edits, args.kept_fields(), put).await;
+    let changed = keys.carry_out(&cluster, change).await?.len() as i64;
     note!(cluster, "updated topic {} on {}", args.topic, count(changed, "broker"));
     if before.iter().zip(&configs).any(|((_, old), (_, new))| is_lite_parent(old) && !is_lite_parent(new)) {
         note!(cluster, "warning: the lite groups of {} get no messages until its type is lite again", args.topic);

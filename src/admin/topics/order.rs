@@ -17,7 +17,7 @@ use crate::client::Error;
 use crate::proto::body::{BrokerData, TopicConfig, TopicRouteData};
 use crate::proto::error_texts;
 use crate::proto::key_queues::{self, KeyQueues, ATTRIBUTE};
-use crate::proto::marks::{Edit, Row};
+use crate::proto::marks::{Edit, KeptFields, Row};
 use crate::proto::remoting::response;
 
 /// How long NameServers may take to show a change.
@@ -164,7 +164,8 @@ async fn edit_topics(
         Ok(!present.is_empty())
     };
     let edits = topics.iter().map(|topic| (Row::Topic((*topic).clone()), Edit::Update));
-    cluster.change_every_group(edits.collect(), change).await.map(drop)
+    let kept = KeptFields { read_queues: true, write_queues: true, permission: true };
+    cluster.change_every_group_keeping(edits.collect(), kept, change).await.map(drop)
 }
 
 fn refuses_lists(code: i32, remark: &str) -> bool {
