@@ -5,6 +5,7 @@ use clap::Args;
 
 use super::change::refuse_system_group;
 use super::lag::{lag_of, QueueLag};
+use super::undo::name_line;
 use super::{require_known, settings};
 use crate::admin::each_broker::{of_broker, only_master};
 use crate::admin::moving::rules::named;
@@ -16,6 +17,7 @@ use crate::proto::body::reports::TopicProgress;
 use crate::proto::body::BrokerData;
 use crate::proto::marks::{Edit, Row};
 use crate::proto::message::names::{dlq_topic, marks_topic, retry_topic};
+use crate::proto::remoting::response;
 
 #[derive(Debug, Args)]
 pub struct DeleteGroup {
@@ -29,17 +31,36 @@ pub struct DeleteGroup {
     pub with_topics: bool,
 }
 
-/// The topics of a group's retries, dead letters and their marks, as far as they exist.
-async fn own_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
+/// The topics of a group's retries, dead letters and their marks.
+fn own_topics(group: &str) -> [String; 3] {
+    [retry_topic(group), dlq_topic(group), marks_topic(group)]
+}
+
+/// Those that have a route, or that a replica group that is down may have.
+async fn known_own_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
+    let down = cluster.admin.lost_brokers().await;
     let mut topics = Vec::new();
-    for topic in [retry_topic(group), dlq_topic(group), marks_topic(group)] {
+    for topic in own_topics(group) {
         match cluster.admin.route(&topic).await {
-            Ok(_) => topics.push(topic),
-            Err(Error::NoRoute { .. }) => {}
+            Err(Error::NoRoute { .. }) if down.is_empty() || cluster.admin.left_without(&down, &topic).await => {}
+            Ok(_) | Err(Error::NoRoute { .. }) => topics.push(topic),
             Err(error) => return Err(error.into()),
         }
     }
     Ok(topics)
+}
+
+/// Also deletes those that are not `known`, if the user may: a route can lag, and an earlier deletion can be unconfirmed.
+async fn delete_own_topics(cluster: &Cluster, group: &str, known: &[String]) -> Result<()> {
+    let is_denied =
+        |error: &anyhow::Error| error.downcast_ref::<Error>().and_then(Error::code) == Some(response::NO_PERMISSION);
+    for topic in own_topics(group) {
+        match topics::change::delete_everywhere(cluster, std::slice::from_ref(&topic), false).await {
+            Err(error) if is_denied(&error) && !known.contains(&topic) => {}
+            outcome => outcome?,
+        }
+    }
+    Ok(())
 }
 
 /// Each with its address, for the plan of a deletion.
@@ -61,13 +82,14 @@ pub(in crate::admin) async fn delete_everywhere(
     cluster.change_every_group(edits.collect(), delete).await.map(drop)
 }
 
-pub async fn delete(cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<QueueLag>>> {
+pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<QueueLag>>> {
+    name_line(&mut cluster, &args);
     refuse_system_group(&args.group)?;
     settings(&cluster, &args.group).await?;
     let members = members_of(&cluster, &args.group).await?;
     let members_count = members.len();
     let changes = lag_of(&cluster, &args.group, None).await?.queues;
-    let topics = if args.with_topics { own_topics(&cluster, &args.group).await? } else { Vec::new() };
+    let topics = if args.with_topics { known_own_topics(&cluster, &args.group).await? } else { Vec::new() };
     let also: String = topics.iter().map(|topic| format!(" and topic {topic}")).collect();
     let offsets = if args.keep_offsets { "" } else { " with its offsets" };
     let connected = if members_count > 0 {
@@ -77,10 +99,11 @@ pub async fn delete(cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<Queu
     };
     let what = format!("delete group {}{offsets}{also}{}{}{connected}", args.group, cluster.place(), cluster.context());
     Ok(Plan::new(what, changes, async move {
-        delete_everywhere(&cluster, std::slice::from_ref(&args.group), !args.keep_offsets).await?;
-        for topic in &topics {
-            topics::change::delete_everywhere(&cluster, std::slice::from_ref(topic), false).await?;
+        // The group goes last, so that a repeat of an interrupted command still finds it.
+        if args.with_topics {
+            delete_own_topics(&cluster, &args.group, &topics).await?;
         }
+        delete_everywhere(&cluster, std::slice::from_ref(&args.group), !args.keep_offsets).await?;
         note!(cluster, "deleted group {}{also}{}", args.group, cluster.place());
         if members_count > 0 {
             note!(cluster, "note: members are still connected and may recreate the group; stop them first");
@@ -97,7 +120,9 @@ pub struct ForgetTopic {
     pub topic: String,
 }
 
-pub async fn forget(cluster: Cluster, ForgetTopic { group, topic }: ForgetTopic) -> Result<Plan<Vec<QueueLag>>> {
+pub async fn forget(mut cluster: Cluster, args: ForgetTopic) -> Result<Plan<Vec<QueueLag>>> {
+    name_line(&mut cluster, &args);
+    let ForgetTopic { group, topic } = args;
     refuse_system_group(&group)?;
     let masters = cluster.every_master().await?;
     let brokers = Vec::from_iter(masters.iter().map(|(broker, _)| only_master(broker)));
@@ -127,8 +152,11 @@ pub async fn forget(cluster: Cluster, ForgetTopic { group, topic }: ForgetTopic)
     let warning = if is_lite { "; for a lite group that cannot be undone" } else { "" };
     let what = format!("drop the offsets of group {group} in topic {topic}{}, with {unread}{warning}", cluster.place());
     Ok(Plan::new(what, changes, async move {
-        for (broker, master) in &masters {
-            of_broker(&broker.broker_name, cluster.admin.forget_offsets_on(master, &group, &topic).await)?;
+        let forget = async |broker: &BrokerData, master: &str| {
+            of_broker(&broker.broker_name, cluster.admin.forget_offsets_on(master, &group, &topic).await)
+        };
+        for broker in &brokers {
+            cluster.at_master(broker, || false, &forget).await?;
         }
         note!(cluster, "dropped the offsets of group {group} in topic {topic}");
         if !is_lite {

@@ -1,6 +1,7 @@
 //! Automatic failover with real processes over TCP. `tests/interop/failover_rounds.py` repeats the faults under load.
 
 mod administered;
+mod catching_up;
 mod faults;
 mod groups;
 mod growing;
