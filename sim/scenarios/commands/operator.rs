@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{ensure, Context, Result};
 use futures::channel::oneshot;
 use metaq::env::OpenMode;
-use metaq::proto::message::id::parse_offset_message_id;
+use metaq::proto::message::ids::parse_offset_message_id;
 use metaq::proto::remoting::{request, Command};
 use serde_json::Value;
 
