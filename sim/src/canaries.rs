@@ -15,6 +15,7 @@ use crate::kit::promises::{RENEWED, UNTOUCHED};
 use crate::ledger::{NEEDLESS, OWED, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
+use crate::scenarios::commands;
 use crate::scenarios::failover::{consumers, lite, owed, teams};
 use crate::scenarios::pop::inside;
 use crate::scenarios::production::replica_groups;
@@ -323,6 +324,10 @@ pub const ALL: &[Planted] = &[
     row(Canary::KeysFollowLiveBrokers, "replica_groups", &[replica_groups::IN_ORDER]),
     row(Canary::LateQueuesUnseeded, "replica_groups", &[replica_groups::UNSKIPPED]),
     row(Canary::MastersNeverSettle, "replica_groups", &[replica_groups::SETTLES]),
+    row(Canary::PauseNotResumed, "interrupted", &[commands::FINISHES]),
+    row(Canary::HealthIgnoresPause, "interrupted", &[commands::REPORTED]),
+    row(Canary::RetireChecksOnlyBefore, "interrupted", &[commands::NOT_STRANDED]),
+    row(Canary::ReplaceDropsKeyQueues, "interrupted", &[commands::KEYS_STAY]),
     row(Canary::UnpackedSegmentsDeleted, "tier", &[tier::KEPT]),
     row(Canary::UnconfirmedUploaded, "tier", &[tier::SAME]),
     row(Canary::BucketFailureMovesOffset, "tier", &[tier::STAYS]),
