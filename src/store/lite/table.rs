@@ -212,7 +212,7 @@ impl Table {
         let parent = self.names.get_key_value(&parent).map_or(parent, |(known, _)| Arc::clone(known));
         match self.names.entry(Arc::clone(&parent)).or_default().insert(Arc::clone(&name), id) {
             Some(earlier) => {
-                drop(self.incarnations.entry(earlier).and_modify(|incarnation| incarnation.ended_at = Some(position)))
+                self.incarnations.entry(earlier).and_modify(|incarnation| incarnation.ended_at = Some(position));
             }
             None => self.name_count += 1,
         }
