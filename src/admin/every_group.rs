@@ -139,7 +139,7 @@ impl Cluster {
     }
 
     /// [`Cluster::change_every_group`] for updates of topics that leave the `kept` fields alone.
-    pub async fn change_every_group_keeping(
+    pub(super) async fn change_every_group_keeping(
         &self,
         edits: Vec<(Row, Edit)>,
         kept: KeptFields,
