@@ -141,7 +141,9 @@ fn choose(
         is_running && group.master != Some(*id) && group.members.get(id).is_some_and(|member| !member.learner)
     };
     let ready: Vec<u64> = group.members.keys().copied().filter(is_ready).collect();
-    let best = group.trusted().filter(is_ready).max_by_key(|id| (report.living[id].end, Reverse(*id)));
+    let promises_less = |id: &u64| report.living[id].promises_less;
+    let best =
+        group.trusted().filter(is_ready).max_by_key(|id| (!promises_less(id), report.living[id].end, Reverse(*id)));
     let refusal = match wanted {
         Some(id) if !group.members.contains_key(&id) => Some(format!("{name} has no member {id}")),
         Some(id) if !is_ready(&id) => Some(format!("member {id} of {name} is down, is starting, or is a learner")),
@@ -167,6 +169,13 @@ fn choose(
         what += ", and lose the acknowledged messages that it lacks";
     } else if args.force {
         what += " at once, so that sends under way fail";
+    }
+    if chosen.as_ref().is_some_and(promises_less) {
+        let health = cluster.command("cluster health");
+        note!(
+            cluster,
+            "warning: the settings of {who} promise less than the master's, and will be in force; see {health}"
+        );
     }
     let ids = chosen.map_or(ready, |id| vec![id]);
     Ok((chosen, (what, Candidates::Members(members(name, group, report, ids)))))

@@ -18,7 +18,7 @@ fn gp_6_a_longer_retention_reaches_a_lost_host_and_outlasts_a_restart_of_all() {
     trio.done(&["cluster", "config", "set", "all", "--slaves", "fileReservedTime=720"]);
     trio.kill(lost);
     let passed = trio.run(&["cluster", "config", "set", "nameserver", "maxBrokers=500"]);
-    assert!(passed.code == Some(0) && passed.err.contains("passed over"), "{passed:?}");
+    assert!(passed.code == Some(0) && passed.err.contains("is left out"), "{passed:?}");
 
     trio.start_node(lost);
     trio.whole();
@@ -48,6 +48,8 @@ fn gp_6_a_member_that_promises_less_is_the_last_choice() {
             serde_json::to_value(report).unwrap().get("promisesLess").map(drop)
         });
     }
+    let planned = trio.run(&["broker", "promote", NAME, "--id", &id.to_string(), "--dry-run"]);
+    assert!(planned.err.contains("promise less than the master's"), "{planned:?}");
     trio.done(&["broker", "promote", NAME, "--yes"]);
     assert_ne!(trio.group_when(|next| next.epoch != group.epoch).master, Some(*id));
 }
