@@ -65,12 +65,17 @@ fn gp_11_a_returning_group_gets_modes_and_loses_deleted_dead_letters() {
     }
     node.exits("group delete old --with-topics --yes", 0, "and topic %DLQ%old");
 
-    let _second = pair.catch_up();
+    let second = pair.catch_up();
     assert_eq!(node.rows("group mode g -b broker-b", "{topic} {mode}"), "Again pop|New pop");
     assert_eq!(node.rows("dlq list", "{group}"), "");
     assert!(!node.run("cluster health").says("modes differ"));
     node.done("group mode g New pull -b broker-b");
-    node.exits("cluster health", 0, "consume modes differ between broker-a and broker-b; `metaq group mode g New pop`");
+    let health = node.done("cluster health");
+    assert!(
+        health.contains("consume modes differ between broker-a and broker-b; `metaq group mode g New pop`"),
+        "{health}"
+    );
+    assert!(!second.stop().says("caught up on the deletion of topic %RETRY%old"));
 }
 
 #[tokio::test]
