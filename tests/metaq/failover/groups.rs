@@ -135,7 +135,7 @@ fn gp_5_the_same_line_finishes_a_change_of_the_own_secret() {
     std::fs::write(cluster.path("given"), "a given one").unwrap();
     let given = format!("user update admin --reset-secret --new-secret-file {}", text(&cluster.path("given")));
     for line in [given.as_str(), "user update admin --reset-secret", "user rotate admin"] {
-        admin.done(&format!("{line} -b broker-a"));
+        admin.done(&format!("{line} -b broker-b"));
         admin.until("cluster health", |ran| ran.says("repeat"));
         let printed = admin.done(line);
         let secret = if line == given { "a given one" } else { &printed };
