@@ -129,7 +129,7 @@ def play_commands(options: argparse.Namespace, folder: Path) -> int:
     toolchain.java_sdk()
     report = Report()
     names = commands.matching(options.cases or ["*"])
-    commands.play(names, plan(options, service_address=True, old=None), report, folder)
+    commands.play(names, plan(options, service_address=False, old=None), report, folder)
     code: int = report.close()
     return code
 

@@ -146,4 +146,5 @@ class Cluster(ReplicaGroups):
     def _is_of_lost_host(self, finding: Finding) -> bool:
         if not self._lost_host:
             return False
-        return finding.address.startswith(f"{self._lost_host}:") or finding.kind in ("controller", "replicas")
+        lacks_spare = finding.kind == "controller" or "1 of 2 slaves in sync" in finding.what
+        return lacks_spare or finding.address.startswith(f"{self._lost_host}:")

@@ -19,7 +19,8 @@ def prepare(cluster: Cluster) -> None:
 
 def replace(cluster: Cluster) -> None:
     _kill_in_pause(cluster, cluster.replace)
-    cluster.expect_finding(ORDERED, "broker replace", state="FAILED")
+    cluster.expect_finding(ORDERED, "paused", state="FAILED")
+    cluster.expect_finding(f"broker replace {OLD}")
     cluster.finish_replace({NEW: QUEUES_BEFORE})
 
 
