@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::broker::attributes;
 use crate::proto::body::{permission, SubscriptionGroupConfig, TopicConfig};
-use crate::proto::key_queues;
 use crate::proto::marks::{PendingChange, Row, Served};
 use crate::proto::roster::Listed;
+use crate::proto::{key_pause, key_queues};
 
 /// A master's progress on its pending changes.
 #[derive(Default)]
@@ -91,9 +91,10 @@ pub(crate) fn topic_update(
     }
     let used = (0..own.map_or(0, |own| own.read_queue_nums)).rfind(|id| has_messages(*id)).map_or(0, |id| id + 1);
     let keyed = key_queues::of(theirs).and_then(|list| list.get(broker_name).copied()).unwrap_or(0);
+    let is_paused = own.is_some_and(|own| own.attributes.contains_key(key_pause::ATTRIBUTE));
     let own_if = |is_kept: bool| own.filter(|_| is_kept).unwrap_or(theirs);
     Some(TopicConfig {
-        perm: own_if(pending.kept.permission).perm,
+        perm: own_if(pending.kept.permission || is_paused).perm,
         attributes: attribute_changes(own, theirs),
         read_queue_nums: own_if(pending.kept.read_queues).read_queue_nums.max(used).max(keyed),
         write_queue_nums: own_if(pending.kept.write_queues).write_queue_nums.max(keyed),
@@ -101,7 +102,7 @@ pub(crate) fn topic_update(
     })
 }
 
-/// The `+key` and `-key` entries of a topic's update. An existing topic keeps its creator.
+/// The `+key` and `-key` entries of a topic's update. An existing topic keeps its creator and its own record of a pause.
 fn attribute_changes(own: Option<&TopicConfig>, theirs: &TopicConfig) -> BTreeMap<String, String> {
     let mut wanted = theirs.attributes.clone();
     if let Some(own) = own {
@@ -109,8 +110,10 @@ fn attribute_changes(own: Option<&TopicConfig>, theirs: &TopicConfig) -> BTreeMa
         if let Some((key, list)) = own.attributes.get_key_value(key_queues::ATTRIBUTE) {
             wanted.entry(key.clone()).or_insert_with(|| list.clone());
         }
-        wanted.remove(attributes::CREATOR);
-        wanted.extend(own.attributes.get_key_value(attributes::CREATOR).map(|(key, user)| (key.clone(), user.clone())));
+        for key in [attributes::CREATOR, key_pause::ATTRIBUTE] {
+            wanted.remove(key);
+            wanted.extend(own.attributes.get(key).map(|value| (key.to_owned(), value.clone())));
+        }
     }
     let mut changes = attributes::changes(own.map(|own| &own.attributes), &wanted);
     changes.extend(wanted.get(key_queues::ATTRIBUTE).map(|list| (format!("+{}", key_queues::ATTRIBUTE), list.clone())));

@@ -146,6 +146,13 @@ fn a_copied_topic_keeps_its_creator_and_a_list_that_the_holder_lacks() {
 }
 
 #[test]
+fn a_copied_topic_stays_paused() {
+    let own = TopicConfig { perm: 4, ..topic(4, &[("key.pause", "from a:2 to a:4 queues 2/2 perm 6/6")]) };
+    let update = topic_update(&copy_of(orders()), Some(&own), &topic(4, &[]), "a", |_| false);
+    assert_eq!(update, Some(TopicConfig { perm: 4, ..topic(4, &[]) }));
+}
+
+#[test]
 fn a_missed_update_creates_nothing_and_a_missed_creation_overwrites_no_topic() {
     let update = PendingChange { creates: false, ..copy_of(orders()) };
     let creation = PendingChange { overwrites: false, ..copy_of(orders()) };

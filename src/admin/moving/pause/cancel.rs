@@ -116,7 +116,7 @@ fn as_before(pause: &Pause, broker: &str, topic: &TopicConfig) -> TopicConfig {
     } else if let Some(listed) = pause.from.get(broker) {
         request.read_queue_nums = topic.read_queue_nums.max(*listed);
         request.write_queue_nums = topic.write_queue_nums.max(*listed);
-        request.perm |= WRITE;
+        request.perm |= (pause.perm_before | pause.perm_after) & WRITE;
     }
     request
 }
