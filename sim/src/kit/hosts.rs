@@ -124,10 +124,14 @@ impl Hosts {
                 "{}",
                 failure.unwrap_or_default()
             );
-            member.stop(STOP_LIMIT).await?;
-            if failure.is_some() {
-                self.until(&env, group, is_over).await;
-            }
+            // The operator may restart a retired member before it has stopped.
+            let restarted = async {
+                if failure.is_some() {
+                    self.until(&env, group, is_over).await;
+                }
+                anyhow::Ok(())
+            };
+            futures::future::try_join(member.stop(STOP_LIMIT), restarted).await?;
         }
     }
 
