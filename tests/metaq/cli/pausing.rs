@@ -121,6 +121,12 @@ fn gp_3_a_replacement_leaves_the_keys_where_its_pause_has_put_them() {
     assert_health(&server, 1, &line);
     server.done(&format!("{line} --yes {PAUSE} --ignore-group g"));
     assert_open_with(&server, "broker-b:2");
+
+    // The topic stays read-only at the old broker, which matters only once that takes sends again.
+    let health = server.run("cluster health").out;
+    assert!(!health.contains("topics differ"), "{health}");
+    server.done("broker undrain broker-a");
+    assert_health(&server, 0, "topics differ");
 }
 
 #[tokio::test]

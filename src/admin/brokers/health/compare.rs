@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::proto::body::access::{AclInfo, UserInfo};
+use crate::proto::body::permission::WRITE;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
+use crate::proto::key_queues;
 use crate::proto::message::system::is_system_group;
 
 /// Differences that one row names.
@@ -53,6 +55,8 @@ pub struct Table {
     automatic: Option<String>,
     /// The names that another broker need not have.
     optional: BTreeSet<String>,
+    /// A second text that another broker may have for a name.
+    alternatives: BTreeMap<String, String>,
     /// The write queues of each topic.
     queues: BTreeMap<String, i32>,
     /// The last name that was read, if more follow.
@@ -96,7 +100,15 @@ impl Table {
 
     /// Brokers may differ in their numbers of queues. With `autoCreateTopicEnable`, a plain topic of at most four queues counts as
     /// present: a first send makes it at one broker.
-    pub fn of_topics(topics: impl Iterator<Item = TopicConfig>, read_to: Option<String>, creates: bool) -> Table {
+    ///
+    /// `drained` is the broker's name if it is drained. `broker replace` leaves the topics whose keys it has moved read-only
+    /// there, so those may be writable elsewhere.
+    pub fn of_topics(
+        topics: impl Iterator<Item = TopicConfig>,
+        read_to: Option<String>,
+        creates: bool,
+        drained: Option<&str>,
+    ) -> Table {
         let text = |topic: &TopicConfig| format!("{} {} {:?}", topic.perm, topic.order, topic.attributes);
         let plain = text(&TopicConfig::default());
         let is_automatic = |topic: &TopicConfig| creates && topic.write_queue_nums <= 4 && text(topic) == plain;
@@ -106,6 +118,10 @@ impl Table {
             table.optional.extend(is_automatic(&topic).then(|| topic.topic_name.clone()));
             table.queues.insert(topic.topic_name.clone(), topic.write_queue_nums);
             table.entries.insert(topic.topic_name.clone(), text(&topic));
+            if drained.zip(key_queues::of(&topic)).is_some_and(|(broker, list)| !list.contains_key(broker)) {
+                topic.perm |= WRITE;
+                table.alternatives.insert(topic.topic_name.clone(), text(&topic));
+            }
         }
         table
     }
@@ -139,6 +155,8 @@ pub fn tables([one, other]: [Side<'_>; 2]) -> Option<String> {
         (None, _) | (_, None) if is_optional(name) => None,
         (Some(_), None) => Some(format!("`{name}` (only at {})", one.label)),
         (None, Some(_)) => Some(format!("`{name}` (only at {})", other.label)),
+        (Some(text), _) if theirs.alternatives.get(name) == Some(text) => None,
+        (_, Some(text)) if ours.alternatives.get(name) == Some(text) => None,
         (ours, theirs) => (ours != theirs).then(|| format!("`{name}`")),
     });
     named(differing.collect())

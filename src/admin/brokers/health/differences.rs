@@ -18,6 +18,7 @@ use crate::admin::Cluster;
 use crate::broker::admin::digests;
 use crate::broker::admin::health::FENCED;
 use crate::config::{promises, properties};
+use crate::proto::body::permission::is_writable;
 
 /// Of a broker's consumer groups or topics, this much is read: about 1,200 groups, or 2,000 topics.
 const GROUPS_BYTES: usize = 512 << 10;
@@ -63,7 +64,9 @@ pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
         rows.extend(of_slaves(cluster, master, &slaves).await);
         clusters.entry(&master.broker.cluster).or_default().push(master);
     }
-    for masters in clusters.values() {
+    for masters in clusters.values_mut() {
+        // Two masters can differ although each agrees with a drained one.
+        masters.sort_by_key(|master| master.is_drained());
         rows.extend(of_masters(cluster, masters[0], &masters[1..]).await);
     }
     rows
@@ -159,6 +162,11 @@ impl<'a> Known<'a> {
         self.settings.get(key).is_some_and(|value| value == "true")
     }
 
+    fn is_drained(&self) -> bool {
+        let permission = self.settings.get("brokerPermission").and_then(|value| value.parse::<i32>().ok());
+        permission.is_some_and(|permission| !is_writable(permission))
+    }
+
     /// The digests are keyed with the inner secrets, of which brokers that can reach each other share one.
     fn has_other_secrets(&self, other: &Known<'_>) -> bool {
         let of = |it: &Known<'_>| it.broker.text(digests::SECRETS).filter(|text| !text.is_empty()).map(str::to_owned);
@@ -222,7 +230,8 @@ impl Subject {
                 let is_own =
                     |name: &String| of.settings.get("msgTraceTopicName") == Some(name) || kinds.kind(name) != "normal";
                 let topics = topics.into_values().filter(|topic| !is_own(&topic.topic_name));
-                Some(Table::of_topics(topics, read_to, of.is_on("autoCreateTopicEnable")))
+                let drained = of.is_drained().then_some(of.broker.name.as_str());
+                Some(Table::of_topics(topics, read_to, of.is_on("autoCreateTopicEnable"), drained))
             }
             Subject::Groups => {
                 let (groups, read_to) = cluster.admin.first_groups_at(&of.broker.address, GROUPS_BYTES).await.ok()?;
