@@ -67,7 +67,7 @@ families:
     - {masters: GET_TOPIC_CONFIG topic=Fifo, keys: *topic}
     - {nameservers: GET_ROUTEINFO_BY_TOPIC topic=Fifo, keys: [orderTopicConf]}
     - *permissions
-    health_names: Fifo
+    health_names: broker replace broker-0
 
 # Filling one
 - cases:
