@@ -12,17 +12,36 @@ use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{BrokerData, TopicConfig};
 use crate::proto::key_queues;
 
-/// Fails if the topic exists, unless some brokers lack it and the others have it as `wanted`. Returns what to do with its keys.
+/// Fails if the topic exists, unless some brokers lack it or its key queues, and the others have it as `wanted`. Returns what
+/// to do with its keys.
 pub(super) async fn refuse_existing(cluster: &Cluster, wanted: &TopicConfig) -> Result<OrderedArgs> {
     let topic = &wanted.topic_name;
     let Ok(route) = cluster.admin.route(topic).await else { return Ok(OrderedArgs::default()) };
     let holders: BTreeSet<String> = route.queue_datas.into_iter().map(|queues| queues.broker_name).collect();
-    if cluster.lacking(&holders).await.is_none() || !all_have(cluster, &route.broker_datas, wanted).await {
+    let is_everywhere = cluster.lacking(&holders).await.is_none();
+    let is_finished =
+        is_everywhere && !(is_ordered(wanted) && is_partly_listed(cluster, &route.broker_datas, topic).await);
+    if is_finished || !all_have(cluster, &route.broker_datas, wanted).await {
         return Err(cluster.exists_already("topic", topic, &holders).await.into());
+    }
+    if is_everywhere {
+        note!(cluster, "note: topic {topic} exists with these settings; giving all its brokers the key queues");
+        return Ok(OrderedArgs::default());
     }
     note!(cluster, "note: topic {topic} exists with these settings at {}; creating it at the others", named(&holders));
     let spreads = is_ordered(wanted) && spreads_keys(cluster, topic).await;
     Ok(OrderedArgs { ordered: spreads.then_some(Ordered::Ignore), ..OrderedArgs::default() })
+}
+
+/// Whether only some of the brokers store the topic's key queues.
+async fn is_partly_listed(cluster: &Cluster, brokers: &[BrokerData], topic: &String) -> bool {
+    let mut has_list = BTreeSet::new();
+    for broker in brokers {
+        for config in configs_at(cluster, broker, &[topic]).await.unwrap_or_default() {
+            has_list.insert(key_queues::of(&config).is_some());
+        }
+    }
+    has_list.len() > 1
 }
 
 async fn all_have(cluster: &Cluster, brokers: &[BrokerData], wanted: &TopicConfig) -> bool {
