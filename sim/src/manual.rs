@@ -14,6 +14,8 @@ pub(crate) const GRPC_GOES_ON: Duration = Duration::from_secs(55);
 /// The pause of sends while a full master hands over. The controllers may have to elect a leader first, in several rounds, and
 /// the master waits longer after each hand-over that fails meanwhile.
 pub(crate) const HAND_OVER: Duration = Duration::from_secs(9);
+/// Several replica groups give an ordered topic the key queues that it lacks.
+pub(crate) const KEY_QUEUES_STORED: Duration = Duration::from_secs(20);
 /// A record that nobody could repair is asked for again after a minute, when scrubbing next meets it.
 pub(crate) const REPAIR_AGAIN: Duration = Duration::from_secs(70);
 
@@ -33,6 +35,7 @@ mod tests {
 
     const FAILOVER: &str = include_str!("../../docs/failover.md");
     const DURABILITY: &str = include_str!("../../docs/durability.md");
+    const ORDERING: &str = include_str!("../../docs/ordering.md");
     const RETENTION: &str = include_str!("../../docs/retention.md");
 
     #[test]
@@ -43,6 +46,7 @@ mod tests {
             (REMOTING_GOES_ON_AFTER_WRONG_NAMES, FAILOVER, "or {} s if names led to the wrong machines"),
             (GRPC_GOES_ON, FAILOVER, "| a gRPC client with Java's keep-alive sends | {} s |"),
             (REPAIR_AGAIN, DURABILITY, "within {} s in a short log"),
+            (KEY_QUEUES_STORED, ORDERING, "at several within {} s"),
             (HAND_OVER, RETENTION, "and up to {} s if"),
         ] {
             let sentence = sentence.replace("{}", &bound.as_secs().to_string());

@@ -27,12 +27,12 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// Long enough for the hosts to notice that a group is to stop.
 const STOP_FOR: Duration = Duration::from_millis(250);
 
-/// Repeats a check until it passes, for as long as the manual gives a cluster to recover.
+/// Repeats a check until it passes, for as long as the manual gives a cluster to recover or to finish a change.
 pub(super) async fn eventually<T>(world: &World, mut check: impl AsyncFnMut() -> Result<T>) -> Result<T> {
     let began = world.now();
     loop {
         match check().await {
-            Err(_) if world.now() < began + manual::RECOVERY => {
+            Err(_) if world.now() < began + manual::RECOVERY.max(manual::KEY_QUEUES_STORED) => {
                 world.sleep(LOOK_EVERY.max((world.now() - began) / 4)).await
             }
             outcome => return outcome,
