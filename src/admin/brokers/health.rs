@@ -1,6 +1,7 @@
 //! `metaq cluster health`: checks NameServers, controllers and brokers, and reports the findings for each.
 
 mod compare;
+mod deletions;
 mod differences;
 mod failover;
 mod findings;
@@ -130,6 +131,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     }
     rows.extend(moves::find(cluster, &responding, &survey.all).await);
     rows.extend(differences);
+    rows.extend(deletions::find(cluster, &responding).await);
     rows.extend(modes::find(cluster, &survey.all).await);
     rows.extend(nameserver_settings::find(cluster, &responding).await);
     if !responding.is_empty() {

@@ -8,6 +8,7 @@ use super::lag::{lag_of, QueueLag};
 use super::undo::name_line;
 use super::{require_known, settings};
 use crate::admin::each_broker::{of_broker, only_master};
+use crate::admin::failure::{self, Kind};
 use crate::admin::moving::rules::named;
 use crate::admin::text::{count, words};
 use crate::admin::{note, topics, Cluster, Failure, Plan};
@@ -54,13 +55,29 @@ async fn known_own_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>>
 async fn delete_own_topics(cluster: &Cluster, group: &str, known: &[String]) -> Result<()> {
     let is_denied =
         |error: &anyhow::Error| error.downcast_ref::<Error>().and_then(Error::code) == Some(response::NO_PERMISSION);
-    for topic in own_topics(group) {
-        match topics::change::delete_everywhere(cluster, std::slice::from_ref(&topic), false).await {
-            Err(error) if is_denied(&error) && !known.contains(&topic) => {}
-            outcome => outcome?,
-        }
+    match topics::change::delete_everywhere(cluster, &own_topics(group), false).await {
+        Err(error) if is_denied(&error) && known.is_empty() => Ok(()),
+        Err(error) if is_denied(&error) => topics::change::delete_everywhere(cluster, known, false).await,
+        outcome => outcome,
     }
-    Ok(())
+}
+
+/// The group goes last, so that a repeat of an interrupted command still finds it. Until then a note tells `cluster health`.
+async fn delete_with_topics(cluster: &Cluster, args: &DeleteGroup, known: &[String]) -> Result<()> {
+    // The line of a note must not reach further than this one.
+    if !cluster.is_narrowed() {
+        let flag = if args.keep_offsets { " --keep-offsets" } else { "" };
+        let line = words!("group delete {} --with-topics", args.group) + flag;
+        cluster.admin.note_group_deletion(&args.group, Some(&line)).await?;
+    }
+    delete_own_topics(cluster, &args.group, known).await?;
+    delete_everywhere(cluster, std::slice::from_ref(&args.group), !args.keep_offsets).await?;
+    Ok(cluster.admin.note_group_deletion(&args.group, None).await?)
+}
+
+async fn is_deletion_unfinished(cluster: &Cluster, group: &str) -> bool {
+    let nameservers = Vec::from_iter(cluster.admin.nameservers().iter().map(String::as_str));
+    cluster.admin.unfinished_group_deletions(&nameservers).await.contains_key(group)
 }
 
 /// Each with its address, for the plan of a deletion.
@@ -85,10 +102,18 @@ pub(in crate::admin) async fn delete_everywhere(
 pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<QueueLag>>> {
     name_line(&mut cluster, &args);
     refuse_system_group(&args.group)?;
-    settings(&cluster, &args.group).await?;
+    let changes = match settings(&cluster, &args.group).await {
+        Ok(_) => lag_of(&cluster, &args.group, None).await?.queues,
+        Err(error) => {
+            let may_be_repeat = args.with_topics && failure::kind(&error) == Kind::NotFound;
+            if !(may_be_repeat && is_deletion_unfinished(&cluster, &args.group).await) {
+                return Err(error);
+            }
+            Vec::new()
+        }
+    };
     let members = members_of(&cluster, &args.group).await?;
     let members_count = members.len();
-    let changes = lag_of(&cluster, &args.group, None).await?.queues;
     let topics = if args.with_topics { known_own_topics(&cluster, &args.group).await? } else { Vec::new() };
     let also: String = topics.iter().map(|topic| format!(" and topic {topic}")).collect();
     let offsets = if args.keep_offsets { "" } else { " with its offsets" };
@@ -99,11 +124,10 @@ pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<
     };
     let what = format!("delete group {}{offsets}{also}{}{}{connected}", args.group, cluster.place(), cluster.context());
     Ok(Plan::new(what, changes, async move {
-        // The group goes last, so that a repeat of an interrupted command still finds it.
-        if args.with_topics {
-            delete_own_topics(&cluster, &args.group, &topics).await?;
+        match args.with_topics {
+            true => delete_with_topics(&cluster, &args, &topics).await?,
+            false => delete_everywhere(&cluster, std::slice::from_ref(&args.group), !args.keep_offsets).await?,
         }
-        delete_everywhere(&cluster, std::slice::from_ref(&args.group), !args.keep_offsets).await?;
         note!(cluster, "deleted group {}{also}{}", args.group, cluster.place());
         if members_count > 0 {
             note!(cluster, "note: members are still connected and may recreate the group; stop them first");

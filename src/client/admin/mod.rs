@@ -11,7 +11,6 @@ mod modes;
 mod nameservers;
 mod offsets;
 mod order;
-mod replacements;
 mod reports;
 mod roster;
 mod running_info;
@@ -25,6 +24,7 @@ mod whereabouts;
 mod tier;
 mod topics;
 mod transactions;
+mod unfinished;
 mod users;
 
 use std::sync::{Arc, Mutex};

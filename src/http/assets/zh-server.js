@@ -151,6 +151,7 @@ export const SENTENCES = [
   ["no member is registered: start them, or remove the group with {}", "没有已注册的成员：请启动它们，或用 {0} 移除该副本组"],
   ["consume modes differ between {} and {}; {} sets the first one's everywhere", "{0} 与 {1} 的消费模式不一致；{2} 会把前者的模式设置到所有 Broker"],
   ["has missed changes of {+}; it catches up once it and {} have a master", "错过了 {0} 的变更；它和 {1} 都有主节点后会自动补齐"],
+  ["a deletion is unfinished: unless it is running, finish it with {}", "删除尚未完成：若命令已不在运行，请用 {0} 完成"],
   ["its replacement is unfinished: unless it is running, finish it with {}", "替换尚未完成：若命令已不在运行，请用 {0} 完成"],
   ["topic {} is paused, and refuses sends: unless its command is running, repeat that, finish with {}, or go back with {}", "主题 {0} 已暂停并拒绝发送：若命令已不在运行，请重新执行它、用 {1} 完成，或用 {2} 撤销"],
   ["topic {} has write queues that get no keys: spread them with {}", "主题 {0} 的部分写队列未分配到键：请用 {1} 重新分布"],

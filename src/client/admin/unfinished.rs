@@ -1,4 +1,4 @@
-//! Notes in the NameServers' KV config that a `metaq broker replace` is unfinished, for `metaq cluster health`.
+//! Notes in the NameServers' KV config that a command is unfinished, for `metaq cluster health`.
 
 use std::collections::BTreeMap;
 
@@ -12,19 +12,37 @@ use crate::proto::remoting::requests::{DeleteKvConfig, GetKvListByNamespace, Put
 use crate::proto::remoting::{request, Command};
 
 /// A key is the name of the broker that is to go, and its value the line that finishes the replacement.
-const NAMESPACE: &str = "METAQ_REPLACEMENTS";
+const REPLACEMENTS: &str = "METAQ_REPLACEMENTS";
+/// A key is a consumer group that is being deleted with its topics, and its value the line that finishes that.
+const GROUP_DELETIONS: &str = "METAQ_GROUP_DELETIONS";
 
 impl Admin {
-    /// `None` removes the note. NameServers that refuse it, or do not respond, are passed over.
     pub(crate) async fn note_replacement(&self, broker: &str, line: Option<&str>) -> Result<(), Error> {
+        self.note_unfinished(REPLACEMENTS, broker, line).await
+    }
+
+    pub(crate) async fn unfinished_replacements(&self, nameservers: &[&str]) -> BTreeMap<String, String> {
+        self.unfinished(REPLACEMENTS, nameservers).await
+    }
+
+    pub(crate) async fn note_group_deletion(&self, group: &str, line: Option<&str>) -> Result<(), Error> {
+        self.note_unfinished(GROUP_DELETIONS, group, line).await
+    }
+
+    pub(crate) async fn unfinished_group_deletions(&self, nameservers: &[&str]) -> BTreeMap<String, String> {
+        self.unfinished(GROUP_DELETIONS, nameservers).await
+    }
+
+    /// `None` removes the note. NameServers that refuse it, or do not respond, are passed over.
+    async fn note_unfinished(&self, namespace: &str, key: &str, line: Option<&str>) -> Result<(), Error> {
         let command = match line {
             Some(line) => {
                 let header =
-                    PutKvConfig { namespace: Some(NAMESPACE.into()), key: Some(broker.into()), value: line.into() };
+                    PutKvConfig { namespace: Some(namespace.into()), key: Some(key.into()), value: line.into() };
                 Command::request(request::PUT_KV_CONFIG).with_ext(&header)
             }
             None => {
-                let header = DeleteKvConfig { namespace: NAMESPACE.into(), key: broker.into() };
+                let header = DeleteKvConfig { namespace: namespace.into(), key: key.into() };
                 Command::request(request::DELETE_KV_CONFIG).with_ext(&header)
             }
         };
@@ -35,8 +53,8 @@ impl Admin {
     }
 
     /// The notes that more than half of these NameServers have. One that was down may have missed a note, or its removal.
-    pub(crate) async fn unfinished_replacements(&self, nameservers: &[&str]) -> BTreeMap<String, String> {
-        let header = GetKvListByNamespace { namespace: NAMESPACE.into() };
+    async fn unfinished(&self, namespace: &str, nameservers: &[&str]) -> BTreeMap<String, String> {
+        let header = GetKvListByNamespace { namespace: namespace.into() };
         let command = Command::request(request::GET_KVLIST_BY_NAMESPACE).with_ext(&header);
         let answers = join_all(nameservers.iter().map(|address| self.ask(address, command.clone()))).await;
         let tables = answers.into_iter().filter_map(|answer| read_body::<KvTable>(&answer.ok()?).ok());
