@@ -8,9 +8,9 @@ use crate::support::{create_topic, heartbeat, lite, text, Process, Server};
 const PAUSE: &str = "--ordered pause --settle 0";
 const CANCEL: &str = "--ordered cancel --settle 0";
 
-/// Three replica groups. Only broker-a has the topic `T`, in which group `g` has a lag.
-fn with_lag(flags: &str) -> Server {
-    let server = Server::with(&["--groups", "3"]);
+/// So many replica groups. Only broker-a has the topic `T`, in which group `g` has a lag.
+fn with_lag(groups: usize, flags: &str) -> Server {
+    let server = Server::with(&["--groups", &groups.to_string()]);
     server.done(&format!("topic create T -q 2 -b broker-a {flags}"));
     server.done("group create g");
     server.done("group reset g T --to begin --yes");
@@ -39,13 +39,13 @@ fn assert_open_with(server: &Server, list: &str) {
 
 #[test]
 fn gp_2_the_pause_of_each_command_fails_health_and_is_cancelled_or_resumed() {
-    for (line, list) in [
-        ("topic update T --queues 1", "broker-a:1"),
-        ("broker init broker-b --from broker-a --yes", "broker-a:2|broker-b:2"),
-        ("cluster apply DIR/cluster.yaml --yes", "broker-a:3|broker-b:3|broker-c:3"),
-        ("broker replace broker-a --with broker-b --plan DIR/plan --yes", "broker-b:2"),
+    for (groups, line, list) in [
+        (1, "topic update T --queues 1", "broker-a:1"),
+        (2, "broker init broker-b --from broker-a --yes", "broker-a:2|broker-b:2"),
+        (2, "cluster apply DIR/cluster.yaml --yes", "broker-a:3|broker-b:3"),
+        (2, "broker replace broker-a --with broker-b --plan DIR/plan --yes", "broker-b:2"),
     ] {
-        let server = with_lag("--type fifo");
+        let server = with_lag(groups, "--type fifo");
         std::fs::write(server.directory().join("cluster.yaml"), "topics: [{name: T, queues: 3, type: fifo}]").unwrap();
         let line = line.replace("DIR", text(server.directory()));
         interrupt(&server, &line);
@@ -61,7 +61,7 @@ fn gp_2_the_pause_of_each_command_fails_health_and_is_cancelled_or_resumed() {
 
 #[tokio::test]
 async fn gp_2_a_paused_topic_is_opened_only_by_finishing_its_pause() {
-    let server = with_lag("--type fifo");
+    let server = with_lag(1, "--type fifo");
     let definition = server.done("cluster export");
     interrupt(&server, "topic update T --queues 3");
     for line in [
@@ -82,7 +82,7 @@ async fn gp_2_a_paused_topic_is_opened_only_by_finishing_its_pause() {
 
 #[tokio::test]
 async fn a_pause_that_has_opened_one_broker_can_only_be_finished() {
-    let server = with_lag("--type fifo");
+    let server = with_lag(2, "--type fifo");
     interrupt(&server, "broker init broker-b --from broker-a --yes");
     server.client().await.get(create_topic("T", 2, "-key.pause")).await;
     server.exits(&format!("topic update T {CANCEL}"), 1, "have moved already");
@@ -92,7 +92,7 @@ async fn a_pause_that_has_opened_one_broker_can_only_be_finished() {
 
 #[test]
 fn a_pause_without_a_record_is_finished_with_the_permission() {
-    let server = with_lag("--type fifo");
+    let server = with_lag(1, "--type fifo");
     server.done("topic update T --queues 3 --perm r");
     server.exits(&format!("topic update T {PAUSE}"), 0, "--perm rw --ordered pause");
     interrupt(&server, "topic update T --perm rw");
@@ -102,7 +102,7 @@ fn a_pause_without_a_record_is_finished_with_the_permission() {
 
 #[test]
 fn gp_1_a_pause_passes_a_lost_nameserver() {
-    let server = with_lag("--order");
+    let server = with_lag(1, "--order");
     let lost = Server::start_nameserver(&[]);
     let nameservers = format!("{};{}", server.nameserver(), lost.nameserver());
     lost.stop();
@@ -113,7 +113,7 @@ fn gp_1_a_pause_passes_a_lost_nameserver() {
 
 #[test]
 fn gp_3_a_replacement_leaves_the_keys_where_its_pause_has_put_them() {
-    let server = with_lag("--type fifo");
+    let server = with_lag(3, "--type fifo");
     server.done("broker init broker-b --from broker-a --yes");
     server.done("broker init broker-c --from broker-a --yes");
     let line = format!("broker replace broker-a --with broker-b --plan {}/plan", text(server.directory()));
@@ -131,7 +131,7 @@ fn gp_3_a_replacement_leaves_the_keys_where_its_pause_has_put_them() {
 
 #[tokio::test]
 async fn mo_2_a_plain_topic_whose_queues_are_locked_is_paused() {
-    let server = with_lag("");
+    let server = with_lag(2, "");
     let client = server.client().await;
     client.get(heartbeat("anna", "g", "T", ("*", 1))).await;
     let queue = MessageQueue { topic: "T".to_owned(), broker_name: "broker-a".to_owned(), queue_id: 0 };
