@@ -129,7 +129,7 @@ def play_commands(options: argparse.Namespace, folder: Path) -> int:
     toolchain.java_sdk()
     report = Report()
     names = commands.matching(options.cases or ["*"])
-    commands.play(names, plan(options, service_address=False, old=None), report, folder)
+    commands.play(names, plan(options, options.service_address, old=None), report, folder)
     code: int = report.close()
     return code
 
@@ -244,6 +244,7 @@ def growth_parser() -> argparse.ArgumentParser:
 def parse_for_commands(words: list[str]) -> argparse.Namespace:
     parser = common_parser("tests/production/run commands", "Commands that are killed, or run with a host down.")
     parser.add_argument("cases", nargs="*", metavar="CASE", help="such as pause-killed or '*-host-down' (default: all)")
+    parser.add_argument("--service-address", action="store_true", help="put the nodes behind HAProxy")
     options = parser.parse_intermixed_args(words)
     if unknown := [pattern for pattern in options.cases if not commands.matching([pattern])]:
         parser.error(f"no such case: {', '.join(unknown)}; there are {', '.join(commands.matching(['*']))}")

@@ -26,12 +26,11 @@ class Series:
     name: str
     prepare: Callable[[Cluster], None]
     cases: Mapping[str, Callable[[Cluster], None]]
-    service_address: bool
 
 
 SERIES = [
-    Series("killed", killed.prepare, killed.CASES, service_address=False),
-    Series("host-down", host_down.prepare, host_down.CASES, service_address=True),
+    Series("killed", killed.prepare, killed.CASES),
+    Series("host-down", host_down.prepare, host_down.CASES),
 ]
 
 
@@ -45,8 +44,7 @@ def play(names: list[str], plan: Plan, report: Report, directory: Path) -> None:
     for series in SERIES:
         if cases := {name: case for name, case in series.cases.items() if name in names}:
             began = time.monotonic()
-            its_plan = replace(plan, groups=3, service_address=series.service_address)
-            _play_series(replace(series, cases=cases), its_plan, report, directory / series.name)
+            _play_series(replace(series, cases=cases), replace(plan, groups=3), report, directory / series.name)
             print(f"{series.name} took {time.monotonic() - began:.0f} s")
 
 

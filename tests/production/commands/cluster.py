@@ -59,7 +59,7 @@ class Cluster(ReplicaGroups):
     def finish_retire(self) -> None:
         self.retire.run()
         self.is_drained = False
-        if self.is_listed(OLD):
+        if self._is_listed(OLD):
             raise AssertionError(f"{OLD} is not retired")
 
     def adopt_new_secret(self) -> None:
@@ -67,9 +67,9 @@ class Cluster(ReplicaGroups):
         old = self.new_secret.with_suffix(".old")
         old.write_text(self.secret.read_text())
         self.secret.write_text(self.new_secret.read_text())
-        if refusing := set(self._groups()) - self.groups_accepting(self.secret):
+        if refusing := set(self._groups()) - self._groups_accepting(self.secret):
             raise AssertionError(f"the new secret does not work at {sorted(refusing)}")
-        if accepting := self.groups_accepting(old):
+        if accepting := self._groups_accepting(old):
             raise AssertionError(f"the old secret still works at {sorted(accepting)}")
 
     # Hosts
@@ -88,10 +88,10 @@ class Cluster(ReplicaGroups):
 
     # State
 
-    def is_listed(self, broker: str) -> bool:
+    def _is_listed(self, broker: str) -> bool:
         return broker in self._groups() and self._groups()[broker]["state"] != "retired"
 
-    def groups_accepting(self, secret: Path) -> set[str]:
+    def _groups_accepting(self, secret: Path) -> set[str]:
         accepting = set()
         for broker in self._groups():
             with contextlib.suppress(RuntimeError):

@@ -6,6 +6,8 @@ from ..ordered_traffic import ORDERED, PLAIN
 from .cluster import NEW, OLD, QUEUES_BEFORE, Cluster
 from .command import Command
 
+THIRD_GROUP_PORT = 11111
+
 
 def prepare(cluster: Cluster) -> None:
     """GP-3: every replica group has the FIFO topic, but its keys are all at the one that is replaced."""
@@ -36,18 +38,18 @@ def secret(cluster: Cluster) -> None:
     cluster.new_secret.write_text(secrets.token_hex(16) + "\n")
     words = ["user", "update", "admin", "--reset-secret", "--new-secret-file", str(cluster.new_secret)]
     command = Command(cluster.deployment, words)
+    # The command asks all replica groups at once, so one has to be out of its reach.
+    cluster.deployment.network.block_new_connections("client", THIRD_GROUP_PORT)
     command.kill_at_first_change()
-    print(f"  the new secret works at {sorted(cluster.groups_accepting(cluster.new_secret))}")
-    if cluster.groups_accepting(cluster.secret):
-        cluster.expect_finding("admin")
+    cluster.deployment.network.heal()
+    cluster.expect_finding("user update admin")
     command.run()
     cluster.adopt_new_secret()
 
 
 def retire(cluster: Cluster) -> None:
     cluster.retire.kill_at_first_change()
-    if cluster.is_listed(OLD):
-        cluster.expect_finding(f"broker retire {OLD}")
+    cluster.expect_finding(f"broker retire {OLD}")
     cluster.finish_retire()
 
 
