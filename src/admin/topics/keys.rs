@@ -173,10 +173,10 @@ impl KeyPlan {
     async fn survey(cluster: &Cluster, mut wanted: BTreeMap<String, Wanted>, args: &OrderedArgs) -> Result<KeyPlan> {
         let topics = Vec::from_iter(wanted.keys());
         let brokers = brokers_of(cluster, &topics).await?;
-        let stored = match StoredTopic::read(cluster, &brokers, &topics).await {
+        let stored = match args.ordered {
             // A change that asks for no move also works while a master is lost.
-            Err(_) if args.ordered.is_none() => BTreeMap::new(),
-            stored => stored?,
+            None => StoredTopic::read_available(cluster, &brokers, &topics).await,
+            Some(_) => StoredTopic::read(cluster, &brokers, &topics).await?,
         };
         mark_keyed(cluster, &brokers, &stored, &mut wanted, args).await?;
         wanted.retain(|_, it| !it.is_plain());

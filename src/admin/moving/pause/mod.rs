@@ -114,7 +114,7 @@ pub fn refusal(cluster: &Cluster, topic: &str) -> Failure {
 /// Fails if the topic is known to be paused.
 pub async fn refuse_paused(cluster: &Cluster, topic: &String) -> Result<(), Failure> {
     let route = cluster.admin.route(topic).await.unwrap_or_default();
-    let stored = StoredTopic::read(cluster, &route.broker_datas, &[topic]).await.unwrap_or_default();
+    let stored = StoredTopic::read_available(cluster, &route.broker_datas, &[topic]).await;
     match stored.values().any(|it| it.pause().is_some()) {
         true => Err(refusal(cluster, topic)),
         false => Ok(()),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
+use futures::future::join_all;
 
 use crate::admin::each_broker::only_master;
 use crate::admin::moving::copy::with_perm;
@@ -27,13 +28,30 @@ impl StoredTopic {
         brokers: &[BrokerData],
         topics: &[&String],
     ) -> Result<BTreeMap<String, StoredTopic>> {
-        let mut all = BTreeMap::<String, StoredTopic>::new();
+        let mut configs = Vec::new();
         for broker in brokers {
-            for config in configs_at(cluster, &only_master(broker), topics).await? {
-                all.entry(config.topic_name.clone()).or_default().0.push(config);
-            }
+            configs.extend(configs_at(cluster, &only_master(broker), topics).await?);
         }
-        Ok(all)
+        Ok(StoredTopic::by_name(configs))
+    }
+
+    /// As [`StoredTopic::read`], but passes over the brokers that fail. The others show a pause or a list too.
+    pub async fn read_available(
+        cluster: &Cluster,
+        brokers: &[BrokerData],
+        topics: &[&String],
+    ) -> BTreeMap<String, StoredTopic> {
+        let masters = Vec::from_iter(brokers.iter().map(only_master));
+        let answers = join_all(masters.iter().map(|master| configs_at(cluster, master, topics))).await;
+        StoredTopic::by_name(answers.into_iter().flatten().flatten().collect())
+    }
+
+    fn by_name(configs: Vec<TopicConfig>) -> BTreeMap<String, StoredTopic> {
+        let mut all = BTreeMap::<String, StoredTopic>::new();
+        for config in configs {
+            all.entry(config.topic_name.clone()).or_default().0.push(config);
+        }
+        all
     }
 
     /// The record of any master. A pause begins and ends at one master after the other.
