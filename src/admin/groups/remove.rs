@@ -72,7 +72,10 @@ async fn delete_with_topics(cluster: &Cluster, args: &DeleteGroup, known: &[Stri
     }
     delete_own_topics(cluster, &args.group, known).await?;
     delete_everywhere(cluster, std::slice::from_ref(&args.group), !args.keep_offsets).await?;
-    Ok(cluster.admin.note_group_deletion(&args.group, None).await?)
+    if !cluster.is_narrowed() {
+        cluster.admin.note_group_deletion(&args.group, None).await?;
+    }
+    Ok(())
 }
 
 async fn is_deletion_unfinished(cluster: &Cluster, group: &str) -> bool {
