@@ -206,10 +206,10 @@ fn refuse_applicants(known: &KnownGroups, name: &str) -> Result<(), Failure> {
 }
 
 fn reinstate(cluster: Cluster, known: KnownGroups, name: String) -> Plan<Vec<ReplicaGroup>> {
-    if let Some(listed) = known.roster.get(&name) {
-        let has_master = listed.routed_master().is_some();
+    if known.roster.contains_key(&name) {
+        let is_running = runs(&known, &name);
         return Plan::new(format!("cancel any unfinished retirement of {name}"), Vec::new(), async move {
-            if has_master {
+            if is_running {
                 closing::open(&cluster, &name).await?;
             }
             note!(cluster, "{name} is not retired");
