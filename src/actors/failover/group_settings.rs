@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
 use crate::actors::locking::lock;
-use crate::actors::state::Saved;
+use crate::actors::saved::Saved;
 use crate::config::broker::BrokerSettings;
 use crate::config::promises::{self, Values};
 use crate::env::Env;
