@@ -70,6 +70,22 @@ impl Cluster {
         }
     }
 
+    /// [`Cluster::every_group`] with [`Needs::Master`], for a step that `--partial` would make unsafe.
+    pub async fn every_group_despite_partial(&self) -> Result<Vec<BrokerData>> {
+        let known = self.once_caught_up(|_| true).await?;
+        self.has_named_lost.set(true);
+        let unmet =
+            named(known.roster.iter().filter_map(|(name, it)| Some(format!("{name} {}", Needs::Master.unmet_by(it)?))));
+        if !unmet.is_empty() {
+            let failure = Failure::unreachable(format!("{unmet}, and every master is needed, even with `--partial`"));
+            return Err(self.with_groups_hint(failure).into());
+        }
+        if known.roster.is_empty() {
+            return Ok(self.admin.brokers().await?);
+        }
+        Ok(known.roster.into_values().filter_map(|it| it.routed).collect())
+    }
+
     /// Fails if one of these replica groups has missed a change.
     pub async fn caught_up(&self, names: &[&String]) -> Result<()> {
         let known = self.once_caught_up(|name| names.contains(&name)).await?;

@@ -13,7 +13,7 @@ use crate::admin::persist::persist;
 use crate::admin::text::{span, words};
 use crate::admin::topics::keys::{at_all_brokers, OrderedArgs};
 use crate::admin::topics::order::store_lists;
-use crate::admin::{note, Cluster, Failure, Needs, Plan};
+use crate::admin::{note, Cluster, Failure, Plan};
 use crate::proto::body::permission::WRITE;
 use crate::proto::body::TopicConfig;
 use crate::proto::key_pause::Pause;
@@ -61,8 +61,9 @@ pub(super) async fn cancel(cluster: &Cluster, topics: &[&String], settle: Durati
     Ok(())
 }
 
+/// A replica group that is left out may have reopened with the new list.
 async fn read(cluster: &Cluster, topics: &[&String]) -> Result<BTreeMap<String, StoredTopic>> {
-    StoredTopic::read(cluster, &cluster.every_group(Needs::Master).await?, topics).await
+    StoredTopic::read(cluster, &cluster.every_group_despite_partial().await?, topics).await
 }
 
 async fn cancellable(cluster: &Cluster, topics: &[&String]) -> Result<Pauses> {
@@ -90,7 +91,7 @@ async fn restore_lists(cluster: &Cluster, pauses: &Pauses) -> Result<()> {
         cluster.admin.put_order_entry(topic, &pause.from).await?;
     }
     // A group whose change is only pending still registers the new list.
-    cluster.every_master().await.map(drop)
+    cluster.every_group_despite_partial().await.map(drop)
 }
 
 async fn reopen(cluster: &Cluster, pauses: &Pauses) -> Result<()> {
