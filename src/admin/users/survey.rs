@@ -6,12 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use futures::future::join_all;
 
+use crate::admin::each_broker::only_master;
 use crate::admin::moving::named;
 use crate::admin::text::words;
 use crate::admin::{note, Cluster, Failure};
 use crate::proto::body::access::{UserInfo, UserLimits};
+use crate::proto::body::usage::USAGE_ROWS_MAX;
 use crate::proto::marks::Row;
 use crate::proto::remoting::{own_request, request, Reason};
+use crate::proto::roster::Listed;
 
 /// How a master gets the new secret.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -42,8 +45,11 @@ impl Survey {
 
         // A change is half made only in a cluster where some master lacks it.
         let lacking: BTreeSet<&String> = survey.with(Step::Send).map(|broker| &roster[broker].cluster).collect();
+        let overwrites = !lacking.is_empty() && survey.with(Step::Overwrite).next().is_some();
+        let may_be_used = overwrites
+            && join_all(roster.values().map(|listed| is_unused_at(cluster, listed, name))).await.contains(&false);
         for (broker, step) in &mut survey.0 {
-            if !lacking.contains(&roster[broker].cluster) {
+            if !lacking.contains(&roster[broker].cluster) || may_be_used && *step == Step::Overwrite {
                 *step = Step::ExpectRefusal;
             }
         }
@@ -84,6 +90,14 @@ impl Survey {
     fn with(&self, step: Step) -> impl Iterator<Item = &String> {
         self.0.iter().filter(move |(_, it)| **it == step).map(|(broker, _)| broker)
     }
+}
+
+/// Whether the group's master shows that nobody has used this user since it started.
+async fn is_unused_at(cluster: &Cluster, listed: &Listed, name: &str) -> bool {
+    let Some(broker) = listed.routed.as_ref().filter(|_| listed.routed_master().is_some()) else { return false };
+    let Ok(usage) = cluster.admin.usage(&only_master(broker)).await else { return false };
+    let is_whole = !usage.is_partial && usage.rows.len() < USAGE_ROWS_MAX;
+    is_whole && usage.rows.iter().all(|row| row.is_address || row.name != name)
 }
 
 /// `None` if the master does not show its users.
