@@ -18,7 +18,9 @@ use crate::admin::topics::order::store_lists;
 use crate::admin::{note, Cluster, Failure, Plan};
 use crate::client::{Controllers, Error, KnownGroups};
 use crate::env::Canary;
+use crate::proto::body::TopicConfig;
 use crate::proto::controller::Order;
+use crate::proto::key_pause::Pause;
 use crate::proto::key_queues::{self, KeyQueues};
 use crate::proto::roster::{KNOWN_NAMES, RETIRED_NAMES};
 
@@ -152,6 +154,7 @@ async fn finish(cluster: &Cluster, known: &KnownGroups, name: &str) -> Result<()
         cluster.admin.put_kv(RETIRED_NAMES, name, &cluster_of(cluster, known, name).await?).await?;
         cluster.admin.delete_kv(KNOWN_NAMES, name).await?;
     }
+    ask_again(cluster, async || remove_from_pauses(cluster, name).await).await?;
     let mut keyed = ask_again(cluster, async || topics_with_keys_at(cluster, name).await).await?;
     for (topic, list) in &mut keyed {
         list.remove(name);
@@ -173,6 +176,28 @@ async fn finish(cluster: &Cluster, known: &KnownGroups, name: &str) -> Result<()
         store_lists(cluster, keyed.into_iter().map(|(topic, list)| (topic, Some(list))).collect()).await?;
     }
     note!(cluster, "{name} is retired");
+    Ok(())
+}
+
+/// Takes the name off the lists in the records of pauses. Resuming or cancelling would write it back.
+async fn remove_from_pauses(cluster: &Cluster, name: &str) -> Result<()> {
+    let brokers = cluster.admin.clusters().await?.broker_addr_table;
+    for broker in brokers.values().filter(|it| it.broker_name != name) {
+        let mut edited = Vec::new();
+        for (topic, config) in cluster.admin.topics_on(broker).await? {
+            let recorded = Pause::of(&config).filter(|it| it.from.contains_key(name) || it.to.contains_key(name));
+            let Some(mut pause) = recorded else { continue };
+            pause.from.remove(name);
+            pause.to.remove(name);
+            if pause.to.is_empty() {
+                pause.to = queues_elsewhere(cluster, &topic, name).await?;
+            }
+            edited.push(TopicConfig { attributes: [pause.addition()].into(), ..config });
+        }
+        if !edited.is_empty() {
+            cluster.admin.put_topics_on(&cluster.admin.master(broker)?, &edited).await?;
+        }
+    }
     Ok(())
 }
 

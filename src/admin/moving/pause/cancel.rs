@@ -108,8 +108,9 @@ async fn reopen(cluster: &Cluster, pauses: &Pauses) -> Result<()> {
 /// The request that undoes `pause` at one broker. The queues that the pause has added are still empty.
 fn as_before(pause: &Pause, broker: &str, topic: &TopicConfig) -> TopicConfig {
     let mut request = unpaused(topic, topic.perm);
-    // Such a topic was closed before this pause, and its keys may have moved then.
+    // No other list is left to go back to: the topic was closed before this pause, or a group was retired during it.
     if pause.from.is_empty() || pause.from == pause.to {
+        request.perm |= Pause::of(topic).map_or(0, |own| own.perm_before & WRITE);
         return request;
     }
     if let Some(own) = Pause::of(topic) {
@@ -120,4 +121,21 @@ fn as_before(pause: &Pause, broker: &str, topic: &TopicConfig) -> TopicConfig {
         request.perm |= (pause.perm_before | pause.perm_after) & WRITE;
     }
     request
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::key_pause::ATTRIBUTE;
+
+    #[test]
+    fn with_equal_lists_only_a_topic_that_was_open_reopens() {
+        for before in [4, 6] {
+            let record = format!("from a:2 to a:2 queues 2/2 perm {before}/6");
+            let pause = Pause::parse(&record).unwrap();
+            let attributes = [(ATTRIBUTE.to_owned(), record)].into();
+            let topic = TopicConfig { perm: 4, attributes, ..TopicConfig::default() };
+            assert_eq!(as_before(&pause, "a", &topic).perm, before);
+        }
+    }
 }
