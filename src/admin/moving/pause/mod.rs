@@ -58,13 +58,10 @@ pub async fn begin(cluster: &Cluster, moves: &[&Move], args: &OrderedArgs) -> Re
             "refusing sends to {topics} for {} or more, until they are consumed",
             span(settle.as_millis() as i64)
         );
-        note!(
-            cluster,
-            "note: after an interruption they stay closed; the same line resumes, and `--ordered cancel` goes back"
-        );
     }
     let mut outcome = persist(cluster, async || close(cluster, &moves, &reopened).await.map(|()| None)).await;
     if args.pauses() && outcome.is_ok() {
+        tell_how_to_finish(cluster, &moves).await;
         outcome = await_consumed(cluster, &moves, settle, &args.ignore_group).await;
     }
     let begun = Vec::from_iter(moves.iter().filter(|it| !it.is_resumed).map(|it| &it.topic));
@@ -75,6 +72,17 @@ pub async fn begin(cluster: &Cluster, moves: &[&Move], args: &OrderedArgs) -> Re
     }
     outcome.with_context(|| format!("the pause of {topics} has failed"))?;
     Ok(reopened)
+}
+
+/// Apache's brokers and release 0.4.0 record no pause, so the same line would leave their topics closed.
+async fn tell_how_to_finish(cluster: &Cluster, moves: &[&Move]) {
+    let sides = sides(cluster).await.unwrap_or_default();
+    let is_recorded = moves.iter().all(|it| sides.iter().any(|side| side.has.pauses.contains_key(&it.topic)));
+    let way = match is_recorded {
+        true => "the same line resumes, and `--ordered cancel` goes back".to_owned(),
+        false => format!("finish each with {}", cluster.command("topic update TOPIC --perm rw --ordered pause")),
+    };
+    note!(cluster, "note: after an interruption they stay closed; {way}");
 }
 
 /// Opens the topics, and removes their records.
