@@ -153,6 +153,7 @@ async fn finish(cluster: &Cluster, known: &KnownGroups, name: &str) -> Result<()
     } else {
         cluster.admin.put_kv(RETIRED_NAMES, name, &cluster_of(cluster, known, name).await?).await?;
         cluster.admin.delete_kv(KNOWN_NAMES, name).await?;
+        warn_of_missed_nameservers(cluster);
     }
     ask_again(cluster, async || remove_from_pauses(cluster, name).await).await?;
     let mut keyed = ask_again(cluster, async || topics_with_keys_at(cluster, name).await).await?;
@@ -177,6 +178,14 @@ async fn finish(cluster: &Cluster, known: &KnownGroups, name: &str) -> Result<()
     }
     note!(cluster, "{name} is retired");
     Ok(())
+}
+
+/// A name counts as retired while any NameServer says so. So a repeat, also of `--undo`, writes to all of them again.
+fn warn_of_missed_nameservers(cluster: &Cluster) {
+    let missed = named(&cluster.admin.missed_masters().nameservers);
+    if !missed.is_empty() {
+        note!(cluster, "warning: NameServers do not catch up on this change; repeat the command when {missed} is back");
+    }
 }
 
 /// Takes the name off the lists in the records of pauses. Resuming or cancelling would write it back.
@@ -248,6 +257,7 @@ fn reinstate(cluster: Cluster, known: KnownGroups, name: String) -> Plan<Vec<Rep
         } else {
             cluster.admin.put_kv(KNOWN_NAMES, &name, &cluster_of(&cluster, &known, &name).await?).await?;
             cluster.admin.delete_kv(RETIRED_NAMES, &name).await?;
+            warn_of_missed_nameservers(&cluster);
             note!(cluster, "warning: without failover, {name} keeps its old users and secrets; repeat each revocation");
         }
         note!(cluster, "{name} belongs to the cluster again; start its members");
