@@ -171,23 +171,7 @@ impl Cluster {
         change: impl AsyncFn(&BrokerData, &str) -> Result<bool>,
     ) -> Result<BTreeSet<String>> {
         let known = self.admin.known_groups().await?;
-        self.has_named_lost.set(true);
-        let mut reached = Vec::new();
-        for (name, listed) in &known.roster {
-            let is_behind = missed.edits.iter().any(|(row, _)| listed.lacks(row));
-            match listed.routed.as_ref().map(|broker| (broker, self.admin.master(broker))) {
-                Some((_, Err(error @ Error::Invalid(_)))) => return Err(error.into()),
-                Some((broker, Ok(_))) if !is_behind => reached.push(broker),
-                _ => drop(missed.lacking.insert(name.clone())),
-            }
-        }
-        if reached.is_empty() {
-            return Err(self.nobody_to_change(&known).await);
-        }
-        if missed.edits.iter().any(|(_, edit)| edit.deletes()) {
-            // What is deleted at some groups comes back with the others, and cannot be deleted again by its name meanwhile.
-            self.refuse_undeferrable(&known, &missed)?;
-        }
+        let reached = self.groups_to_change(&known, &mut missed).await?;
         let has_holder = Cell::new(false);
         let change_at = async |broker: &BrokerData| {
             let outcome = self.at_master(broker, || has_holder.get(), &change).await;
@@ -220,6 +204,40 @@ impl Cluster {
             _ => {}
         }
         Ok(missed.holders)
+    }
+
+    /// Fails if [`Cluster::change_every_group`] would refuse these edits before it asks any master.
+    pub async fn check_change(&self, edits: Vec<(Row, Edit)>) -> Result<()> {
+        let known = self.admin.known_groups().await?;
+        let mut missed = MissedChange { edits, ..MissedChange::default() };
+        self.groups_to_change(&known, &mut missed).await?;
+        Ok(())
+    }
+
+    /// The groups that can take the change now. It adds the others to `missed`.
+    async fn groups_to_change<'a>(
+        &self,
+        known: &'a KnownGroups,
+        missed: &mut MissedChange,
+    ) -> Result<Vec<&'a BrokerData>> {
+        self.has_named_lost.set(true);
+        let mut reached = Vec::new();
+        for (name, listed) in &known.roster {
+            let is_behind = missed.edits.iter().any(|(row, _)| listed.lacks(row));
+            match listed.routed.as_ref().map(|broker| (broker, self.admin.master(broker))) {
+                Some((_, Err(error @ Error::Invalid(_)))) => return Err(error.into()),
+                Some((broker, Ok(_))) if !is_behind => reached.push(broker),
+                _ => drop(missed.lacking.insert(name.clone())),
+            }
+        }
+        if reached.is_empty() {
+            return Err(self.nobody_to_change(known).await);
+        }
+        if missed.edits.iter().any(|(_, edit)| edit.deletes()) {
+            // What is deleted at some groups comes back with the others, and cannot be deleted again by its name meanwhile.
+            self.refuse_undeferrable(known, missed)?;
+        }
+        Ok(reached)
     }
 
     async fn nobody_to_change(&self, known: &KnownGroups) -> anyhow::Error {

@@ -64,22 +64,35 @@ async fn delete_own_topics(cluster: &Cluster, group: &str, known: &[String]) -> 
 
 /// The group goes last, so that a repeat of an interrupted command still finds it. Until then a note tells `cluster health`.
 async fn delete_with_topics(cluster: &Cluster, args: &DeleteGroup, known: &[String]) -> Result<()> {
+    let group = &args.group;
+    let delete = async || {
+        delete_own_topics(cluster, group, known).await?;
+        delete_everywhere(cluster, std::slice::from_ref(group), !args.keep_offsets).await
+    };
     // The line of a note must not reach further than this one.
-    if !cluster.is_narrowed() {
-        let flag = if args.keep_offsets { " --keep-offsets" } else { "" };
-        let line = words!("group delete {} --with-topics", args.group) + flag;
-        cluster.admin.note_group_deletion(&args.group, Some(&line)).await?;
+    if cluster.is_narrowed() {
+        return delete().await;
     }
-    delete_own_topics(cluster, &args.group, known).await?;
-    delete_everywhere(cluster, std::slice::from_ref(&args.group), !args.keep_offsets).await?;
-    if !cluster.is_narrowed() {
-        cluster.admin.note_group_deletion(&args.group, None).await?;
+    cluster.check_change(own_topics(group).map(|topic| (Row::Topic(topic), Edit::Delete)).into()).await?;
+    let is_repeat = is_deletion_unfinished(cluster, group).await;
+    let flag = if args.keep_offsets { " --keep-offsets" } else { "" };
+    let line = words!("group delete {} --with-topics", group) + flag;
+    cluster.admin.note_group_deletion(group, Some(&line)).await?;
+    let outcome: Result<()> = delete().await;
+    // After a refusal that has changed nothing, health must not advise deleting the group.
+    let is_untouched = !is_repeat
+        && outcome.as_ref().is_err_and(|error| !failure::is_passing(error))
+        && known_own_topics(cluster, group).await.is_ok_and(|left| left == known);
+    if outcome.is_ok() || is_untouched {
+        let removed = cluster.admin.note_group_deletion(group, None).await;
+        return outcome.and(removed.map_err(anyhow::Error::from));
     }
-    Ok(())
+    outcome
 }
 
 async fn is_deletion_unfinished(cluster: &Cluster, group: &str) -> bool {
-    let nameservers = Vec::from_iter(cluster.admin.nameservers().iter().map(String::as_str));
+    let awaited = cluster.admin.awaited_nameservers();
+    let nameservers = Vec::from_iter(awaited.iter().map(String::as_str));
     cluster.admin.unfinished_group_deletions(&nameservers).await.contains_key(group)
 }
 
