@@ -32,7 +32,6 @@ pub async fn forget(cluster: Cluster, args: ForgetArgs) -> Result<()> {
     if registered.any(|address| *address == args.address) {
         return Err(Failure::refused(what).hint("that broker is registered; stop it first").into());
     }
-    note!(cluster, "warning: {what}; it may be forgotten already");
-    cluster.hint("list lost brokers with", "cluster health");
-    Ok(())
+    let hint = format!("it may be forgotten already; {} lists lost brokers", cluster.command("cluster health"));
+    Err(Failure::refused(what).hint(hint).into())
 }
