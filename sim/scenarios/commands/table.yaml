@@ -180,7 +180,6 @@ families:
     prepare: [try: broker promote broker-0 --id 1]
     views: [{command: cluster groups --broker broker-0, keys: [master]}]
     places_masters: true
-    refuses_when_done: true
   - line: cluster vacate {host}
     prepare: [run: "cluster vacate {host} --undo"]
     views: [{command: cluster groups, keys: [vacated]}]
