@@ -19,7 +19,7 @@ families:
     views: *fruit
     health_names: Fruit
   - line: topic delete Fruit
-    prepare: [run: topic create Fruit -q 2 --order --replace]
+    prepare: [try: topic delete Fruit, run: topic create Fruit -q 2 --order]
     views: *fruit
     health_names: Fruit
     refuses_when_done: true
