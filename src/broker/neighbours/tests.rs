@@ -24,7 +24,15 @@ fn orders() -> Row {
 }
 
 fn copy_of(row: Row) -> PendingChange {
-    PendingChange { row, number: 1, holders: ["b".to_owned()].into(), deletion: None, creates: true, overwrites: true }
+    PendingChange {
+        row,
+        number: 1,
+        holders: ["b".to_owned()].into(),
+        deletion: None,
+        creates: true,
+        overwrites: true,
+        kept: Default::default(),
+    }
 }
 
 fn deletion_of(row: Row) -> PendingChange {
