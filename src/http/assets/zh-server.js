@@ -153,7 +153,10 @@ export const SENTENCES = [
   ["has missed changes of {+}; it catches up once it and {} have a master", "错过了 {0} 的变更；它和 {1} 都有主节点后会自动补齐"],
   ["a deletion is unfinished: unless it is running, finish it with {}", "删除尚未完成：若命令已不在运行，请用 {0} 完成"],
   ["its replacement is unfinished: unless it is running, finish it with {}", "替换尚未完成：若命令已不在运行，请用 {0} 完成"],
-  ["topic {} is paused, and refuses sends: unless its command is running, repeat that, finish with {}, or go back with {}", "主题 {0} 已暂停并拒绝发送：若命令已不在运行，请重新执行它、用 {1} 完成，或用 {2} 撤销"],
+  [
+    "topic {} is paused, and refuses sends: unless its command is running, repeat that, finish with {}, or go back with {}",
+    "主题 {0} 已暂停并拒绝发送：若命令已不在运行，请重新执行它、用 {1} 完成，或用 {2} 撤销",
+  ],
   ["topic {} has write queues that get no keys: spread them with {}", "主题 {0} 的部分写队列未分配到键：请用 {1} 重新分布"],
   ["brokerPermission allows no writes, as after {}", "brokerPermission 不允许写入，例如执行 {0} 之后"],
   ["{+} and {#} waiting message", "{0}和 {1} 条等待中的消息"],
