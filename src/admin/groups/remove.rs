@@ -198,6 +198,11 @@ pub async fn forget(mut cluster: Cluster, args: ForgetTopic) -> Result<Plan<Vec<
         for broker in &brokers {
             cluster.at_master(broker, || false, &forget).await?;
         }
+        // A master that was elected meanwhile may have given the group first offsets again, because the brokers after it
+        // still had some (INV-CL-4). Now they have none.
+        for broker in brokers.iter().rev().skip(1) {
+            cluster.at_master(broker, || false, &forget).await?;
+        }
         note!(cluster, "dropped the offsets of group {group} in topic {topic}");
         if !is_lite {
             cluster.hint("put them back with", &words!("group reset {} {} --undo", group, topic));
