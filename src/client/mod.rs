@@ -68,7 +68,6 @@ mod requests;
 mod rules;
 mod scope;
 mod server_requests;
-mod silence;
 mod simple;
 mod timing;
 mod trace;

@@ -87,8 +87,7 @@ def start_agent(deployment: Deployment, name: str) -> Agent:
         "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH": str(deployment.ca),
     }
     host = deployment.client
-    # Linux shares busy cores among sessions, and each server has one of its own.
-    return Agent(name, host.home, True, ["setsid", *host.prefix], tls)
+    return Agent(name, host.home, True, host.prefix, tls)
 
 
 def start_client(deployment: Deployment, agent: Agent, kind: str, **arguments: object) -> Client:

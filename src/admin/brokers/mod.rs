@@ -1,7 +1,6 @@
 //! Admin operations on brokers and NameServers: health, statistics, settings, promotion and draining.
 
 pub mod clean;
-mod closing;
 pub mod controllers;
 pub mod drain;
 pub mod forget;

@@ -1,6 +1,5 @@
 //! Shows the settings of running brokers and NameServers.
 
-mod reach;
 pub mod set;
 
 use anyhow::Result;

@@ -4,10 +4,8 @@ pub mod change;
 pub mod keys;
 pub mod lite;
 pub mod order;
-pub(super) mod removal;
 pub(super) mod routes;
 pub(super) mod shrink;
-pub(super) mod unfinished;
 
 use std::collections::{BTreeMap, BTreeSet};
 

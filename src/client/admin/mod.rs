@@ -2,7 +2,6 @@
 
 mod brokers;
 mod controllers;
-mod departed;
 mod groups;
 mod lag;
 mod members;
@@ -24,7 +23,6 @@ mod whereabouts;
 mod tier;
 mod topics;
 mod transactions;
-mod unfinished;
 mod users;
 
 use std::sync::{Arc, Mutex};
@@ -79,14 +77,12 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 pub struct Admin {
     client: Arc<Shared>,
     missed: Arc<Mutex<MissedMasters>>,
-    /// The name of the command line that it moves offsets for.
-    line: Option<String>,
 }
 
 impl Client {
     /// Returns the admin API of the cluster.
     pub fn admin(&self) -> Admin {
-        Admin { client: Arc::clone(&self.shared), missed: Arc::default(), line: None }
+        Admin { client: Arc::clone(&self.shared), missed: Arc::default() }
     }
 }
 
