@@ -15,6 +15,7 @@ use crate::kit::promises::{RENEWED, UNTOUCHED};
 use crate::ledger::{NEEDLESS, OWED, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
+use crate::scenarios::commands;
 use crate::scenarios::failover::{consumers, lite, owed, teams};
 use crate::scenarios::pop::inside;
 use crate::scenarios::production::replica_groups;
@@ -260,6 +261,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::JoinBeforeEpochStart, "failover_chain", &[failover::TRUSTED]),
     row(Canary::TablesNotAwaited, "failover_tables", &[model::FACTS, model::VALID, model::SHOWN, model::LOCKS]),
     row(Canary::TablesNotAwaited, "failover_drain_users", &[failover::TABLES]),
+    row(Canary::SettingsNotCopied, "failover_settings", &[failover::TABLES]),
     row(Canary::LeaseFromAnswer, "failover_order", &[scenarios::failover::order::LEASED]),
     row(Canary::EmptyVoterKeepsId, "failover_voter", &[failover::VOTERS]),
     row(Canary::SlaveLossElects, "failover_slave", &[failover::STAYS]),
@@ -322,6 +324,10 @@ pub const ALL: &[Planted] = &[
     row(Canary::KeysFollowLiveBrokers, "replica_groups", &[replica_groups::IN_ORDER]),
     row(Canary::LateQueuesUnseeded, "replica_groups", &[replica_groups::UNSKIPPED]),
     row(Canary::MastersNeverSettle, "replica_groups", &[replica_groups::SETTLES]),
+    row(Canary::PauseNotResumed, "interrupted", &[commands::FINISHES]),
+    row(Canary::HealthIgnoresPause, "interrupted", &[commands::REPORTED]),
+    row(Canary::RetireChecksOnlyBefore, "interrupted", &[commands::NOT_STRANDED]),
+    row(Canary::ReplaceDropsKeyQueues, "interrupted", &[commands::KEYS_STAY]),
     row(Canary::UnpackedSegmentsDeleted, "tier", &[tier::KEPT]),
     row(Canary::UnconfirmedUploaded, "tier", &[tier::SAME]),
     row(Canary::BucketFailureMovesOffset, "tier", &[tier::STAYS]),

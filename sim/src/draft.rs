@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use metaq::config::broker::FlushDiskType;
 
 use crate::faults::{kind, kinds, Draw, Fault, Harm, WireFault};
+use crate::interruptions::Interruptions;
 use crate::plan::{Client, Expect, Layout, Manner, Plan, Quality, Send, Timed};
 use crate::random::Stream;
 use crate::security::Security;
@@ -70,6 +71,7 @@ impl Draft {
             clients: Vec::new(),
             faults: Vec::new(),
             lasting: Vec::new(),
+            interruptions: None,
             rest_ms: 0,
             expect: Vec::new(),
         };
@@ -421,6 +423,12 @@ impl Draft {
     /// The scenario starts clients on these machines itself, and they work for so long. Faults are drawn within that time.
     pub fn own_clients(&mut self, machines: &[&str], seconds: u64) -> &mut Draft {
         self.own_clients = (machines.iter().map(ToString::to_string).collect(), seconds * 1_000_000);
+        self
+    }
+
+    /// The commands to interrupt.
+    pub(crate) fn interrupt(&mut self, interruptions: Interruptions) -> &mut Draft {
+        self.plan.interruptions = Some(interruptions);
         self
     }
 

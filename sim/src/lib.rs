@@ -20,6 +20,7 @@ pub mod faults;
 pub mod files;
 pub mod history;
 pub mod inspect;
+pub mod interruptions;
 pub mod judge;
 pub mod kit;
 mod ledger;

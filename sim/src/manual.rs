@@ -1,4 +1,5 @@
-//! The bounds that the manual promises and the simulator enforces. To change one, change it here and on its page.
+//! What the simulator takes from the manual: its commands, and the bounds that it promises. To change a bound, change it here
+//! and on its page.
 
 use std::time::Duration;
 
@@ -13,8 +14,20 @@ pub(crate) const GRPC_GOES_ON: Duration = Duration::from_secs(55);
 /// The pause of sends while a full master hands over. The controllers may have to elect a leader first, in several rounds, and
 /// the master waits longer after each hand-over that fails meanwhile.
 pub(crate) const HAND_OVER: Duration = Duration::from_secs(9);
+/// Several replica groups give an ordered topic the key queues that it lacks.
+pub(crate) const KEY_QUEUES_STORED: Duration = Duration::from_secs(20);
 /// A record that nobody could repair is asked for again after a minute, when scrubbing next meets it.
 pub(crate) const REPAIR_AGAIN: Duration = Duration::from_secs(70);
+
+/// The commands of the CLI. A test of the product keeps their reference up to date.
+pub(crate) fn commands() -> Vec<&'static str> {
+    let reference = include_str!("../../docs/reference/commands.md");
+    let headings =
+        Vec::from_iter(reference.lines().filter_map(|line| line.split_once("# `metaq ")?.1.strip_suffix('`')));
+    let is_noun =
+        |name: &str| name != "cluster config" && headings.iter().any(|other| other.starts_with(&format!("{name} ")));
+    headings.iter().copied().filter(|name| !is_noun(name)).collect()
+}
 
 #[cfg(test)]
 mod tests {
@@ -22,6 +35,7 @@ mod tests {
 
     const FAILOVER: &str = include_str!("../../docs/failover.md");
     const DURABILITY: &str = include_str!("../../docs/durability.md");
+    const ORDERING: &str = include_str!("../../docs/ordering.md");
     const RETENTION: &str = include_str!("../../docs/retention.md");
 
     #[test]
@@ -32,6 +46,7 @@ mod tests {
             (REMOTING_GOES_ON_AFTER_WRONG_NAMES, FAILOVER, "or {} s if names led to the wrong machines"),
             (GRPC_GOES_ON, FAILOVER, "| a gRPC client with Java's keep-alive sends | {} s |"),
             (REPAIR_AGAIN, DURABILITY, "within {} s in a short log"),
+            (KEY_QUEUES_STORED, ORDERING, "at several within {} s"),
             (HAND_OVER, RETENTION, "and up to {} s if"),
         ] {
             let sentence = sentence.replace("{}", &bound.as_secs().to_string());

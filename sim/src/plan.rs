@@ -19,6 +19,7 @@ use serde_json::Value;
 
 use crate::draft::usual_settings;
 use crate::faults::{role, Fault, Harm, ProcessFault, Roster};
+use crate::interruptions::Interruptions;
 use crate::scenarios::{self, Scenario};
 use crate::security::Security;
 use crate::triggers::Trigger;
@@ -76,6 +77,9 @@ pub struct Plan {
     /// Applications and operators, each with its own topics and checkers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub workloads: Vec<Work>,
+    /// Commands, and where they are interrupted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interruptions: Option<Interruptions>,
     /// What goes wrong, and when.
     pub faults: Vec<Timed>,
     /// What stays broken while the rest must go on: it begins when the faults above have ended.

@@ -21,6 +21,8 @@ mod half_message_back_check;
 
 #[path = "../scenarios/access/mod.rs"]
 mod access;
+#[path = "../scenarios/commands/mod.rs"]
+pub(crate) mod commands;
 #[path = "../scenarios/failover/mod.rs"]
 pub(crate) mod failover;
 #[path = "../scenarios/groups/mod.rs"]
@@ -123,6 +125,7 @@ pub const SUBJECTS: &[Subject] = &[
     replication::SUBJECT,
     promotion::SUBJECT,
     failover::SUBJECT,
+    commands::SUBJECT,
     tier::SUBJECT,
     timers::SUBJECT,
     transactions::SUBJECT,
@@ -136,6 +139,7 @@ pub const SUBJECTS: &[Subject] = &[
 /// The marks of each subject.
 pub(crate) const MARKS: &[&[&str]] = &[
     access::MARKS,
+    commands::MARKS,
     failover::MARKS,
     groups::MARKS,
     library::MARKS,

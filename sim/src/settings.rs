@@ -72,6 +72,8 @@ const FIXED: &[&str] = &[
     "tieredBackupHours",
     "tieredStoreCacheBytes",
     "tieredStoreReadOnly",
+    // `broker retire` sets it.
+    "unfinishedRetirement",
     // A check of one gRPC request.
     "maxDelayTimeMills",
     // A simulation has one thread.

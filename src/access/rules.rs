@@ -58,6 +58,8 @@ pub(crate) struct Withheld {
     pub all: bool,
     /// All, because this member has not heard its group yet. It may be all that is left of the cluster.
     pub until_heard: bool,
+    /// All but the super users, because this member is cut off and would not learn of a revocation.
+    pub ordinary: bool,
     pub names: BTreeSet<String>,
 }
 
@@ -129,9 +131,8 @@ impl Denied {
             Denied::Withheld(_) => None,
             Denied::Lacks { .. } => Some(Reason::LacksRight),
             Denied::NoRights(_) => Some(Reason::NoRights),
-            Denied::NeedsSuper(_) | Denied::ClientId(_) | Denied::Unconfirmed | Denied::NeedsInnerCredentials => {
-                Some(Reason::AccessDenied)
-            }
+            Denied::NeedsSuper(_) | Denied::ClientId(_) | Denied::NeedsInnerCredentials => Some(Reason::AccessDenied),
+            Denied::Unconfirmed => Some(Reason::UserUnchecked),
             Denied::ByBroker { reason, .. } => *reason,
         }
     }
@@ -241,7 +242,7 @@ impl Rules {
         if let Some(member) = self.member(name, &signed) {
             return Ok(Who::Member(Arc::clone(member)));
         }
-        let Withheld { all, until_heard, names } = &*self.withheld;
+        let Withheld { all, until_heard, ordinary, names } = &*self.withheld;
         if self.table.is_provisional || *all || *until_heard || names.contains(name) {
             return Err(Denied::Withheld(name.to_owned()));
         }
@@ -258,6 +259,9 @@ impl Rules {
         } else {
             return Err(Denied::Signature(name.to_owned()));
         };
+        if *ordinary && !user.is_super {
+            return Err(Denied::Withheld(name.to_owned()));
+        }
         user.enabled.then(|| Who::User(Arc::clone(user), proof)).ok_or_else(|| Denied::Disabled(name.to_owned()))
     }
 

@@ -17,7 +17,7 @@ pub(crate) const USERS_MAX: usize = 10_000;
 const NAME_BYTES_MAX: usize = 127;
 const SECRET_BYTES_MAX: usize = 1024;
 
-/// Why nothing was changed. No text holds a secret.
+/// Why a change has failed. No text holds a secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ChangeError {
     #[error("{0}")]
@@ -33,11 +33,18 @@ pub(crate) enum ChangeError {
     /// The broker cannot store it.
     #[error("{0}")]
     Failed(String),
+    /// The master alone may have the change.
+    #[error("{0}")]
+    NotConfirmed(String),
 }
 
 impl ChangeError {
     pub(crate) fn response(&self) -> Response {
-        let reason = matches!(self, ChangeError::NeedsSuper | ChangeError::LastSuper).then_some(Reason::AccessDenied);
+        let reason = match self {
+            ChangeError::NeedsSuper | ChangeError::LastSuper => Some(Reason::AccessDenied),
+            ChangeError::NotConfirmed(_) => Some(Reason::NotConfirmed),
+            _ => None,
+        };
         Response::error(self.code(), self.to_string()).with_reason(reason)
     }
 
@@ -46,7 +53,7 @@ impl ChangeError {
             ChangeError::Invalid(_) => response::INVALID_PARAMETER,
             ChangeError::NoUser(_) => response::USER_NOT_EXIST,
             ChangeError::NeedsSuper | ChangeError::LastSuper => response::NO_PERMISSION,
-            ChangeError::Exists(_) | ChangeError::Failed(_) => response::SYSTEM_ERROR,
+            ChangeError::Exists(_) | ChangeError::Failed(_) | ChangeError::NotConfirmed(_) => response::SYSTEM_ERROR,
         }
     }
 }

@@ -45,6 +45,7 @@ pub mod log_writer;
 pub mod nameserver;
 pub(crate) mod offloaded;
 pub(crate) mod overrides;
+mod saved;
 pub(crate) mod security;
 pub mod settings_file;
 pub(crate) mod state;

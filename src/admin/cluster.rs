@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::future::Future;
 use std::pin::pin;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -132,7 +133,8 @@ type Work<'a> = Box<dyn FnOnce(Cluster) -> LocalBoxFuture<'a, Result<()>> + 'a>;
 
 impl Session {
     /// The caller closes its client.
-    pub fn open(self, env: Env) -> Result<Cluster, Error> {
+    pub fn open(mut self, env: Env) -> Result<Cluster, Error> {
+        self.options.silence = Some(Arc::default());
         let scope = Scope { cluster: self.scope.only_cluster.clone(), broker: self.scope.only_broker.clone() };
         let client = Client::within(&env, &self.nameservers, scope.clone(), self.options.clone())?;
         let admin = client.admin();
@@ -180,7 +182,7 @@ impl Session {
             for address in &cluster.admin.missed_masters().nameservers {
                 note!(
                     cluster,
-                    "warning: the NameServer {address} does not respond, and was not changed; the others were"
+                    "warning: the NameServer {address} is down or cut off, and was not changed; the others were"
                 );
             }
             cluster.client.close().await;
@@ -403,12 +405,17 @@ impl Cluster {
         Failure::not_found(format!("broker `{broker}` is not registered")).hint(format!("{near}list all with {list}"))
     }
 
+    /// A registered broker that is not among `holders`.
+    pub async fn lacking(&self, holders: &BTreeSet<String>) -> Option<String> {
+        let brokers = self.admin.clusters().await.unwrap_or_default().broker_addr_table;
+        brokers.into_keys().find(|broker| !holders.contains(broker))
+    }
+
     /// The error of `topic create` or `group create`, by `kind`, for a name that the brokers in `holders` have.
     pub async fn exists_already(&self, kind: &str, name: &str, holders: &BTreeSet<String>) -> Failure {
         let failure = Failure::refused(format!("{kind} `{name}` already exists"));
         let update = self.command(&words!("{} update {}", kind, name));
-        let mut others = self.admin.clusters().await.unwrap_or_default().broker_addr_table.into_keys();
-        let Some(lacking) = others.find(|broker| !holders.contains(broker)) else {
+        let Some(lacking) = self.lacking(holders).await else {
             return failure.hint(format!("{update} changes it"));
         };
         let create = self.command(&words!("{} create {} --broker {}", kind, name, lacking));

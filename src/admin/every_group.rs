@@ -1,25 +1,28 @@
 //! Makes an admin command cover every replica group, or fail.
 //!
-//! A change of a topic, consumer group or user goes to the running masters. For each other replica group, the
-//! controllers store a pending change, and the group copies that table row when it returns. A replica group that still
-//! has a pending change of the row is not written to, but gets a new one.
+//! A change of a topic, consumer group or user goes to the running masters concurrently. For each replica group that
+//! does not confirm it, the controllers store a pending change, and the group copies that table row when it returns.
+//! A replica group that still has a pending change of the row is not written to, but gets a new one.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
+use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::Result;
+use futures::future::{join_all, select, Either};
 
-use super::failure::{self, story, Kind};
+use super::at_master::ELECTION_LIMIT;
+use super::failure::{is_passing, story};
 use super::moving::named;
 use super::{note, Cluster, Failure};
 use crate::client::{Error, KnownGroups};
 use crate::env::Retry;
 use crate::proto::body::BrokerData;
-use crate::proto::marks::{Edit, MissedChange, Row, PENDING_CHANGES_MAX};
-use crate::proto::remoting::response;
+use crate::proto::marks::{Edit, KeptFields, MissedChange, Row, PENDING_CHANGES_MAX, SHARED_PENDING_CHANGES_MAX};
 use crate::proto::roster::Listed;
 
-/// How long a replica group that runs gets to catch up, and the controllers to elect a leader.
+/// How long a replica group that runs gets to catch up, and the controllers' leader to respond.
 const PATIENCE: Duration = Duration::from_secs(4);
 
 /// What a command needs of each replica group.
@@ -65,6 +68,22 @@ impl Cluster {
             }
             (_, unmet) => Err(self.incomplete(format!("{unmet}, so the result would be incomplete")).into()),
         }
+    }
+
+    /// [`Cluster::every_group`] with [`Needs::Master`], for a step that `--partial` would make unsafe.
+    pub async fn every_group_despite_partial(&self) -> Result<Vec<BrokerData>> {
+        let known = self.once_caught_up(|_| true).await?;
+        self.has_named_lost.set(true);
+        let unmet =
+            named(known.roster.iter().filter_map(|(name, it)| Some(format!("{name} {}", Needs::Master.unmet_by(it)?))));
+        if !unmet.is_empty() {
+            let failure = Failure::unreachable(format!("{unmet}, and every master is needed, even with `--partial`"));
+            return Err(self.with_groups_hint(failure).into());
+        }
+        if known.roster.is_empty() {
+            return Ok(self.admin.brokers().await?);
+        }
+        Ok(known.roster.into_values().filter_map(|it| it.routed).collect())
     }
 
     /// Fails if one of these replica groups has missed a change.
@@ -116,11 +135,11 @@ impl Cluster {
     }
 
     /// Has `change` make these edits at each master. It returns whether that broker has the rows, which then is a source for the
-    /// groups that miss the change. So is each name in the result.
+    /// groups that miss the change. So is each name in the result. [`Cluster::at_master`] may repeat `change`.
     pub async fn change_every_group(
         &self,
         edits: Vec<(Row, Edit)>,
-        change: impl AsyncFnMut(&BrokerData, &str) -> Result<bool>,
+        change: impl AsyncFn(&BrokerData, &str) -> Result<bool>,
     ) -> Result<BTreeSet<String>> {
         self.change_every_group_as(self, edits, change).await
     }
@@ -130,38 +149,51 @@ impl Cluster {
         &self,
         afterwards: &Cluster,
         edits: Vec<(Row, Edit)>,
-        mut change: impl AsyncFnMut(&BrokerData, &str) -> Result<bool>,
+        change: impl AsyncFn(&BrokerData, &str) -> Result<bool>,
+    ) -> Result<BTreeSet<String>> {
+        self.change_or_defer(afterwards, MissedChange { edits, ..MissedChange::default() }, change).await
+    }
+
+    /// [`Cluster::change_every_group`] for updates of topics that leave the `kept` fields alone.
+    pub(super) async fn change_every_group_keeping(
+        &self,
+        edits: Vec<(Row, Edit)>,
+        kept: KeptFields,
+        change: impl AsyncFn(&BrokerData, &str) -> Result<bool>,
+    ) -> Result<BTreeSet<String>> {
+        self.change_or_defer(self, MissedChange { edits, kept, ..MissedChange::default() }, change).await
+    }
+
+    async fn change_or_defer(
+        &self,
+        afterwards: &Cluster,
+        mut missed: MissedChange,
+        change: impl AsyncFn(&BrokerData, &str) -> Result<bool>,
     ) -> Result<BTreeSet<String>> {
         let known = self.admin.known_groups().await?;
-        self.has_named_lost.set(true);
-        let mut missed = MissedChange { edits, ..MissedChange::default() };
-        let mut reached = Vec::new();
-        for (name, listed) in &known.roster {
-            let is_behind = missed.edits.iter().any(|(row, _)| listed.lacks(row));
-            match listed.routed.as_ref().map(|broker| (broker, self.admin.master(broker))) {
-                Some((_, Err(error @ Error::Invalid(_)))) => return Err(error.into()),
-                Some((broker, Ok(master))) if !is_behind => reached.push((broker, master)),
-                _ => drop(missed.lacking.insert(name.clone())),
-            }
-        }
-        if reached.is_empty() {
-            return Err(self.nobody_to_change(&known).await);
-        }
-        if missed.edits.iter().any(|(_, edit)| edit.deletes()) {
-            // What is deleted at some groups comes back with the others, and cannot be deleted again by its name meanwhile.
-            self.refuse_undeferrable(&known, &missed)?;
-        }
+        let reached = self.groups_to_change(&known, &mut missed).await?;
+        let has_holder = Cell::new(false);
+        let change_at = async |broker: &BrokerData| {
+            let outcome = self.at_master(broker, || has_holder.get(), &change).await;
+            has_holder.set(has_holder.get() || matches!(outcome, Ok(true)));
+            (broker.broker_name.clone(), outcome)
+        };
         let mut first_error = None;
-        for (broker, master) in reached {
-            match change(broker, &master).await {
-                Ok(has_rows) => missed.holders.extend(has_rows.then(|| broker.broker_name.clone())),
+        let mut refusal = None;
+        for (name, outcome) in join_all(reached.into_iter().map(change_at)).await {
+            match outcome {
+                Ok(has_rows) => missed.holders.extend(has_rows.then_some(name)),
                 Err(error) if is_passing(&error) => {
-                    missed.lacking.insert(broker.broker_name.clone());
+                    missed.lacking.insert(name);
                     first_error.get_or_insert(error);
                 }
-                Err(error) if missed.holders.is_empty() => return Err(error),
-                Err(error) => return Err(error.context(format!("only {} has the change", named(&missed.holders)))),
+                Err(error) => refusal = refusal.or(Some(error)),
             }
+        }
+        match refusal {
+            Some(error) if missed.holders.is_empty() => return Err(error),
+            Some(error) => return Err(error.context(format!("only {} has the change", named(&missed.holders)))),
+            None => {}
         }
         match first_error {
             Some(error) if missed.holders.is_empty() => return Err(error),
@@ -174,6 +206,40 @@ impl Cluster {
         Ok(missed.holders)
     }
 
+    /// Fails if [`Cluster::change_every_group`] would refuse these edits before it asks any master.
+    pub async fn check_change(&self, edits: Vec<(Row, Edit)>) -> Result<()> {
+        let known = self.admin.known_groups().await?;
+        let mut missed = MissedChange { edits, ..MissedChange::default() };
+        self.groups_to_change(&known, &mut missed).await?;
+        Ok(())
+    }
+
+    /// The groups that can take the change now. It adds the others to `missed`.
+    async fn groups_to_change<'a>(
+        &self,
+        known: &'a KnownGroups,
+        missed: &mut MissedChange,
+    ) -> Result<Vec<&'a BrokerData>> {
+        self.has_named_lost.set(true);
+        let mut reached = Vec::new();
+        for (name, listed) in &known.roster {
+            let is_behind = missed.edits.iter().any(|(row, _)| listed.lacks(row));
+            match listed.routed.as_ref().map(|broker| (broker, self.admin.master(broker))) {
+                Some((_, Err(error @ Error::Invalid(_)))) => return Err(error.into()),
+                Some((broker, Ok(_))) if !is_behind => reached.push(broker),
+                _ => drop(missed.lacking.insert(name.clone())),
+            }
+        }
+        if reached.is_empty() {
+            return Err(self.nobody_to_change(known).await);
+        }
+        if missed.edits.iter().any(|(_, edit)| edit.deletes()) {
+            // What is deleted at some groups comes back with the others, and cannot be deleted again by its name meanwhile.
+            self.refuse_undeferrable(known, missed)?;
+        }
+        Ok(reached)
+    }
+
     async fn nobody_to_change(&self, known: &KnownGroups) -> anyhow::Error {
         let unmet =
             known.roster.iter().filter_map(|(name, it)| Some(format!("{name} {}", Needs::Master.unmet_by(it)?)));
@@ -184,10 +250,12 @@ impl Cluster {
     }
 
     fn refuse_undeferrable(&self, known: &KnownGroups, missed: &MissedChange) -> Result<(), Failure> {
+        let stored: usize = known.roster.values().map(|listed| listed.pending_changes().len()).sum();
+        let has_shared_room = stored + missed.edits.len() * missed.lacking.len() <= SHARED_PENDING_CHANGES_MAX;
         let is_deferrable = |listed: &Listed| {
             let added = missed.edits.iter().filter(|(row, _)| !listed.lacks(row)).count();
             let has_room = added == 0 || listed.pending_changes().len() + added <= PENDING_CHANGES_MAX;
-            listed.managed.is_some() && known.leader().is_some() && has_room
+            listed.managed.is_some() && known.leader().is_some() && (has_room || has_shared_room)
         };
         let undeferrable = missed.lacking.iter().find(|name| !is_deferrable(&known.roster[*name]));
         match undeferrable.filter(|_| !self.accepts_partial()) {
@@ -236,10 +304,10 @@ impl Cluster {
 
     /// A request whose outcome is unknown is repeated. That stores the pending changes again, which does no harm.
     async fn store_pending_changes(&self, mut known: KnownGroups, missed: &MissedChange) -> Result<()> {
-        let mut retry = Retry::every(&self.env.clock, Duration::from_millis(200)).within(PATIENCE);
+        let mut retry = Retry::every(&self.env.clock, Duration::from_millis(200)).within(ELECTION_LIMIT);
         loop {
             let outcome = match known.leader() {
-                Some(leader) => self.admin.defer_change(leader, missed).await.map_err(anyhow::Error::from),
+                Some(leader) => self.store_at(leader, missed).await,
                 None => Err(Failure::unreachable("no controller leads a majority").into()),
             };
             match outcome {
@@ -249,14 +317,13 @@ impl Cluster {
             known = self.admin.known_groups().await?;
         }
     }
-}
 
-/// Whether a server has not judged the request, or has changed its role meanwhile.
-fn is_passing(error: &anyhow::Error) -> bool {
-    let code = error.downcast_ref::<Error>().and_then(Error::code);
-    failure::kind(error) == Kind::Unreachable
-        || matches!(
-            code,
-            Some(response::SYSTEM_BUSY | response::SERVICE_NOT_AVAILABLE | response::CONTROLLER_NOT_LEADER)
-        )
+    /// A leader that hangs is replaced long before the request would time out.
+    async fn store_at(&self, leader: &str, missed: &MissedChange) -> Result<()> {
+        let stored = pin!(self.admin.defer_change(leader, missed));
+        match select(stored, self.env.clock.sleep(PATIENCE)).await {
+            Either::Left((outcome, _)) => Ok(outcome?),
+            Either::Right(_) => Err(Failure::unreachable(format!("the leader {leader} does not respond")).into()),
+        }
+    }
 }

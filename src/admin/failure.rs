@@ -90,6 +90,17 @@ pub fn kind(error: &anyhow::Error) -> Kind {
     Kind::Refused
 }
 
+/// Whether a server has not judged the request, has not confirmed it, or has changed its role meanwhile.
+pub(super) fn is_passing(error: &anyhow::Error) -> bool {
+    let cause = error.downcast_ref::<Error>();
+    kind(error) == Kind::Unreachable
+        || matches!(cause.and_then(Error::reason), Some(Reason::NotConfirmed | Reason::UserUnchecked))
+        || matches!(
+            cause.and_then(Error::code),
+            Some(response::SYSTEM_BUSY | response::SERVICE_NOT_AVAILABLE | response::CONTROLLER_NOT_LEADER)
+        )
+}
+
 fn client_kind(error: &Error) -> Kind {
     match error {
         Error::Invalid(_) => Kind::Usage,
@@ -173,6 +184,7 @@ fn refusal_hint(code: i32, reason: Option<Reason>) -> Option<&'static str> {
         }
         (Some(Reason::TopicLimit), _) => "an administrator raises the limit with `metaq user update --topics`",
         (Some(Reason::SqlFilterDisabled), _) => "SQL92 filters need `enablePropertyFilter=true` in broker.conf",
+        (Some(Reason::NotConfirmed), _) => "repeat the command when `metaq cluster health` shows no failure",
         (Some(Reason::BucketBusy), _) => "see `metaq tier status`",
         (None, response::NO_PERMISSION) => {
             "`metaq topic show TOPIC` shows the permission; `topic update --perm rw` changes it"

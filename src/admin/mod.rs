@@ -8,6 +8,7 @@
 
 #[cfg(feature = "tokio")]
 pub mod address;
+mod at_master;
 pub mod brokers;
 pub mod changes;
 pub mod cluster;
@@ -21,6 +22,7 @@ pub mod limits;
 pub mod messages;
 pub mod moving;
 pub mod offsets;
+pub(crate) mod persist;
 mod plan;
 pub mod record;
 pub mod rights;

@@ -9,10 +9,11 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::brokers::{
-    clean, drain, health, inspect, list, promote, replica_groups, retire, settings, stats, tier, vacate,
+    clean, drain, health, import, inspect, kv, list, promote, replica_groups, retire, settings, stats, tier, vacate,
 };
 use super::cluster::{Caller, Limits, ScopeArgs, Session};
 use super::definition::{self, ApplyArgs};
+use super::failure::{self, Kind};
 use super::messages::{self, read, search};
 use super::users::Secret;
 use super::{dead_letters, groups, moving, offsets, rights, topics, transactions, users, Cluster, Plan};
@@ -52,6 +53,16 @@ struct WithSecret<A: Args> {
     secret: String,
 }
 
+#[derive(Args)]
+struct Rotation {
+    #[command(flatten)]
+    user: users::OneUser,
+    /// The new secret itself, in place of its file
+    secret: Option<String>,
+    #[arg(long)]
+    finish: bool,
+}
+
 /// Runs a command such as `topic create` with these arguments, without asking, and returns its result as JSON. `note` gets
 /// its other lines.
 ///
@@ -79,11 +90,19 @@ pub async fn replace(
     run(env, connection, ("broker replace", words), note).await.map(drop)
 }
 
+/// Whether a command that fails so exits with 1.
+pub fn is_refusal(error: &anyhow::Error) -> bool {
+    matches!(failure::kind(error), Kind::Refused | Kind::NotFound)
+}
+
 async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
     match command {
         "acl check" => line.run(rights::check::check).await,
         "acl create" => line.run(rights::create).await,
+        "acl delete" => line.apply(rights::delete).await,
+        "acl grant" => line.run(rights::grant).await,
         "acl list" => line.run(rights::list).await,
+        "acl revoke" => line.run(rights::revoke).await,
         "broker clean" => line.apply(clean::clean).await,
         "broker drain" => line.run(drain::drain).await,
         "broker init" => line.apply(|it, args| moving::init::init(it, args, Default::default())).await,
@@ -104,6 +123,9 @@ async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
         "cluster export" => line.run(definition::export::export).await,
         "cluster groups" => line.run(replica_groups::list).await,
         "cluster health" => line.run(async |it, args| Ok(health::check(&it, &args).await)).await,
+        "cluster import" => line.apply(import::import).await,
+        "cluster kv delete" => line.apply(kv::delete).await,
+        "cluster kv put" => line.run(kv::put).await,
         "cluster list" => line.run(list::list).await,
         "cluster stats" => line.run(stats::stats).await,
         "cluster vacate" => line.run(vacate::vacate).await,
@@ -136,6 +158,7 @@ async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
         "topic delete" => line.apply(topics::change::delete).await,
         "topic list" => line.run(topics::list).await,
         "topic lite" => line.run(topics::lite::show).await,
+        "topic order" => line.run(topics::order::order).await,
         "topic show" => line.run(topics::show).await,
         "topic stats" => line.run(topics::stats).await,
         "topic update" => line.run(topics::change::update).await,
@@ -146,7 +169,9 @@ async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
             line.run(async |it, WithSecret { args, secret }| users::create(&it, args, Secret::Given(secret)).await)
                 .await
         }
+        "user delete" => line.apply(users::delete).await,
         "user list" => line.run(users::list).await,
+        "user rotate" => line.run(rotate).await,
         "user top" => line.run(super::usage::top).await,
         "user update" => {
             line.run(async |it, WithSecret { args, secret }| {
@@ -166,6 +191,10 @@ async fn tail(cluster: Cluster, args: read::ReadMessages) -> Result<Vec<messages
     };
     read::each(&cluster, &args, take).await?;
     Ok(all)
+}
+
+async fn rotate(cluster: Cluster, Rotation { user, secret, finish }: Rotation) -> Result<()> {
+    users::rotate(&cluster, user, secret.filter(|_| !finish).map(Secret::Given)).await
 }
 
 async fn redrive(cluster: Cluster, args: dead_letters::redrive::RedriveArgs) -> Result<()> {

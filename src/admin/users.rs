@@ -1,5 +1,8 @@
 //! Admin operations on users: list, create, update, delete, and rotate secrets.
 
+mod change;
+mod survey;
+
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::path::Path;
@@ -7,15 +10,13 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use clap::Args;
 
+use self::change::change;
 use crate::admin::limits::{self, LimitArgs};
-use crate::admin::text::{count, words};
+use crate::admin::text::words;
 use crate::admin::{note, record, Cluster, Failure, Plan};
 use crate::env::Disk;
 use crate::proto::body::access::UserInfo;
-use crate::proto::body::BrokerData;
-use crate::proto::marks::{Edit, Row};
 use crate::proto::remoting::{own_request, request};
-use crate::server::new_secret;
 
 const SECRET_FILE_BYTES_MAX: usize = 4096;
 
@@ -59,7 +60,7 @@ pub struct UpdateUser {
 /// The secret that a change gives a user.
 pub enum Secret<'a> {
     Given(String),
-    /// A random one, for the caller to keep as soon as one master has it: the next master may fail.
+    /// A random one, which the caller gets before any master does: the command may not live to see a response.
     Generated(&'a mut dyn FnMut(&str)),
 }
 
@@ -183,43 +184,6 @@ fn new_secret_in(bytes: &[u8]) -> Result<&str> {
 pub(super) fn not_found(cluster: &Cluster, user: &str) -> Failure {
     Failure::not_found(format!("user `{user}` not found{}", cluster.place()))
         .hint(format!("list all with {}", cluster.command("user list")))
-}
-
-/// Sends the request to every master.
-async fn change(
-    cluster: &Cluster,
-    name: &str,
-    (code, done): (i32, &str),
-    mut info: UserInfo,
-    secret: Option<Secret<'_>>,
-) -> Result<()> {
-    let (password, mut keep) = match secret {
-        None => (None, None),
-        Some(Secret::Given(secret)) => (Some(secret), None),
-        Some(Secret::Generated(keep)) => (Some(new_secret(&cluster.env)), Some(keep)),
-    };
-    info.username = Some(name.to_owned());
-    info.password = password;
-    let change = async |broker: &BrokerData, master: &str| {
-        warn(cluster, &broker.broker_name, cluster.admin.change_user(master, code, &info).await?);
-        if let Some((keep, secret)) = keep.take().zip(info.password.as_ref()) {
-            keep(secret);
-        }
-        limits::confirm(cluster, master, name, info.limits).await?;
-        Ok(true)
-    };
-    let edits = vec![(Row::User(name.to_owned()), Edit::Replace)];
-    let masters = match info.password.as_ref().filter(|_| cluster.user() == Some(name)) {
-        None => cluster.change_every_group(edits, change).await?,
-        Some(secret) => {
-            let afterwards = cluster.with_credentials(crate::client::Credentials::new(name, secret))?;
-            let outcome = cluster.change_every_group_as(&afterwards, edits, change).await;
-            afterwards.client.close().await;
-            outcome?
-        }
-    };
-    note!(cluster, "{done} user `{name}` on {}", count(masters.len() as i64, "broker"));
-    Ok(())
 }
 
 /// Passes on what a broker remarked on a change that it made.

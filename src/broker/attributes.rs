@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::lite;
 use crate::access::User;
 pub(crate) use crate::proto::body::topic::ATTRIBUTE_CREATOR as CREATOR;
+use crate::proto::key_pause::{self, Pause};
 use crate::proto::key_queues;
 use crate::proto::message::names;
 use crate::store::deduplication::WINDOW_MS_MAX;
@@ -132,10 +133,12 @@ pub(crate) const SETTABLE_TOPIC_ATTRIBUTES: [Attribute; 6] = {
 };
 
 /// Those, and the ones that commands and brokers keep up to date.
-pub(crate) const STORED_TOPIC_ATTRIBUTES: [Attribute; 8] = {
+pub(crate) const STORED_TOPIC_ATTRIBUTES: [Attribute; 9] = {
     let [first, second, third, fourth, fifth, sixth] = SETTABLE_TOPIC_ATTRIBUTES;
     let key_queues = Attribute { key: key_queues::ATTRIBUTE, changeable: true, values: &[] };
-    [first, second, third, fourth, fifth, sixth, key_queues, Attribute { key: CREATOR, changeable: false, values: &[] }]
+    let pause = Attribute { key: key_pause::ATTRIBUTE, changeable: true, values: &[] };
+    let creator = Attribute { key: CREATOR, changeable: false, values: &[] };
+    [first, second, third, fourth, fifth, sixth, key_queues, pause, creator]
 };
 
 /// For how many hours a topic's messages are kept, if that is longer than `fileReservedTime`; -1 is the default.
@@ -194,6 +197,9 @@ impl Attribute {
             [] if self.key == lite::BIND_TOPIC => names::validate_topic(value).is_ok(),
             [] if self.key == lite::WILDCARD => true,
             [] if self.key == key_queues::ATTRIBUTE => key_queues::is_valid(value),
+            [] if self.key == key_pause::ATTRIBUTE => {
+                Pause::parse(value).is_some_and(|pause| pause.to_string() == value)
+            }
             [] => value.parse::<i64>().is_ok_and(|number| (min..=max).contains(&number)),
             values => values.contains(&value),
         };

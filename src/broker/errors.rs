@@ -3,6 +3,7 @@
 //! The texts are those of a RocketMQ 5.3.2 broker, which users search for; so they do not follow the house style. Where
 //! RocketMQ has none, because it does not refuse, the text is ours.
 
+use crate::proto::error_texts;
 use crate::proto::filter::FilterError;
 use crate::proto::message::names::NameError;
 use crate::proto::remoting::codes::response as code;
@@ -404,6 +405,8 @@ impl BrokerError {
             BrokerError::Sql92Disabled => Some(Reason::SqlFilterDisabled),
             BrokerError::ProtectedKey => Some(Reason::ProtectedSetting),
             BrokerError::BucketBusy { .. } => Some(Reason::BucketBusy),
+            // The released message of the flusher returns only a text.
+            BrokerError::NotApplied { what } => error_texts::reason_of_remark(code::SYSTEM_ERROR, what),
             _ => None,
         }
     }

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::clients::CopiedSubscription;
+use crate::config::promises::Values;
 use crate::proto::body::{DataVersion, SubscriptionGroupConfig, TopicConfig};
 
 /// How long a master holds a question, in ms.
@@ -84,6 +85,13 @@ pub(crate) struct News {
     pub groups: Option<Delta<GroupEntry>>,
     /// Whether the master's `brokerPermission` allows writes. Older releases do not say.
     pub writable: Option<bool>,
+    /// The master's `unfinishedRetirement`. Older releases do not say.
+    pub retirement: Option<String>,
+    /// The promised settings that requests have changed. Older releases do not say.
+    pub group_settings: Option<Values>,
+    /// All promised settings that are in effect at the master. Older releases name none.
+    #[serde(default)]
+    pub promises: Values,
     /// The clients' subscriptions, if the slave has others.
     pub subscriptions: Option<Vec<CopiedSubscription>>,
 }

@@ -19,6 +19,7 @@ use super::recorder::Recorder;
 use super::requests::Requests;
 use super::rules::route::{Route, RouteTable};
 use super::scope::Scope;
+use super::silence::Silence;
 use super::trace::Tracer;
 use crate::env::{spawn, Credentials, Env, Published};
 use crate::net::tls::Connector;
@@ -69,6 +70,7 @@ pub(super) struct Shared {
     pub id: String,
     pub connections: Connections,
     pub nameservers: NameServers,
+    pub silence: Arc<Silence>,
     pub scope: Scope,
     pub routes: Mutex<RouteTable>,
     /// Held while a topic's route is fetched, so that callers at the same time share the answer.
@@ -112,6 +114,7 @@ impl Client {
         let tls = options.tls.map(|tls| Connector::follow(env, tls)).transpose().map_err(Error::Invalid)?;
         let credentials = Published::new(Arc::new(Vec::from_iter(options.credentials.map(Arc::new))));
         let dialing = Dialer { tls, credentials: credentials.clone(), on_behalf: options.on_behalf }.attach(env);
+        let silence = options.silence.unwrap_or_default();
         let address = env.net.own_address();
         let instance = env.rng.next_u64();
         // Two clients with one id would each be given the same queues: ids are random, so they cannot be configured
@@ -120,6 +123,7 @@ impl Client {
         let shared = Arc::new_cyclic(|weak| Shared {
             connections: Connections::new(&dialing, Weak::clone(weak)),
             nameservers,
+            silence,
             scope,
             routes: Mutex::default(),
             fetching: Mutex::default(),

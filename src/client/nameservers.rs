@@ -14,6 +14,7 @@ use super::rules::route::{Route, MASTER_ID, TEMPLATE_TOPIC};
 use super::timing::{within, Deadline};
 use crate::proto::body::route::{FAILOVER_EPOCHS, MAY_BE_STALE, MEMBER_ADDRESSES};
 use crate::proto::body::{from_slice, BrokerData, ClusterInfo, TopicList, TopicRouteData};
+use crate::proto::message::names::{dlq_topic, group_of_retry_topic};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
 use crate::proto::remoting::{request, response, Command};
 
@@ -55,6 +56,8 @@ impl Shared {
     pub async fn ask_nameservers(&self, command: Command) -> Result<Command, Error> {
         let NameServers { addresses, current } = &self.nameservers;
         let first = current.load(Ordering::Relaxed);
+        let in_turn = (0..addresses.len()).map(|step| (first + step) % addresses.len());
+        let in_turn: Vec<usize> = in_turn.filter(|index| !self.is_passed_over(&addresses[*index])).collect();
         let ask = |index: usize| {
             self.ask(&addresses[index], command.clone(), ANSWER_LIMIT).map(move |answer| (index, answer))
         };
@@ -64,10 +67,10 @@ impl Shared {
         let mut stale = None;
         let mut lacking = 0;
         for step in 0.. {
-            if step < addresses.len() {
-                asked.push(ask((first + step) % addresses.len()));
+            if step < in_turn.len() {
+                asked.push(ask(in_turn[step]));
             }
-            let is_last = step + 1 >= addresses.len();
+            let is_last = step + 1 >= in_turn.len();
             let patience = if is_last && stale.is_none() { REFUSAL_STANDS_AFTER } else { NEXT_AFTER };
             match within(&*self.env.clock, patience, asked.next()).await {
                 Some(Some((_, Ok(answer)))) if answer.ext(MAY_BE_STALE).is_some() => stale = stale.or(Some(answer)),
@@ -123,7 +126,8 @@ impl Shared {
         let ask = |index: usize| {
             self.ask(&addresses[index], command.clone(), ANSWER_LIMIT).map(move |answer| (index, answer))
         };
-        let mut asked: FuturesUnordered<_> = (0..addresses.len()).map(ask).collect();
+        let mut asked: FuturesUnordered<_> =
+            (0..addresses.len()).filter(|index| !self.is_passed_over(&addresses[*index])).map(ask).collect();
         let mut best = None;
         let mut lacking = 0;
         let mut until = Deadline::after(clock, ANSWER_LIMIT);
@@ -160,10 +164,14 @@ impl Shared {
     pub async fn fetch_route_or_template(&self, topic: &str, queues: i32) -> Result<Route, Error> {
         match self.fetch_route(topic).await {
             Ok(data) => Ok(Route::new(topic, data)),
-            Err(error @ Error::NoRoute { .. }) => match self.fetch_route(TEMPLATE_TOPIC).await {
-                Ok(data) => Ok(Route::from_template(topic, data, queues)),
-                Err(_) => Err(error),
-            },
+            Err(error @ Error::NoRoute { .. }) => {
+                let template = match (self.fetch_route(TEMPLATE_TOPIC).await, group_of_retry_topic(topic)) {
+                    // Brokers create retry topics without a template. The dead letters show which brokers serve the group.
+                    (Err(_), Some(group)) => self.fetch_route(&dlq_topic(group)).await,
+                    (template, _) => template,
+                };
+                template.map(|data| Route::from_template(topic, data, queues)).map_err(|_| error)
+            }
             Err(error) => Err(error),
         }
     }
@@ -189,12 +197,13 @@ fn epochs_in(answer: &Command) -> BTreeMap<String, i64> {
     answer.ext(FAILOVER_EPOCHS).and_then(|epochs| from_slice(epochs.as_bytes()).ok()).unwrap_or_default()
 }
 
-/// The newer of two routes has the higher rank.
-fn rank_of(answer: &Command) -> (i64, usize, usize) {
+/// The newer of two routes has the higher rank. A NameServer that is cut off may still list members that the others have lost.
+fn rank_of(answer: &Command) -> (i64, usize, bool, usize) {
     let brokers = read_body::<TopicRouteData>(answer).unwrap_or_default().without_standbys().broker_datas;
     let masters = brokers.iter().filter(|broker| broker.broker_addrs.contains_key(&MASTER_ID)).count();
     let members = brokers.iter().map(|broker| broker.broker_addrs.len()).sum();
-    (epochs_in(answer).into_values().fold(0, i64::saturating_add), masters, members)
+    let is_fresh = answer.ext(MAY_BE_STALE).is_none();
+    (epochs_in(answer).into_values().fold(0, i64::saturating_add), masters, is_fresh, members)
 }
 
 /// Reads the JSON body of an answer.

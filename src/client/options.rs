@@ -1,7 +1,9 @@
 //! A client's credentials and TLS options.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
+use super::silence::Silence;
 use crate::env::{Credentials, OnBehalf};
 use crate::net::tls::{self, KeyFiles};
 
@@ -31,6 +33,8 @@ pub struct ClientOptions {
     pub(crate) tls: Option<tls::ClientOptions>,
     /// The visitor of the HTTP port that the client acts for.
     pub(crate) on_behalf: Option<OnBehalf>,
+    /// Set if several clients serve one command.
+    pub(crate) silence: Option<Arc<Silence>>,
 }
 
 impl ClientOptions {

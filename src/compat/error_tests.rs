@@ -2,6 +2,7 @@
 //! never change one to make a test pass.
 
 use crate::access::{Actions, ChangeError, Denied, Kind, Right};
+use crate::actors::log_writer::NotConfirmed;
 use crate::actors::state::store_failure;
 use crate::broker::role::Step;
 use crate::broker::BrokerError;
@@ -53,7 +54,7 @@ fn refusals_of_access_control_keep_their_texts() {
         ),
         (
             Denied::Unconfirmed,
-            "ACCESS_DENIED",
+            "USER_UNCHECKED",
             "access denied: these are not the NameServer's inner credentials, and no broker confirmed the user",
         ),
         (
@@ -101,6 +102,13 @@ fn refusals_of_a_broker_keep_their_texts() {
     ] {
         assert_both_ways(refusal(&error), code, name, text);
     }
+}
+
+#[test]
+fn an_unconfirmed_change_keeps_its_text() {
+    let text = "the in-sync set has not confirmed the change, so it may be lost; try again";
+    assert_both_ways(refusal(&BrokerError::NotApplied { what: NotConfirmed.to_string() }), 1, "NOT_CONFIRMED", text);
+    assert_both_ways(ChangeError::NotConfirmed(NotConfirmed.to_string()).response(), 1, "NOT_CONFIRMED", text);
 }
 
 #[test]

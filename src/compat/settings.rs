@@ -7,6 +7,7 @@ use crate::broker::pull::PullRules;
 use crate::broker::role::Role;
 use crate::broker::send::SendRules;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
+use crate::config::promises;
 
 /// The settings and what the rules make of them; replaced as a whole when a request changes settings.
 #[derive(Clone, Debug)]
@@ -27,15 +28,19 @@ impl Settings {
         Settings::of(Snapshot::new(config.into(), advertised, role))
     }
 
-    pub(super) fn of(Snapshot { running, stored, send, pull }: Snapshot) -> Settings {
+    pub(super) fn of(Snapshot { running, stored, send, pull, .. }: Snapshot) -> Settings {
         Settings { config: running.config, stored: stored.config, send, pull }
     }
 
     /// The other keys come from `running` and `stored`.
     pub(super) fn into_snapshot(self, running: BrokerSettings, stored: BrokerSettings) -> Snapshot {
+        let running = BrokerSettings { config: self.config, ..running };
+        let stored = BrokerSettings { config: self.stored, ..stored };
         Snapshot {
-            running: BrokerSettings { config: self.config, ..running },
-            stored: BrokerSettings { config: self.stored, ..stored },
+            promises: promises::of(&running),
+            stored_promises: promises::of(&stored),
+            running,
+            stored,
             send: self.send,
             pull: self.pull,
         }

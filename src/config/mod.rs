@@ -43,9 +43,9 @@ pub(crate) mod encoding;
 pub mod keys;
 pub mod nameserver;
 pub(crate) mod near_miss;
-#[cfg(feature = "operations")]
 pub(crate) mod promises;
 pub mod properties;
+pub(crate) mod retirement;
 mod rows;
 pub mod security;
 pub(crate) mod values;

@@ -1,7 +1,16 @@
 //! The settings that change what a broker accepts from clients, keeps for them or promises them. `cluster health` warns where
-//! masters differ in one, and `broker replace` refuses a new broker that promises less.
+//! masters differ in one, and `broker replace` refuses a new broker that promises less. With failover, a change by
+//! request applies to the whole replica group.
+
+use std::collections::BTreeMap;
 
 use Promise::{AtLeast, Compared, Keeps, SameValue};
+
+use super::broker::{BrokerConfig, BrokerSettings};
+use super::keys;
+
+/// Promised settings by key, as text.
+pub(crate) type Values = BTreeMap<String, String>;
 
 /// When one broker's value is worse than another's.
 #[derive(Clone, Copy, Debug)]
@@ -50,10 +59,56 @@ impl Promise {
     }
 }
 
+pub(crate) fn is_promised(key: &str) -> bool {
+    PROMISES.iter().any(|(promised, _)| *promised == key)
+}
+
+/// The promised ones among `settings`.
+pub(crate) fn of(settings: &BrokerSettings) -> Values {
+    keys::list(settings).into_iter().filter(|(key, _)| is_promised(key)).collect()
+}
+
+/// Whether a member would break a promise of its master. A key that one of them lacks does not count.
+pub(crate) fn is_less(own: &Values, of_master: &Values) -> bool {
+    PROMISES.iter().any(|(key, promise)| {
+        of_master.get(*key).zip(own.get(*key)).is_some_and(|(old, new)| promise.is_broken(old, new))
+    })
+}
+
+/// The values of its replica group that differ from a member's `own`, and that a request could change there.
+pub(crate) fn to_take(config: &BrokerConfig, own: &Values, of_group: &Values) -> Values {
+    let mut values = of_group.clone();
+    values.retain(|key, value| own.get(key).is_some_and(|own| *own != *value) && !config.is_protected(key));
+    values
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::broker::BrokerSettings;
+
+    fn with(text: &str) -> BrokerSettings {
+        let mut settings = BrokerSettings::default();
+        settings.apply(text).unwrap();
+        settings
+    }
+
+    #[test]
+    fn one_worse_value_promises_less() {
+        let usual = of(&with(""));
+        let longer = of(&with("fileReservedTime=720"));
+        assert!(is_less(&usual, &longer));
+        assert!(is_less(&longer, &of(&with("flushDiskType=SYNC_FLUSH"))));
+        assert!(!is_less(&longer, &usual));
+        assert!(!is_less(&usual, &Values::new()), "an older master names none");
+    }
+
+    #[test]
+    fn a_member_takes_only_promised_keys_that_are_not_protected() {
+        let own = with("configBlackList=maxMessageSize");
+        let pairs = [("fileReservedTime", "720"), ("maxMessageSize", "9"), ("aclEnable", "true"), ("brokerName", "x")];
+        let of_group = Values::from(pairs.map(|(key, value)| (key.to_owned(), value.to_owned())));
+        assert_eq!(Vec::from_iter(to_take(&own.config, &of(&own), &of_group).into_keys()), ["fileReservedTime"]);
+    }
 
     #[test]
     fn each_is_a_setting() {

@@ -77,15 +77,16 @@ impl Ballot<'_> {
     }
 
     /// Fitness counts first, and then an operator's choice. Then the last master comes last, because its promotion may have failed.
-    /// Then a log that begins earlier wins: the other member may have deleted unread messages. Then a member that can deliver
-    /// timed messages at once, and then the host with fewer masters.
+    /// Then a member wins whose settings keep the master's promises. Then a log that begins earlier: the other member may have
+    /// deleted unread messages. Then a member that can deliver timed messages at once, and then the host with fewer masters.
     fn best_of(&self, ids: impl Iterator<Item = u64>, load: &Load<'_>) -> Option<u64> {
         ids.min_by_key(|id| {
             let report = self.living[id];
             let fitness = if self.canaries.has(Canary::FullMemberElected) { Fitness::Fit } else { report.fitness };
             let was_master = *id == self.group.elected;
             let load = self.load_at(*id, load);
-            (fitness, self.is_vacated(*id), was_master, report.begin, report.timer_lags, load, Reverse(report.end), *id)
+            let shortcomings = (report.promises_less, report.begin, report.timer_lags);
+            (fitness, self.is_vacated(*id), was_master, shortcomings, load, Reverse(report.end), *id)
         })
     }
 
@@ -126,7 +127,10 @@ impl Ballot<'_> {
             return (ready >= self.logs_needed()).then_some(Step::Depose { version: *version });
         }
         let mut logs: Vec<_> = set.iter().filter_map(|id| Some((*id, self.log_of(*id)?))).collect();
-        logs.sort_by_key(|(id, _)| (self.living[id].fitness, self.living[id].begin, self.load_at(*id, load)));
+        logs.sort_by_key(|(id, _)| {
+            let report = self.living[id];
+            (report.fitness, report.promises_less, report.begin, self.load_at(*id, load))
+        });
         best_log(logs.iter().cloned()).filter(|_| logs.len() >= self.logs_needed()).map(elect)
     }
 

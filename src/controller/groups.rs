@@ -102,6 +102,9 @@ pub enum Step {
     },
     /// The new [`Group::vacated`].
     Vacate(BTreeMap<u64, u64>),
+    /// As [`Step::Mark`], for a group that has used up its own room. It is a step of its own because controllers of
+    /// release 0.4.0 refuse such a `Mark`, and all controllers have to apply a step alike.
+    MarkShared(MissedChange),
 }
 
 impl Step {
@@ -116,7 +119,7 @@ impl Step {
 
     /// Whether it can change other groups than the one that it names.
     pub(crate) fn concerns_all(&self) -> bool {
-        matches!(self, Step::Mark(_) | Step::Retire { .. })
+        matches!(self, Step::Mark(_) | Step::MarkShared(_) | Step::Retire { .. })
     }
 }
 
@@ -161,6 +164,14 @@ impl Groups {
         self.iter().filter(|(_, group)| !group.manual && !group.retired)
     }
 
+    /// The step that stores a missed change.
+    pub(crate) fn step_for(&self, missed: MissedChange) -> Step {
+        match marks::needs_shared_room(&self.0, &missed) {
+            true => Step::MarkShared(missed),
+            false => Step::Mark(missed),
+        }
+    }
+
     /// Applies a committed change. The outcome depends on nothing but the state and the change.
     ///
     /// # Errors
@@ -169,6 +180,7 @@ impl Groups {
         let group = match &change.step {
             Step::Adopt(group) => return self.adopt(&change.name, group),
             Step::Mark(missed) => return marks::add(&mut self.0, missed),
+            Step::MarkShared(missed) => return marks::add_shared(&mut self.0, missed),
             Step::Retire { id, forced } => return self.retire(&change.name, *id, *forced),
             Step::Reinstate { version, copies_users } => return self.reinstate(&change.name, *version, *copies_users),
             _ => self.0.get_mut(&change.name).filter(|it| !it.manual && !it.retired).ok_or(Refusal::Unknown)?,
@@ -180,7 +192,7 @@ impl Groups {
         let at = |version: u64| if version == current { Ok(()) } else { Err(Refusal::Stale) };
         let before = group.clone();
         match &change.step {
-            Step::Adopt(_) | Step::Mark(_) | Step::Retire { .. } | Step::Reinstate { .. } => {
+            Step::Adopt(_) | Step::Mark(_) | Step::MarkShared(_) | Step::Retire { .. } | Step::Reinstate { .. } => {
                 unreachable!("it was applied above")
             }
             Step::Start(application) if group.members.values().any(|it| it.start == application.member.start) => {

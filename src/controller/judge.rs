@@ -12,7 +12,7 @@ use crate::env::{Canaries, Canary, Millis};
 use crate::proto::controller::{
     Application, Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Wish, RETIRED,
 };
-use crate::proto::marks::PENDING_CHANGES_MAX;
+use crate::proto::marks::SHARED_PENDING_CHANGES_MAX;
 use crate::proto::remoting::Reason;
 
 /// How often [`Judge::on_tick`] is to be called, in ms.
@@ -325,7 +325,10 @@ impl Judge {
         let step = match wish {
             Wish::Probe => return Ok(None),
             Wish::Alter(alter) => Step::Alter { epoch: *epoch, alter: alter.clone() },
-            Wish::Served(served) if served.len() > PENDING_CHANGES_MAX => return because("too many pending changes"),
+            // A master of 0.4.0 reports all its steps at once. The one for all users needs no room.
+            Wish::Served(served) if served.len() > SHARED_PENDING_CHANGES_MAX + 1 => {
+                return because("too many pending changes")
+            }
             Wish::Served(served) => Step::Served { epoch: *epoch, served: served.clone() },
             Wish::HandOver(to) => {
                 let id = successor(&self.ballot(name, group, now), *to, &self.load(groups))?;

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::groups::{because, Refusal};
 use crate::proto::controller::Group;
-use crate::proto::marks::{Edit, MissedChange, PendingChange, Row, Served, PENDING_CHANGES_MAX};
+use crate::proto::marks::{
+    Edit, KeptFields, MissedChange, PendingChange, Row, Served, PENDING_CHANGES_MAX, SHARED_PENDING_CHANGES_MAX,
+};
 
 /// Holders that a pending change names. Any one of them is enough.
 const HOLDERS_MAX: usize = 8;
@@ -30,6 +32,36 @@ pub(crate) fn check_size(change: &MissedChange) -> Result<(), Refusal> {
 
 /// Adds a pending change to the groups that lack it: all of them, or none.
 pub(super) fn add(groups: &mut BTreeMap<String, Group>, change: &MissedChange) -> Result<(), Refusal> {
+    let marked = with_change(groups, change, PENDING_CHANGES_MAX)?;
+    groups.extend(marked);
+    Ok(())
+}
+
+/// As [`add`], in the room that all groups share.
+pub(super) fn add_shared(groups: &mut BTreeMap<String, Group>, change: &MissedChange) -> Result<(), Refusal> {
+    let marked = with_change(groups, change, SHARED_PENDING_CHANGES_MAX)?;
+    let before: usize = groups.values().map(|group| group.marks.len()).sum();
+    let after: usize = groups.iter().map(|(name, group)| marked.get(name).unwrap_or(group).marks.len()).sum();
+    if after > SHARED_PENDING_CHANGES_MAX.max(before) {
+        return because(format!(
+            "the replica groups would pass their limit of {SHARED_PENDING_CHANGES_MAX} missed changes"
+        ));
+    }
+    groups.extend(marked);
+    Ok(())
+}
+
+/// Whether [`add`] would refuse the change only for lack of room.
+pub(super) fn needs_shared_room(groups: &BTreeMap<String, Group>, change: &MissedChange) -> bool {
+    with_change(groups, change, PENDING_CHANGES_MAX).is_err() && with_change(groups, change, usize::MAX).is_ok()
+}
+
+/// The groups that lack the change, each with at most `limit` pending changes.
+fn with_change(
+    groups: &BTreeMap<String, Group>,
+    change: &MissedChange,
+    limit: usize,
+) -> Result<BTreeMap<String, Group>, Refusal> {
     if let Some(name) = change.lacking.iter().find(|name| !groups.get(*name).is_some_and(is_managed)) {
         return because(format!("{name} has no automatic failover"));
     }
@@ -47,8 +79,8 @@ pub(super) fn add(groups: &mut BTreeMap<String, Group>, change: &MissedChange) -
         }
         for (name, group) in lacking {
             let group = marked.entry(name.clone()).or_insert_with(|| next_version(group));
-            put(group, row, *edit, &holders);
-            if group.marks.len() <= PENDING_CHANGES_MAX {
+            put(group, row, *edit, change.kept, &holders);
+            if group.marks.len() <= limit {
                 continue;
             }
             // A revocation must not fail for lack of room, so one more pending change stands for all users.
@@ -56,14 +88,13 @@ pub(super) fn add(groups: &mut BTreeMap<String, Group>, change: &MissedChange) -
             let holders: BTreeSet<String> = holders.iter().filter(has_all_users).cloned().collect();
             if row.is_about_users() && !holders.is_empty() {
                 group.marks.retain(|pending| !pending.row.is_about_users());
-                put(group, &Row::AllUsers, Edit::Replace, &holders);
+                put(group, &Row::AllUsers, Edit::Replace, KeptFields::default(), &holders);
             } else {
-                return because(format!("{name} has missed {PENDING_CHANGES_MAX} changes already, which is the limit"));
+                return because(format!("{name} has missed {limit} changes already, which is the limit"));
             }
         }
     }
-    groups.extend(marked);
-    Ok(())
+    Ok(marked)
 }
 
 fn is_managed(group: &Group) -> bool {
@@ -79,9 +110,13 @@ fn next_version(group: &Group) -> Group {
 }
 
 /// A deletion stays in the pending change when the row is created again, since the old messages and offsets still have to go.
-fn put(group: &mut Group, row: &Row, edit: Edit, holders: &BTreeSet<String>) {
+fn put(group: &mut Group, row: &Row, edit: Edit, kept: KeptFields, holders: &BTreeSet<String>) {
     let earlier = group.marks.iter().position(|pending| pending.row == *row).map(|at| group.marks.remove(at));
     let earlier_deletion = earlier.as_ref().and_then(|pending| pending.deletion);
+    let kept = match edit {
+        Edit::Update => earlier.as_ref().map_or(kept, |pending| pending.kept.and(kept)),
+        _ => KeptFields::default(),
+    };
     let (deletion, creates, overwrites) = match edit {
         Edit::Delete => (Some(edit), false, false),
         Edit::DeleteSettings => (earlier_deletion.or(Some(edit)), false, false),
@@ -90,7 +125,15 @@ fn put(group: &mut Group, row: &Row, edit: Edit, holders: &BTreeSet<String>) {
         Edit::Replace => (earlier_deletion, true, true),
     };
     let holders = holders.clone();
-    group.marks.push(PendingChange { row: row.clone(), number: group.version, holders, deletion, creates, overwrites });
+    group.marks.push(PendingChange {
+        row: row.clone(),
+        number: group.version,
+        holders,
+        deletion,
+        creates,
+        overwrites,
+        kept,
+    });
 }
 
 /// Takes off what the master has done. A pending change that has changed since stays whole.
@@ -138,6 +181,7 @@ pub(super) fn of_returning(groups: &BTreeMap<String, Group>, returning: &Group) 
         deletion: None,
         creates: true,
         overwrites: true,
+        kept: KeptFields::default(),
     })
 }
 
@@ -151,7 +195,12 @@ mod tests {
 
     fn change(topic: &str, edit: Edit, holders: &str, lacking: &str) -> MissedChange {
         let names = |letters: &str| letters.chars().map(String::from).collect();
-        MissedChange { edits: vec![(Row::Topic(topic.into()), edit)], holders: names(holders), lacking: names(lacking) }
+        MissedChange {
+            edits: vec![(Row::Topic(topic.into()), edit)],
+            holders: names(holders),
+            lacking: names(lacking),
+            kept: KeptFields::default(),
+        }
     }
 
     fn serve(groups: &mut BTreeMap<String, Group>, step: Served) {
@@ -194,6 +243,36 @@ mod tests {
         assert_eq!(stranded(&groups, "a").map(|(name, _)| name), Some("b"));
         drop_holder(&mut groups, "a");
         assert_eq!(groups["b"].marks, []);
+    }
+
+    #[test]
+    fn a_field_is_kept_only_if_no_missed_change_has_touched_it() {
+        let mut groups = groups();
+        let mut kept_after = |edit, kept| {
+            add(&mut groups, &MissedChange { kept, ..change("T", edit, "a", "b") }).unwrap();
+            groups["b"].marks[0].kept
+        };
+        let all = KeptFields { read_queues: true, write_queues: true, permission: true };
+        let queues = KeptFields { permission: false, ..all };
+        assert_eq!(kept_after(Edit::Update, queues), queues);
+        assert_eq!(kept_after(Edit::Update, all), queues);
+        assert_eq!(kept_after(Edit::Replace, all), KeptFields::default());
+    }
+
+    #[test]
+    fn the_shared_room_is_bounded_and_leaves_each_group_its_own() {
+        let mut groups = groups();
+        add(&mut groups, &change("first", Edit::Add, "a", "b")).unwrap();
+        let marks = &mut groups.get_mut("b").unwrap().marks;
+        marks.resize(SHARED_PENDING_CHANGES_MAX - 1, marks[0].clone());
+        assert!(add_shared(&mut groups, &change("both", Edit::Add, "a", "bc")).is_err());
+        let last = change("last", Edit::Add, "a", "b");
+        assert!(needs_shared_room(&groups, &last));
+        add_shared(&mut groups, &last).unwrap();
+        assert!(add_shared(&mut groups, &change("more", Edit::Add, "a", "b")).is_err());
+        let other = change("other", Edit::Add, "a", "c");
+        assert!(!needs_shared_room(&groups, &other));
+        add(&mut groups, &other).unwrap();
     }
 
     #[test]

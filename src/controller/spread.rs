@@ -49,6 +49,7 @@ impl Ballot<'_> {
             report.fitness == Fitness::Fit
                 && report.begin <= begin
                 && !report.timer_lags
+                && !report.promises_less
                 && !self.is_vacated(*id)
                 && self.load_at(*id, load) + gap <= self.load_at(master, load)
         };
@@ -73,12 +74,22 @@ mod tests {
 
     #[test]
     fn a_member_whose_timer_lags_gets_a_master_only_if_no_other_can() {
+        assert_is_last_resort(|timer_lags| Report { timer_lags, ..Report::default() });
+    }
+
+    #[test]
+    fn gp_6_a_member_that_promises_less_gets_a_master_only_if_no_other_can() {
+        assert_is_last_resort(|promises_less| Report { promises_less, ..Report::default() });
+    }
+
+    /// `report` makes the report of a member with or without the shortcoming.
+    fn assert_is_last_resort(report: fn(bool) -> Report) {
         let member = |id| (id, Member { address: format!("host{id}:1"), ..Member::default() });
         let members = [1, 2, 3].map(member).into();
         let group = Group { epoch: 2, master: Some(1), set: [1, 2, 3].into(), members, ..Group::default() };
         let load = Load::of(["host1"; 2].into_iter());
-        let chosen = |lags: [bool; 3]| {
-            let reports = lags.map(|timer_lags| Report { ready: true, timer_lags, ..Report::default() });
+        let chosen = |fall_short: [bool; 3]| {
+            let reports = fall_short.map(|falls_short| Report { ready: true, ..report(falls_short) });
             let canaries = &Canaries::default();
             let ballot = Ballot { group: &group, living: (1..).zip(&reports).collect(), canaries };
             (ballot.lighter_member(&load), ballot.successor(&load))

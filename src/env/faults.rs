@@ -399,8 +399,16 @@ pub enum Canary {
     MoveSeedsNoOffsets,
     /// `broker replace` moves a paused topic before its consumer groups have caught up.
     MovePausesWithLag,
+    /// A repeated command does not see that its topic is paused, and leaves it closed.
+    PauseNotResumed,
+    /// `cluster health` says nothing of a paused topic.
+    HealthIgnoresPause,
+    /// `broker replace` ends by dropping the lists of key queues that name one broker.
+    ReplaceDropsKeyQueues,
     /// A broker counts as empty while timed messages wait in it.
     RemainingSkipsTimers,
+    /// `broker retire` counts the messages only before its question, and does not close the replica group.
+    RetireChecksOnlyBefore,
     /// `broker replace` drains the old broker without opening the topics at the new one.
     MoveOpensNothing,
     /// Retention deletes segments that the bucket does not have.
@@ -463,6 +471,8 @@ pub enum Canary {
     PopAttemptsNotReplayed,
     /// A member does not copy the subscriptions of its master's clients.
     SubscriptionsNotCopied,
+    /// A member does not copy the promised settings that requests have changed at its master.
+    SettingsNotCopied,
     /// Receives take messages from a queue that a member of their group pulls.
     ReceiversIgnorePullers,
 }

@@ -74,6 +74,8 @@ pub(super) struct Group {
     pub acting_master: bool,
     /// With automatic failover: the epoch of the last master that registered, or 0.
     pub epoch: Option<i64>,
+    /// With automatic failover: when its last master unregistered.
+    pub master_left: Option<Millis>,
     /// Who has registered a whole topic table, if the routes have followed only its changes since.
     pub table_of: Option<TableSource>,
 }

@@ -1,15 +1,44 @@
-//! Adds epochs and standby entries to the routes of replica groups with automatic failover.
+//! Adds epochs, standby entries and stand-ins for a master to the routes of replica groups with automatic failover.
 
 use std::collections::BTreeMap;
 
 use super::brokers::MASTER_ID;
 use super::topics::PERM_WRITE;
 use super::RouteTable;
+use crate::env::Millis;
 use crate::proto::body::route::STANDBY_SUFFIX;
 use crate::proto::body::{BrokerData, QueueData, TopicRouteData};
 use crate::proto::message::names;
 
+/// How long routes bridge the gap between a master's unregistration and the registration of the next.
+const SWITCH_OVER_MS: u64 = 2_000;
+
 impl RouteTable {
+    /// The broker at `address` is about to unregister.
+    pub(super) fn note_if_master_leaves(&mut self, now: Millis, broker: &str, address: &str) {
+        let Some(group) = self.brokers.get_mut(broker).filter(|group| group.epoch.is_some()) else { return };
+        if group.members.get(&MASTER_ID).is_some_and(|master| master.address == address) {
+            group.master_left = Some(now);
+        }
+    }
+
+    /// Shows a slave as the master during a switch-over; it relays to the next one. A Java producer that polls then
+    /// would otherwise drop the group's queues for 30 s, and its selector would move keys.
+    pub(super) fn bridge_switch_overs(&self, now: Millis, topic: &str, route: &mut TopicRouteData) {
+        for (broker, queues) in route.broker_datas.iter_mut().zip(&mut route.queue_datas) {
+            let left = self.brokers.get(broker.broker_name.as_str()).and_then(|group| group.master_left);
+            if broker.broker_addrs.contains_key(&MASTER_ID) || left.is_none_or(|left| now.since(left) >= SWITCH_OVER_MS)
+            {
+                continue;
+            }
+            let Some((_, slave)) = broker.broker_addrs.pop_first() else { continue };
+            broker.broker_addrs.insert(MASTER_ID, slave);
+            if self.topics.awaits_master(topic, &broker.broker_name) {
+                queues.perm |= PERM_WRITE;
+            }
+        }
+    }
+
     /// The newest epoch that is known here of each such group in `route`.
     pub(super) fn epochs<'a>(&self, route: &'a TopicRouteData) -> BTreeMap<&'a str, i64> {
         let names = route.broker_datas.iter().map(|broker| broker.broker_name.as_str());
@@ -47,7 +76,7 @@ mod tests {
     use super::super::registration::Traits;
     use super::super::{Queues, Registered, Registration};
     use super::*;
-    use crate::env::{ConnectionId, Millis};
+    use crate::env::ConnectionId;
     use crate::proto::body::DataVersion;
 
     fn register(table: &mut RouteTable, connection: u64, id: i64, address: &str, epoch: i64) -> Registered {
@@ -124,6 +153,20 @@ mod tests {
         assert!(table.unrouted.list()[0].lost);
         register(&mut table, 4, 0, "y", 2);
         assert!(table.unrouted.list().is_empty());
+    }
+
+    #[test]
+    fn gp_13_a_switch_over_keeps_the_queues_in_the_route() {
+        let mut table = group();
+        table.note_if_master_leaves(Millis(0), "a", "x");
+        table.unregister(ConnectionId(1), "a", 0, "x", &mut Vec::new());
+        register(&mut table, 2, 2, "y", 1);
+        for (now, master, perm) in [(1_999, Some("y"), 6), (2_000, None, 4)] {
+            let mut route = table.route("T", None).unwrap();
+            table.bridge_switch_overs(Millis(now), "T", &mut route);
+            assert_eq!(route.broker_datas[0].broker_addrs.get(&0).map(String::as_str), master);
+            assert_eq!(route.queue_datas[0].perm, perm);
+        }
     }
 
     #[test]

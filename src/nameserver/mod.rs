@@ -7,7 +7,9 @@
 //! time comes in as an argument, and work goes out as [`Effect`]s, which `NameServerActor` applies.
 
 mod brokers;
+mod departed;
 mod failover;
+mod key_lists;
 mod kv;
 mod names;
 mod registration;

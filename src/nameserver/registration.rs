@@ -267,6 +267,7 @@ impl RouteTable {
             }
             let perm = if takes_sends { queues.perm } else { queues.perm & !PERM_WRITE };
             self.topics.accept(topic, name, Queues { perm, ..*queues }, fresh);
+            self.topics.set_awaits_master(topic, name, perm != queues.perm);
             self.topics.set_key_queues(topic, name, traits.key_queues.and_then(|lists| lists.get(topic).copied()));
         }
         // A slave's table may lag behind its master's, so what it does not name is not gone.

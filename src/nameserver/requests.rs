@@ -131,11 +131,13 @@ impl NameServer {
 
     pub(super) fn unregister_broker(
         &mut self,
+        now: Millis,
         connection: ConnectionId,
         ext: &ExtFields<'_>,
         effects: &mut Vec<Effect>,
     ) -> Result<Response, FieldError> {
         let gone = UnregisterBroker::decode(ext)?;
+        self.routes.note_if_master_leaves(now, &gone.broker_name, &gone.broker_addr);
         self.routes.unregister(connection, &gone.broker_name, gone.broker_id, &gone.broker_addr, effects);
         Ok(Response::success())
     }

@@ -12,6 +12,7 @@ use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::DataVersion;
 
 use super::brokers::{names_in_cluster, BrokerTable, Member, MASTER_ID};
+use super::departed::Departed;
 use super::registration::{legal_name, RegisterError};
 use super::topics::{Queues, TopicTable, PERM_READ, PERM_WRITE};
 use super::unrouted::Unrouted;
@@ -26,6 +27,7 @@ pub struct RouteTable {
     /// What was said about brokers that share one name and id.
     pub(super) said: LogLimit<(Arc<str>, i64)>,
     pub(super) unrouted: Unrouted,
+    pub(super) departed: Departed,
     pub(super) canaries: Canaries,
 }
 
@@ -39,7 +41,15 @@ impl RouteTable {
         let topics = TopicTable::default();
         let said = LogLimit::new(SAY_EVERY);
         let unrouted = Unrouted::default();
-        RouteTable { settings, brokers, topics, said, unrouted, canaries: Canaries::default() }
+        RouteTable {
+            settings,
+            brokers,
+            topics,
+            said,
+            unrouted,
+            departed: Departed::default(),
+            canaries: Canaries::default(),
+        }
     }
 
     /// A broker says goodbye. Late goodbyes change nothing: of another address or id than is registered now, or on an
@@ -201,6 +211,8 @@ impl RouteTable {
     fn drop_if_empty(&mut self, broker: &str) {
         if self.brokers.get(broker).is_some_and(|group| group.members.is_empty()) {
             self.brokers.remove(broker);
+            let topics = self.topics.names_where(|name, _| name == broker).map(str::to_owned).collect();
+            self.departed.note(broker, topics, self.settings.max_route_entries);
             self.topics.remove_broker_unless(broker, |_| false);
             self.debug_check();
         }

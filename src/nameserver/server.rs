@@ -12,7 +12,7 @@ use crate::proto::remoting::requests::{
 };
 use crate::proto::remoting::{own_request, request, response, ExtFields, FieldError, Head, Reason, Response};
 
-use super::kv::{KvConfig, ORDER_TOPIC_CONFIG};
+use super::kv::KvConfig;
 use super::names::UnsavedNames;
 use super::registration::legal_name;
 use super::views::UnitList;
@@ -103,7 +103,7 @@ impl NameServer {
         let answer = match head.code {
             request::GET_ROUTEINFO_BY_TOPIC => self.route(now, ext),
             request::REGISTER_BROKER => self.register_broker(now, connection, ext, body, effects),
-            request::UNREGISTER_BROKER => self.unregister_broker(connection, ext, effects),
+            request::UNREGISTER_BROKER => self.unregister_broker(now, connection, ext, effects),
             request::BROKER_HEARTBEAT => self.broker_heartbeat(now, connection, ext),
             request::QUERY_DATA_VERSION => self.query_data_version(now, connection, ext, body),
             request::GET_BROKER_CLUSTER_INFO => Ok(json(&self.routes.cluster_info())),
@@ -124,7 +124,7 @@ impl NameServer {
             request::GET_KVLIST_BY_NAMESPACE => self.list_kv(ext),
             request::UPDATE_NAMESRV_CONFIG => Ok(self.update_settings(body, effects)),
             request::GET_NAMESRV_CONFIG => Ok(Response::success().with_body(self.settings().to_properties())),
-            own_request::GET_UNROUTED_BROKERS => Ok(json(&self.routes.unrouted.list())),
+            own_request::GET_UNROUTED_BROKERS => Ok(self.unrouted_brokers(ext)),
             own_request::REPORT_FENCED => Ok(self.report_fenced(now, body)),
             other => Ok(Response::not_supported(other)),
         };
@@ -149,9 +149,9 @@ impl NameServer {
                 return Ok(Response::error(response::TOPIC_NOT_EXIST, remark));
             }
         }
-        let configured = self.kv.get(ORDER_TOPIC_CONFIG, &topic).filter(|_| settings.order_message_enable);
-        route.order_topic_conf = configured.or_else(|| self.routes.key_queues(&topic)).map(str::to_owned);
+        route.order_topic_conf = self.key_queues(&topic).map(str::to_owned);
         if ext.bool(body::route::MEMBER_ADDRESSES) != Some(true) {
+            self.routes.bridge_switch_overs(now, &topic, &mut route);
             self.routes.show_service_addresses(&mut route);
         }
         let epochs = self.routes.epochs(&route);

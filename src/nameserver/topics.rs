@@ -32,6 +32,8 @@ struct Entry {
     shown: Queues,
     /// The topic's attribute `key.queues` there.
     key_queues: Option<Box<str>>,
+    /// A slave has registered the topic as writable, and it is shown as read-only for want of a master.
+    awaits_master: bool,
 }
 
 /// All topics. Topics without a broker do not exist, and neither do brokers without a registration: `RouteTable` removes
@@ -49,7 +51,7 @@ impl TopicTable {
     /// whether the data version differs instead; so a lost registration between two others leaves it with stale queues
     /// for good, and any topic change gives a wiped write permission back to all topics.
     pub fn accept(&mut self, topic: &str, broker: &Arc<str>, queues: Queues, fresh: bool) {
-        let news = Entry { registered: queues, shown: queues, key_queues: None };
+        let news = Entry { registered: queues, shown: queues, key_queues: None, awaits_master: false };
         let Some(brokers) = self.topics.get_mut(topic) else {
             self.topics.insert(topic.to_owned(), BTreeMap::from([(broker.clone(), news)]));
             self.count_one(broker);
@@ -70,6 +72,18 @@ impl TopicTable {
         if let Some(entry) = self.topics.get_mut(topic).and_then(|brokers| brokers.get_mut(broker)) {
             entry.key_queues = list.map(Into::into);
         }
+    }
+
+    /// Notes whether a topic which was just accepted is read-only only for want of a master.
+    pub fn set_awaits_master(&mut self, topic: &str, broker: &str, awaits_master: bool) {
+        if let Some(entry) = self.topics.get_mut(topic).and_then(|brokers| brokers.get_mut(broker)) {
+            entry.awaits_master = awaits_master;
+        }
+    }
+
+    /// Whether the topic is read-only at `broker` only for want of a master.
+    pub fn awaits_master(&self, topic: &str, broker: &str) -> bool {
+        self.topics.get(topic).and_then(|brokers| brokers.get(broker)).is_some_and(|entry| entry.awaits_master)
     }
 
     /// The list of the first broker that has one. All have the same, except while a command changes it.

@@ -128,8 +128,8 @@ pub(crate) async fn change_users(
     let changed = access.change(change).await;
     if node.member().is_some() && access.has_members() && !node.env.canary(Canary::TablesNotAwaited) {
         // Also after a refusal: "the user exists" must not rest on a change that can still be lost.
-        stamp(replication).await.map_err(|error| ChangeError::Failed(error.to_string()))?;
-        return changed.map(|()| Vec::new());
+        stamp(replication).await.map_err(|error| ChangeError::NotConfirmed(error.to_string()))?;
+        return changed.map(|()| members_outside_the_set(node));
     }
     changed?;
     if !node.role.takes_writes() || !access.has_members() || node.env.canary(Canary::RevocationNotAwaited) {
@@ -148,4 +148,10 @@ pub(crate) async fn change_users(
     };
     select(pin!(copied), node.env.clock.sleep(COPY_LIMIT)).await;
     Ok(lacking())
+}
+
+/// With failover, the members that no change waits for.
+fn members_outside_the_set(node: &Node) -> Vec<u64> {
+    let Some(group) = node.member().and_then(|member| member.group()) else { return Vec::new() };
+    group.members.keys().copied().filter(|id| !group.set.contains(id)).collect()
 }

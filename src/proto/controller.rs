@@ -182,6 +182,9 @@ pub struct Report {
     /// It is a slave that is still reading the log for timed messages. As the master, it would deliver them late.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) timer_lags: bool,
+    /// It is a slave whose settings promise less than its master's, such as a shorter retention.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) promises_less: bool,
 }
 
 /// Whether a member can store messages, from good to bad. A release that does not report it counts as fit.

@@ -3,8 +3,8 @@
 //! Text is all that comes from Apache RocketMQ, and from metaq up to 0.4.0, which sends no [`Reason`]. It is also all that
 //! the released variants of `client::Error` can hold. Those releases read our texts in turn, so `compat/error_tests.rs` pins them.
 
-use super::key_queues;
 use super::remoting::{response, Reason};
+use super::{key_pause, key_queues};
 
 // Apache RocketMQ, and metaq up to 0.4.0.
 
@@ -18,6 +18,7 @@ pub(crate) fn reason_of_remark(code: i32, remark: &str) -> Option<Reason> {
         response::NO_PERMISSION if begins("authentication") => Reason::Unauthenticated,
         response::NO_PERMISSION if begins("access denied: user") && has("lacks the right") => Reason::LacksRight,
         response::NO_PERMISSION if begins("access denied: user") && has("has no right at all") => Reason::NoRights,
+        response::NO_PERMISSION if begins("access denied: these are not the NameServer's") => Reason::UserUnchecked,
         response::NO_PERMISSION if begins("access denied") => Reason::AccessDenied,
         response::NO_PERMISSION if begins("only a super user") => Reason::AccessDenied,
         response::NO_PERMISSION if begins("this is the last enabled super user") => Reason::AccessDenied,
@@ -27,6 +28,7 @@ pub(crate) fn reason_of_remark(code: i32, remark: &str) -> Option<Reason> {
             Reason::SqlFilterDisabled
         }
         response::SYSTEM_ERROR if begins("AskOthers") => Reason::UnsafePromotion,
+        response::SYSTEM_ERROR if begins("the in-sync set has not confirmed the change") => Reason::NotConfirmed,
         response::SYSTEM_BUSY if has("from the bucket") => Reason::BucketBusy,
         response::INVALID_PARAMETER if begins("wrong kind of group") => Reason::WrongGroupKind,
         response::INVALID_PARAMETER if begins("wrong parent topic") => Reason::WrongLiteParent,
@@ -55,6 +57,11 @@ pub(crate) fn says_not_found(remark: &str) -> bool {
 /// Whether a broker does not know the topic attribute for key queues.
 pub(crate) fn refuses_key_queues(remark: &str) -> bool {
     remark.contains(&format!("unsupported key: {}", key_queues::ATTRIBUTE))
+}
+
+/// Whether a broker does not know the topic attribute for a pause.
+pub(crate) fn refuses_key_pause(remark: &str) -> bool {
+    remark.contains(&format!("unsupported key: {}", key_pause::ATTRIBUTE))
 }
 
 // Remarks that carry values. Their parts are separated by `; `.

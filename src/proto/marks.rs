@@ -6,8 +6,10 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Pending changes of one replica group. Each save rewrites the controller's whole state.
+/// Pending changes in one request. Each replica group has room for so many, and under release 0.4.0 for no more.
 pub(crate) const PENDING_CHANGES_MAX: usize = 256;
+/// A replica group can have more while all together have at most so many. Each save rewrites the controller's whole state.
+pub(crate) const SHARED_PENDING_CHANGES_MAX: usize = 4096;
 
 /// A topic, a consumer group or a user.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -70,6 +72,33 @@ impl Edit {
     }
 }
 
+/// The fields of a topic that an [`Edit::Update`] has left alone. A replica group keeps its own values of these.
+///
+/// Release 0.4.0 drops this from what it reads, and the topic is then copied whole. So no decision of the controllers may
+/// depend on it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct KeptFields {
+    pub read_queues: bool,
+    pub write_queues: bool,
+    pub permission: bool,
+}
+
+impl KeptFields {
+    /// The fields that both updates have left alone.
+    pub(crate) fn and(self, other: KeptFields) -> KeptFields {
+        KeptFields {
+            read_queues: self.read_queues && other.read_queues,
+            write_queues: self.write_queues && other.write_queues,
+            permission: self.permission && other.permission,
+        }
+    }
+
+    fn is_empty(&self) -> bool {
+        *self == KeptFields::default()
+    }
+}
+
 /// MARK_CHANGE, from a tool to the leading controller. A successful response has no body.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -81,6 +110,8 @@ pub struct MissedChange {
     pub holders: BTreeSet<String>,
     /// The broker names that lack it.
     pub lacking: BTreeSet<String>,
+    #[serde(skip_serializing_if = "KeptFields::is_empty")]
+    pub(crate) kept: KeptFields,
 }
 
 /// What one replica group has to do about one row. It deletes first, and then copies.
@@ -100,6 +131,8 @@ pub struct PendingChange {
     pub creates: bool,
     /// Copy it if it exists.
     pub overwrites: bool,
+    #[serde(default, skip_serializing_if = "KeptFields::is_empty")]
+    pub(crate) kept: KeptFields,
 }
 
 /// The released name of [`PendingChange`].
@@ -113,7 +146,7 @@ impl PendingChange {
 }
 
 /// A master has done the next step of a pending change, and its in-sync set has saved that.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Served {

@@ -15,6 +15,8 @@ pub(crate) mod foreign;
 #[doc(hidden)]
 pub mod grpc;
 pub mod ha;
+#[cfg_attr(not(feature = "operations"), allow(dead_code, reason = "some items serve only the command line"))]
+pub(crate) mod key_pause;
 pub(crate) mod key_queues;
 pub mod marks;
 pub mod message;

@@ -14,7 +14,7 @@ use super::identity::OwnHosts;
 use super::run::{Run, Setup};
 use super::runs::{Runs, Watched};
 use super::security;
-use crate::actors::failover::{Failover, FailoverStatus};
+use crate::actors::failover::{Failover, FailoverStatus, GroupSettings};
 use crate::actors::ha::{HaMasterHandle, HaStatus};
 use crate::compat::Shared;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
@@ -99,7 +99,12 @@ impl BrokerHandle {
         if extra.advertised_port != 0 {
             advertised.set_port(extra.advertised_port);
         }
-        let failover = settings.extra.enable_failover.then(|| Failover::new(env, &settings, failure.clone()));
+        let failover = if settings.extra.enable_failover {
+            let group_settings = GroupSettings::load_into(env, &mut settings)?;
+            Some(Failover::new(env, &settings, group_settings, failure.clone()))
+        } else {
+            None
+        };
         let authentication = Arc::new(authentication);
         let setup =
             Setup { env: env.clone(), hosts, address, advertised, protection, authentication, failover, failure };
@@ -132,6 +137,12 @@ impl BrokerHandle {
     /// Where gRPC clients are served; `None` without such a port.
     pub fn grpc_address(&self) -> Option<SocketAddr> {
         self.runs.front.grpc_address()
+    }
+
+    /// With failover: serves gRPC clients at the address that a retired member of this process has left.
+    #[cfg(feature = "tokio")]
+    pub(crate) async fn take_grpc(&self, address: SocketAddr) -> Result<()> {
+        self.tasks.run(&*self.runs.setup.env.clock, Box::pin(self.runs.take_grpc(address))).await?
     }
 
     /// Completes once its NameServers have been told of it, as it is now.

@@ -75,6 +75,15 @@ impl Front {
         self.grpc_address
     }
 
+    /// Gives a gRPC port to a broker with failover that has started without one.
+    #[cfg(feature = "tokio")]
+    pub(super) fn take_grpc(&self, backend: &Arc<Backend>, listener: Box<dyn Listener>, address: SocketAddr) {
+        if let Some(member) = &self.member {
+            *lock(&member.grpc) = Some(KeptListener(Arc::new(listener.into()), address));
+            *lock(&self.grpc) = member.serve_grpc(backend);
+        }
+    }
+
     /// Lets go of the present run of a broker with failover. Remoting connections stay, and gRPC connections end with
     /// GOAWAY. Sends that are under way keep the run until its log writer has responded or stopped.
     pub(super) async fn detach(&self) {

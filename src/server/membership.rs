@@ -9,6 +9,7 @@ use futures::future::join_all;
 use crate::actors::broker::failover_agent::member_file::MemberFile;
 use crate::actors::broker::members::ask;
 use crate::actors::broker::promotion_record::PromotionRecord;
+use crate::actors::failover::GroupSettings;
 use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use crate::controller::OTHER_HISTORY;
 use crate::env::{Env, OpenMode};
@@ -76,7 +77,10 @@ pub(super) async fn keep(
 ) -> Result<Option<MemberFile>> {
     match (file, stage) {
         (None, None) => Ok(None),
-        (Some(_), None) => MemberFile::remove(env, root).await.map(|()| None),
+        (Some(_), None) => {
+            GroupSettings::remove(env, root).await?;
+            MemberFile::remove(env, root).await.map(|()| None)
+        }
         (None, Some(stage)) => MemberFile::create(env, root, stage).await.map(Some),
         (Some(mut file), Some(stage)) => {
             file.change(|record| record.stage = stage).await.map_err(anyhow::Error::msg)?;

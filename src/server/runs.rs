@@ -11,8 +11,10 @@ use super::run::{Run, Setup};
 use crate::actors::failover::{Failover, Phase};
 use crate::actors::state::{lock, Settings};
 use crate::config::broker::BrokerRole;
+use crate::config::retirement;
 use crate::env::spawn;
 use crate::frontend::Backend;
+use crate::ha::member::messages::StartRefusal;
 
 /// How long sessions get to take their last answers.
 const DRAIN_LIMIT: Duration = Duration::from_secs(5);
@@ -82,8 +84,24 @@ impl Runs {
             run.backend.tier.back_up_last(tier).await;
         }
         let file = run.agent.stop().await;
+        let is_retired = self.setup.failover.as_ref().and_then(Failover::start_refusal) == Some(StartRefusal::Retired);
+        if is_retired && retirement::is_closed(&run.backend.node.settings()) {
+            // The retirement is finished. If this fails, a member that returns stays closed, and health says so.
+            let _ = run.backend.tables.flusher.update_settings(retirement::setting("")).await;
+        }
         self.setup.failover.iter().for_each(Failover::stop);
         run.stop(limit, file).await
+    }
+
+    /// See [`Front::take_grpc`].
+    #[cfg(feature = "tokio")]
+    pub(super) async fn take_grpc(&self, address: std::net::SocketAddr) -> Result<()> {
+        let listener = self.setup.env.net.listen(address).await?;
+        let is_over = self.is_over.lock().await;
+        if !*is_over {
+            self.front.take_grpc(&self.present().backend, listener, address);
+        }
+        Ok(())
     }
 }
 

@@ -144,9 +144,11 @@ impl Store {
         self.deleted_topics.lock().await.save(self.log.min()).await
     }
 
-    /// Whether the log holds messages that wait or have waited for a time, and so may be any topic's.
+    /// Whether the log holds messages that wait or have waited for a time or a commit, and so may be any topic's.
     fn has_waiting_messages(&self) -> bool {
-        let queues = [system::SCHEDULE_TOPIC, system::TIMER_TOPIC].into_iter().flat_map(|topic| self.queues_of(topic));
+        let queues = [system::SCHEDULE_TOPIC, system::TIMER_TOPIC, system::TRANS_HALF_TOPIC]
+            .into_iter()
+            .flat_map(|topic| self.queues_of(topic));
         queues.into_iter().any(|queue| queue.next() > queue.min().0)
     }
 

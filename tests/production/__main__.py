@@ -13,7 +13,7 @@ from pathlib import Path
 from harness import process, toolchain
 from harness.report import Report
 
-from . import bucket, figures, growth, keep, lite, matrix, procedures, soak, teams, trial
+from . import bucket, commands, figures, growth, keep, lite, matrix, procedures, soak, teams, trial
 from .bucket import servers
 from .cases import CASES, MANUAL, SHORT
 from .deployment import Plan, hosts_for
@@ -43,6 +43,8 @@ def main() -> int:
             options, action, programs = bucket_parser().parse_args(words), play_bucket, FOR_BUCKET
         case ["growth", *words]:
             options, action, programs = growth_parser().parse_args(words), play_growth, FOR_HOSTS | FOR_CLIENTS
+        case ["commands", *words]:
+            options, action, programs = parse_for_commands(words), play_commands, FOR_HOSTS | FOR_CLIENTS
         case ["lite", *words]:
             parser = common_parser("tests/production/run lite", "Lite topics at two replica groups, with elections.")
             options, action, programs = parser.parse_args(words), play_lite, FOR_HOSTS | FOR_CLIENTS
@@ -123,6 +125,15 @@ def play_growth(options: argparse.Namespace, folder: Path) -> int:
     return code
 
 
+def play_commands(options: argparse.Namespace, folder: Path) -> int:
+    toolchain.java_sdk()
+    report = Report()
+    names = commands.matching(options.cases or ["*"])
+    commands.play(names, plan(options, options.service_address, old=None), report, folder)
+    code: int = report.close()
+    return code
+
+
 def play_lite(options: argparse.Namespace, folder: Path) -> int:
     toolchain.java_sdk()
     toolchain.python_sdk()
@@ -157,7 +168,8 @@ def play_teams(options: argparse.Namespace, folder: Path) -> int:
 
 
 def up(options: argparse.Namespace, folder: Path) -> int:
-    with hosts_for(plan(options, options.service_address, options.old), folder) as deployment:
+    its_plan = replace(plan(options, options.service_address, options.old), groups=options.groups)
+    with hosts_for(its_plan, folder) as deployment:
         deployment.start()
         keep.keep(deployment)
     return 0
@@ -199,7 +211,9 @@ def common_parser(program: str, description: str) -> argparse.ArgumentParser:
 
 def up_parser() -> argparse.ArgumentParser:
     parser = common_parser("tests/production/run up", "Start the set-up without clients, and keep it until Ctrl-C.")
-    parser.add_argument("--service-address", action="store_true", help="put the nodes behind HAProxy")
+    add = parser.add_argument
+    add("--groups", type=count, default=1, metavar="N", help="replica groups; HAProxy serves three (default: 1)")
+    add("--service-address", action="store_true", help="put the nodes behind HAProxy")
     return parser
 
 
@@ -225,6 +239,16 @@ def bucket_parser() -> argparse.ArgumentParser:
 
 def growth_parser() -> argparse.ArgumentParser:
     return common_parser("tests/production/run growth", "Upgrade, grow and shrink a cluster under ordered traffic.")
+
+
+def parse_for_commands(words: list[str]) -> argparse.Namespace:
+    parser = common_parser("tests/production/run commands", "Commands that are killed, or run with a host down.")
+    parser.add_argument("cases", nargs="*", metavar="CASE", help="such as pause-killed or '*-host-down' (default: all)")
+    parser.add_argument("--service-address", action="store_true", help="put the nodes behind HAProxy")
+    options = parser.parse_intermixed_args(words)
+    if unknown := [pattern for pattern in options.cases if not commands.matching([pattern])]:
+        parser.error(f"no such case: {', '.join(unknown)}; there are {', '.join(commands.matching(['*']))}")
+    return options
 
 
 def parse_for_matrix(words: list[str]) -> argparse.Namespace:

@@ -24,7 +24,7 @@ ORDERS = """\
   publish-names        let the names follow
   heal                 end all faults, and start the nodes that are down
   down                 end the set-up
-NODE is a, b, c, master or slave."""
+NODE is a, b, c, or the master or a slave of the first replica group: `master`, `slave`."""
 
 
 def keep(deployment: Deployment) -> None:

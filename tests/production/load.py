@@ -87,7 +87,8 @@ def start_agent(deployment: Deployment, name: str) -> Agent:
         "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH": str(deployment.ca),
     }
     host = deployment.client
-    return Agent(name, host.home, True, host.prefix, tls)
+    # Linux shares busy cores among sessions, and each server has one of its own.
+    return Agent(name, host.home, True, ["setsid", *host.prefix], tls)
 
 
 def start_client(deployment: Deployment, agent: Agent, kind: str, **arguments: object) -> Client:

@@ -105,6 +105,10 @@ class Network:
             for source, target in ((name, other), (other, name)):
                 self._nft(f"add rule bridge faults forward iif to-{source} oif to-{target} ether type ip drop")
 
+    def block_new_connections(self, name: str, port: int) -> None:
+        """Drops a host's attempts to connect to this port. Its open connections go on."""
+        self._nft(f"add rule bridge faults forward iif to-{name} tcp dport {port} tcp flags syn drop")
+
     def heal(self) -> None:
         self._nft("flush chain bridge faults forward")
 

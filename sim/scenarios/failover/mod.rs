@@ -24,6 +24,7 @@ pub(crate) mod order;
 pub(crate) mod owed;
 pub(crate) mod service_address;
 mod sets;
+mod settings;
 mod stale_routes;
 pub(crate) mod teams;
 mod waiting;
@@ -69,6 +70,7 @@ pub const SUBJECT: Subject = Subject {
         (order::ORDER, 2),
         (presets::TABLES, 160),
         (administered::ADMINISTERED, 2),
+        (settings::SETTINGS, 2),
         (teams::TEAMS, 2),
         (teams::LOST_LINKS, 1),
         (lite::LITE, 4),
@@ -108,6 +110,7 @@ pub const MARKS: &[&str] = &[
     "faults of several members took confirmed messages",
     "a member lost synced data",
     "a controller was replaced, one added and one removed",
+    "a longer retention outlasted its master",
     "a drain was found at the next master",
     "a master was cut off right after a slow probe",
     "all members were restarted in turn",

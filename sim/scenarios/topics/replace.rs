@@ -56,8 +56,9 @@ const fn scenario(name: &'static str, story: &'static str, draft: fn(&mut Draft)
 fn common(d: &mut Draft) -> &mut Draft {
     let security = *d.random("security").pick(&[Security::Open, Security::Users]);
     d.lan().usual().in_memory().brokers(2..=2).security(security).own_clients(&[], 120);
-    // While the old broker is down, a send would create a topic at the new one that the command has not copied.
-    d.set("autoCreateTopicEnable", false);
+    // With it, a send can create a topic at the new broker before the command has copied it.
+    let creates_topics = d.plan().seed.is_multiple_of(2);
+    d.set("autoCreateTopicEnable", creates_topics);
     d.set("transactionTimeOut", 2_000).set("transactionCheckInterval", 10_000).set("transactionCheckMax", 1_000)
 }
 

@@ -157,8 +157,9 @@ impl Script {
         self.expect("the deletion of the topic", delete, SUCCESS).await?;
         self.expect("a commit into a deleted topic", half.end(COMMIT), TOPIC_NOT_EXIST).await?;
         self.cluster.make_topic(0).await;
-        self.expect("a commit into the new topic", half.end(COMMIT), SUCCESS).await?;
-        self.has_commits(&half, 1)
+        self.expect("a commit into the new topic", half.end(COMMIT), TOPIC_NOT_EXIST).await?;
+        self.expect("a rollback after the deletion", half.end(ROLLBACK), SUCCESS).await?;
+        self.has_commits(&half, 0)
     }
 
     async fn resume(&mut self) -> Verdict {

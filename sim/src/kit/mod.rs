@@ -4,6 +4,7 @@ pub(crate) mod calls;
 pub mod changes;
 pub(crate) mod draws;
 pub(crate) mod exact;
+pub(crate) mod hosts;
 pub(crate) mod library;
 pub(crate) mod operator;
 pub(crate) mod peer;

@@ -177,7 +177,8 @@ impl ControllerHandle {
         if let Some(name) = missed.lacking.iter().find(is_old) {
             return Err(Refusal::Because(format!("{name} has a member of a release before 0.4.0")).into());
         }
-        self.consensus.propose(Change { name: String::new(), step: Step::Mark(missed) }).await
+        let step = self.consensus.view(|view| view.groups.step_for(missed));
+        self.consensus.propose(Change { name: String::new(), step }).await
     }
 
     /// Carries out an operator's order, and returns the group afterwards.

@@ -3,14 +3,17 @@
 //!
 //! [`Failover`] lives as long as the broker, while a *run* lasts from one opening of the store to the next.
 
+mod group_settings;
 mod links;
 
 use std::ops::Deref;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::Notify;
 
+pub(crate) use self::group_settings::GroupSettings;
 use self::links::Links;
 use crate::actors::locking::lock;
 use crate::config::broker::BrokerSettings;
@@ -40,6 +43,9 @@ pub(crate) struct Inner {
     pub(super) wanted_id: Option<u64>,
     /// As of the last tick.
     pub(super) succession: Mutex<Succession>,
+    pub(crate) group_settings: GroupSettings,
+    /// Its settings promise less than those of the last master that it has copied from.
+    pub(super) promises_less: AtomicBool,
     /// Set before the failure, if that is a refusal by the controllers.
     start_refusal: OnceLock<StartRefusal>,
     /// The run has to end.
@@ -58,7 +64,12 @@ impl Deref for Failover {
 
 impl Failover {
     /// Sends nothing yet.
-    pub(crate) fn new(env: &Env, settings: &BrokerSettings, failure: Published<Option<String>>) -> Failover {
+    pub(crate) fn new(
+        env: &Env,
+        settings: &BrokerSettings,
+        group_settings: GroupSettings,
+        failure: Published<Option<String>>,
+    ) -> Failover {
         let interval = Duration::from_millis(settings.extra.broker_heartbeat_interval);
         Failover(Arc::new(Inner {
             name: settings.config.broker_name.clone(),
@@ -66,6 +77,8 @@ impl Failover {
             links: Links::new(env, settings.controllers(), interval),
             wanted_id: Some(settings.config.broker_id).filter(|id| *id > 0),
             succession: Mutex::default(),
+            group_settings,
+            promises_less: AtomicBool::new(false),
             start_refusal: OnceLock::new(),
             reopen: Notify::new(),
             failure,
@@ -118,7 +131,6 @@ impl Failover {
         self.fail(format!("the controllers refuse this broker: {why}"));
     }
 
-    #[cfg(feature = "tokio")]
     pub(crate) fn start_refusal(&self) -> Option<StartRefusal> {
         self.start_refusal.get().copied()
     }

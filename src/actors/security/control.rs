@@ -151,6 +151,11 @@ impl AccessControl {
         }
     }
 
+    /// Sets only [`Withheld::ordinary`].
+    pub(crate) fn withhold_ordinary(&self, ordinary: bool) {
+        self.withhold(Withheld { ordinary, ..Withheld::clone(&self.withheld.get()) });
+    }
+
     /// The rules for a NameServer that has no other broker to ask.
     pub(crate) fn rules_of_last_resort(&self) -> Rules {
         let Rules { mode, members, table, trusted, withheld } = &*self.snapshot().rules;
@@ -159,7 +164,7 @@ impl AccessControl {
             members: Arc::clone(members),
             table: Arc::clone(table),
             trusted: trusted.clone(),
-            withheld: Arc::new(Withheld { until_heard: false, ..Withheld::clone(withheld) }),
+            withheld: Arc::new(Withheld { until_heard: false, ordinary: false, ..Withheld::clone(withheld) }),
         }
     }
 

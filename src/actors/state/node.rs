@@ -11,6 +11,7 @@ use crate::broker::flow::ByteBudget;
 use crate::broker::modules::Modules;
 use crate::broker::role::Role;
 use crate::config::broker::BrokerSettings;
+use crate::config::promises;
 use crate::env::{Env, Millis};
 use crate::net::Entrance;
 use crate::proto::message::unique_key::UniqueKeys;
@@ -171,7 +172,8 @@ impl Node {
     /// Takes settings that were saved. The keys that can change at run time take effect.
     pub(crate) fn set_stored_settings(&self, stored: BrokerSettings) {
         let running = self.settings().with_runtime_keys_of(&stored);
-        self.set_settings(Settings { stored, ..Settings::new(running, self.advertised, &self.role) });
+        let stored_promises = promises::of(&stored);
+        self.set_settings(Settings { stored, stored_promises, ..Settings::new(running, self.advertised, &self.role) });
     }
 }
 

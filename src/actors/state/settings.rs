@@ -8,6 +8,7 @@ use crate::broker::role::Role;
 use crate::broker::send::{stamps, SendRules};
 use crate::broker::timer::TimerRules;
 use crate::config::broker::BrokerSettings;
+use crate::config::promises::{self, Values};
 use crate::env::Millis;
 
 /// One snapshot, replaced as a whole when a request changes settings. It dereferences to the settings in effect.
@@ -16,6 +17,10 @@ pub(crate) struct Settings {
     pub running: BrokerSettings,
     /// The same with what requests have saved for the next start.
     pub stored: BrokerSettings,
+    /// The promised settings of `running`, which each poll of a slave compares.
+    pub promises: Values,
+    /// Those of `stored`.
+    pub stored_promises: Values,
     pub send: SendRules,
     pub pull: PullRules,
 }
@@ -59,6 +64,7 @@ impl Settings {
             offset_check_in_slave: config.offset_check_in_slave,
             role: role.clone(),
         };
-        Settings { stored: running.clone(), running, send, pull }
+        let promises = promises::of(&running);
+        Settings { stored: running.clone(), running, stored_promises: promises.clone(), promises, send, pull }
     }
 }

@@ -3,10 +3,11 @@
 use anyhow::Result;
 use clap::Args;
 
+use crate::admin::persist::ask_again;
 use crate::admin::{note, record, Cluster, Failure, Plan};
 use crate::client::Controllers;
 use crate::config::controller::check_peer;
-use crate::proto::controller::{ControllerChange, ControllerReport};
+use crate::proto::controller::{ControllerChange, ControllerReport, Order};
 
 #[derive(Debug, Args)]
 pub struct ControllersArgs {
@@ -110,4 +111,17 @@ pub(super) fn leader<'a>(cluster: &Cluster, all: &'a Controllers) -> Result<&'a 
     let hint =
         format!("an election takes up to 3 s; {} shows which NameServers respond", cluster.command("cluster health"));
     Err(Failure::unreachable(no_majority(all)).hint(hint))
+}
+
+/// Gives an order to whichever controller leads, until it is judged. `is_done` recognizes a try whose response was lost.
+pub(super) async fn give_order(cluster: &Cluster, order: &Order, is_done: impl Fn(&Controllers) -> bool) -> Result<()> {
+    ask_again(cluster, async || {
+        let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
+        let leader = leader(cluster, &all)?;
+        if !is_done(&all) {
+            cluster.admin.order(leader, order).await?;
+        }
+        Ok(())
+    })
+    .await
 }

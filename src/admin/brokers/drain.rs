@@ -3,7 +3,7 @@
 //! A drained broker is one whose `brokerPermission` lacks the write bit. The broker saves that setting and applies it to
 //! every registration, so no NameServer has to remember anything. The slaves get the bit too, so that the next master has it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -14,10 +14,11 @@ use super::target::{self, Target};
 use crate::admin::each_broker::of_broker;
 use crate::admin::failure::story;
 use crate::admin::moving::named;
+use crate::admin::persist::ask_again;
 use crate::admin::text::words;
 use crate::admin::topics::Kinds;
 use crate::admin::{note, Cluster, Failure};
-use crate::config::properties;
+use crate::config::{properties, retirement};
 use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::remoting::request;
 
@@ -180,30 +181,57 @@ fn master(members: &[Target]) -> Result<&Target, Failure> {
 
 /// Returns whether the master was writable. Only slaves with failover take the bit from their master by themselves.
 async fn set_group_writable(cluster: &Cluster, members: &[Target], writable: bool) -> Result<bool> {
-    let was_writable = set_writable(cluster, master(members)?, writable).await?;
+    let name = &master(members)?.name;
+    let mut was_writable = None;
+    let members = ask_again(cluster, async || {
+        let members = self::members(cluster, name).await?;
+        let master = master(&members)?;
+        let settings = settings_at(cluster, &master.address).await?;
+        was_writable.get_or_insert(is_writable(permission_in(&settings, &master.address)?));
+        set_writable(cluster, master, &settings, writable).await?;
+        Ok(members)
+    })
+    .await?;
     for slave in &members[1..] {
-        if let Err(error) = set_writable(cluster, slave, writable).await {
+        let set = async { set_writable(cluster, slave, &settings_at(cluster, &slave.address).await?, writable).await };
+        if let Err(error) = set.await {
             note!(cluster, "warning: the slave at {} was not checked: {error}", slave.address);
         }
     }
-    Ok(was_writable)
+    Ok(was_writable == Some(true))
+}
+
+async fn settings_at(cluster: &Cluster, address: &str) -> Result<BTreeMap<String, String>> {
+    Ok(properties::parse(&cluster.admin.broker_settings(address).await?).into_iter().collect())
 }
 
 async fn permission_at(cluster: &Cluster, address: &str) -> Result<i32> {
-    let settings = properties::parse(&cluster.admin.broker_settings(address).await?);
-    let bits = settings.iter().find(|(key, _)| key == KEY).and_then(|(_, value)| value.parse().ok());
+    permission_in(&settings_at(cluster, address).await?, address)
+}
+
+fn permission_in(settings: &BTreeMap<String, String>, address: &str) -> Result<i32> {
+    let bits = settings.get(KEY).and_then(|value| value.parse().ok());
     bits.with_context(|| format!("{address} does not report its {KEY}"))
 }
 
-/// Changes the write bit alone. Returns whether it was set.
-async fn set_writable(cluster: &Cluster, broker: &Target, writable: bool) -> Result<bool> {
-    let before = permission_at(cluster, &broker.address).await?;
+/// Changes the write bit of a broker with these settings. Setting it also cancels an unfinished retirement.
+async fn set_writable(
+    cluster: &Cluster,
+    broker: &Target,
+    settings: &BTreeMap<String, String>,
+    writable: bool,
+) -> Result<()> {
+    let before = permission_in(settings, &broker.address)?;
     let after = if writable { before | WRITE } else { before & !WRITE };
-    if after != before {
-        let text = format!("{KEY}={after}\n");
+    let cancels = writable && settings.get(retirement::KEY).is_some_and(|line| !line.is_empty());
+    // The in-sync set may lack what an earlier try has changed at the master.
+    let confirms = broker.id == Some(0) && settings.get("enableFailover").is_some_and(|it| it == "true");
+    if after != before || cancels || confirms {
+        let mut text = format!("{KEY}={after}\n");
+        text.extend(cancels.then(|| retirement::setting("")));
         cluster.admin.change_with(&broker.address, request::UPDATE_BROKER_CONFIG, text.into_bytes()).await?;
     }
-    Ok(is_writable(before))
+    Ok(())
 }
 
 /// Waits for the route of the topic that every broker has under its own name. Without that topic there is nothing to see.

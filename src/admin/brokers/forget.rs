@@ -15,15 +15,23 @@ pub struct ForgetArgs {
 
 pub async fn forget(cluster: Cluster, args: ForgetArgs) -> Result<()> {
     let lost = cluster.admin.unrouted_brokers().await;
-    if cluster.admin.forget_lost_broker(&args.address).await? == 0 {
-        let failure = Failure::refused(format!("no NameServer reports a lost broker at `{}`", args.address));
-        return Err(failure.hint(format!("{} lists lost brokers", cluster.command("cluster health"))).into());
-    }
     let known = cluster.admin.known_groups().await?;
     let is_gone = |name: &String| known.roster.get(name).is_some_and(|it| it.routed.is_none() && it.managed.is_none());
-    for master in lost.iter().filter(|it| it.address == args.address && it.broker_id == 0 && is_gone(&it.broker_name)) {
+    for master in
+        lost.iter().filter(|it| it.lost && it.address == args.address && it.broker_id == 0 && is_gone(&it.broker_name))
+    {
         cluster.admin.delete_kv(KNOWN_NAMES, &master.broker_name).await?;
     }
-    note!(cluster, "forgot the broker at {}", args.address);
-    Ok(())
+    // Last, because a repeated command finds the name only through this entry.
+    if cluster.admin.forget_lost_broker(&args.address).await? > 0 {
+        note!(cluster, "forgot the broker at {}", args.address);
+        return Ok(());
+    }
+    let what = format!("no NameServer reports a lost broker at `{}`", args.address);
+    let mut registered = known.roster.values().flat_map(|it| &it.routed).flat_map(|it| it.broker_addrs.values());
+    if registered.any(|address| *address == args.address) {
+        return Err(Failure::refused(what).hint("that broker is registered; stop it first").into());
+    }
+    let hint = format!("it may be forgotten already; {} lists lost brokers", cluster.command("cluster health"));
+    Err(Failure::refused(what).hint(hint).into())
 }

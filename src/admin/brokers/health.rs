@@ -1,10 +1,17 @@
 //! `metaq cluster health`: checks NameServers, controllers and brokers, and reports the findings for each.
 
 mod compare;
+mod deletions;
 mod differences;
 mod failover;
 mod findings;
+mod key_lists;
+mod leaving;
 mod margin;
+mod moves;
+mod modes;
+mod nameserver_settings;
+mod own_secret;
 mod peers;
 mod reach;
 mod roster;
@@ -120,10 +127,19 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     if let Some(Ok(known)) = &known {
         rows.retain(|row| row.name.as_ref().is_none_or(|name| !known.retired.contains(name) || survey.has(name)));
         rows.extend(roster::rows(known, &rows));
+        rows.extend(leaving::rows(cluster, known).await);
     }
+    rows.extend(moves::find(cluster, &responding, &survey.all).await);
     rows.extend(differences);
+    rows.extend(deletions::find(cluster, &responding).await);
+    rows.extend(modes::find(cluster, &survey.all).await);
+    rows.extend(nameserver_settings::find(cluster, &responding).await);
+    if !responding.is_empty() {
+        rows.extend(key_lists::find(cluster).await);
+    }
     rows.extend(refusals);
     rows.extend(clocks);
+    rows.extend(own_secret::row(cluster, &survey.all));
     if let Some(expected) = args.expect_brokers.filter(|expected| survey.all.len() < *expected) {
         let what = format!("{} of {expected} expected brokers are registered", survey.all.len());
         rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));

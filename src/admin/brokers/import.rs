@@ -13,6 +13,7 @@ use serde_json::{json, Value};
 use self::entry::Entry;
 use crate::admin::text::count;
 use crate::admin::topics::keys::{KeyPlan, OrderedArgs, Wanted};
+use crate::admin::topics::removal::Removal;
 use crate::admin::{record, Cluster, Plan};
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 
@@ -74,7 +75,12 @@ async fn import_all<T: Entry + 'static>(
     Ok(Plan::new(format!("create or replace {counted}{}", cluster.place()), changes, async move {
         let put = async || {
             for master in &masters {
-                cluster.admin.change_with(&master.address, T::REQUEST, T::body(master.new.clone())).await?;
+                let mut new = master.new.clone();
+                let readable = |topic: &str| Some(master.old.get(topic)?.as_topic()?.read_queue_nums);
+                let topics = new.iter_mut().filter_map(T::as_topic_mut);
+                let removal = Removal::check(&cluster, &master.name, topics, readable).await?;
+                cluster.admin.change_with(&master.address, T::REQUEST, T::body(new)).await?;
+                removal.confirm(&cluster).await?;
             }
             Ok(())
         };

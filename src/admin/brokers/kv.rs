@@ -41,7 +41,7 @@ pub async fn list(cluster: Cluster, Namespace { namespace }: Namespace) -> Resul
 pub async fn put(cluster: Cluster, PutKey { key: Key { of, key }, value }: PutKey) -> Result<()> {
     refuse_narrowed(&cluster)?;
     cluster.admin.put_kv(&of.namespace, &key, &value).await?;
-    note!(cluster, "set `{key}` in `{}` on {}", of.namespace, nameservers(&cluster));
+    note_change(&cluster, &format!("set `{key}` in `{}`", of.namespace));
     Ok(())
 }
 
@@ -51,10 +51,10 @@ pub async fn delete(cluster: Cluster, Key { of, key }: Key) -> Result<Plan<Vec<K
     let mut changes = list(cluster.clone(), of).await?;
     // No error if it is missing: another NameServer may still have it.
     changes.retain(|pair| pair.key == key);
-    let what = format!("`{key}` in `{namespace}` on {}", nameservers(&cluster));
+    let what = format!("`{key}` in `{namespace}` on {}", count(cluster.admin.nameservers().len() as i64, "NameServer"));
     Ok(Plan::new(format!("delete {what}"), changes, async move {
         cluster.admin.delete_kv(&namespace, &key).await?;
-        note!(cluster, "deleted {what}");
+        note_change(&cluster, &format!("deleted `{key}` in `{namespace}`"));
         Ok(())
     }))
 }
@@ -66,6 +66,10 @@ fn refuse_narrowed(cluster: &Cluster) -> Result<(), Failure> {
     Ok(())
 }
 
-fn nameservers(cluster: &Cluster) -> String {
-    count(cluster.admin.nameservers().len() as i64, "NameServer")
+fn note_change(cluster: &Cluster, what: &str) {
+    let lacking = cluster.admin.missed_masters().nameservers.len();
+    note!(cluster, "{what} on {}", count((cluster.admin.nameservers().len() - lacking) as i64, "NameServer"));
+    if lacking > 0 {
+        note!(cluster, "note: NameServers do not share their KV config; repeat this command when all are back");
+    }
 }

@@ -1,6 +1,7 @@
 //! Admin operations on brokers and NameServers: health, statistics, settings, promotion and draining.
 
 pub mod clean;
+mod closing;
 pub mod controllers;
 pub mod drain;
 pub mod forget;

@@ -8,9 +8,10 @@ use anyhow::Result;
 use clap::Args;
 
 use super::clean::BrokerAddress;
-use super::controllers::{leader, no_controller};
+use super::controllers::{give_order, leader, no_controller};
 use super::health::differing_users;
 use super::promote::{Candidates, PromoteArgs};
+use crate::admin::persist::ask_again;
 use crate::admin::text::{size, words};
 use crate::admin::{note, record, Cluster, Failure, Plan};
 use crate::client::Controllers;
@@ -49,8 +50,12 @@ record! {
 /// For a group that the controllers manage or are about to adopt.
 pub(super) async fn promote(cluster: Cluster, all: Controllers, args: PromoteArgs) -> Result<Plan<Candidates>> {
     let name = args.broker.clone();
-    let leader = leader(&cluster, &all)?.to_owned();
+    leader(&cluster, &all)?;
     let wanted = args.id.map(u64::try_from).transpose().map_err(|_| Failure::usage("an id cannot be negative"))?;
+    if let Some(id) = wanted.filter(|id| led_by(&all, &name, *id).is_some()) {
+        note!(cluster, "member {id} is the master of {name} already");
+        return Ok(Plan::without_change(async { Ok(()) }));
+    }
     let (id, (what, changes)) = match all.managed(&name) {
         Some((group, report)) => choose(&cluster, group, report, wanted, &args)?,
         None => (wanted, adoption(&all.overview.groups[&name], &args)?),
@@ -58,11 +63,26 @@ pub(super) async fn promote(cluster: Cluster, all: Controllers, args: PromoteArg
     if let Some(((group, report), id)) = all.managed(&name).zip(id) {
         warn_of_other_users(&cluster, group, report, id).await;
     }
-    Ok(Plan::new(what, changes, async move { elect(&cluster, &leader, &name, id, args.force).await }))
+    Ok(Plan::new(what, changes, async move { elect(&cluster, &name, id, args.force).await }))
 }
 
-async fn elect(cluster: &Cluster, leader: &str, name: &str, id: Option<u64>, force: bool) -> Result<()> {
-    let mut group = cluster.admin.order(leader, &Order::Promote { name: name.to_owned(), id, force }).await?;
+/// The group, if this member runs and is its master.
+fn led_by<'a>(all: &'a Controllers, name: &str, id: u64) -> Option<&'a Group> {
+    let (group, report) = all.managed(name)?;
+    (group.master == Some(id) && report.living.contains_key(&id)).then_some(group)
+}
+
+async fn elect(cluster: &Cluster, name: &str, id: Option<u64>, force: bool) -> Result<()> {
+    let order = async || -> Result<Group> {
+        let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
+        let leader = leader(cluster, &all)?;
+        match id.and_then(|id| led_by(&all, name, id)) {
+            Some(group) => Ok(group.clone()),
+            None => Ok(cluster.admin.order(leader, &Order::Promote { name: name.to_owned(), id, force }).await?),
+        }
+    };
+    // An order that names no member would elect another one each time.
+    let mut group = if id.is_some() { ask_again(cluster, order).await? } else { order().await? };
     // A group that was adopted by this order elects its master afterwards.
     let has_master = async || {
         if group.master.is_none() {
@@ -121,9 +141,10 @@ fn choose(
         is_running && group.master != Some(*id) && group.members.get(id).is_some_and(|member| !member.learner)
     };
     let ready: Vec<u64> = group.members.keys().copied().filter(is_ready).collect();
-    let best = group.trusted().filter(is_ready).max_by_key(|id| (report.living[id].end, Reverse(*id)));
+    let promises_less = |id: &u64| report.living[id].promises_less;
+    let best =
+        group.trusted().filter(is_ready).max_by_key(|id| (!promises_less(id), report.living[id].end, Reverse(*id)));
     let refusal = match wanted {
-        Some(id) if group.master == Some(id) => Some(format!("member {id} is the master of {name} already")),
         Some(id) if !group.members.contains_key(&id) => Some(format!("{name} has no member {id}")),
         Some(id) if !is_ready(&id) => Some(format!("member {id} of {name} is down, is starting, or is a learner")),
         None if ready.is_empty() => Some(format!("no slave of {name} is running")),
@@ -149,6 +170,13 @@ fn choose(
     } else if args.force {
         what += " at once, so that sends under way fail";
     }
+    if chosen.as_ref().is_some_and(promises_less) {
+        let health = cluster.command("cluster health");
+        note!(
+            cluster,
+            "warning: the settings of {who} promise less than the master's, and will be in force; see {health}"
+        );
+    }
     let ids = chosen.map_or(ready, |id| vec![id]);
     Ok((chosen, (what, Candidates::Members(members(name, group, report, ids)))))
 }
@@ -170,9 +198,13 @@ fn adoption(report: &GroupReport, args: &PromoteArgs) -> Result<(String, Candida
 pub async fn forget(cluster: Cluster, MemberArgs { id, of: args }: MemberArgs) -> Result<Plan<Vec<MemberLog>>> {
     let name = &args.broker;
     let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
-    let leader = leader(&cluster, &all)?;
+    leader(&cluster, &all)?;
     let (group, report) = managed(&cluster, &all, name)?;
     let Some(member) = group.members.get(&id) else {
+        if (1..group.next_id).contains(&id) {
+            note!(cluster, "{name} has no member {id} any more");
+            return Ok(Plan::without_change(async { Ok(()) }));
+        }
         return Err(Failure::refused(format!("{name} has no member {id}")).hint(list_hint(&cluster)).into());
     };
     if report.living.contains_key(&id) {
@@ -184,11 +216,11 @@ pub async fn forget(cluster: Cluster, MemberArgs { id, of: args }: MemberArgs) -
         return Err(failure.hint("start a new member; this one leaves the set once that one is in sync").into());
     }
     let changes = members(name, group, report, [id]);
-    let leader = leader.to_owned();
     let name = name.clone();
     let address = member.address.clone();
     Ok(Plan::new(format!("remove member {id} at {address} from {name}"), changes, async move {
-        cluster.admin.order(&leader, &Order::Forget { name: name.clone(), id }).await?;
+        let is_gone = |all: &Controllers| all.managed(&name).is_some_and(|(group, _)| !group.members.contains_key(&id));
+        give_order(&cluster, &Order::Forget { name: name.clone(), id }, is_gone).await?;
         note!(cluster, "{name} has forgotten member {id} at {address}");
         Ok(())
     }))
@@ -198,6 +230,10 @@ pub async fn manual(cluster: Cluster, args: GroupArgs) -> Result<Plan<Vec<Member
     let name = &args.broker;
     let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
     let leader = leader(&cluster, &all)?;
+    if all.overview.groups.get(name).and_then(|report| report.group.as_ref()).is_some_and(|group| group.manual) {
+        note!(cluster, "{name} is back to promotion by hand already");
+        return Ok(Plan::without_change(async { Ok(()) }));
+    }
     let (group, report) = managed(&cluster, &all, name)?;
     let what = format!("end automatic failover for {name}; its members keep their present roles");
     let changes = members(name, group, report, group.members.keys().copied());

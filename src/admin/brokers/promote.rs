@@ -78,13 +78,7 @@ pub async fn promote(cluster: Cluster, args: PromoteArgs) -> Result<Plan<Candida
     }
     let table = cluster.admin.clusters().await?.broker_addr_table;
     let data = table.get(&args.broker).cloned().ok_or_else(|| cluster.no_broker(&args.broker, table.keys()))?;
-    let master = data.broker_addrs.get(&0);
-    if let Some(address) = master {
-        if cluster.admin.replication(address).await.is_ok() && !args.force {
-            let failure = Failure::refused(format!("the master of {} is still responding at {address}", args.broker));
-            return Err(failure.hint("stop it first: with two masters, acknowledged messages can be lost").into());
-        }
-    }
+    refuse_second_master(&cluster, &data, &args).await?;
     let chosen = choose(&slaves(&cluster, &data).await, &args)?.clone();
     let id = chosen.id;
     let address = chosen.address.clone();
@@ -94,7 +88,20 @@ pub async fn promote(cluster: Cluster, args: PromoteArgs) -> Result<Plan<Candida
     Ok(Plan::new(what, Candidates::Slaves(vec![slave]), promote_slave(cluster, args, data, chosen)))
 }
 
+async fn refuse_second_master(cluster: &Cluster, data: &BrokerData, args: &PromoteArgs) -> Result<()> {
+    let Some(address) = data.broker_addrs.get(&0).filter(|_| !args.force) else { return Ok(()) };
+    if cluster.admin.replication(address).await.is_ok() {
+        let failure = Failure::refused(format!("the master of {} is still responding at {address}", args.broker));
+        return Err(failure.hint("stop it first: with two masters, acknowledged messages can be lost").into());
+    }
+    Ok(())
+}
+
 async fn promote_slave(cluster: Cluster, args: PromoteArgs, data: BrokerData, mut chosen: Slave) -> Result<()> {
+    // INV-OP-3: the master may have returned while the operator was asked.
+    if let Some(now) = cluster.admin.clusters().await?.broker_addr_table.get(&args.broker) {
+        refuse_second_master(&cluster, now, &args).await?;
+    }
     let mut tries = 1;
     loop {
         // The slave may not have heard yet that the master is gone; here it was looked at.

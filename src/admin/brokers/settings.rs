@@ -1,5 +1,6 @@
 //! Shows the settings of running brokers and NameServers.
 
+mod reach;
 pub mod set;
 
 use anyhow::Result;

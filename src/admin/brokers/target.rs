@@ -38,8 +38,15 @@ impl Target {
 /// The NameServers that `word` means; none if it means brokers.
 pub(super) async fn nameservers(cluster: &Cluster, word: &str) -> Result<Vec<Target>> {
     let all = word == NAMESERVERS && !cluster.admin.all_clusters().await?.broker_addr_table.contains_key(word);
-    let meant = cluster.admin.nameservers().iter().filter(|address| all || *address == word);
-    Ok(meant.map(|address| Target { name: NAMESERVERS.to_owned(), id: None, address: address.clone() }).collect())
+    let listed = cluster.admin.nameservers();
+    let meant = match all {
+        true => cluster.admin.working_nameservers().await?,
+        false => listed.iter().filter(|address| *address == word).cloned().collect(),
+    };
+    for address in listed.iter().filter(|address| all && !meant.contains(address)) {
+        note!(cluster, "warning: the NameServer {address} is down or cut off, and is left out; it keeps its settings");
+    }
+    Ok(meant.into_iter().map(|address| Target { name: NAMESERVERS.to_owned(), id: None, address }).collect())
 }
 
 /// The process at an address, or the master of a broker name or of [`ALL`] brokers; at least one.

@@ -5,11 +5,13 @@ use std::time::Duration;
 use anyhow::Result;
 use clap::Args;
 
-use super::controllers::{leader, no_controller};
+use super::controllers::{give_order, leader, no_controller};
 use super::host;
 use crate::admin::moving::named;
 use crate::admin::text::words;
 use crate::admin::{note, Cluster, Failure};
+use crate::client::Controllers;
+use crate::config::values;
 use crate::proto::controller::Order;
 use crate::proto::roster::{Listed, Roster};
 
@@ -18,16 +20,18 @@ const MOVE_LIMIT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Args)]
 pub struct VacateArgs {
-    /// The host, as `metaq cluster groups` shows it
+    /// The host, as `metaq cluster groups` shows it or as `--peers` names it
     host: String,
     /// Let it have masters again
     #[arg(long)]
     undo: bool,
 }
 
-pub async fn vacate(cluster: Cluster, VacateArgs { host: vacated, undo }: VacateArgs) -> Result<()> {
+pub async fn vacate(cluster: Cluster, VacateArgs { host: typed, undo }: VacateArgs) -> Result<()> {
     let known = cluster.admin.known_groups().await?;
-    let leader = leader(&cluster, known.controllers.as_ref().ok_or_else(no_controller)?)?;
+    let all = known.controllers.as_ref().ok_or_else(no_controller)?;
+    leader(&cluster, all)?;
+    let vacated = as_advertised(&cluster, all, &typed).await;
     let has_member =
         |listed: &Listed| listed.managed.iter().flat_map(|it| it.members.values()).any(|it| it.host() == vacated);
     let names: Vec<&String> =
@@ -37,12 +41,13 @@ pub async fn vacate(cluster: Cluster, VacateArgs { host: vacated, undo }: Vacate
         return Err(failure.hint(format!("{} shows the hosts", cluster.command("cluster groups"))).into());
     }
     for name in &names {
-        cluster.admin.order(leader, &Order::Vacate { name: (*name).clone(), host: vacated.clone(), undo }).await?;
+        give_order(&cluster, &Order::Vacate { name: (*name).clone(), host: vacated.clone(), undo }, |_| false).await?;
     }
     if undo {
         note!(cluster, "{vacated} can have masters again");
         return Ok(());
     }
+    warn_of_outage(&cluster, all, &vacated).await;
     let mut left = masters_on(&known.roster, &vacated);
     let limit = MOVE_LIMIT * left.len() as u32;
     let has_none = async || {
@@ -59,6 +64,42 @@ pub async fn vacate(cluster: Cluster, VacateArgs { host: vacated, undo }: Vacate
     note!(cluster, "{vacated} has no master, and gets none until it has restarted");
     cluster.hint("undo it with", &words!("cluster vacate {} --undo", vacated));
     Ok(())
+}
+
+/// The host as the members' addresses spell it. Only the name of a controller is looked up.
+async fn as_advertised(cluster: &Cluster, all: &Controllers, name: &str) -> String {
+    let groups = all.overview.groups.values().flat_map(|report| &report.group);
+    let hosts = Vec::from_iter(groups.flat_map(|group| group.members.values()).map(|member| member.host()));
+    let is_peer = all.overview.controllers.iter().any(|controller| host(&controller.address) == name);
+    if hosts.contains(&name) || !is_peer {
+        return name.to_owned();
+    }
+    let addresses = cluster.env.net.resolve(name).await.unwrap_or_default();
+    let found = hosts.into_iter().find(|host| values::ip(host).is_some_and(|ip| addresses.contains(&ip)));
+    found.unwrap_or(name).to_owned()
+}
+
+/// Warns if an in-sync set or the controllers' majority needs the host.
+async fn warn_of_outage(cluster: &Cluster, all: &Controllers, vacated: &str) {
+    let needs_host = |name: &&String| {
+        all.managed(name).is_some_and(|(group, report)| {
+            let in_sync = group.trusted().filter(|id| report.living.contains_key(id));
+            let (here, elsewhere): (Vec<_>, Vec<_>) =
+                in_sync.filter_map(|id| group.members.get(&id)).partition(|member| member.host() == vacated);
+            !here.is_empty() && elsewhere.len() < group.min_in_sync.max(1)
+        })
+    };
+    let groups = named(all.overview.groups.keys().filter(needs_host));
+    if !groups.is_empty() {
+        note!(cluster, "warning: if {vacated} stops now, sends to {groups} fail: too few other members are in sync");
+    }
+    let mut voters_left = 0;
+    for voter in all.voters().filter(|voter| all.reaches(voter) == Some(true)) {
+        voters_left += usize::from(as_advertised(cluster, all, host(&voter.address)).await != vacated);
+    }
+    if 2 * voters_left <= all.voters().count() {
+        note!(cluster, "warning: if {vacated} stops now, the controllers have no majority, and elect no master");
+    }
 }
 
 /// A master has moved once the routes show its successor.

@@ -10,7 +10,7 @@ use super::{choose, Selection, KEPT};
 use crate::admin::messages::bodies::BodyArg;
 use crate::admin::messages::records::Message;
 use crate::admin::text::{count, words};
-use crate::admin::{note, record, Cluster, Needs, Plan};
+use crate::admin::{note, record, Cluster, Plan};
 
 #[derive(Debug, Args)]
 pub struct DiscardArgs {
@@ -32,8 +32,7 @@ record! {
 }
 
 pub async fn discard(cluster: Cluster, args: DiscardArgs) -> Result<Plan<Vec<Message>, Discarded>> {
-    cluster.every_group(Needs::Messages).await?;
-    let letters = args.of.open(&cluster).await?;
+    let letters = args.of.open_all(&cluster).await?;
     let states: Vec<_> =
         KEPT.into_iter().filter(|state| args.state.as_deref().is_none_or(|only| only == state.name())).collect();
     let (found, listed) =

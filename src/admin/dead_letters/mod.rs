@@ -18,10 +18,11 @@ use self::scan::Letters;
 use super::messages::bodies::{unpacked, warn_if_packed, BodyArg, Excerpt};
 use super::messages::cursor::Cursor;
 use super::messages::list::MessageList;
+use super::messages::range::require_all_queues;
 use super::messages::records::Message;
 use crate::admin::record::known_time;
 use crate::admin::text::words;
-use crate::admin::{record, Cluster, Failure, Needs};
+use crate::admin::{record, Cluster, Failure};
 use crate::client::{Error, MessageQueue, IN_FLIGHT};
 use crate::env::Millis;
 use crate::proto::message::names::{dlq_topic, group_of_dlq_topic, is_dlq_topic, marks_topic};
@@ -62,6 +63,12 @@ pub struct ShowDeadLetters {
 }
 
 impl Selection {
+    /// As [`Selection::open`], but fails if some may be at a replica group that is down.
+    async fn open_all(&self, cluster: &Cluster) -> Result<Letters> {
+        require_all_queues(cluster, &dlq_topic(&self.group)).await?;
+        self.open(cluster).await
+    }
+
     /// # Errors
     /// If the group has no dead letters, or they cannot be read.
     async fn open(&self, cluster: &Cluster) -> Result<Letters> {
@@ -175,8 +182,7 @@ pub async fn export(cluster: &Cluster, args: &ListedLetters, mut take: impl FnMu
         warn_if_packed(cluster, &message);
         Ok(take(Message { state: Some(state.name()), ..Message::of(Excerpt { message, is_truncated: None }) }))
     };
-    cluster.every_group(Needs::Messages).await?;
-    args.of.open(cluster).await?.scan(cluster, (args.states(), None), give).await.map(drop)
+    args.of.open_all(cluster).await?.scan(cluster, (args.states(), None), give).await.map(drop)
 }
 
 /// The letters that a change takes, up to `max`: how many they are, and the first of them for its plan.

@@ -14,7 +14,7 @@ use crate::admin::messages::bodies::{unpacked, BodyArg};
 use crate::admin::messages::records::Message;
 use crate::admin::messages::resend::{copy_of, CopySender};
 use crate::admin::text::{count, words};
-use crate::admin::{groups, note, record, Cluster, Failure, Needs, Partial, Plan};
+use crate::admin::{groups, note, record, Cluster, Failure, Partial, Plan};
 use crate::client::{Durability, Error, MessageQueue, Producer, Received};
 use crate::proto::message::names::retry_topic;
 use crate::proto::message::properties;
@@ -56,8 +56,7 @@ record! {
 
 /// Its result is `None` if there was nothing to redrive.
 pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<Plan<Vec<Message>, Option<Partial<Redriven>>>> {
-    cluster.every_group(Needs::Messages).await?;
-    let letters = args.of.open(&cluster).await?;
+    let letters = args.of.open_all(&cluster).await?;
     if let Some(topic) = &args.to_topic {
         cluster.route(topic).await?;
     } else if args.is_for_group() {

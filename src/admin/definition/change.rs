@@ -12,7 +12,7 @@ use crate::admin::topics::keys::Move;
 use crate::admin::{record, Cluster, Failure};
 use crate::broker::attributes::{alter, changes, Attribute, SETTABLE_GROUP_ATTRIBUTES, SETTABLE_TOPIC_ATTRIBUTES};
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
-use crate::proto::key_queues;
+use crate::proto::key_queues::{self, KeyQueues};
 
 record! {
     /// A step of a plan: one field, or an entry as a whole.
@@ -31,19 +31,23 @@ record! {
 impl Difference {
     /// The row of a topic whose keys move.
     pub fn of_keys(moved: &Move) -> Difference {
+        Difference::of_lists(&moved.topic, &moved.from, &moved.to)
+    }
+
+    pub fn of_lists(topic: &str, from: &KeyQueues, to: &KeyQueues) -> Difference {
         Difference {
             kind: TopicEntry::NOUN,
-            name: moved.topic.clone(),
+            name: topic.to_owned(),
             action: "update",
             field: Some("keyQueues".to_owned()),
-            old: Some(key_queues::print(&moved.from)),
-            new: Some(key_queues::print(&moved.to)),
-            brokers: moved.to.keys().cloned().collect(),
+            old: Some(key_queues::print(from)),
+            new: Some(key_queues::print(to)),
+            brokers: to.keys().cloned().collect(),
         }
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Change {
     pub rows: Vec<Difference>,
     /// With a sign before each attribute's key, here and in `groups`.
@@ -87,6 +91,23 @@ impl Change {
             Some(refusal) => Err(Failure::usage(refusal)),
             None => Ok(self),
         }
+    }
+
+    /// The same for a master that may have part of it. A broker refuses to remove an attribute twice.
+    pub(super) fn repeated_at(&self, has: &Inventory) -> Change {
+        let drop_removed = |signed: &mut Attributes, present: Option<&Attributes>| {
+            signed.retain(|key, _| {
+                key.strip_prefix('-').is_none_or(|key| present.is_some_and(|it| it.contains_key(key)))
+            });
+        };
+        let mut change = self.clone();
+        for topic in &mut change.topics {
+            drop_removed(&mut topic.attributes, has.topics.get(&topic.topic_name).map(|it| &it.attributes));
+        }
+        for group in &mut change.groups {
+            drop_removed(&mut group.attributes, has.groups.get(&group.group_name).map(|it| &it.config.attributes));
+        }
+        change
     }
 
     /// Adds the rows of the entries that differ, and returns those.

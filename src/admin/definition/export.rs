@@ -29,7 +29,7 @@ pub async fn export(cluster: Cluster, args: ExportArgs) -> Result<String> {
     let mut all = Vec::new();
     let mut has_users = args.kind.is_none();
     for broker in cluster.every_group(Needs::Tables).await? {
-        let mut has = Inventory::of(&cluster, &broker).await?;
+        let mut has = Inventory::of(&cluster, &broker).await?.before_pauses();
         if has_users {
             match users_of(&cluster, &broker).await {
                 Err(error) if error.downcast_ref::<Error>().and_then(Error::code) == Some(response::NO_PERMISSION) => {

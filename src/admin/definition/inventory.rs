@@ -13,6 +13,7 @@ use crate::client::Error;
 use crate::proto::body::access::UserLimits;
 use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{permission, BrokerData, SubscriptionGroupConfig, TopicConfig};
+use crate::proto::key_pause::{self, Pause};
 use crate::proto::key_queues::{self, KeyQueues};
 use crate::proto::message::names::{is_dlq_topic, is_retry_topic};
 use crate::proto::message::system::is_system_group;
@@ -27,6 +28,8 @@ pub struct Inventory {
     pub users: BTreeMap<String, User>,
     /// The lists of ordered topics. Their attributes above lack them.
     pub key_queues: BTreeMap<String, KeyQueues>,
+    /// The records of paused topics. Their attributes lack these too.
+    pub pauses: BTreeMap<String, Pause>,
     /// The topics that the broker keeps for itself.
     pub system_topics: BTreeSet<String>,
     /// The number of topics, those included.
@@ -75,6 +78,12 @@ impl Inventory {
             .iter_mut()
             .filter_map(|(name, topic)| Some((name.clone(), topic.attributes.remove(key_queues::ATTRIBUTE)?)));
         let key_queues = lists.map(|(name, list)| (name, key_queues::parse(&list))).collect();
+        let pauses = topics
+            .iter_mut()
+            .filter_map(|(name, topic)| {
+                Some((name.clone(), Pause::parse(&topic.attributes.remove(key_pause::ATTRIBUTE)?)?))
+            })
+            .collect();
         let mut table = of_broker(name, admin.read_with(broker, |address| admin.group_table(address)).await)?;
         let groups =
             table.subscription_group_table.into_iter().filter(|(name, _)| !is_system_group(name) && !is_proxys(name));
@@ -89,9 +98,19 @@ impl Inventory {
             groups: groups.collect(),
             users: BTreeMap::new(),
             key_queues,
+            pauses,
             system_topics,
             all_topics,
         })
+    }
+
+    /// The same with each paused topic as it was before its pause.
+    pub fn before_pauses(mut self) -> Inventory {
+        for (name, pause) in std::mem::take(&mut self.pauses) {
+            self.topics.entry(name.clone()).and_modify(|topic| pause.restore(topic));
+            self.key_queues.extend((!pause.from.is_empty()).then_some((name, pause.from)));
+        }
+        self
     }
 
     pub fn application_topics(&self) -> impl Iterator<Item = &TopicConfig> {

@@ -20,6 +20,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use clap::builder::NonEmptyStringValueParser;
 use clap::Args;
+use futures::future::join_all;
 
 use self::change::Change;
 pub use self::change::Difference;
@@ -29,11 +30,13 @@ use self::inventory::{users_of, Inventory};
 pub use self::users::Secrets;
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::each_broker::only_master;
-use crate::admin::moving::named;
+use crate::admin::moving::{named, pause};
 use crate::admin::text::count;
 use crate::admin::topics::keys::{KeyPlan, OrderedArgs, Wanted};
+use crate::admin::topics::removal::put_checked;
 use crate::admin::topics::routes::unrouted;
 use crate::admin::topics::shrink::{warn_of_unread_queues, Backlog};
+use crate::admin::topics::unfinished::spreads_keys;
 use crate::admin::topics::Kinds;
 use crate::admin::users::merge_brokers;
 use crate::admin::{note, Cluster, Failure, Plan};
@@ -69,6 +72,24 @@ struct Master {
 impl Master {
     fn unfinished(&self) -> String {
         format!("{} was changed in part or not at all; repeat the command", self.broker.broker_name)
+    }
+
+    /// Runs `step` at the group's master until it is confirmed. It gets what is left of the change.
+    async fn confirm(
+        &self,
+        cluster: &Cluster,
+        mut step: impl AsyncFnMut((&BrokerData, &str), &Change) -> Result<()>,
+    ) -> Result<()> {
+        let mut is_repeat = false;
+        let attempt = async |broker: &BrokerData, address: &str| {
+            let broker = only_master(broker);
+            if !std::mem::replace(&mut is_repeat, true) {
+                return step((&broker, address), &self.change).await;
+            }
+            let has = Inventory::of(cluster, &broker).await?;
+            step((&broker, address), &self.change.repeated_at(&has)).await
+        };
+        cluster.at_master(&self.broker, || false, attempt).await.with_context(|| self.unfinished())
     }
 }
 
@@ -163,7 +184,12 @@ async fn plan(
         unnamed.extend(rows);
         masters.push(master);
     }
+    if args.keys.cancels() {
+        let plan = pause::cancel::plan(&cluster, &Vec::from_iter(ordered.keys()), &args.keys).await?;
+        return Ok(Planned { has_drifted: plan.question.is_some(), plan });
+    }
     let keys = plan_keys(&cluster, &definition, &masters, ordered, &args.keys).await?;
+    keys.keep_closed(masters.iter_mut().flat_map(|master| &mut master.change.topics));
     refuse_lockout(&cluster, &masters)?;
     warn_of_shorter_retentions(&cluster, &masters).await?;
     prune::name_surplus(&cluster, &surplus);
@@ -184,16 +210,14 @@ async fn plan(
     let plan = Plan::new(what.clone(), rows.clone(), async move {
         free_key_queues(&cluster, &masters).await?;
         for master in &masters {
-            prepare(&cluster, master, &keys, &mut secrets).await.with_context(|| master.unfinished())?;
+            prepare(&cluster, master, &keys, &mut secrets).await?;
         }
         let put_topics = async || {
-            for master in &masters {
-                put_topics(&cluster, master).await.with_context(|| master.unfinished())?;
-            }
-            Ok(())
+            let outcomes = join_all(masters.iter().map(|master| put_topics(&cluster, master))).await;
+            outcomes.into_iter().collect::<Result<()>>()
         };
         keys.carry_out(&cluster, put_topics).await?;
-        prune::delete(&cluster, &masters, &unnamed).await?;
+        prune::delete(&cluster, &unnamed).await?;
         cluster.closing_note(format!("done: {what}"));
         Ok(rows)
     });
@@ -300,6 +324,14 @@ async fn plan_keys(
     let changed: BTreeSet<&String> =
         masters.iter().flat_map(|master| &master.change.topics).map(|it| &it.topic_name).collect();
     wanted.retain(|topic, it| changed.contains(topic) || it.list.is_some() || args.ordered.is_some());
+    // An interrupted run has created such a topic at some brokers, and has not stored its key queues. It still counts as new.
+    for (topic, it) in wanted.iter_mut().filter(|(_, it)| it.was_ordered && it.is_ordered && args.ordered.is_none()) {
+        let holders = masters.iter().filter(|master| master.has.topics.contains_key(topic)).count();
+        let is_listed = masters.iter().any(|master| master.has.key_queues.contains_key(topic));
+        if holders < it.queues.len() && !is_listed && spreads_keys(cluster, topic).await {
+            it.was_ordered = false;
+        }
+    }
     KeyPlan::of(cluster, wanted, args).await
 }
 
@@ -319,18 +351,25 @@ async fn free_key_queues(cluster: &Cluster, masters: &[Master]) -> Result<()> {
 
 /// Users, groups, and without the right to send, the new topics that are about to be paused.
 async fn prepare(cluster: &Cluster, master: &Master, keys: &KeyPlan, secrets: &mut Secrets) -> Result<()> {
-    let Master { broker, address, has, change } = master;
-    secrets.put_users(cluster, (broker, address), &change.users).await?;
-    change.put_groups(cluster, address).await?;
+    let Master { has, change, .. } = master;
     let paused: BTreeSet<&String> = keys.paused().into_iter().map(|it| &it.topic).collect();
     let new =
         change.topics.iter().filter(|it| paused.contains(&it.topic_name) && !has.topics.contains_key(&it.topic_name));
     let closed: Vec<_> = new.map(|topic| TopicConfig { perm: topic.perm & !WRITE, ..topic.clone() }).collect();
-    Ok(cluster.admin.put_topics_on(address, &closed).await?)
+    let put = async |(broker, address): (&BrokerData, &str), change: &Change| {
+        secrets.put_users(cluster, (broker, address), &change.users).await?;
+        change.put_groups(cluster, address).await?;
+        Ok(cluster.admin.put_topics_on(address, &closed).await?)
+    };
+    master.confirm(cluster, put).await
 }
 
-async fn put_topics(cluster: &Cluster, Master { broker, address, change, .. }: &Master) -> Result<()> {
-    cluster.admin.put_topics_on(address, &change.topics).await?;
+async fn put_topics(cluster: &Cluster, master: &Master) -> Result<()> {
+    let put = async |(broker, address): (&BrokerData, &str), change: &Change| {
+        put_checked(cluster, (broker.broker_name.as_str(), address), &master.has.topics, change.topics.clone()).await
+    };
+    master.confirm(cluster, put).await?;
+    let Master { broker, change, .. } = master;
     // A broker registers its topics in the order in which it got them.
     let last = &change.topics[change.topics.len().saturating_sub(1)..];
     let is_routed =

@@ -16,7 +16,8 @@ use crate::admin::text::count;
 use crate::admin::users::warn;
 use crate::admin::{groups, note, topics, Cluster, Failure};
 use crate::proto::body::access::UserInfo;
-use crate::proto::marks::PENDING_CHANGES_MAX;
+use crate::proto::body::BrokerData;
+use crate::proto::marks::{Edit, Row, PENDING_CHANGES_MAX};
 use crate::proto::remoting::request;
 
 pub(super) fn unnamed(definition: &Definition, master: &Master) -> Vec<Difference> {
@@ -109,7 +110,7 @@ async fn add_affected(cluster: &Cluster, master: &Master, row: &mut Difference) 
     Ok(())
 }
 
-pub(super) async fn delete(cluster: &Cluster, masters: &[Master], rows: &[Difference]) -> Result<()> {
+pub(super) async fn delete(cluster: &Cluster, rows: &[Difference]) -> Result<()> {
     let mut doomed = BTreeMap::<&str, BTreeSet<String>>::new();
     rows.iter().for_each(|row| _ = doomed.entry(row.kind).or_default().insert(row.name.clone()));
     let total: u64 = doomed.values().map(|names| names.len() as u64).sum();
@@ -121,7 +122,7 @@ pub(super) async fn delete(cluster: &Cluster, masters: &[Master], rows: &[Differ
             let outcome = match kind {
                 "topic" => topics::change::delete_everywhere(cluster, part, false).await,
                 "group" => groups::remove::delete_everywhere(cluster, part, true).await,
-                _ => delete_users(cluster, masters, part).await,
+                _ => delete_users(cluster, part).await,
             };
             outcome.with_context(|| {
                 format!("{done} of {total} were deleted, and perhaps {} more; repeat the command", part.len())
@@ -133,13 +134,15 @@ pub(super) async fn delete(cluster: &Cluster, masters: &[Master], rows: &[Differ
     Ok(())
 }
 
-async fn delete_users(cluster: &Cluster, masters: &[Master], names: &[String]) -> Result<()> {
-    for name in names {
-        let user = UserInfo { username: Some(name.clone()), ..UserInfo::default() };
-        for master in masters {
-            let remark = cluster.admin.change_user(&master.address, request::AUTH_DELETE_USER, &user).await?;
-            warn(cluster, &master.broker.broker_name, remark);
+async fn delete_users(cluster: &Cluster, names: &[String]) -> Result<()> {
+    let delete = async |broker: &BrokerData, master: &str| {
+        for name in names {
+            let user = UserInfo { username: Some(name.clone()), ..UserInfo::default() };
+            let remark = cluster.admin.change_user(master, request::AUTH_DELETE_USER, &user).await?;
+            warn(cluster, &broker.broker_name, remark);
         }
-    }
-    Ok(())
+        Ok(true)
+    };
+    let edits = names.iter().map(|name| (Row::User(name.clone()), Edit::Replace));
+    cluster.change_every_group(edits.collect(), delete).await.map(drop)
 }

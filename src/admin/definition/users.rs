@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use anyhow::{ensure, Context, Result};
 
 use super::inventory::{users_of, User};
+use crate::admin::failure::is_passing;
 use crate::admin::rights::change::save;
 use crate::admin::text::words;
 use crate::admin::users::{read_new_secret, warn};
@@ -60,8 +61,8 @@ impl Secrets {
             return Ok(());
         }
         let (broker, master) = at;
-        let present = users_of(cluster, at.0).await?;
-        self.create(cluster, at, wanted.iter().filter(|(name, _)| !present.contains_key(*name)).collect()).await?;
+        let at_first = users_of(cluster, broker).await?;
+        self.create(cluster, at, wanted.iter().filter(|(name, _)| !at_first.contains_key(*name)).collect()).await?;
         let present = users_of(cluster, broker).await?;
         let mut wanted = Vec::from_iter(wanted);
         // A super user is demoted only once its successor exists.
@@ -72,7 +73,9 @@ impl Secrets {
             if old.policy != new.policy {
                 save(cluster, at, name, &old.policy, &new.policy).await?;
             }
-            if (old.is_super, old.enabled, old.limits) != (new.is_super, new.enabled, new.limits) {
+            // An earlier attempt may have made the whole change. Only a write gets it confirmed.
+            let is_unwritten = at_first.contains_key(name) && old.policy == new.policy;
+            if is_unwritten || (old.is_super, old.enabled, old.limits) != (new.is_super, new.enabled, new.limits) {
                 let info = UserInfo { limits: new.limits.replacing(), ..info(name, new, None) };
                 warn(
                     cluster,
@@ -123,13 +126,17 @@ impl Secrets {
         for (from, users) in copies {
             let body = to_vec(&UserCopy { from: from.clone(), users });
             cluster.admin.change_with(master, own_request::COPY_USERS, body).await.map_err(|error| {
+                let error = anyhow::Error::from(error);
+                if is_passing(&error) {
+                    return error;
+                }
                 let failure = Failure::refused(format!(
                     "{} cannot copy the secrets of users from {from}: {error}",
                     broker.broker_name
                 ));
                 failure.hint(
                     "give both brokers the same inner credentials, or put the secrets into files for `--secrets DIR`",
-                )
+                ).into()
             })?;
         }
         Ok(())

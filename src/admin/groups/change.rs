@@ -115,8 +115,8 @@ impl GroupSettings {
 }
 
 impl CreateGroup {
-    /// The request for a broker at which the group has the attributes `old`.
-    fn request(&self, old: &BTreeMap<String, String>) -> SubscriptionGroupConfig {
+    /// The settings for a broker at which the group has the attributes `old`.
+    fn config(&self, old: &BTreeMap<String, String>) -> SubscriptionGroupConfig {
         let mut config =
             SubscriptionGroupConfig { attributes: old.clone(), ..SubscriptionGroupConfig::new(&self.group) };
         if !self.keep_lite {
@@ -129,8 +129,6 @@ impl CreateGroup {
             config.attributes.extend(self.exclusive.then(|| (lite::MODEL.to_owned(), lite::EXCLUSIVE.to_owned())));
         }
         self.settings.apply(&mut config);
-        // A request's attributes are changes.
-        config.attributes = attributes::changes(Some(old), &config.attributes);
         config
     }
 }
@@ -138,23 +136,17 @@ impl CreateGroup {
 pub async fn create(cluster: Cluster, args: CreateGroup) -> Result<()> {
     refuse_system_group(&args.group)?;
     if !args.replace {
-        let holders: BTreeSet<String> = holders(&cluster, &args.group).await?;
-        if let Some(parent) = args.lite.as_ref().filter(|_| !holders.is_empty()) {
-            let failure = Failure::refused(format!("group `{}` already exists", args.group));
-            let replace = cluster.command(&words!("group create {} --lite {} --replace", args.group, parent));
-            let hint = format!("a consumer that connects creates an ordinary group; {replace} makes it a lite group");
-            return Err(failure.hint(hint).into());
-        }
-        if !holders.is_empty() {
-            return Err(cluster.exists_already("group", &args.group, &holders).await.into());
-        }
+        refuse_existing(&cluster, &args).await?;
     }
     let put = async |broker: &BrokerData, master: &str| {
         let old = match args.replace {
             true => cluster.admin.group_settings(&only_master(broker), &args.group).await?.config,
             false => None,
         };
-        let config = args.request(&old.unwrap_or_default().attributes);
+        let old = old.unwrap_or_default().attributes;
+        let mut config = args.config(&old);
+        // A request's attributes are changes.
+        config.attributes = attributes::changes(Some(&old), &config.attributes);
         Ok(cluster.admin.put_group_on(master, &config).await.map(|()| true)?)
     };
     cluster.change_every_group(vec![(Row::Group(args.group.clone()), Edit::Replace)], put).await?;
@@ -164,6 +156,26 @@ pub async fn create(cluster: Cluster, args: CreateGroup) -> Result<()> {
     }
     cluster.hint("see its settings with", &words!("group show {}", args.group));
     Ok(())
+}
+
+/// Fails if the group exists, unless an interrupted run has made it at some brokers. The others then lack it, or have the
+/// defaults that a consumer's first request gives it.
+async fn refuse_existing(cluster: &Cluster, args: &CreateGroup) -> Result<()> {
+    let present = configs(cluster, &args.group).await?;
+    let wanted = args.config(&BTreeMap::new());
+    let automatic = SubscriptionGroupConfig::new(&args.group);
+    let done = BTreeSet::from_iter(present.iter().filter(|(_, it)| **it == wanted).map(|(broker, _)| broker.clone()));
+    let is_begun = !done.is_empty() && present.values().all(|it| *it == wanted || *it == automatic);
+    if present.is_empty() || is_begun && cluster.lacking(&done).await.is_some() {
+        return Ok(());
+    }
+    let Some(parent) = &args.lite else {
+        return Err(cluster.exists_already("group", &args.group, &present.into_keys().collect()).await.into());
+    };
+    let failure = Failure::refused(format!("group `{}` already exists", args.group));
+    let replace = cluster.command(&words!("group create {} --lite {} --replace", args.group, parent));
+    let hint = format!("a consumer that connects creates an ordinary group; {replace} makes it a lite group");
+    Err(failure.hint(hint).into())
 }
 
 /// The parent may be created later.
@@ -203,9 +215,14 @@ pub async fn update(cluster: Cluster, args: UpdateGroup) -> Result<()> {
 
 /// The replica groups that have settings for a group, without those that have yet to delete them.
 pub(super) async fn holders(cluster: &Cluster, group: &str) -> Result<BTreeSet<String>> {
+    Ok(configs(cluster, group).await?.into_keys().collect())
+}
+
+/// The settings at each of the [`holders`].
+async fn configs(cluster: &Cluster, group: &str) -> Result<BTreeMap<String, SubscriptionGroupConfig>> {
     let brokers = cluster.brokers_with(&Row::Group(group.to_owned())).await?;
     let reports = cluster.ask_each(&brokers, |broker| cluster.admin.group_settings(broker, group)).await?;
-    Ok(reports.into_iter().filter(|(_, report)| report.config.is_some()).map(|(broker, _)| broker).collect())
+    Ok(reports.into_iter().filter_map(|(broker, report)| Some((broker, report.config?))).collect())
 }
 
 /// Refuses what the options of `group create` cannot say.

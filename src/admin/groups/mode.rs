@@ -9,6 +9,7 @@ use crate::admin::text::words;
 use crate::admin::{note, record, Cluster, Failure};
 use crate::proto::body::{BrokerData, MessageRequestMode, SetMessageRequestModeRequestBody};
 use crate::proto::marks::{Edit, Row};
+use crate::proto::remoting::response;
 
 #[derive(Debug, Args)]
 pub struct ModeArgs {
@@ -61,13 +62,25 @@ pub async fn mode(cluster: Cluster, args: ModeArgs) -> Result<Option<Vec<Consume
     };
     let route = cluster.route(topic).await?;
     let change = async |broker: &BrokerData, master: &str| {
-        let has_topic = route.broker_datas.iter().any(|it| it.broker_name == broker.broker_name);
-        if has_topic {
-            cluster.admin.set_consume_mode_on(master, &set).await?;
+        let name = &broker.broker_name;
+        let listed = cluster.admin.known_groups().await?.roster.remove(name).unwrap_or_default();
+        // Its pending change may create the topic, or delete it with its modes.
+        if listed.lacks(&Row::Topic(topic.clone())) {
+            return Err(Failure::unreachable(format!("{name} has not caught up on topic {topic}")).into());
         }
-        Ok(has_topic)
+        // With failover the route can lag behind an election or a copy, so the master decides.
+        if listed.managed.is_none() && route.broker_datas.iter().all(|it| it.broker_name != *name) {
+            return Ok(false);
+        }
+        match cluster.admin.set_consume_mode_on(master, &set).await {
+            Err(error) if error.code() == Some(response::TOPIC_NOT_EXIST) => Ok(false),
+            outcome => Ok(outcome.map(|()| true)?),
+        }
     };
-    cluster.change_every_group(vec![(Row::Group(args.group.clone()), Edit::Update)], change).await?;
+    // A master creates a missing group for its mode, so one that catches up has to do that too.
+    if cluster.change_every_group(vec![(Row::Group(args.group.clone()), Edit::Replace)], change).await?.is_empty() {
+        return Err(cluster.no_topic(topic).await.into());
+    }
     note!(cluster, "set the mode of group {} for topic {topic} to {}{}", args.group, name(set.mode), cluster.place());
     Ok(None)
 }

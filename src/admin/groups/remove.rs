@@ -5,8 +5,10 @@ use clap::Args;
 
 use super::change::refuse_system_group;
 use super::lag::{lag_of, QueueLag};
+use super::undo::name_line;
 use super::{require_known, settings};
 use crate::admin::each_broker::{of_broker, only_master};
+use crate::admin::failure::{self, Kind};
 use crate::admin::moving::rules::named;
 use crate::admin::text::{count, words};
 use crate::admin::{note, topics, Cluster, Failure, Plan};
@@ -16,6 +18,7 @@ use crate::proto::body::reports::TopicProgress;
 use crate::proto::body::BrokerData;
 use crate::proto::marks::{Edit, Row};
 use crate::proto::message::names::{dlq_topic, marks_topic, retry_topic};
+use crate::proto::remoting::response;
 
 #[derive(Debug, Args)]
 pub struct DeleteGroup {
@@ -29,17 +32,68 @@ pub struct DeleteGroup {
     pub with_topics: bool,
 }
 
-/// The topics of a group's retries, dead letters and their marks, as far as they exist.
-async fn own_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
+/// The topics of a group's retries, dead letters and their marks.
+fn own_topics(group: &str) -> [String; 3] {
+    [retry_topic(group), dlq_topic(group), marks_topic(group)]
+}
+
+/// Those that have a route, or that a replica group that is down may have.
+async fn known_own_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
+    let down = cluster.admin.lost_brokers().await;
     let mut topics = Vec::new();
-    for topic in [retry_topic(group), dlq_topic(group), marks_topic(group)] {
+    for topic in own_topics(group) {
         match cluster.admin.route(&topic).await {
-            Ok(_) => topics.push(topic),
-            Err(Error::NoRoute { .. }) => {}
+            Err(Error::NoRoute { .. }) if down.is_empty() || cluster.admin.left_without(&down, &topic).await => {}
+            Ok(_) | Err(Error::NoRoute { .. }) => topics.push(topic),
             Err(error) => return Err(error.into()),
         }
     }
     Ok(topics)
+}
+
+/// Also deletes those that are not `known`, if the user may: a route can lag, and an earlier deletion can be unconfirmed.
+async fn delete_own_topics(cluster: &Cluster, group: &str, known: &[String]) -> Result<()> {
+    let is_denied =
+        |error: &anyhow::Error| error.downcast_ref::<Error>().and_then(Error::code) == Some(response::NO_PERMISSION);
+    match topics::change::delete_everywhere(cluster, &own_topics(group), false).await {
+        Err(error) if is_denied(&error) && known.is_empty() => Ok(()),
+        Err(error) if is_denied(&error) => topics::change::delete_everywhere(cluster, known, false).await,
+        outcome => outcome,
+    }
+}
+
+/// The group goes last, so that a repeat of an interrupted command still finds it. Until then a note tells `cluster health`.
+async fn delete_with_topics(cluster: &Cluster, args: &DeleteGroup, known: &[String]) -> Result<()> {
+    let group = &args.group;
+    let delete = async || {
+        delete_own_topics(cluster, group, known).await?;
+        delete_everywhere(cluster, std::slice::from_ref(group), !args.keep_offsets).await
+    };
+    // The line of a note must not reach further than this one.
+    if cluster.is_narrowed() {
+        return delete().await;
+    }
+    cluster.check_change(own_topics(group).map(|topic| (Row::Topic(topic), Edit::Delete)).into()).await?;
+    let is_repeat = is_deletion_unfinished(cluster, group).await;
+    let flag = if args.keep_offsets { " --keep-offsets" } else { "" };
+    let line = words!("group delete {} --with-topics", group) + flag;
+    cluster.admin.note_group_deletion(group, Some(&line)).await?;
+    let outcome: Result<()> = delete().await;
+    // After a refusal that has changed nothing, health must not advise deleting the group.
+    let is_untouched = !is_repeat
+        && outcome.as_ref().is_err_and(|error| !failure::is_passing(error))
+        && known_own_topics(cluster, group).await.is_ok_and(|left| left == known);
+    if outcome.is_ok() || is_untouched {
+        let removed = cluster.admin.note_group_deletion(group, None).await;
+        return outcome.and(removed.map_err(anyhow::Error::from));
+    }
+    outcome
+}
+
+async fn is_deletion_unfinished(cluster: &Cluster, group: &str) -> bool {
+    let awaited = cluster.admin.awaited_nameservers();
+    let nameservers = Vec::from_iter(awaited.iter().map(String::as_str));
+    cluster.admin.unfinished_group_deletions(&nameservers).await.contains_key(group)
 }
 
 /// Each with its address, for the plan of a deletion.
@@ -61,13 +115,22 @@ pub(in crate::admin) async fn delete_everywhere(
     cluster.change_every_group(edits.collect(), delete).await.map(drop)
 }
 
-pub async fn delete(cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<QueueLag>>> {
+pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<QueueLag>>> {
+    name_line(&mut cluster, &args);
     refuse_system_group(&args.group)?;
-    settings(&cluster, &args.group).await?;
+    let changes = match settings(&cluster, &args.group).await {
+        Ok(_) => lag_of(&cluster, &args.group, None).await?.queues,
+        Err(error) => {
+            let may_be_repeat = args.with_topics && failure::kind(&error) == Kind::NotFound;
+            if !(may_be_repeat && is_deletion_unfinished(&cluster, &args.group).await) {
+                return Err(error);
+            }
+            Vec::new()
+        }
+    };
     let members = members_of(&cluster, &args.group).await?;
     let members_count = members.len();
-    let changes = lag_of(&cluster, &args.group, None).await?.queues;
-    let topics = if args.with_topics { own_topics(&cluster, &args.group).await? } else { Vec::new() };
+    let topics = if args.with_topics { known_own_topics(&cluster, &args.group).await? } else { Vec::new() };
     let also: String = topics.iter().map(|topic| format!(" and topic {topic}")).collect();
     let offsets = if args.keep_offsets { "" } else { " with its offsets" };
     let connected = if members_count > 0 {
@@ -77,9 +140,9 @@ pub async fn delete(cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<Queu
     };
     let what = format!("delete group {}{offsets}{also}{}{}{connected}", args.group, cluster.place(), cluster.context());
     Ok(Plan::new(what, changes, async move {
-        delete_everywhere(&cluster, std::slice::from_ref(&args.group), !args.keep_offsets).await?;
-        for topic in &topics {
-            topics::change::delete_everywhere(&cluster, std::slice::from_ref(topic), false).await?;
+        match args.with_topics {
+            true => delete_with_topics(&cluster, &args, &topics).await?,
+            false => delete_everywhere(&cluster, std::slice::from_ref(&args.group), !args.keep_offsets).await?,
         }
         note!(cluster, "deleted group {}{also}{}", args.group, cluster.place());
         if members_count > 0 {
@@ -97,7 +160,9 @@ pub struct ForgetTopic {
     pub topic: String,
 }
 
-pub async fn forget(cluster: Cluster, ForgetTopic { group, topic }: ForgetTopic) -> Result<Plan<Vec<QueueLag>>> {
+pub async fn forget(mut cluster: Cluster, args: ForgetTopic) -> Result<Plan<Vec<QueueLag>>> {
+    name_line(&mut cluster, &args);
+    let ForgetTopic { group, topic } = args;
     refuse_system_group(&group)?;
     let masters = cluster.every_master().await?;
     let brokers = Vec::from_iter(masters.iter().map(|(broker, _)| only_master(broker)));
@@ -127,8 +192,16 @@ pub async fn forget(cluster: Cluster, ForgetTopic { group, topic }: ForgetTopic)
     let warning = if is_lite { "; for a lite group that cannot be undone" } else { "" };
     let what = format!("drop the offsets of group {group} in topic {topic}{}, with {unread}{warning}", cluster.place());
     Ok(Plan::new(what, changes, async move {
-        for (broker, master) in &masters {
-            of_broker(&broker.broker_name, cluster.admin.forget_offsets_on(master, &group, &topic).await)?;
+        let forget = async |broker: &BrokerData, master: &str| {
+            of_broker(&broker.broker_name, cluster.admin.forget_offsets_on(master, &group, &topic).await)
+        };
+        for broker in &brokers {
+            cluster.at_master(broker, || false, &forget).await?;
+        }
+        // A master that was elected meanwhile may have given the group first offsets again, because the brokers after it
+        // still had some (INV-CL-4). Now they have none.
+        for broker in brokers.iter().rev().skip(1) {
+            cluster.at_master(broker, || false, &forget).await?;
         }
         note!(cluster, "dropped the offsets of group {group} in topic {topic}");
         if !is_lite {

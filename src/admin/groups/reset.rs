@@ -1,18 +1,19 @@
 //! `metaq group reset` and `clone`: move a consumer group's offsets to a position, or copy another group's.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use clap::Args;
 
 use super::settings;
-use super::undo::last_move;
+use super::undo::{last_move, name_line};
 use crate::admin::messages::place::{From, Place};
-use crate::admin::messages::range::{ends, named, Range};
+use crate::admin::messages::range::{ends, named, require_all_queues, Range};
 use crate::admin::text::{count, span, words};
 use crate::admin::{note, record, Cluster, Failure, Needs, Plan};
 use crate::broker::lite::LiteGroup;
-use crate::client::ResetTo;
+use crate::client::{Error, MessageQueue, ResetTo};
+use crate::proto::body::BrokerData;
 
 #[derive(Debug, Args)]
 pub struct ResetArgs {
@@ -48,16 +49,17 @@ record! {
     again: i64, "REWIND";
 }
 
-pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueReset>, Vec<QueueReset>>> {
-    cluster.every_group(Needs::Messages).await?;
+pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueReset>, Vec<QueueReset>>> {
+    require_all_queues(&cluster, &args.topic).await?;
     settings(&cluster, &args.group).await?;
-    cluster.route(&args.topic).await?;
+    let brokers = cluster.route(&args.topic).await?.broker_datas;
     let mut queues = cluster.admin.queues(&args.topic).await?;
     if let Some(wanted) = &args.queue {
         queues = named(&cluster, &args.topic, queues, wanted)?;
     }
     let wholes = ends(&cluster, queues).await?;
     let Some(to) = &args.to else { return undo(cluster, args, wholes).await };
+    name_line(&mut cluster, &args);
     let place = to.start(&cluster, &wholes)?;
     if !args.rewind_only {
         to.refuse_future(&cluster)?;
@@ -109,16 +111,8 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueRe
     };
     Ok(Plan::new(what, changes.clone(), async move {
         match of_topic {
-            Some(to) => drop(cluster.admin.reset(&args.group, &args.topic, to).await?),
-            None => {
-                // No queue is moved if a broker of another one has no master.
-                for broker in targets.iter().map(|(queue, _)| &queue.broker_name).collect::<BTreeSet<_>>() {
-                    cluster.admin.all_masters_of(&args.topic, Some(broker)).await?;
-                }
-                for (queue, then) in &targets {
-                    cluster.admin.reset_queue(&args.group, queue, *then).await?;
-                }
-            }
+            Some(to) => reset_brokers(&cluster, &args, &brokers, to).await?,
+            None => reset_queues(&cluster, &args.group, &targets).await?,
         }
         cluster.closing_note(format!("group {group} was reset in {topic} to {to}"));
         cluster.closing_hint("see its lag with", &words!("group lag {}", group));
@@ -126,15 +120,55 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueRe
     }))
 }
 
-async fn undo(cluster: Cluster, args: ResetArgs, wholes: Vec<Range>) -> Result<Plan<Vec<QueueReset>, Vec<QueueReset>>> {
+/// The replica groups of these names. It fails if one has no master, so that no offset is moved then.
+async fn with_masters(cluster: &Cluster, names: BTreeSet<&String>) -> Result<BTreeMap<String, BrokerData>> {
+    let mut brokers = cluster.admin.clusters().await?.broker_addr_table;
+    brokers.retain(|name, _| names.contains(name));
+    for name in names {
+        cluster.admin.master(brokers.get(name).ok_or_else(|| Error::NoBroker { broker: name.clone() })?)?;
+    }
+    Ok(brokers)
+}
+
+async fn reset_brokers(cluster: &Cluster, args: &ResetArgs, brokers: &[BrokerData], to: ResetTo) -> Result<()> {
+    for broker in with_masters(cluster, brokers.iter().map(|it| &it.broker_name).collect()).await?.values() {
+        let reset = async |_: &BrokerData, master: &str| {
+            Ok(cluster.admin.reset_on(master, &args.group, &args.topic, to).await?)
+        };
+        cluster.at_master(broker, || false, reset).await?;
+    }
+    Ok(())
+}
+
+async fn reset_queues(cluster: &Cluster, group: &str, targets: &[(MessageQueue, i64)]) -> Result<()> {
+    for (name, broker) in with_masters(cluster, targets.iter().map(|(queue, _)| &queue.broker_name).collect()).await? {
+        let mut open = targets.iter().filter(|(queue, _)| queue.broker_name == name).peekable();
+        let reset = async |_: &BrokerData, master: &str| {
+            while let Some((queue, offset)) = open.peek().copied() {
+                cluster.admin.reset_queue_on(master, group, queue, *offset).await?;
+                open.next();
+            }
+            Ok(())
+        };
+        cluster.at_master(&broker, || false, reset).await?;
+    }
+    Ok(())
+}
+
+async fn undo(
+    mut cluster: Cluster,
+    args: ResetArgs,
+    wholes: Vec<Range>,
+) -> Result<Plan<Vec<QueueReset>, Vec<QueueReset>>> {
     let ResetArgs { group, topic, .. } = args;
-    let last = last_move(&cluster, &group, &topic).await?;
+    let last = last_move(&cluster, &group, &topic, &wholes).await?;
+    cluster.admin = cluster.admin.for_line(last.undo_line());
     let has_moved = |broker: &&String| last.before.keys().any(|(moved, _)| moved == *broker);
     for broker in BTreeSet::from_iter(wholes.iter().map(|it| &it.queue.broker_name).filter(|it| !has_moved(it))) {
-        note!(cluster, "note: {broker} has no record that the last reset moved a queue there");
+        note!(cluster, "note: {broker} has no recorded move to undo");
     }
     let mut changes = Vec::new();
-    let mut queues = Vec::new();
+    let mut targets = Vec::new();
     for Range { queue, from: begin, to: end } in wholes {
         let Some(before) = last.before.get(&(queue.broker_name.clone(), queue.queue_id)) else { continue };
         let Some(before) = *before else {
@@ -167,7 +201,7 @@ async fn undo(cluster: Cluster, args: ResetArgs, wholes: Vec<Range>) -> Result<P
             then,
             again,
         });
-        queues.push(queue);
+        targets.push((queue, then));
     }
     if changes.is_empty() {
         return Err(Failure::refused(format!("group {group} had no offsets in {topic} before its last reset")).into());
@@ -179,9 +213,7 @@ async fn undo(cluster: Cluster, args: ResetArgs, wholes: Vec<Range>) -> Result<P
         last.by
     );
     Ok(Plan::new(what, changes.clone(), async move {
-        for (queue, change) in queues.iter().zip(&changes) {
-            cluster.admin.reset_queue(&group, queue, change.then).await?;
-        }
+        reset_queues(&cluster, &group, &targets).await?;
         cluster.closing_note(format!("group {group} has its earlier offsets in topic {topic}"));
         Ok(changes)
     }))
@@ -207,8 +239,9 @@ record! {
     then: i64, "NEW";
 }
 
-pub async fn clone(cluster: Cluster, args: CloneArgs) -> Result<Plan<Vec<CopiedOffset>>> {
-    cluster.every_group(Needs::Master).await?;
+pub async fn clone(mut cluster: Cluster, args: CloneArgs) -> Result<Plan<Vec<CopiedOffset>>> {
+    name_line(&mut cluster, &args);
+    let brokers = cluster.every_group(Needs::Master).await?;
     if settings(&cluster, &args.from).await?.is_some_and(|config| LiteGroup::of(&config).is_some()) {
         return Err(Failure::refused(format!("`{}` is a lite group, whose offsets cannot be cloned", args.from)).into());
     }
@@ -237,8 +270,14 @@ pub async fn clone(cluster: Cluster, args: CloneArgs) -> Result<Plan<Vec<CopiedO
             note!(cluster, "nothing was changed: group {} has no offsets", args.from);
             return Ok(());
         }
-        for topic in &topics {
-            cluster.admin.clone_offsets(&args.from, &args.to, Some(topic)).await?;
+        let copy = async |_: &BrokerData, master: &str| {
+            for topic in &topics {
+                cluster.admin.clone_offsets_on(master, &args.from, &args.to, Some(topic)).await?;
+            }
+            anyhow::Ok(())
+        };
+        for broker in &brokers {
+            cluster.at_master(broker, || false, &copy).await?;
         }
         note!(cluster, "copied the offsets of group {} to group {}", args.from, args.to);
         Ok(())

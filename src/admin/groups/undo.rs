@@ -1,30 +1,66 @@
 //! Finds a consumer group's offsets from before its last reset, in the record of changes, so that the reset can be
 //! undone.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
 
 use anyhow::Result;
 
 use crate::admin::each_broker::only_master;
+use crate::admin::messages::range::Range;
 use crate::admin::text::words;
 use crate::admin::{Cluster, Failure};
 use crate::env::Millis;
 use crate::proto::body::changes::{ChangeQuery, RecordedChange, OFFSETS, TOPIC};
 use crate::proto::body::BrokerData;
+use crate::proto::message::hash::java_hash;
 
 /// The requests of one command lie so close together.
 const GAP_MS_MAX: u64 = 10_000;
+/// A command line that is repeated within this time counts as one command: its first run may have been interrupted.
+const REPEAT_MS_MAX: u64 = 600_000;
+/// Begins the name of an undo's line.
+const UNDO: &str = "undo-";
+
+/// Has the brokers record which command line moves the offsets.
+pub(super) fn name_line(cluster: &mut Cluster, args: &impl Debug) {
+    let line = format!("{args:?}{}", cluster.place());
+    cluster.admin = cluster.admin.for_line(format!("{:x}", java_hash(&line)));
+}
 
 /// The last command that has moved a group in a topic.
 pub(super) struct LastMove {
+    /// Of its first request.
     pub time: Millis,
     /// Its user, or else its address.
     pub by: String,
     /// By broker name and queue id. `None` where the group had no offset.
     pub before: BTreeMap<(String, i32), Option<i64>>,
+    /// The queues of `before` that were not at their target already.
+    moved: BTreeSet<(String, i32)>,
 }
 
-pub(super) async fn last_move(cluster: &Cluster, group: &str, topic: &str) -> Result<LastMove> {
+impl LastMove {
+    /// The name of the line that undoes it.
+    pub(super) fn undo_line(&self) -> String {
+        format!("{UNDO}{}", self.time.0)
+    }
+
+    /// Whether one of the queues that it has moved is not back yet.
+    async fn is_in_force(&self, cluster: &Cluster, group: &str, wholes: &[Range]) -> Result<bool> {
+        for Range { queue, from, to } in wholes {
+            let key = (queue.broker_name.clone(), queue.queue_id);
+            let Some(&Some(before)) = self.before.get(&key).filter(|_| self.moved.contains(&key)) else { continue };
+            if cluster.admin.committed(group, queue).await? != Some(before.clamp(*from, *to)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// The last move, or what an interrupted undo has left of the one before it.
+pub(super) async fn last_move(cluster: &Cluster, group: &str, topic: &str, wholes: &[Range]) -> Result<LastMove> {
     let query = ChangeQuery {
         kind: Some(OFFSETS.to_owned()),
         name: Some(group.to_owned()),
@@ -41,7 +77,11 @@ pub(super) async fn last_move(cluster: &Cluster, group: &str, topic: &str) -> Re
     }
     moves.sort_by_key(|(_, change)| change.time);
     let listed = || format!("{} lists what is recorded", cluster.command(&words!("cluster changes {}", group)));
-    match last_of(&moves) {
+    let last = match left_by_undo(&moves) {
+        Some(left) if left.is_in_force(cluster, group, wholes).await? => Some(left),
+        _ => last_of(&moves),
+    };
+    match last {
         _ if moves.last().is_some_and(|(_, last)| last.lacks_values) => {
             Err(Failure::refused("the last reset had too many queues to be recorded").into())
         }
@@ -69,25 +109,84 @@ async fn was_deleted_since(cluster: &Cluster, masters: &[BrokerData], topic: &st
     Ok(lists.iter().flat_map(|(_, list)| &list.changes).any(|it| is_deletion(it) && it.time >= time))
 }
 
-/// A command makes one request for each broker, or for each queue. It moves no queue twice.
+/// If the last command was an undo: the move that it undid, without the queues that it has put back.
+fn left_by_undo(moves: &[(String, RecordedChange)]) -> Option<LastMove> {
+    let line = moves.last()?.1.line()?;
+    let (undoing, earlier): (Vec<_>, Vec<_>) = moves.iter().cloned().partition(|(_, it)| it.line() == Some(line));
+    let mut undone = last_of(&earlier).filter(|undone| undone.undo_line() == line)?;
+    let put_back = BTreeSet::from_iter(undoing.iter().flat_map(queues_of));
+    undone.before.retain(|queue, _| !put_back.contains(queue));
+    Some(undone)
+}
+
 fn last_of(moves: &[(String, RecordedChange)]) -> Option<LastMove> {
     let (_, last) = moves.last()?;
-    let mut before = BTreeMap::new();
+    let requests = match last.line() {
+        Some(line) => requests_of_line(moves, last, line),
+        None => requests_of_other_tool(moves, last),
+    };
+    let by = last.user.clone().unwrap_or_else(|| last.address.clone());
+    let mut found = LastMove { time: last.time, by, before: BTreeMap::new(), moved: BTreeSet::new() };
+    for request in requests {
+        let (_, change) = request;
+        found.time = change.time;
+        for queue in queues_of(request) {
+            let id = queue.1.to_string();
+            if change.old.get(&id) != change.new.get(&id) {
+                found.moved.insert(queue.clone());
+            }
+            found.before.insert(queue, change.old.get(&id).and_then(|offset| offset.parse().ok()));
+        }
+    }
+    Some(found)
+}
+
+/// Newest first, at each broker back to the request of another command. Repeats may have moved a queue several times.
+fn requests_of_line<'a>(
+    moves: &'a [(String, RecordedChange)],
+    last: &RecordedChange,
+    line: &str,
+) -> Vec<&'a (String, RecordedChange)> {
+    let mut ended = BTreeSet::new();
+    let mut requests = Vec::new();
+    for request in moves.iter().rev() {
+        let (broker, change) = request;
+        let is_in_time =
+            change.command == last.command || line.starts_with(UNDO) || last.time.since(change.time) <= REPEAT_MS_MAX;
+        if change.line() == Some(line) && is_in_time && !ended.contains(broker) {
+            requests.push(request);
+        } else {
+            ended.insert(broker);
+        }
+    }
+    requests
+}
+
+/// Newest first. Such a command makes one request for each broker, or for each queue. It moves no queue twice.
+fn requests_of_other_tool<'a>(
+    moves: &'a [(String, RecordedChange)],
+    last: &RecordedChange,
+) -> Vec<&'a (String, RecordedChange)> {
+    let mut seen = BTreeSet::new();
     let mut later = BTreeMap::new();
-    // Other tools do not name their commands.
-    for (broker, change) in moves.iter().rev().filter(|(_, it)| (&it.command, &it.user) == (&last.command, &last.user))
-    {
-        let queue =
-            |id: &String| Some(((broker.clone(), id.parse().ok()?), change.old.get(id).and_then(|it| it.parse().ok())));
-        let queues = BTreeMap::from_iter(change.old.keys().chain(change.new.keys()).filter_map(queue));
+    let mut requests = Vec::new();
+    // Apache's tools do not name their commands.
+    for request in moves.iter().rev().filter(|(_, it)| (&it.command, &it.user) == (&last.command, &last.user)) {
+        let (broker, change) = request;
+        let queues = queues_of(request);
         // The clocks of two brokers may differ, so a named command has a gap only within one.
         let next = later.insert(last.command.as_ref().map(|_| broker), change.time).unwrap_or(change.time);
-        if next.since(change.time) > GAP_MS_MAX || queues.keys().any(|queue| before.contains_key(queue)) {
+        if next.since(change.time) > GAP_MS_MAX || !queues.is_disjoint(&seen) {
             break;
         }
-        before.extend(queues);
+        seen.extend(queues);
+        requests.push(request);
     }
-    Some(LastMove { time: last.time, by: last.user.clone().unwrap_or_else(|| last.address.clone()), before })
+    requests
+}
+
+fn queues_of((broker, change): &(String, RecordedChange)) -> BTreeSet<(String, i32)> {
+    change.old.keys().chain(change.new.keys()).filter_map(|id| Some((broker.clone(), id.parse().ok()?))).collect()
 }
 
 #[cfg(test)]

@@ -1,11 +1,13 @@
 //! The offset range to read in each queue of a topic.
 
+use std::collections::BTreeSet;
+
 use anyhow::Result;
 use futures::future::try_join;
 
 use crate::admin::each_broker::of_broker;
 use crate::admin::text::words;
-use crate::admin::{Cluster, Failure};
+use crate::admin::{Cluster, Failure, Needs};
 use crate::client::{MessageQueue, Received};
 
 /// A part of one queue.
@@ -29,6 +31,16 @@ impl Range {
     pub fn len(&self) -> i64 {
         (self.to - self.from).max(0)
     }
+}
+
+/// Fails if a replica group that may have queues of the topic is down, unless `--partial` was given.
+pub async fn require_all_queues(cluster: &Cluster, topic: &str) -> Result<()> {
+    let down = BTreeSet::from_iter(cluster.admin.known_groups().await?.down().cloned());
+    if down.is_empty() || cluster.admin.left_without(&down, topic).await {
+        cluster.has_named_lost.set(true);
+        return Ok(());
+    }
+    cluster.every_group(Needs::Messages).await.map(drop)
 }
 
 /// The queues of a topic that can be read; at least one.

@@ -176,7 +176,9 @@ impl CopySender {
 
     async fn is_ordered(&mut self, cluster: &Cluster, topic: &str) -> bool {
         if !self.is_ordered.contains_key(topic) {
-            let is_ordered = !names::is_retry_topic(topic) && order::is_ordered_anywhere(cluster, topic).await;
+            // Sending by key does an unordered topic no harm.
+            let is_ordered =
+                !names::is_retry_topic(topic) && order::is_ordered_anywhere(cluster, topic).await.unwrap_or(true);
             self.is_ordered.insert(topic.to_owned(), is_ordered);
         }
         self.is_ordered[topic]

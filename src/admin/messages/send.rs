@@ -188,7 +188,9 @@ impl<'a> Sender<'a> {
             }
             None => None,
         };
-        let is_topic_ordered = options.bodies_have_keys && order::is_ordered_anywhere(cluster, &args.topic).await;
+        // Sending by key does an unordered topic no harm.
+        let is_topic_ordered =
+            options.bodies_have_keys && order::is_ordered_anywhere(cluster, &args.topic).await.unwrap_or(true);
         let has_failed = Mutex::new(false);
         let sender = Sender {
             cluster,

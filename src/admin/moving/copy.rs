@@ -80,7 +80,7 @@ pub async fn copy(cluster: &Cluster, old: &Side, new: &mut Side, wanted: Invento
 }
 
 /// The consume modes that `old` has and `new` lacks, for the groups and topics in `wanted`. RocketMQ 4 has none.
-async fn missing_modes(
+pub async fn missing_modes(
     cluster: &Cluster,
     old: &Side,
     new: &Side,

@@ -5,12 +5,14 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use clap::Args;
 
-use super::copy::{copy, missing};
+use super::copy::{copy, missing, missing_modes};
+use super::pause;
 use super::side::Side;
 use crate::admin::definition::change::Change;
 use crate::admin::definition::inventory::{is_applications, users_of, Inventory};
 use crate::admin::definition::{keep_backlogs, note_keys, summary, Difference, Secrets};
 use crate::admin::topics::keys::{KeyPlan, OrderedArgs};
+use crate::admin::topics::removal::put_checked;
 use crate::admin::{note, Cluster, Failure, Plan};
 
 #[derive(Debug, Args)]
@@ -43,6 +45,9 @@ pub async fn init(
     cluster.caught_up(&[&args.from, &args.broker]).await?;
     let old = Side::of(&cluster, &args.from).await?;
     let mut new = Side::of(&cluster, &args.broker).await?;
+    if args.keys.cancels() {
+        return pause::cancel::plan(&cluster, &Vec::from_iter(old.has.topics.keys()), &args.keys).await;
+    }
     if old.broker.cluster != new.broker.cluster && !args.without_users {
         let failure = Failure::refused(format!(
             "{} and {} are in different clusters, so secrets are not copied",
@@ -50,8 +55,12 @@ pub async fn init(
         ));
         return Err(failure.hint("add `--without-users`").into());
     }
-    let mut wants = if args.only_users { Inventory::default() } else { old.has.clone() };
+    let mut wants = if args.only_users { Inventory::default() } else { old.has.clone().before_pauses() };
     wants.topics.retain(|topic, _| is_applications(topic));
+    // A source that cannot record a pause only shows that the topic is closed.
+    for (name, pause) in &new.has.pauses {
+        wants.topics.entry(name.clone()).and_modify(|topic| topic.perm = pause.perm_after);
+    }
     if !args.without_users {
         (wants.users, new.has.users) = (users_of(&cluster, &old.broker).await?, users_of(&cluster, &new.broker).await?);
     }
@@ -65,19 +74,24 @@ pub async fn init(
     }
     let keys = KeyPlan::of(&cluster, ordered, &args.keys).await?;
     let rows: Vec<_> = change.rows.iter().cloned().chain(keys.moving().map(Difference::of_keys)).collect();
-    if rows.is_empty() {
+    if rows.is_empty() && missing_modes(&cluster, &old, &new, &wants).await?.is_empty() {
         note!(cluster, "nothing to change: {} has all of {}", args.broker, args.from);
         return Ok(Plan::without_change(async { Ok(Vec::new()) }));
     }
     let mut added = missing(&wants, &new.has);
-    let what = format!("{} on {}", summary(&rows), args.broker);
+    let changes = if rows.is_empty() { "set consume modes".to_owned() } else { summary(&rows) };
+    let what = format!("{changes} on {}", args.broker);
     Ok(Plan::new(what.clone(), rows.clone(), async move {
         secrets.put_users(&cluster, (&new.broker, &new.master), &change.users).await?;
         if !args.only_users {
             added.groups = wants.groups.clone();
             copy(&cluster, &old, &mut new, added).await?;
-            let opened = Change::of(&args.broker, &new.has, &wants).topics;
-            keys.carry_out(&cluster, async || Ok(cluster.admin.put_topics_on(&new.master, &opened).await?)).await?;
+            let mut opened = Change::of(&args.broker, &new.has, &wants).topics;
+            keys.keep_closed(&mut opened);
+            let put = async || {
+                put_checked(&cluster, (new.name(), new.master.as_str()), &new.has.topics, opened.clone()).await
+            };
+            keys.carry_out(&cluster, put).await?;
         }
         cluster.closing_note(format!("done: {what}"));
         Ok(rows)

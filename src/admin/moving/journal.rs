@@ -23,6 +23,8 @@ pub enum Ordered {
     Pause,
     /// Let a key's messages overtake once
     Ignore,
+    /// End an unfinished pause, and leave the keys in their old queues
+    Cancel,
 }
 
 /// In the order in which they follow each other.

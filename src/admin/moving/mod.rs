@@ -12,5 +12,4 @@ mod side;
 mod steps;
 
 pub use self::journal::Ordered;
-pub(crate) use self::pause::FAILING_LIMIT;
 pub(super) use self::rules::named;

@@ -10,7 +10,7 @@ use serde_json::{json, Value};
 
 use super::copy::missing;
 use super::journal::{Journal, Ordered, Stage, FILE_BYTES_MAX};
-use super::pause::FAILING_LIMIT;
+use super::pause::readers::{warn_of_locked_topics, Readers};
 use super::remaining::{rest_after, Patience};
 use super::rules::{named, objections};
 use super::side::Side;
@@ -18,6 +18,7 @@ use super::steps::advance;
 use crate::admin::definition::file::written;
 use crate::admin::definition::inventory::users_of;
 use crate::admin::failure::{self, story, Kind};
+use crate::admin::persist::FAILING_LIMIT;
 use crate::admin::text::{count, span, words};
 use crate::admin::topics::order::is_ordered;
 use crate::admin::{note, record, Cluster, Failure, Plan};
@@ -36,7 +37,7 @@ pub struct ReplaceArgs {
     /// Name of the broker that takes its traffic
     #[arg(long, value_name = "BROKER")]
     with: String,
-    /// What to do with ordered topics, whose keys move to other queues; required if there are any
+    /// What to do with ordered topics, whose keys move to other queues; required if there are any. `cancel` is `--undo`
     #[arg(long, value_name = "HOW")]
     ordered: Option<Ordered>,
     /// A further topic whose producers choose queues by key; repeatable
@@ -50,6 +51,18 @@ pub struct ReplaceArgs {
     undo: bool,
     #[command(flatten)]
     patience: Patience,
+}
+
+impl ReplaceArgs {
+    fn undoes(&self) -> bool {
+        self.undo || self.ordered == Some(Ordered::Cancel)
+    }
+
+    /// The command that resumes from this plan file.
+    fn line(&self, file: &Path) -> String {
+        let undo = if self.undoes() { " --undo" } else { "" };
+        words!("broker replace {} --with {} --plan {}", self.broker, self.with, file.display()) + undo
+    }
 }
 
 #[derive(Debug, Args)]
@@ -89,7 +102,7 @@ pub async fn step(
     let mut journal = prepare(&cluster, &args, saved.clone()).await?;
     Ok(Plan::new(question(&journal), steps(&journal, &args), async move {
         let awaited = if saved.as_ref() == Some(&journal) {
-            advance(&cluster, &mut journal, &args.patience).await?
+            advance(&cluster, &mut journal, &args.patience, &args.line(Path::new("FILE"))).await?
         } else {
             None
         };
@@ -128,7 +141,7 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
             }
         }
         let began = clock.monotonic();
-        let outcome = advance(cluster, &mut journal, &args.patience).await;
+        let outcome = advance(cluster, &mut journal, &args.patience, &args.line(file)).await;
         let is_long = stage == Stage::Watching && outcome.is_ok();
         let line = match outcome {
             Ok(None) if stage == journal.stage => break,
@@ -185,10 +198,11 @@ async fn prepare(cluster: &Cluster, args: &ReplaceArgs, saved: Option<Journal>) 
             .into());
     }
     match saved {
-        None if args.undo => Err(Failure::usage("`--undo` needs the plan that the replacement has saved").into()),
-        Some(mut journal) if args.undo => {
+        None if args.undoes() => Err(Failure::usage("`--undo` needs the plan that the replacement has saved").into()),
+        Some(mut journal) if args.undoes() => {
             if journal.stage < Stage::Undoing {
-                if journal.ordered.is_some() && journal.stage >= Stage::Opening {
+                let moved_from = if journal.paused.is_empty() { Stage::Opening } else { Stage::Reopening };
+                if journal.ordered.is_some() && journal.stage >= moved_from {
                     note!(cluster, "warning: the keys of ordered topics move back without a pause, so their messages can overtake once");
                 }
                 journal.enter(Stage::Undoing);
@@ -233,12 +247,22 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
     reasons.extend(unknown.map(|topic| format!("{} has no topic `{topic}`", args.broker)));
     let mut journal = Journal::new(&args.broker, &args.with, args.ordered);
     journal.pins = cluster.admin.key_queues_by_topic().await?;
-    let mut ordered: BTreeSet<_> = (old.has.application_topics().filter(|topic| is_writable(topic.perm)))
-        .filter(|it| {
-            is_ordered(it) || journal.pins.contains_key(&it.topic_name) || args.ordered_topic.contains(&it.topic_name)
-        })
-        .map(|topic| topic.topic_name.clone())
-        .collect();
+    let open =
+        Vec::from_iter(old.has.application_topics().filter(|topic| is_writable(topic.perm)).map(|it| &it.topic_name));
+    let has_keys = |topic: &&String| {
+        is_ordered(&old.has.topics[*topic])
+            || old.has.key_queues.contains_key(*topic)
+            || journal.pins.contains_key(*topic)
+            || args.ordered_topic.contains(topic)
+    };
+    let mut ordered: BTreeSet<String> = open.iter().copied().filter(has_keys).cloned().collect();
+    let readers = Readers::of(cluster, std::slice::from_ref(&old.broker), &open).await?;
+    let locked = named(readers.ordered_topics.difference(&ordered));
+    if args.ordered == Some(Ordered::Pause) {
+        ordered.extend(readers.ordered_topics.iter().cloned());
+    } else if args.ordered.is_none() {
+        warn_of_locked_topics(cluster, &locked);
+    }
     for topic in &ordered {
         let list = key_queues::in_route(&cluster.route(topic).await?);
         journal.lists.extend(list.contains_key(&args.broker).then(|| (topic.clone(), list)));
@@ -249,6 +273,9 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
             "these topics are ordered: {}; choose `--ordered pause` or `--ordered ignore`",
             named(&ordered)
         ));
+    }
+    if args.ordered == Some(Ordered::Pause) {
+        reasons.extend(readers.objection(&Vec::from_iter(&ordered), &args.patience.ignore_group));
     }
     if !reasons.is_empty() {
         let failure = Failure::refused(format!(

@@ -37,6 +37,8 @@ pub fn objections(old: &Side, new: &Side, accepted: &[String]) -> Vec<String> {
         format!("{from} is in cluster {ours}, and {to} in {theirs}; start it with the same brokerClusterName"),
     );
     object(!new.is_writable(), format!("{to} is drained"));
+    let paused = named(old.has.pauses.keys());
+    object(!paused.is_empty(), format!("{paused} are paused; `metaq cluster health` shows how to finish that"));
     let differing = |key: &str| {
         let (ours, theirs) = (old.setting(key), new.setting(key));
         format!("{key} is `{ours}` at {from}, and `{theirs}` at {to}; set it there, or pass `--accept {key}`")
@@ -95,15 +97,13 @@ pub fn moved(journal: &Journal, old: &Side, new: &Side) -> Vec<TopicConfig> {
     wanted.filter_map(|topic| new.has.topics.get(&topic.topic_name)).cloned().collect()
 }
 
-/// The permission that a paused topic has at each broker at this stage.
-pub fn paused_perms(journal: &Journal, before: &BTreeMap<String, i32>) -> BTreeMap<String, i32> {
+/// The permission that a paused topic has at each broker once its pause has ended, or is undone.
+pub fn perms_after_pause(journal: &Journal, before: &BTreeMap<String, i32>) -> BTreeMap<String, i32> {
     let mut perms = before.clone();
     let at_old = before.get(&journal.old).copied().unwrap_or(0);
-    match journal.stage {
-        Stage::Undoing => {}
-        Stage::Pausing => perms.values_mut().for_each(|perm| *perm &= !WRITE),
+    if journal.stage != Stage::Undoing {
         // It stays closed at the old broker, for a producer whose route is stale.
-        _ => perms.extend([(journal.old.clone(), at_old & !WRITE), (journal.new.clone(), at_old)]),
+        perms.extend([(journal.old.clone(), at_old & !WRITE), (journal.new.clone(), at_old)]);
     }
     perms
 }

@@ -1,31 +1,49 @@
 //! Advances `metaq broker replace` by one step. A step first reconciles both brokers with the current stage. So it is
 //! idempotent, and covers a topic that was created meanwhile or a change that an election has lost.
 
+use std::collections::BTreeSet;
+
 use anyhow::Result;
 
 use super::copy::{copy, missing, with_perm};
 use super::journal::{Journal, Stage};
-use super::pause::{self, Progress};
+use super::pause::progress::{progress, Progress};
+use super::pause::stored::put_topics;
 use super::remaining::{self, Patience, Since};
-use super::rules::{moved, moved_key_queues, paused_perms, to_open};
+use super::rules::{moved, moved_key_queues, perms_after_pause, to_open};
 use super::side::Side;
 use crate::admin::brokers::drain::set_broker_writable;
 use crate::admin::text::span;
-use crate::admin::topics::order::{is_ordered, store_lists};
+use crate::admin::topics::order::store_lists;
 use crate::admin::topics::routes::unrouted;
 use crate::admin::{note, Cluster};
 use crate::env::Canary;
 use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::body::TopicConfig;
-use crate::proto::key_queues::KeyQueues;
+use crate::proto::key_pause::Pause;
 
-/// Returns what the stage waits for; `None` if the next stage has begun.
-pub async fn advance(cluster: &Cluster, journal: &mut Journal, patience: &Patience) -> Result<Option<String>> {
+/// Returns what the stage waits for; `None` if the next stage has begun. Until the last one has ended, `cluster health`
+/// shows `line` as the way to finish.
+pub async fn advance(
+    cluster: &Cluster,
+    journal: &mut Journal,
+    patience: &Patience,
+    line: &str,
+) -> Result<Option<String>> {
     if matches!(journal.stage, Stage::Done | Stage::Undone) {
         return Ok(None);
     }
     let old = Side::of(cluster, &journal.old).await?;
     let mut new = Side::of(cluster, &journal.new).await?;
+    if matches!(journal.stage, Stage::Copying | Stage::Undoing) && journal.since.is_none() {
+        cluster.admin.note_replacement(&journal.old, Some(line)).await?;
+    }
+    let is_open = |topic: &String| old.has.topics.get(topic).is_some_and(|it| is_writable(it.perm));
+    if matches!(journal.stage, Stage::Draining | Stage::Reopening) && journal.paused.keys().any(is_open) {
+        // Another command has cancelled the pause.
+        journal.enter(Stage::Pausing);
+        return Ok(None);
+    }
     if journal.stage != Stage::Undoing {
         let lacking = missing(&old.has, &new.has);
         copy(cluster, &old, &mut new, lacking).await?;
@@ -46,6 +64,9 @@ pub async fn advance(cluster: &Cluster, journal: &mut Journal, patience: &Patien
         Stage::Undoing | Stage::Undone | Stage::Done => (step.undo().await?, Stage::Undone),
     };
     if awaited.is_none() {
+        if matches!(next, Stage::Done | Stage::Undone) {
+            cluster.admin.note_replacement(&journal.old, None).await?;
+        }
         journal.enter(next);
     }
     Ok(awaited)
@@ -102,38 +123,68 @@ impl Step<'_> {
         self.await_routes(&self.new, &topics, is_writable).await
     }
 
-    /// Gives the paused topics the permissions of this stage, and returns their brokers.
-    async fn set_paused(&self) -> Result<Vec<Side>> {
-        let perms: Vec<_> =
-            self.journal.paused.iter().map(|(topic, before)| (topic, paused_perms(self.journal, before))).collect();
-        let names = std::collections::BTreeSet::from_iter(perms.iter().flat_map(|(_, perms)| perms.keys()));
+    /// The brokers of the paused topics.
+    async fn paused_sides(&self) -> Result<Vec<Side>> {
+        let journal = &*self.journal;
+        let names = journal.paused.values().flat_map(|perms| perms.keys().chain([&journal.new]));
         let mut sides = Vec::new();
-        for name in names {
+        for name in BTreeSet::from_iter(names) {
             sides.push(Side::of(self.cluster, name).await?);
-        }
-        for (side, (topic, perms)) in sides.iter().flat_map(|side| perms.iter().map(move |of_topic| (side, of_topic))) {
-            let change =
-                side.has.topics.get(*topic).zip(perms.get(side.name())).filter(|(topic, perm)| topic.perm != **perm);
-            if let Some((topic, perm)) = change {
-                self.cluster.admin.put_topic_on(&side.master, &with_perm(topic, *perm)).await?;
-            }
         }
         Ok(sides)
     }
 
+    /// Closes the paused topics at one broker, and records their pause.
+    async fn close_paused(&self, side: &Side) -> Result<()> {
+        let mut closed = Vec::new();
+        for (name, perms) in &self.journal.paused {
+            // Once the wait has begun, only a topic that is open again needs the request.
+            let is_due = |topic: &&TopicConfig| is_writable(topic.perm) || self.journal.since.is_none();
+            let Some(topic) = side.has.topics.get(name).filter(is_due) else { continue };
+            let mut request = with_perm(topic, topic.perm & !WRITE);
+            if let Some(list) = self.journal.lists.get(name).filter(|_| !side.has.pauses.contains_key(name)) {
+                let from = side.has.key_queues.get(name).unwrap_or(list).clone();
+                let perm_after = perms_after_pause(self.journal, perms).get(side.name()).copied().unwrap_or(topic.perm);
+                let pause = Pause::new(topic, from, moved_key_queues(self.journal, list), perm_after);
+                request.attributes.extend([pause.addition()]);
+            }
+            closed.push(request);
+        }
+        put_topics(self.cluster, &side.master, &closed).await
+    }
+
+    /// Gives the paused topics their final permissions, and removes their records.
+    async fn end_pause(&self) -> Result<()> {
+        for side in self.paused_sides().await? {
+            let mut opened = Vec::new();
+            for (name, perms) in &self.journal.paused {
+                let Some(topic) = side.has.topics.get(name) else { continue };
+                let perm = perms_after_pause(self.journal, perms).get(side.name()).copied().unwrap_or(topic.perm);
+                let mut request = with_perm(topic, perm);
+                request.attributes.extend(side.has.pauses.contains_key(name).then(Pause::removal));
+                opened.push(request);
+            }
+            put_topics(self.cluster, &side.master, &opened).await?;
+        }
+        Ok(())
+    }
+
     async fn pause(&mut self) -> Result<Option<String>> {
         let cluster = self.cluster;
-        let sides = self.set_paused().await?;
+        let sides = self.paused_sides().await?;
+        for side in &sides {
+            self.close_paused(side).await?;
+        }
         // Producers use key queues whatever their permission.
         for topic in
             cluster.admin.key_queues_by_topic().await?.keys().filter(|topic| self.journal.paused.contains_key(*topic))
         {
-            cluster.admin.unfix_queues(topic).await?;
+            cluster.admin.delete_order_entry(topic).await?;
         }
         // From now on routes have the new lists, so no client keeps an old one beyond the pause.
         self.store_lists(|topic| self.journal.paused.contains_key(topic)).await?;
         let paused: Vec<&String> = self.journal.paused.keys().collect();
-        Ok(match pause::progress(cluster, &sides, &paused, &self.patience.ignore_group).await? {
+        Ok(match progress(cluster, &sides, &paused, &self.patience.ignore_group).await? {
             Progress::Unrouted(awaited) => {
                 self.journal.since = None;
                 Some(awaited)
@@ -150,20 +201,6 @@ impl Step<'_> {
         store_lists(
             self.cluster,
             lists.map(|(topic, before)| (topic.clone(), Some(moved_key_queues(self.journal, before)))).collect(),
-        )
-        .await
-    }
-
-    /// A topic needs no list any more if one broker has all its keys, or if only `--ordered-topic` has named it.
-    async fn drop_spare_lists(&self) -> Result<()> {
-        let is_spare = |(topic, before): &(&String, &KeyQueues)| {
-            let is_shared = moved_key_queues(self.journal, before).len() > 1
-                && self.new.has.topics.get(*topic).is_some_and(is_ordered);
-            !is_shared && !self.journal.pins.contains_key(*topic)
-        };
-        store_lists(
-            self.cluster,
-            self.journal.lists.iter().filter(is_spare).map(|(topic, _)| (topic.clone(), None)).collect(),
         )
         .await
     }
@@ -189,9 +226,9 @@ impl Step<'_> {
         }
         // The NameServers' key queues come first: with them a producer sees all queues at once, however the brokers open them.
         for (topic, before) in &self.journal.pins {
-            self.cluster.admin.fix_queues(topic, &moved_key_queues(self.journal, before)).await?;
+            self.cluster.admin.put_order_entry(topic, &moved_key_queues(self.journal, before)).await?;
         }
-        self.set_paused().await.map(|_| None)
+        self.end_pause().await.map(|()| None)
     }
 
     async fn watch(&mut self) -> Result<Option<String>> {
@@ -199,23 +236,29 @@ impl Step<'_> {
         set_broker_writable(self.cluster, self.old.name(), false).await?;
         let found = remaining::scan(self.cluster, &self.old, self.patience, self.journal.since).await?;
         self.journal.since = found.since.as_deref().and_then(|since| since.parse().ok());
-        if found.is_done {
-            self.drop_spare_lists().await?;
+        if found.is_done && self.cluster.env.canary(Canary::ReplaceDropsKeyQueues) {
+            let lists = self.journal.lists.iter().filter(|(_, list)| moved_key_queues(self.journal, list).len() == 1);
+            store_lists(self.cluster, lists.map(|(topic, _)| (topic.clone(), None)).collect()).await?;
         }
         Ok((!found.is_done).then(|| found.awaited(self.patience)))
     }
 
-    async fn undo(&self) -> Result<Option<String>> {
+    async fn undo(&mut self) -> Result<Option<String>> {
         set_broker_writable(self.cluster, self.old.name(), true).await?;
-        self.set_paused().await?;
         for (topic, before) in &self.journal.pins {
-            self.cluster.admin.fix_queues(topic, before).await?;
+            self.cluster.admin.put_order_entry(topic, before).await?;
         }
         store_lists(
             self.cluster,
             self.journal.lists.iter().map(|(topic, it)| (topic.clone(), Some(it.clone()))).collect(),
         )
         .await?;
+        if self.journal.paused.keys().any(|topic| self.new.has.pauses.contains_key(topic)) {
+            if let awaited @ Some(_) = self.await_calm(0, "clients to learn of the old queues") {
+                return Ok(awaited);
+            }
+        }
+        self.end_pause().await?;
         let mut topics = moved(self.journal, &self.old, &self.new);
         topics.retain(|topic| is_writable(topic.perm) && !self.journal.open_before.contains(&topic.topic_name));
         let at_old: Vec<_> =

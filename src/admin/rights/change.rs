@@ -1,6 +1,7 @@
 //! Edits a user's ACL entries. A request replaces all entries of a resource, so each edit reads them first.
 
-use std::collections::BTreeSet;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{anyhow, Result};
 
@@ -69,8 +70,9 @@ impl Edit {
 
 /// Makes the edits at every master.
 pub(super) async fn apply(cluster: &Cluster, user: &str, edits: &[Edit]) -> Result<()> {
-    let mut changed = 0;
-    let mut surprises = BTreeSet::new();
+    // The policy that each changed broker had. A repeated attempt writes again what is in force, but not confirmed.
+    let originals = RefCell::new(BTreeMap::<String, Policy>::new());
+    let surprises = RefCell::new(BTreeSet::new());
     let change = async |broker: &BrokerData, master: &str| {
         let broker = only_master(broker);
         if !cluster.admin.users(&broker).await?.iter().any(|known| known.username.as_deref() == Some(user)) {
@@ -80,15 +82,19 @@ pub(super) async fn apply(cluster: &Cluster, user: &str, edits: &[Edit]) -> Resu
         let mut edited = before.entries().to_vec();
         edits.iter().for_each(|edit| edit.apply(&mut edited));
         let after = Policy::of(edited).map_err(Failure::refused)?;
-        surprises.extend(edits.iter().flat_map(|edit| edit.surprises(&after)));
+        surprises.borrow_mut().extend(edits.iter().flat_map(|edit| edit.surprises(&after)));
         if after != before {
-            save(cluster, (&broker, master), user, &before, &after).await?;
-            changed += 1;
+            originals.borrow_mut().insert(broker.broker_name.clone(), before);
+        }
+        let original = originals.borrow().get(&broker.broker_name).cloned();
+        if let Some(original) = original {
+            save(cluster, (&broker, master), user, &original, &after).await?;
         }
         Ok(true)
     };
     cluster.change_every_group(vec![(Row::User(user.to_owned()), marks::Edit::Replace)], change).await?;
-    surprises.iter().for_each(|surprise| note!(cluster, "warning: {surprise}"));
+    let changed = originals.take().len() as i64;
+    surprises.take().iter().for_each(|surprise| note!(cluster, "warning: {surprise}"));
     match (changed, edits) {
         (0, [Edit::Add(_) | Edit::Replace(_), ..]) => note!(cluster, "user `{user}` has these entries already"),
         (0, _) => {

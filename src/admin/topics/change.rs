@@ -11,13 +11,16 @@ use serde::{Deserialize, Serialize};
 use super::groups_of;
 use super::keys::{at_all_brokers, KeyPlan, OrderedArgs, Wanted};
 use super::order::{configs_at, is_ordered_anywhere};
+use super::removal::Removal;
 use super::shrink::{warn_of_unread_queues, Backlog};
+use super::unfinished::refuse_existing;
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::definition::checks::refusal;
 use crate::admin::each_broker::{only_master, ROUTE_CHANGES_AT_ONCE};
 use crate::admin::failure::{self, Kind};
 use crate::admin::groups::remove::members_of;
 use crate::admin::messages::waiting;
+use crate::admin::moving::pause;
 use crate::admin::moving::rules::named;
 use crate::admin::text::{count, words};
 use crate::admin::{note, record, Cluster, Failure, Plan};
@@ -25,10 +28,11 @@ use crate::broker::attributes::SETTABLE_TOPIC_ATTRIBUTES;
 use crate::broker::lite::{is_lite_parent, EXPIRATION};
 use crate::broker::topics::QUEUES_MAX;
 use crate::proto::body::topic::ATTRIBUTE_MESSAGE_TYPE;
-use crate::proto::body::{permission, BrokerData, QueueData, TopicConfig};
-use crate::proto::key_queues;
-use crate::proto::marks::{Edit, Row};
+use crate::proto::body::{permission, BrokerData, QueueData, TopicConfig, TopicRouteData};
+use crate::proto::marks::{Edit, KeptFields, Row};
 use crate::proto::message::system::is_system_topic;
+use crate::proto::remoting::response;
+use crate::proto::{key_pause, key_queues};
 
 /// How long NameServers may take to hear of a change.
 const ROUTE_LIMIT: Duration = Duration::from_secs(10);
@@ -88,6 +92,17 @@ pub struct UpdateTopic {
     pub expire_now: bool,
     #[command(flatten)]
     pub keys: OrderedArgs,
+}
+
+impl UpdateTopic {
+    fn kept_fields(&self) -> KeptFields {
+        KeptFields {
+            read_queues: self.read_queues.or(self.queues).is_none(),
+            write_queues: self.queues.is_none(),
+            // A pause changes the permission too.
+            permission: self.perm.is_none() && self.keys.ordered.is_none(),
+        }
+    }
 }
 
 #[derive(Debug, Args)]
@@ -175,25 +190,17 @@ impl Permission {
 }
 
 pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<()> {
-    if !args.replace {
-        if let Ok(route) = cluster.admin.route(&args.topic).await {
-            let holders = route.queue_datas.into_iter().map(|queues| queues.broker_name).collect();
-            return Err(cluster.exists_already("topic", &args.topic, &holders).await.into());
-        }
-    }
     let mut config = TopicConfig::new(&args.topic, args.queues, args.perm.bits());
     config.read_queue_nums = args.read_queues.unwrap_or(args.queues);
     config.order = args.order;
     config.attributes.extend(args.attributes);
     config.attributes.extend(args.message_type.map(MessageType::attribute));
     check_expiration(&config)?;
+    let ordered = if args.replace { OrderedArgs::default() } else { refuse_existing(&cluster, &config).await? };
     let abandoned = abandoned_by(&cluster, &config).await;
-    let keys = KeyPlan::of(
-        &cluster,
-        [(args.topic.clone(), wanted_by_create(&cluster, &config).await?)].into(),
-        &OrderedArgs::default(),
-    )
-    .await?;
+    let keys =
+        KeyPlan::of(&cluster, [(args.topic.clone(), wanted_by_create(&cluster, &config).await?)].into(), &ordered)
+            .await?;
     let edits = vec![(Row::Topic(args.topic.clone()), if args.replace { Edit::Replace } else { Edit::Add })];
     let put =
         async |_: &BrokerData, master: &str| Ok(cluster.admin.put_topic_on(master, &config).await.map(|()| true)?);
@@ -225,8 +232,7 @@ fn check_expiration(config: &TopicConfig) -> Result<(), Failure> {
 
 /// An existing topic keeps the attributes that the command does not name, and so its type.
 async fn wanted_by_create(cluster: &Cluster, config: &TopicConfig) -> Result<Wanted> {
-    let was_ordered =
-        at_all_brokers(cluster, async |all| Ok(is_ordered_anywhere(all, &config.topic_name).await)).await?;
+    let was_ordered = at_all_brokers(cluster, async |all| is_ordered_anywhere(all, &config.topic_name).await).await?;
     let names_type = config.attributes.contains_key(ATTRIBUTE_MESSAGE_TYPE);
     let mut wanted = Wanted {
         was_ordered,
@@ -260,12 +266,21 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
             .into());
     }
     let before = present_configs(&cluster, &args.topic).await?;
+    if args.keys.cancels() {
+        return pause::cancel::plan(&cluster, &[&args.topic], &args.keys).await?.apply.await.map(drop);
+    }
     let mut configs = before.clone();
+    if args.keys.ordered.is_some() {
+        pause::assume_finished(&cluster, &mut configs);
+    } else if args.perm.is_some() && before.iter().any(|(_, it)| it.attributes.contains_key(key_pause::ATTRIBUTE)) {
+        return Err(pause::refusal(&cluster, &args.topic).into());
+    }
     let kept = set_queues(&cluster, &args, &mut configs).await?;
-    let mut wanted = Wanted::default();
+    let mut wanted = Wanted { is_named: args.queues.is_some() || args.keys.ordered.is_some(), ..Wanted::default() };
     for ((broker, config), (_, old)) in configs.iter_mut().zip(&before) {
         config.perm = args.perm.map_or(config.perm, |perm| perm.applied_to(config.perm));
         config.attributes.remove(key_queues::ATTRIBUTE);
+        config.attributes.remove(key_pause::ATTRIBUTE);
         config.attributes.extend(args.attributes.iter().cloned());
         config.attributes.extend(args.message_type.map(MessageType::attribute));
         if args.attributes.iter().any(|(key, _)| key == EXPIRATION) {
@@ -282,6 +297,7 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
     let concerns_keys = args.queues.is_some() || args.message_type.is_some() || args.keys.ordered.is_some();
     let wanted = BTreeMap::from_iter(concerns_keys.then(|| (args.topic.clone(), wanted)));
     let keys = KeyPlan::of(&cluster, wanted, &args.keys).await?;
+    keys.keep_closed(configs.iter_mut().map(|(_, config)| config));
     let put = async |broker: &BrokerData, master: &str| {
         let Some((name, config)) = configs.iter().find(|(name, _)| *name == broker.broker_name) else {
             // It has returned since, or has just caught up.
@@ -292,12 +308,18 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
             );
             return Ok(false);
         };
-        cluster.admin.put_topic_on(master, config).await?;
-        wait_for_routes(&cluster, config, std::slice::from_ref(name)).await;
+        let mut config = config.clone();
+        let old = before.iter().find(|(of, _)| of == name && !args.force);
+        let removal =
+            Removal::check(&cluster, name, [&mut config], |_| old.map(|(_, old)| old.read_queue_nums)).await?;
+        cluster.admin.put_topic_on(master, &config).await?;
+        wait_for_routes(&cluster, &config, std::slice::from_ref(name)).await;
+        removal.confirm(&cluster).await?;
         Ok(true)
     };
     let edits = vec![(Row::Topic(args.topic.clone()), Edit::Update)];
-    let changed = keys.carry_out(&cluster, async || cluster.change_every_group(edits, put).await).await?.len() as i64;
+    let change = async || cluster.change_every_group_keeping(edits, args.kept_fields(), put).await;
+    let changed = keys.carry_out(&cluster, change).await?.len() as i64;
     note!(cluster, "updated topic {} on {}", args.topic, count(changed, "broker"));
     if before.iter().zip(&configs).any(|((_, old), (_, new))| is_lite_parent(old) && !is_lite_parent(new)) {
         note!(cluster, "warning: the lite groups of {} get no messages until its type is lite again", args.topic);
@@ -411,11 +433,23 @@ pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<Plan<Vec<Dele
     if is_system_topic(&args.topic) {
         return Err(Failure::refused(format!("`{}` is a system topic", args.topic)).into());
     }
-    let route = cluster.route(&args.topic).await?;
-    let stats = cluster.admin.topic_stats(&args.topic).await?;
-    let groups = groups_of(&cluster, &args.topic).await?;
+    let route = match cluster.route(&args.topic).await {
+        // A deletion drops the NameServers' key queues last, and may have been interrupted before that.
+        Err(error) if failure::kind(&error) == Kind::NotFound && !args.keep_order => {
+            cluster.admin.fixed_queues(&args.topic).await?.map(|_| TopicRouteData::default()).ok_or(error)?
+        }
+        route => route?,
+    };
+    let mut queues = Vec::new();
+    for broker in &route.broker_datas {
+        match cluster.admin.topic_stats_on(broker, &args.topic).await {
+            Err(error) if error.code() == Some(response::TOPIC_NOT_EXIST) => {}
+            stats => queues.extend(stats?.offset_table),
+        }
+    }
+    let groups = if queues.is_empty() { Vec::new() } else { groups_of(&cluster, &args.topic).await? };
     let mut of_brokers: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
-    for (queue, offsets) in &stats.offset_table {
+    for (queue, offsets) in &queues {
         let of_broker = of_brokers.entry(&queue.broker_name).or_default();
         of_broker.0 += 1;
         of_broker.1 += offsets.max_offset - offsets.min_offset;

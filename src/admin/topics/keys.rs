@@ -9,12 +9,15 @@ use anyhow::Result;
 use clap::Args;
 
 use super::order::{is_ordered, store_lists};
+use crate::admin::moving::pause::readers::{warn_of_locked_topics, Readers};
+use crate::admin::moving::pause::stored::StoredTopic;
 use crate::admin::moving::{named, pause, Ordered};
 use crate::admin::text::seconds;
 use crate::admin::{note, Cluster, Failure, Needs};
 use crate::client::Error;
-use crate::proto::body::permission::is_writable;
-use crate::proto::body::{TopicConfig, TopicRouteData};
+use crate::env::Canary;
+use crate::proto::body::permission::{is_writable, WRITE};
+use crate::proto::body::{BrokerData, TopicConfig, TopicRouteData};
 use crate::proto::key_queues::{self, KeyQueues};
 
 #[derive(Clone, Debug, Default, Args)]
@@ -23,12 +26,23 @@ pub struct OrderedArgs {
     /// leave those that are drained
     #[arg(long, value_name = "HOW")]
     pub ordered: Option<Ordered>,
-    /// With `--ordered pause`: the shortest pause. Clients refresh their routes every 30 s (default: 60s)
+    /// With `--ordered pause` or `cancel`: the shortest wait before sends go on. Clients refresh their routes every 30 s (default: 60s)
     #[arg(long, value_name = "DURATION", value_parser = seconds, requires = "ordered")]
     pub settle: Option<Duration>,
     /// With `--ordered pause`: do not wait for this group; repeatable
     #[arg(long, value_name = "GROUP", requires = "ordered")]
     pub ignore_group: Vec<String>,
+}
+
+impl OrderedArgs {
+    pub fn pauses(&self) -> bool {
+        self.ordered == Some(Ordered::Pause)
+    }
+
+    /// The command then only cancels the pauses of its topics.
+    pub fn cancels(&self) -> bool {
+        self.ordered == Some(Ordered::Cancel)
+    }
 }
 
 /// What a command makes of one topic.
@@ -44,6 +58,11 @@ pub struct Wanted {
     pub closed: BTreeSet<String>,
     /// The list itself, if the command names it.
     pub list: Option<KeyQueues>,
+    /// The command is about the queues of this one topic. Its keys then use all of them, and `--ordered pause` pauses it
+    /// whatever its type.
+    pub is_named: bool,
+    /// A broker gets the topic, another number of write queues or another permission.
+    pub changes_queues: bool,
 }
 
 impl Wanted {
@@ -51,8 +70,23 @@ impl Wanted {
     pub fn add(&mut self, broker: &str, old: Option<&TopicConfig>, new: &TopicConfig) {
         self.was_ordered |= old.is_some_and(is_ordered);
         self.is_ordered |= is_ordered(new);
+        self.changes_queues |=
+            old.is_none_or(|old| (old.write_queue_nums, old.perm) != (new.write_queue_nums, new.perm));
         self.queues.insert(broker.to_owned(), new.write_queue_nums);
         self.closed.extend((!is_writable(new.perm)).then(|| broker.to_owned()));
+    }
+
+    /// Neither the topic's flags nor the command say that it has keys.
+    fn is_plain(&self) -> bool {
+        !self.is_ordered && !self.was_ordered && self.list.is_none()
+    }
+
+    /// Whether the command asks for nothing that contradicts this list.
+    fn agrees_with(&self, list: &KeyQueues) -> bool {
+        match &self.list {
+            Some(named) => named == list,
+            None => self.queues.iter().all(|(broker, queues)| list.get(broker).is_none_or(|listed| listed == queues)),
+        }
     }
 
     /// The list before and after. Keys come to a further broker only if the topic is new or `spreads`, and never to a drained one.
@@ -65,7 +99,7 @@ impl Wanted {
             let is_open =
                 !drained.contains(broker) && (!self.closed.contains(broker) || self.closed.len() == self.queues.len());
             let takes_keys = match to.contains_key(broker) {
-                true => present != Some(*queues),
+                true => spreads || self.is_named || present != Some(*queues),
                 false => is_open && (spreads || from.is_empty()),
             };
             if takes_keys {
@@ -93,12 +127,18 @@ pub struct Move {
     pub from: KeyQueues,
     pub to: KeyQueues,
     pub wanted: Wanted,
-    /// The NameServers store it.
-    pub is_at_nameservers: bool,
-    /// No broker takes its sends, as after a pause that was interrupted.
+    /// The list that the NameServers store.
+    pub at_nameservers: Option<KeyQueues>,
+    /// No broker takes its sends, as after a pause that its brokers could not record.
     is_closed: bool,
-    /// Its brokers have the list, or need it.
+    /// Its brokers are to store the list.
     pub is_stored: bool,
+    /// A broker has another list than `to`. If no key moves, an interrupted command has left that.
+    has_other_list: bool,
+    /// The lists are those of an unfinished pause.
+    pub is_resumed: bool,
+    /// A broker has ended that pause, so the keys have moved.
+    pub has_reopened: bool,
 }
 
 impl Move {
@@ -118,19 +158,40 @@ pub struct KeyPlan {
 impl KeyPlan {
     /// Changes nothing, and warns of keys that move without a pause.
     pub async fn of(cluster: &Cluster, mut wanted: BTreeMap<String, Wanted>, args: &OrderedArgs) -> Result<KeyPlan> {
-        if args.ordered == Some(Ordered::Pause) && cluster.limits.time.is_some() {
-            return Err(Failure::usage("a pause takes longer than an HTTP request may run")
-                .hint("use the command line")
-                .into());
+        if args.pauses() {
+            pause::refuse_over_http(cluster)?;
         }
-        wanted.retain(|_, it| it.is_ordered || it.was_ordered || it.list.is_some());
+        wanted.retain(|_, it| !it.is_plain() || it.changes_queues || it.is_named || args.ordered.is_some());
+        if wanted.is_empty() {
+            return Ok(KeyPlan::default());
+        }
+        let plan = at_all_brokers(cluster, async |all| Box::pin(KeyPlan::survey(all, wanted, args)).await).await?;
+        plan.tell(cluster);
+        Ok(plan)
+    }
+
+    async fn survey(cluster: &Cluster, mut wanted: BTreeMap<String, Wanted>, args: &OrderedArgs) -> Result<KeyPlan> {
+        let topics = Vec::from_iter(wanted.keys());
+        let brokers = brokers_of(cluster, &topics).await?;
+        let stored = match args.ordered {
+            // A change that asks for no move also works while a master is lost.
+            None => StoredTopic::read_available(cluster, &brokers, &topics).await,
+            Some(_) => StoredTopic::read(cluster, &brokers, &topics).await?,
+        };
+        mark_keyed(cluster, &brokers, &stored, &mut wanted, args).await?;
+        wanted.retain(|_, it| !it.is_plain());
         let (ordered, freed): (BTreeMap<_, _>, BTreeMap<_, _>) =
             wanted.into_iter().partition(|(_, it)| it.is_ordered || it.list.is_some());
         let mut plan = KeyPlan { args: args.clone(), moves: Vec::new(), freed: freed.into_keys().collect() };
         if !ordered.is_empty() {
-            plan.moves = at_all_brokers(cluster, async |all| moves_of(all, ordered, args).await).await?;
+            plan.moves = moves_of(cluster, ordered, &stored, args).await?;
         }
-        plan.tell(cluster);
+        let awaited = plan.paused().into_iter().filter(|it| args.pauses() && !it.has_reopened);
+        let awaited = Vec::from_iter(awaited.map(|it| &it.topic));
+        if let Some(objection) = Readers::of(cluster, &brokers, &awaited).await?.objection(&awaited, &args.ignore_group)
+        {
+            return Err(Failure::refused(objection).into());
+        }
         Ok(plan)
     }
 
@@ -139,11 +200,11 @@ impl KeyPlan {
             let stays_closed = |it: &&Move| it.is_closed && it.wanted.closed.len() == it.wanted.queues.len();
             let closed = named(self.moves.iter().filter(stays_closed).map(|it| &it.topic));
             if !closed.is_empty() {
-                note!(cluster, "warning: {closed} stay closed to sends; if a pause was interrupted, `metaq cluster apply FILE --ordered pause` with your definition opens them all");
+                note!(cluster, "warning: {closed} stay closed to sends; if a pause has closed them, `metaq topic update TOPIC --perm rw --ordered pause` finishes it");
             }
             return;
         }
-        let moving = named(self.moving().map(|it| &it.topic));
+        let moving = named(self.moving().filter(|it| it.moves_keys()).map(|it| &it.topic));
         if !moving.is_empty() {
             note!(cluster, "warning: the keys of {moving} move to other queues, so their messages can overtake once; `--ordered pause` prevents that");
         }
@@ -158,25 +219,35 @@ impl KeyPlan {
         }
     }
 
+    /// The topics whose keys move, or whose move is unfinished.
     pub fn moving(&self) -> impl Iterator<Item = &Move> {
-        self.moves.iter().filter(|it| it.moves_keys())
+        self.moves.iter().filter(|it| it.moves_keys() || it.is_resumed || it.has_other_list)
     }
 
     /// The topics that take no sends for a while. Each broker of their new lists must have them before [`KeyPlan::carry_out`].
     pub fn paused(&self) -> Vec<&Move> {
         let reopens = |it: &Move| it.is_closed && it.wanted.closed.len() < it.wanted.queues.len();
-        let is_paused = |it: &&Move| self.args.ordered == Some(Ordered::Pause) && (it.moves_keys() || reopens(it));
+        let is_paused = |it: &&Move| it.is_resumed || self.args.pauses() && (it.moves_keys() || reopens(it));
         self.moves.iter().filter(is_paused).collect()
     }
 
-    /// `change` gives the topics their queues. It must not name the list among their attributes.
+    /// Takes the write permission from the paused topics in a command's own change. The end of the pause opens them.
+    pub fn keep_closed<'a>(&self, topics: impl IntoIterator<Item = &'a mut TopicConfig>) {
+        let closed = BTreeSet::from_iter(self.paused().into_iter().filter(|it| !it.has_reopened).map(|it| &it.topic));
+        for topic in topics.into_iter().filter(|topic| closed.contains(&topic.topic_name)) {
+            topic.perm &= !WRITE;
+        }
+    }
+
+    /// `change` gives the topics their queues. It must not name the list among their attributes, and must
+    /// [keep them closed](KeyPlan::keep_closed).
     pub async fn carry_out<T>(&self, cluster: &Cluster, change: impl AsyncFnOnce() -> Result<T>) -> Result<T> {
         if self.moves.is_empty() && self.freed.is_empty() {
             return change().await;
         }
         at_all_brokers(cluster, async |all| {
             let paused = self.paused();
-            let reopened = pause::begin(all, &paused, &self.args).await?;
+            let reopened = Box::pin(pause::begin(all, &paused, &self.args)).await?;
             let outcome = self.with_lists(all, change).await;
             // The lists are final and the old queues are empty, whatever has become of the change.
             let opened = pause::end(all, &reopened).await;
@@ -193,12 +264,13 @@ impl KeyPlan {
         let removes = |it: &Move| it.from.iter().any(|(broker, queues)| it.to.get(broker) < Some(queues));
         let early = stored().filter(|it| adds_nothing(it) || removes(it)).map(list);
         store_lists(cluster, early.chain(self.freed.iter().map(|topic| (topic.clone(), None))).collect()).await?;
-        for it in self.moves.iter().filter(|it| {
-            !it.to.is_empty()
-                && (it.wanted.stores_at_nameservers && !it.is_at_nameservers
-                    || it.is_at_nameservers && it.from != it.to)
-        }) {
-            cluster.admin.fix_queues(&it.topic, &it.to).await?;
+        let is_due = |it: &&Move| match &it.at_nameservers {
+            // A narrowed route lacks the entries of other clusters.
+            Some(list) => it.from != it.to || *list != it.to && !cluster.is_narrowed(),
+            None => it.wanted.stores_at_nameservers,
+        };
+        for it in self.moves.iter().filter(|it| !it.to.is_empty()).filter(is_due) {
+            cluster.admin.put_order_entry(&it.topic, &it.to).await?;
             note!(
                 cluster,
                 "set {} key queues of topic {}",
@@ -213,7 +285,7 @@ impl KeyPlan {
 }
 
 /// A list concerns all brokers of its topic, also under `--broker`.
-pub(super) async fn at_all_brokers<T>(cluster: &Cluster, work: impl AsyncFnOnce(&Cluster) -> Result<T>) -> Result<T> {
+pub async fn at_all_brokers<T>(cluster: &Cluster, work: impl AsyncFnOnce(&Cluster) -> Result<T>) -> Result<T> {
     if !cluster.is_one_broker() {
         return work(cluster).await;
     }
@@ -223,7 +295,59 @@ pub(super) async fn at_all_brokers<T>(cluster: &Cluster, work: impl AsyncFnOnce(
     outcome
 }
 
-async fn moves_of(cluster: &Cluster, wanted: BTreeMap<String, Wanted>, args: &OrderedArgs) -> Result<Vec<Move>> {
+/// The replica groups with a master that may have one of these topics.
+async fn brokers_of(cluster: &Cluster, topics: &[&String]) -> Result<Vec<BrokerData>> {
+    if let [topic] = topics {
+        if let Err(Error::NoRoute { .. }) = cluster.admin.route(topic).await {
+            return Ok(Vec::new());
+        }
+    }
+    let roster = cluster.admin.known_groups().await?.roster;
+    Ok(roster.into_values().filter(|it| it.routed_master().is_some()).filter_map(|it| it.routed).collect())
+}
+
+/// Marks the plain topics that count as ordered all the same, and names those whose keys may move without a pause.
+async fn mark_keyed(
+    cluster: &Cluster,
+    brokers: &[BrokerData],
+    stored: &BTreeMap<String, StoredTopic>,
+    wanted: &mut BTreeMap<String, Wanted>,
+    args: &OrderedArgs,
+) -> Result<()> {
+    let mut keyed = BTreeSet::new();
+    let mut changed = Vec::new();
+    for (topic, stored) in stored {
+        let it = &wanted[topic];
+        let is_asked = it.is_named && it.changes_queues && args.pauses();
+        if stored.pause().is_some() || it.is_plain() && (is_asked || stored.lists().next().is_some()) {
+            keyed.insert(topic.clone());
+        } else if it.is_plain() && it.changes_queues {
+            changed.push(topic);
+        }
+    }
+    if args.pauses() {
+        keyed.extend(Readers::of(cluster, brokers, &changed).await?.ordered_topics);
+        let others = named(changed.iter().filter(|topic| !keyed.contains(topic.as_str())));
+        if !others.is_empty() {
+            note!(cluster, "note: not paused, because no connected group consumes them in order: {others}");
+        }
+    } else if args.ordered.is_none() {
+        let locked = named(Readers::of(cluster, brokers, &changed).await.unwrap_or_default().ordered_topics);
+        warn_of_locked_topics(cluster, &locked);
+    }
+    for (_, it) in wanted.iter_mut().filter(|(topic, _)| keyed.contains(*topic)) {
+        it.was_ordered = true;
+        it.is_ordered = true;
+    }
+    Ok(())
+}
+
+async fn moves_of(
+    cluster: &Cluster,
+    wanted: BTreeMap<String, Wanted>,
+    stored: &BTreeMap<String, StoredTopic>,
+    args: &OrderedArgs,
+) -> Result<Vec<Move>> {
     let known = cluster.admin.known_groups().await?;
     let at_nameservers = cluster.admin.key_queues_by_topic().await?;
     let drained = drained(cluster, known.roster.keys()).await;
@@ -233,12 +357,23 @@ async fn moves_of(cluster: &Cluster, wanted: BTreeMap<String, Wanted>, args: &Or
             Err(Error::NoRoute { .. }) => TopicRouteData::default(),
             route => route?,
         };
-        let (from, to) = wanted.lists(&route, args.ordered.is_some(), &drained);
-        let needs_list = known.roster.len() > 1 || route.order_topic_conf.is_some() || wanted.list.is_some();
+        let stored = stored.get(&topic).cloned().unwrap_or_default();
+        let recorded = stored.pause().filter(|_| !cluster.env.canary(Canary::PauseNotResumed));
+        let is_resumed = recorded.is_some();
+        let (from, to) = match recorded {
+            Some(it) if args.ordered.is_some() && wanted.agrees_with(&it.to) => (it.from, it.to),
+            Some(_) => return Err(pause::refusal(cluster, &topic).into()),
+            None => wanted.lists(&route, args.ordered.is_some(), &drained),
+        };
+        let is_stored = !is_in_other_clusters(cluster, &topic, &route).await;
+        let has_other_list = is_stored && stored.lists().any(|list| list != to);
         moves.push(Move {
-            is_at_nameservers: at_nameservers.contains_key(&topic),
+            at_nameservers: at_nameservers.get(&topic).cloned(),
             is_closed: !route.queue_datas.is_empty() && route.queue_datas.iter().all(|it| !is_writable(it.perm)),
-            is_stored: needs_list && !is_in_other_clusters(cluster, &topic, &route).await,
+            is_stored,
+            has_other_list,
+            is_resumed,
+            has_reopened: is_resumed && stored.is_open_with(&to),
             topic,
             from,
             to,
@@ -265,7 +400,7 @@ async fn drained(cluster: &Cluster, brokers: impl Iterator<Item = &String>) -> B
 
 /// A list of one cluster's brokers would keep all keys away from the other's.
 async fn is_in_other_clusters(cluster: &Cluster, topic: &str, own: &TopicRouteData) -> bool {
-    for nameserver in cluster.admin.nameservers().iter().filter(|_| cluster.is_narrowed()) {
+    for nameserver in cluster.admin.awaited_nameservers().iter().filter(|_| cluster.is_narrowed()) {
         if let Ok(whole) = cluster.admin.route_at(nameserver, topic).await {
             return whole.is_some_and(|whole| whole.without_standbys().broker_datas.len() > own.broker_datas.len());
         }

@@ -4,8 +4,10 @@ pub mod change;
 pub mod keys;
 pub mod lite;
 pub mod order;
+pub(super) mod removal;
 pub(super) mod routes;
 pub(super) mod shrink;
+pub(super) mod unfinished;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,7 @@
 //! `metaq topic order`: shows or sets a topic's key queues, which stay in its route even while their broker is down.
 
-use std::collections::BTreeMap;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -8,14 +9,15 @@ use clap::Args;
 
 use super::keys::at_all_brokers;
 use crate::admin::each_broker::only_master;
+use crate::admin::moving::pause::refuse_paused;
 use crate::admin::text::words;
 use crate::admin::{note, record, Cluster, Failure};
 use crate::broker::topics::QUEUES_MAX;
 use crate::client::Error;
-use crate::proto::body::{BrokerData, TopicConfig};
+use crate::proto::body::{BrokerData, TopicConfig, TopicRouteData};
 use crate::proto::error_texts;
 use crate::proto::key_queues::{self, KeyQueues, ATTRIBUTE};
-use crate::proto::marks::{Edit, Row};
+use crate::proto::marks::{Edit, KeptFields, Row};
 use crate::proto::remoting::response;
 
 /// How long NameServers may take to show a change.
@@ -47,10 +49,15 @@ record! {
 
 /// `None` after a change.
 pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<PinnedQueues>>> {
+    let route = cluster.admin.route(&args.topic).await.unwrap_or_default();
+    if args.free || !args.fix.is_empty() {
+        refuse_paused(&cluster, &args.topic).await?;
+    }
     if args.free {
-        cluster.admin.unfix_queues(&args.topic).await?;
-        let left = cluster.admin.fixed_queues(&args.topic).await?;
-        store_lists(&cluster, [(args.topic.clone(), left)].into()).await?;
+        let live = key_queues::in_route(&TopicRouteData { order_topic_conf: None, ..route.clone() });
+        warn_if_keys_move(&cluster, &args.topic, &route, &live);
+        cluster.admin.delete_order_entry(&args.topic).await?;
+        store_lists(&cluster, [(args.topic.clone(), None)].into()).await?;
         note!(
             cluster,
             "cleared the key queue list of topic {}; unless its type is FIFO or LITE, \
@@ -60,10 +67,11 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
         return Ok(None);
     }
     if !args.fix.is_empty() {
-        fix(&cluster, &args.topic, args.fix.into_iter().collect()).await?;
+        let queues = args.fix.into_iter().collect();
+        warn_if_keys_move(&cluster, &args.topic, &route, &queues);
+        fix(&cluster, &args.topic, queues).await?;
         return Ok(None);
     }
-    let route = cluster.admin.route(&args.topic).await.unwrap_or_default();
     let in_force = route.order_topic_conf.as_deref().map(key_queues::parse).filter(|list| !list.is_empty());
     let Some(queues) = in_force.or(cluster.admin.fixed_queues(&args.topic).await?) else {
         let failure = Failure::refused(format!("topic `{}` has no key queues", args.topic));
@@ -73,25 +81,39 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
     Ok(Some(queues.into_iter().map(|(broker, queues)| PinnedQueues { broker, queues }).collect()))
 }
 
+fn warn_if_keys_move(cluster: &Cluster, topic: &str, route: &TopicRouteData, to: &KeyQueues) {
+    let from = key_queues::in_route(route);
+    if !from.is_empty() && from != *to {
+        note!(cluster, "warning: the keys of {topic} move to other queues, so their messages can overtake once");
+    }
+}
+
 pub fn is_ordered(topic: &TopicConfig) -> bool {
     topic.order || key_queues::has_ordered_type(topic)
 }
 
-/// `false` also if the topic does not exist yet, or this user may not look at it.
-pub async fn is_ordered_anywhere(cluster: &Cluster, topic: &str) -> bool {
-    let Ok(route) = cluster.admin.route(topic).await else { return false };
+/// `false` if the topic does not exist yet. For a user who may not look at it, its route decides.
+pub async fn is_ordered_anywhere(cluster: &Cluster, topic: &str) -> Result<bool> {
+    let route = match cluster.admin.route(topic).await {
+        Err(Error::NoRoute { .. }) => return Ok(false),
+        route => route?,
+    };
+    let mut outcome = Ok(route.order_topic_conf.is_some());
     for broker in &route.broker_datas {
-        if let Ok(reports) = cluster.admin.topic_reports(broker, Some(topic), None).await {
-            return reports.rows.iter().any(|report| is_ordered(&report.config));
+        match cluster.admin.topic_reports(broker, Some(topic), None).await {
+            Ok(reports) => return Ok(reports.rows.iter().any(|report| is_ordered(&report.config))),
+            Err(error) if matches!(error.code(), Some(response::NO_PERMISSION | response::TOPIC_NOT_EXIST)) => {}
+            Err(error) => outcome = Err(error.into()),
         }
     }
-    false
+    outcome
 }
 
 /// Stores the key queues at the NameServers and in the topic, and says if clients see neither.
 async fn fix(cluster: &Cluster, topic: &str, queues: KeyQueues) -> Result<()> {
-    cluster.admin.fix_queues(topic, &queues).await?;
-    let all = cluster.admin.key_queues_by_topic().await?.remove(topic).unwrap_or_else(|| queues.clone());
+    cluster.admin.put_order_entry(topic, &queues).await?;
+    let mut all = cluster.admin.key_queues_elsewhere(topic).await?;
+    all.extend(queues.clone());
     at_all_brokers(cluster, async |cluster| store_lists(cluster, [(topic.to_owned(), Some(all))].into()).await).await?;
     let seen = cluster.until(ROUTE_LIMIT, async || {
         cluster.admin.route(topic).await.is_ok_and(|route| route.order_topic_conf.is_some())
@@ -119,7 +141,7 @@ pub async fn store_lists(cluster: &Cluster, lists: BTreeMap<String, Option<KeyQu
 }
 
 /// At each master, replaces those of the topics for which `edit` returns something. Its attributes have signs.
-pub async fn edit_topics(
+async fn edit_topics(
     cluster: &Cluster,
     topics: &[&String],
     edit: impl Fn(&str, &TopicConfig) -> Option<TopicConfig>,
@@ -127,9 +149,14 @@ pub async fn edit_topics(
     if topics.is_empty() {
         return Ok(());
     }
+    let written = RefCell::new(BTreeSet::new());
     let change = async |broker: &BrokerData, master: &str| {
         let present = configs_at(cluster, &only_master(broker), topics).await?;
-        let edited: Vec<_> = present.iter().filter_map(|topic| edit(&broker.broker_name, topic)).collect();
+        let mut edited: Vec<_> = present.iter().filter_map(|topic| edit(&broker.broker_name, topic)).collect();
+        if !written.borrow_mut().insert(broker.broker_name.clone()) && edited.is_empty() {
+            // The master shows an earlier attempt. Only a write gets that confirmed.
+            edited.extend(present.first().map(|topic| TopicConfig { attributes: BTreeMap::new(), ..topic.clone() }));
+        }
         match cluster.admin.put_topics_on(master, &edited).await {
             Err(Error::Refused { code, remark, .. }) if refuses_lists(code, &remark) => {}
             outcome => outcome?,
@@ -137,7 +164,8 @@ pub async fn edit_topics(
         Ok(!present.is_empty())
     };
     let edits = topics.iter().map(|topic| (Row::Topic((*topic).clone()), Edit::Update));
-    cluster.change_every_group(edits.collect(), change).await.map(drop)
+    let kept = KeptFields { read_queues: true, write_queues: true, permission: true };
+    cluster.change_every_group_keeping(edits.collect(), kept, change).await.map(drop)
 }
 
 fn refuses_lists(code: i32, remark: &str) -> bool {
@@ -145,7 +173,7 @@ fn refuses_lists(code: i32, remark: &str) -> bool {
 }
 
 /// Those of the topics that a broker has. For one, the right to that topic is enough.
-pub(super) async fn configs_at(cluster: &Cluster, broker: &BrokerData, topics: &[&String]) -> Result<Vec<TopicConfig>> {
+pub async fn configs_at(cluster: &Cluster, broker: &BrokerData, topics: &[&String]) -> Result<Vec<TopicConfig>> {
     if let [topic] = topics {
         return Ok(match cluster.admin.topic_reports(broker, Some(topic), None).await {
             Err(error) if error.code() == Some(response::TOPIC_NOT_EXIST) => Vec::new(),

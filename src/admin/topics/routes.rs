@@ -1,4 +1,4 @@
-//! Checks that every NameServer has a broker's queues in its routes.
+//! Checks that every working NameServer has a broker's queues in its routes.
 
 use anyhow::Result;
 use futures::stream::{self, StreamExt};
@@ -8,7 +8,7 @@ use crate::client::{Error, IN_FLIGHT};
 use crate::proto::body::TopicConfig;
 
 /// A NameServer and a topic whose route lacks the broker's queues, or has a permission that is not `as_wanted`.
-/// A NameServer that is down is passed over: it gets its routes anew at its start.
+/// A NameServer that is down or cut off is passed over: the brokers register there anew when it returns.
 pub async fn unrouted(
     cluster: &Cluster,
     broker: &str,
@@ -16,7 +16,7 @@ pub async fn unrouted(
     as_wanted: fn(i32) -> bool,
 ) -> Result<Option<(String, String)>> {
     let mut responding = 0;
-    'nameservers: for nameserver in cluster.admin.nameservers() {
+    'nameservers: for nameserver in &cluster.admin.working_nameservers().await? {
         let asked =
             topics.iter().map(async |topic| (topic, cluster.admin.route_at(nameserver, &topic.topic_name).await));
         let mut routes = stream::iter(asked).buffered(IN_FLIGHT);

@@ -17,6 +17,11 @@ pub(crate) const FREE_OF_ENOUGH: &str = "commitLogDiskFreeOfEnough";
 pub(crate) const TIER_BYTES: &str = "tierBytes";
 pub(crate) const TIER_BACKUP_AGE: &str = "tierBackupAgeMillis";
 
+/// The first topics that are paused, separated by commas.
+pub(crate) const PAUSED_TOPICS: &str = "pausedTopics";
+/// The first topics that have more write queues than key queues here.
+pub(crate) const TOPICS_WITH_UNUSED_QUEUES: &str = "topicsWithUnusedQueues";
+
 /// The broker's wall-clock time, in ms.
 pub(crate) const CLOCK: &str = "clockMillis";
 

@@ -4,20 +4,22 @@
 //! deletion, and a copy from a *holder*, which is a replica group that has the change. No command writes to a row while it
 //! has a pending change here, so a copy overwrites nothing newer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::broker::attributes;
 use crate::proto::body::{permission, SubscriptionGroupConfig, TopicConfig};
-use crate::proto::key_queues;
-use crate::proto::marks::{PendingChange, Served};
+use crate::proto::marks::{PendingChange, Row, Served};
 use crate::proto::roster::Listed;
+use crate::proto::{key_pause, key_queues};
 
 /// A master's progress on its pending changes.
 #[derive(Default)]
 pub(crate) struct CatchUp {
     /// Steps that are done and that the pending changes still ask for. None is repeated: the controllers may have
     /// cleared its pending change without a response, and a command may have changed the row since.
-    done: Vec<Served>,
+    done: BTreeSet<Served>,
+    /// The topics that a pending change has yet to create.
+    coming_topics: BTreeSet<String>,
 }
 
 /// The steps of one round, in the order in which to take them.
@@ -29,7 +31,16 @@ pub(crate) struct Steps {
 impl CatchUp {
     /// Chooses the steps that are not done yet, and forgets those that the controllers have cleared.
     pub(crate) fn on_round(&mut self, pending_changes: Vec<PendingChange>) -> Steps {
-        self.done.retain(|step| pending_changes.iter().any(|pending| Served::next_step_of(pending) == *step));
+        let asked = BTreeSet::from_iter(pending_changes.iter().map(Served::next_step_of));
+        self.done.retain(|step| asked.contains(step));
+        let coming = pending_changes.iter().filter_map(|pending| match &pending.row {
+            Row::Topic(topic) if pending.creates && (pending.deletion.is_some() || !self.is_done(pending)) => {
+                Some(topic.clone())
+            }
+            _ => None,
+        });
+        self.coming_topics = coming.collect();
+
         let open = pending_changes.into_iter().filter(|pending| !self.is_done(pending));
         let (deletions, mut copies): (Vec<_>, Vec<_>) = open.partition(|pending| pending.deletion.is_some());
         // Topics come last: their routes bring consumers, which would create their groups with the defaults.
@@ -38,7 +49,15 @@ impl CatchUp {
     }
 
     pub(crate) fn on_done(&mut self, pending: &PendingChange) {
-        self.done.push(Served::next_step_of(pending));
+        self.done.insert(Served::next_step_of(pending));
+        if let (Row::Topic(topic), None) = (&pending.row, pending.deletion) {
+            self.coming_topics.remove(topic);
+        }
+    }
+
+    /// Whether the topic is yet to be created. The copy of a consumer group with a mode for it is not done until then.
+    pub(crate) fn awaits_topic(&self, topic: &str) -> bool {
+        self.coming_topics.contains(topic)
     }
 
     pub(crate) fn is_done(&self, pending: &PendingChange) -> bool {
@@ -46,8 +65,8 @@ impl CatchUp {
     }
 
     /// The steps to report to the controllers.
-    pub(crate) fn done(&self) -> &[Served] {
-        &self.done
+    pub(crate) fn done(&self) -> Vec<Served> {
+        self.done.iter().cloned().collect()
     }
 }
 
@@ -72,15 +91,18 @@ pub(crate) fn topic_update(
     }
     let used = (0..own.map_or(0, |own| own.read_queue_nums)).rfind(|id| has_messages(*id)).map_or(0, |id| id + 1);
     let keyed = key_queues::of(theirs).and_then(|list| list.get(broker_name).copied()).unwrap_or(0);
+    let is_paused = own.is_some_and(|own| own.attributes.contains_key(key_pause::ATTRIBUTE));
+    let own_if = |is_kept: bool| own.filter(|_| is_kept).unwrap_or(theirs);
     Some(TopicConfig {
+        perm: own_if(pending.kept.permission || is_paused).perm,
         attributes: attribute_changes(own, theirs),
-        read_queue_nums: theirs.read_queue_nums.max(used).max(keyed),
-        write_queue_nums: theirs.write_queue_nums.max(keyed),
+        read_queue_nums: own_if(pending.kept.read_queues).read_queue_nums.max(used).max(keyed),
+        write_queue_nums: own_if(pending.kept.write_queues).write_queue_nums.max(keyed),
         ..theirs.clone()
     })
 }
 
-/// The `+key` and `-key` entries of a topic's update. An existing topic keeps its creator.
+/// The `+key` and `-key` entries of a topic's update. An existing topic keeps its creator and its own record of a pause.
 fn attribute_changes(own: Option<&TopicConfig>, theirs: &TopicConfig) -> BTreeMap<String, String> {
     let mut wanted = theirs.attributes.clone();
     if let Some(own) = own {
@@ -88,8 +110,10 @@ fn attribute_changes(own: Option<&TopicConfig>, theirs: &TopicConfig) -> BTreeMa
         if let Some((key, list)) = own.attributes.get_key_value(key_queues::ATTRIBUTE) {
             wanted.entry(key.clone()).or_insert_with(|| list.clone());
         }
-        wanted.remove(attributes::CREATOR);
-        wanted.extend(own.attributes.get_key_value(attributes::CREATOR).map(|(key, user)| (key.clone(), user.clone())));
+        for key in [attributes::CREATOR, key_pause::ATTRIBUTE] {
+            wanted.remove(key);
+            wanted.extend(own.attributes.get(key).map(|value| (key.to_owned(), value.clone())));
+        }
     }
     let mut changes = attributes::changes(own.map(|own| &own.attributes), &wanted);
     changes.extend(wanted.get(key_queues::ATTRIBUTE).map(|list| (format!("+{}", key_queues::ATTRIBUTE), list.clone())));

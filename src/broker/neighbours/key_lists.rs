@@ -1,9 +1,16 @@
-//! Which key queues an ordered topic gets if several replica groups share it, and no command has listed them.
+//! Which key queues an ordered topic gets if no command has listed them.
 //!
 //! Such a topic comes from an older release or from Apache's tool. Its list is its route with all replica groups up, so
 //! no key moves to another queue.
+//!
+//! | the topic is at | it gets its list |
+//! | --- | --- |
+//! | several replica groups | once two scans in a row find the same route |
+//! | this replica group alone | after the first send that this process sees, or else after five minutes |
+//!
+//! Until that send, a tool may still be creating the topic elsewhere, or other brokers that have it may be starting.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::broker::topics::TopicTable;
@@ -15,6 +22,8 @@ use crate::proto::roster::Roster;
 
 /// A route counts once two scans in a row find it unchanged: tools create a topic at one broker after the other.
 const SCAN_INTERVAL_MS: i64 = 10_000;
+/// How long a topic that is only here, and gets no sends, stays without a list.
+const IDLE_MS: i64 = 300_000;
 /// How many routes one scan looks up.
 const TOPICS_MAX: usize = 200;
 
@@ -23,7 +32,7 @@ const TOPICS_MAX: usize = 200;
 pub(crate) struct KeyLists {
     next_scan: Millis,
     /// The ordered topics without a list.
-    unlisted: BTreeSet<Arc<str>>,
+    unlisted: BTreeMap<Arc<str>, Unlisted>,
     /// The topic table's change count when `unlisted` was last updated.
     seen_changes: Option<u64>,
     /// The position in `unlisted` of the next topic to scan.
@@ -34,15 +43,33 @@ pub(crate) struct KeyLists {
     current: BTreeMap<Arc<str>, KeyQueues>,
 }
 
+#[derive(Clone, Copy)]
+struct Unlisted {
+    /// When the topic was first seen without a list.
+    since: Millis,
+    /// When it may next be checked for being only here.
+    next_check: Millis,
+}
+
 impl KeyLists {
+    /// The topics that get their list now, if no other replica group has them. It follows [`KeyLists::on_round`].
+    pub(crate) fn due_if_alone(&mut self, now: Millis, has_sends: impl Fn(&str) -> bool) -> Vec<Arc<str>> {
+        let mut due = Vec::from_iter(self.unlisted.iter_mut());
+        due.retain(|(topic, it)| it.next_check <= now && (it.since.plus(IDLE_MS) <= now || has_sends(topic)));
+        due.sort_by_key(|(_, it)| it.next_check);
+        due.truncate(TOPICS_MAX);
+        due.iter_mut().for_each(|(_, it)| it.next_check = now.plus(SCAN_INTERVAL_MS));
+        due.into_iter().map(|(topic, _)| Arc::clone(topic)).collect()
+    }
+
     /// Begins a scan if one is due. Returns whether there are routes to look up.
     pub(crate) fn on_round(&mut self, table: &TopicTable, now: Millis) -> bool {
+        self.update_unlisted(table, now);
         if now < self.next_scan {
             return false;
         }
         self.next_scan = now.plus(SCAN_INTERVAL_MS);
         self.previous = std::mem::take(&mut self.current);
-        self.update_unlisted(table);
         !self.unlisted.is_empty()
     }
 
@@ -53,16 +80,12 @@ impl KeyLists {
         }
         let first = if self.cursor < self.unlisted.len() { self.cursor } else { 0 };
         self.cursor = first + TOPICS_MAX;
-        self.unlisted.iter().skip(first).take(TOPICS_MAX).cloned().collect()
+        self.unlisted.keys().skip(first).take(TOPICS_MAX).cloned().collect()
     }
 
-    /// Returns the list to store, if the previous scan found the same. A topic at a single replica group needs none.
+    /// Returns the list of a topic at several replica groups, if the previous scan found the same.
     pub(crate) fn on_route(&mut self, topic: &Arc<str>, route: &TopicRouteData) -> Option<KeyQueues> {
-        let list = key_queues::in_route(route);
-        let has_all_masters = route.broker_datas.iter().all(|broker| broker.broker_addrs.contains_key(&0));
-        if !has_all_masters || list.len() < 2 || !key_queues::is_valid(&key_queues::print(&list)) {
-            return None;
-        }
+        let list = list_of(route).filter(|list| list.len() > 1 || route.broker_datas.len() > 1)?;
         if self.previous.get(topic) == Some(&list) {
             return Some(list);
         }
@@ -70,20 +93,28 @@ impl KeyLists {
         None
     }
 
-    fn update_unlisted(&mut self, table: &TopicTable) {
+    fn update_unlisted(&mut self, table: &TopicTable, now: Millis) {
+        let new = Unlisted { since: now, next_check: now };
         let Some(changed) = self.seen_changes.replace(table.changes()).and_then(|seen| table.changes_since(seen))
         else {
             let unlisted = table.iter().filter(|topic| lacks_list(topic.config()));
-            self.unlisted = unlisted.map(|topic| Arc::clone(topic.name())).collect();
+            self.unlisted = unlisted.map(|topic| (Arc::clone(topic.name()), new)).collect();
             return;
         };
         for (name, _) in changed {
             match table.get(&name).is_some_and(|topic| lacks_list(topic.config())) {
-                true => self.unlisted.insert(name),
+                true => self.unlisted.insert(name, new),
                 false => self.unlisted.remove(&name),
             };
         }
     }
+}
+
+/// The queues that keys use by this route; `None` while one of its brokers has no master, or none takes sends.
+pub(crate) fn list_of(route: &TopicRouteData) -> Option<KeyQueues> {
+    let list = key_queues::in_route(route);
+    let has_all_masters = route.broker_datas.iter().all(|broker| broker.broker_addrs.contains_key(&0));
+    (has_all_masters && key_queues::is_valid(&key_queues::print(&list))).then_some(list)
 }
 
 /// Whether the topic is ordered, and has no list of key queues.
@@ -92,7 +123,7 @@ pub(crate) fn lacks_list(topic: &TopicConfig) -> bool {
     is_ordered && !topic.attributes.contains_key(key_queues::ATTRIBUTE)
 }
 
-/// Whether routes can become lists now: there are other replica groups, and each has a master and no pending change.
+/// Whether routes can become lists now: each other replica group has a master and no pending change.
 pub(crate) fn are_routes_complete(others: &Roster) -> bool {
-    !others.is_empty() && others.values().all(|it| it.routed_master().is_some() && it.pending_changes().is_empty())
+    others.values().all(|it| it.routed_master().is_some() && it.pending_changes().is_empty())
 }

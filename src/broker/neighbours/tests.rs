@@ -24,7 +24,15 @@ fn orders() -> Row {
 }
 
 fn copy_of(row: Row) -> PendingChange {
-    PendingChange { row, number: 1, holders: ["b".to_owned()].into(), deletion: None, creates: true, overwrites: true }
+    PendingChange {
+        row,
+        number: 1,
+        holders: ["b".to_owned()].into(),
+        deletion: None,
+        creates: true,
+        overwrites: true,
+        kept: Default::default(),
+    }
 }
 
 fn deletion_of(row: Row) -> PendingChange {
@@ -146,6 +154,13 @@ fn a_copied_topic_keeps_its_creator_and_a_list_that_the_holder_lacks() {
 }
 
 #[test]
+fn a_copied_topic_stays_paused() {
+    let own = TopicConfig { perm: 4, ..topic(4, &[("key.pause", "from a:2 to a:4 queues 2/2 perm 6/6")]) };
+    let update = topic_update(&copy_of(orders()), Some(&own), &topic(4, &[]), "a", |_| false);
+    assert_eq!(update, Some(TopicConfig { perm: 4, ..topic(4, &[]) }));
+}
+
+#[test]
 fn a_missed_update_creates_nothing_and_a_missed_creation_overwrites_no_topic() {
     let update = PendingChange { creates: false, ..copy_of(orders()) };
     let creation = PendingChange { overwrites: false, ..copy_of(orders()) };
@@ -227,6 +242,15 @@ fn a_route_becomes_the_list_once_two_scans_in_a_row_find_it_shared_and_with_all_
 }
 
 #[test]
+fn mo_3_a_topic_at_one_replica_group_is_due_after_a_send_or_five_minutes() {
+    let mut rules = KeyLists::default();
+    rules.on_round(&ordered_topics(2), Millis(0));
+    for (now, due) in [(0, "T1"), (9_999, ""), (299_999, "T1"), (300_000, "T0")] {
+        assert_eq!(rules.due_if_alone(Millis(now), |topic| topic == "T1").join(" "), due);
+    }
+}
+
+#[test]
 fn scans_take_many_topics_in_turn() {
     assert!(!KeyLists::default().on_round(&ordered_topics(0), Millis(0)));
     let table = ordered_topics(250);
@@ -243,5 +267,5 @@ fn routes_are_incomplete_while_a_replica_group_is_down_or_behind() {
     assert!(are_routes_complete(&roster(neighbour(vec![]))));
     assert!(!are_routes_complete(&roster(neighbour(vec![copy_of(orders())]))));
     assert!(!are_routes_complete(&roster(Listed::default())));
-    assert!(!are_routes_complete(&Roster::new()));
+    assert!(are_routes_complete(&Roster::new()));
 }

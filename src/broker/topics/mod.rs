@@ -7,6 +7,7 @@ mod creators;
 mod deletion;
 mod follow;
 mod member;
+mod pause;
 mod routed;
 mod rows;
 mod shared;
@@ -372,6 +373,7 @@ impl TopicTable {
         }
         self.refuse_system(topic)?;
         self.refuse_deleting(topic)?;
+        self.refuse_opening_paused(&asked)?;
         let refuse = |what: String| Err(BrokerError::TopicConfig { what });
         for (name, queues) in [("readQueueNums", asked.read_queue_nums), ("writeQueueNums", asked.write_queue_nums)] {
             if !(0..=QUEUES_MAX).contains(&queues) {

@@ -17,7 +17,7 @@ use crate::admin::failure::{self, story, Kind};
 use crate::admin::moving::init::{init, InitArgs};
 use crate::admin::moving::remaining::{remaining, rest_after, RemainingArgs};
 use crate::admin::moving::replace::{replace, ReplaceWithFile};
-use crate::admin::moving::FAILING_LIMIT;
+use crate::admin::persist::FAILING_LIMIT;
 use crate::admin::text::span;
 use crate::admin::{Cluster, Failure};
 use crate::cli::support::command::{Change, Confirm, List};

@@ -37,7 +37,7 @@ enum TopicCommand {
     /// Producers map keys to the queues in a topic's route. When a broker is down, its
     /// queues leave the route and keys move to other queues, which breaks their order.
     /// Key queues stay in the route, so sends to a broker that is down fail until
-    /// it is back. NameServers need `orderMessageEnable=true`.
+    /// it is back. Apache's NameServers need `orderMessageEnable=true`.
     ///
     ///   metaq topic order Orders                                      show the list
     ///   metaq topic order Orders --fix broker-a:8 --fix broker-b:8    set it

@@ -1,7 +1,6 @@
 //! `metaq up --groups`: members of several replica groups in one process. The first shares the main thread with the NameServer
 //! and has the gRPC port. Each of the others has a thread of its own.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
@@ -12,17 +11,17 @@ use anyhow::{anyhow, Context, Result};
 use clap::Args;
 use futures::channel::oneshot;
 use futures::future::{join_all, select, Either};
+use futures::lock::{Mutex, OwnedMutexGuard};
 
 use super::failure::BrokerFailure;
+use super::retired::LateNews;
 use super::STOP_LIMIT;
 use crate::actors::state::Node;
 use crate::admin::failure::UsageError;
-use crate::admin::text::words;
-use crate::admin::{Cluster, Failure};
 use crate::cli::support::output::tell;
 use crate::config::broker::BrokerSettings;
 use crate::config::properties;
-use crate::env::{Env, Executor};
+use crate::env::{Env, Executor, Retry};
 use crate::server::{BrokerHandle, Watched};
 
 const GROUPS_MAX: u16 = 64;
@@ -30,8 +29,6 @@ const GROUPS_MAX: u16 = 64;
 const PORTS_BETWEEN: u16 = 100;
 /// The smallest share of a byte budget. It holds the largest frame four times.
 const SHARE_BYTES_MIN: usize = 64 << 20;
-/// How long a start waits to hear which groups are retired.
-const RETIRED_LIMIT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Debug, Args)]
 pub struct GroupsArgs {
@@ -109,27 +106,26 @@ pub fn left_out(data: &Path, groups: u16) -> Vec<u16> {
     (groups + 1..=GROUPS_MAX).filter(|group| super::settings::holds_store(&folder(data, *group), "")).collect()
 }
 
-/// The retired broker names. It fails unless the groups that are left out are among them: their messages would be out of reach.
-pub async fn retired(cluster: &Cluster, first: &str, left_out: &[u16]) -> Result<BTreeSet<String>> {
-    let mut retired = BTreeSet::new();
-    let is_settled = async || {
-        let Ok(known) = cluster.admin.known_groups().await else { return false };
-        let is_current = known.controllers.as_ref().is_none_or(|all| all.overview.leader.is_some());
-        retired = known.retired;
-        is_current || !left_out.is_empty() && left_out.iter().all(|group| retired.contains(&name(first, *group)))
-    };
-    cluster.until(if left_out.is_empty() { RETIRED_LIMIT / 5 } else { RETIRED_LIMIT }, is_settled).await;
-    match left_out.iter().rev().find(|group| !retired.contains(&name(first, **group))) {
-        None => Ok(retired),
-        Some(group) => {
-            let name = name(first, *group);
-            let failure = Failure::usage(format!("the data directory has a store of {name}, which is not retired"));
-            let retire = words!("`metaq broker retire {}`", name);
-            Err(failure
-                .hint(format!("start with `--groups {group}`; after {retire}, the number may be smaller"))
-                .into())
+/// The address of the gRPC port. The member that holds the lock serves it, and another takes over when that one is retired.
+pub type GrpcTurn = Arc<Mutex<Option<SocketAddr>>>;
+
+/// Waits for this member's turn, and serves the port. `held` has to outlive the member.
+async fn inherit_grpc(
+    env: &Env,
+    broker: &BrokerHandle,
+    turn: GrpcTurn,
+    held: &mut Option<OwnedMutexGuard<Option<SocketAddr>>>,
+) {
+    let Some(address) = **held.insert(turn.lock_owned().await) else { return };
+    let mut retry = Retry::every(&env.clock, Duration::from_millis(500));
+    while let Err(error) = broker.take_grpc(address).await {
+        let line = format!("warning: no gRPC port: cannot listen on {address}: {error:#}; trying again");
+        if retry.is_new_reason(&line) {
+            tell!("{line}");
         }
+        retry.pause().await;
     }
+    tell!("note: {} serves the gRPC port now", broker.node().settings().config.broker_name);
 }
 
 /// A member that runs on a thread of its own.
@@ -137,7 +133,8 @@ pub struct GroupThread {
     pub node: Arc<Node>,
     pub address: SocketAddr,
     pub watched: Watched,
-    stop: oneshot::Sender<()>,
+    /// The member stops when this is dropped.
+    stop: Option<oneshot::Sender<()>>,
     /// Why it cannot go on; `None` if it is retired, and just ends.
     failure: oneshot::Receiver<Option<BrokerFailure>>,
     stopped: oneshot::Receiver<Result<()>>,
@@ -151,6 +148,7 @@ impl GroupThread {
         settings: BrokerSettings,
         address: SocketAddr,
         registers: bool,
+        grpc: GrpcTurn,
     ) -> Result<GroupThread> {
         let name = settings.config.broker_name.clone();
         let (stop, stop_requested) = oneshot::channel();
@@ -170,7 +168,14 @@ impl GroupThread {
                 broker.registered().await;
             }
             let _ = start.send(Ok((broker.node(), broker.address(), broker.watched())));
-            if let Either::Right((why, _)) = select(stop_requested, pin!(BrokerFailure::of(&broker))).await {
+            let mut grpc_turn = None;
+            let inheriting = async {
+                inherit_grpc(&own_env, &broker, grpc, &mut grpc_turn).await;
+                std::future::pending::<BrokerFailure>().await
+            };
+            let failing =
+                async { select(Box::pin(BrokerFailure::of(&broker)), Box::pin(inheriting)).await.factor_first().0 };
+            if let Either::Right((why, _)) = select(stop_requested, pin!(failing)).await {
                 if why.is_retirement() {
                     tell!("note: {} is retired; its member here stops", broker.node().settings().config.broker_name);
                 }
@@ -182,12 +187,18 @@ impl GroupThread {
         thread.spawn(Box::pin(serve));
         let started = started.await.unwrap_or_else(|_| Err(anyhow!("its thread has ended")));
         let (node, address, watched) = started.with_context(|| format!("{name} did not start"))?;
-        Ok(GroupThread { node, address, watched, stop, failure, stopped, thread })
+        Ok(GroupThread { node, address, watched, stop: Some(stop), failure, stopped, thread })
     }
 
     /// Completes with the reason if the member cannot go on.
-    pub async fn failed(&mut self) -> BrokerFailure {
-        match (&mut self.failure).await {
+    pub async fn failed(&mut self, news: LateNews) -> BrokerFailure {
+        let name = self.node.settings().config.broker_name.clone();
+        let Either::Left((failure, _)) = select(&mut self.failure, pin!(news.of(&name))).await else {
+            tell!("note: {name} is retired; its member here stops");
+            self.stop = None;
+            return std::future::pending().await;
+        };
+        match failure {
             Ok(Some(why)) => why,
             Ok(None) => std::future::pending().await,
             Err(_) => BrokerFailure::Internal("a group's thread has ended".to_owned()),
@@ -201,7 +212,7 @@ impl GroupThread {
 
     async fn stop(self) -> Result<()> {
         let GroupThread { stop, stopped, thread: _thread, .. } = self;
-        let _ = stop.send(());
+        drop(stop);
         stopped.await.unwrap_or(Ok(()))
     }
 }

@@ -10,6 +10,7 @@ pub mod groups;
 pub mod grpc;
 mod own_name;
 pub mod peers;
+mod retired;
 pub mod secure;
 pub mod settings;
 mod slaves;
@@ -35,6 +36,7 @@ use self::peers::PeersArgs;
 use self::secure::Secrets;
 use self::settings::{Given, OfNameServer};
 use self::supervision::{stop_needed, supervise};
+use crate::actors::failover::GroupSettings;
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::{own_client_tls, with_tls_file};
 use crate::admin::address::{reachable, resolve, resolve_bind_address};
@@ -141,6 +143,9 @@ pub fn broker(
     if args.print {
         settings.access.check().map_err(|reason| anyhow!("settings: {reason}"))?;
         settings.security = with_tls_file(&real::env(), &settings.security)?;
+        if settings.extra.enable_failover {
+            GroupSettings::load_into(&real::env(), &mut settings)?;
+        }
         settings.to_properties().lines().for_each(|line| say!("{line}"));
         return Ok(ExitCode::SUCCESS);
     }
@@ -221,7 +226,7 @@ fn own_cluster(env: &Env, settings: &BrokerSettings, credentials: Option<Credent
     let tls = own_client_tls(env, &security, Path::new(&settings.config.store_path_root_dir));
     let session = Session {
         nameservers: settings.config.namesrv_addr.clone(),
-        options: ClientOptions { credentials, tls, on_behalf: None },
+        options: ClientOptions { credentials, tls, ..ClientOptions::new() },
         scope: ScopeArgs::partial(),
         awaits_brokers: false,
         hint_flags: String::new(),

@@ -8,24 +8,26 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result};
 use futures::future::{join, join_all, pending, select, select_all, Either};
+use futures::lock::OwnedMutexGuard;
 use futures::FutureExt;
 
 use super::apply::ApplyAtStart;
 use super::args::UpArgs;
-use super::groups::{self, GroupThread, GroupsArgs};
+use super::failure::BrokerFailure;
+use super::groups::{self, GroupThread, GroupsArgs, GrpcTurn};
 use super::grpc::{self, GrpcArgs};
 use super::own_name::{self, Waited};
 use super::peers::{self, PeersArgs};
+use super::retired::{self, LateNews};
 use super::secure::{Secrets, SecureArgs};
 use super::settings::{self, Given, OfNameServer};
 use super::slaves::{master_member, member_config, start_members, until_in_sync};
 use super::supervision::stop_needed;
-use super::{enforced, exit_code, first_failure, own_cluster, print_broker, run, stop_members, store_of};
+use super::{enforced, exit_code, first_failure, print_broker, run, stop_members, store_of};
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::with_tls_file;
 use crate::admin::address::{reachable, resolve};
 use crate::admin::text::words;
-use crate::admin::Failure;
 use crate::cli::support::output::{say, tell, write_talk};
 use crate::config::broker::BrokerSettings;
 use crate::env::{real, Env, Listener};
@@ -86,6 +88,7 @@ pub fn up(
             return Ok(ExitCode::SUCCESS);
         }
         let (root, is_new) = store_of(&configs[0].config);
+        let reused = retired::reused(&env, &args.data, &configs[0], groups.groups);
         let security = share_with_nameserver(&env, &mut configs[0], &args.data).await?;
         for settings in &mut configs {
             settings.security = security.clone();
@@ -123,15 +126,19 @@ pub fn up(
 
         let mut brokers = Brokers::default();
         let started = async {
-            drop_retired(&env, &args, groups.groups, &mut configs).await?;
-            brokers.start(&env, configs, broker_address, grpc, has_peers).await.context("the broker did not start")
+            let news = retired::leave_out(&env, &args.data, groups.groups, reused, &mut configs).await?;
+            brokers.start(&env, configs, broker_address, grpc, has_peers).await.context("the broker did not start")?;
+            anyhow::Ok(news)
         };
-        if let Err(error) = started.await {
-            // What is not stopped in order is recovered at the next start.
-            let _ = brokers.stop().await;
-            nameserver.stop().await;
-            return Err(error);
-        }
+        let news = match started.await {
+            Ok(news) => news,
+            Err(error) => {
+                // What is not stopped in order is recovered at the next start.
+                let _ = brokers.stop().await;
+                nameserver.stop().await;
+                return Err(error);
+            }
+        };
         say!("nameserver  {}", nameserver.address());
         peers::announce(&controller);
         let broker = &brokers.first[0];
@@ -165,7 +172,7 @@ pub fn up(
         let code = match applied {
             Some(Ok(())) => {
                 say!("ready       try: metaq send Orders 'a book'{flags}");
-                brokers.serve_until_stopped(stop).await
+                brokers.serve_until_stopped(stop, news).await
             }
             Some(Err(error)) => Err(error.context("the file was not applied")),
             None => Ok(ExitCode::SUCCESS),
@@ -177,32 +184,14 @@ pub fn up(
     })
 }
 
-/// Leaves out the groups that are retired. The first of the others gets the gRPC port.
-async fn drop_retired(env: &Env, args: &UpArgs, groups: u16, configs: &mut Vec<BrokerSettings>) -> Result<()> {
-    let left_out = groups::left_out(&args.data, groups);
-    if groups == 1 && left_out.is_empty() {
-        return Ok(());
-    }
-    let first = configs[0].clone();
-    let cluster = own_cluster(env, &first, None)?;
-    let retired = groups::retired(&cluster, &first.config.broker_name, &left_out).await;
-    cluster.client.close().await;
-    let retired = retired?;
-    for settings in configs.extract_if(.., |settings| retired.contains(&settings.config.broker_name)) {
-        tell!("note: {} is retired, and is not started", settings.config.broker_name);
-    }
-    let remaining =
-        configs.first_mut().ok_or_else(|| Failure::refused("every replica group of this node is retired"))?;
-    remaining.extra.grpc_server_port = first.extra.grpc_server_port;
-    Ok(())
-}
-
 /// The brokers of this process.
 #[derive(Default)]
 struct Brokers {
     /// The master and the slaves of the first group.
     first: Vec<BrokerHandle>,
     others: Vec<GroupThread>,
+    /// Held while the first group has the gRPC port.
+    grpc_turn: Option<OwnedMutexGuard<Option<SocketAddr>>>,
 }
 
 impl Brokers {
@@ -219,9 +208,11 @@ impl Brokers {
         let (first, others): (Vec<_>, Vec<_>) =
             configs.into_iter().partition(|settings| settings.config.broker_name == name);
         start_members(env, first, address, grpc, has_peers, &mut self.first).await?;
+        let turn = GrpcTurn::new(self.first[0].grpc_address().into());
+        self.grpc_turn = turn.try_lock_owned();
         let start = |settings: BrokerSettings| {
             let address = SocketAddr::new(address.ip(), settings.config.listen_port);
-            GroupThread::start(env, settings, address, !has_peers)
+            GroupThread::start(env, settings, address, !has_peers, GrpcTurn::clone(&turn))
         };
         let mut outcome = Ok(());
         for started in join_all(others.into_iter().map(start)).await {
@@ -231,21 +222,31 @@ impl Brokers {
     }
 
     /// Waits until the process is asked to stop, or a broker can go on no longer. The others outlast a retired one.
-    async fn serve_until_stopped(&mut self, stop: impl Future<Output = io::Result<()>>) -> Result<ExitCode> {
-        let Brokers { first, others } = self;
+    async fn serve_until_stopped(
+        &mut self,
+        stop: impl Future<Output = io::Result<()>>,
+        news: LateNews,
+    ) -> Result<ExitCode> {
+        let Brokers { first, others, grpc_turn } = self;
         let has_others = !others.is_empty();
+        let name = first[0].node().settings().config.broker_name.clone();
         let of_first = async {
-            let why = first_failure(first).await;
+            let why = match select(pin!(first_failure(first)), pin!(news.clone().of(&name))).await {
+                Either::Left((why, _)) => why,
+                Either::Right(_) => BrokerFailure::Retired(format!("{name} is retired")),
+            };
             if !has_others || !why.is_retirement() {
                 return why;
             }
-            tell!("warning: the first replica group is retired; restart this node, so that another one takes the gRPC port");
+            tell!("note: {name} is retired; its member here stops");
             if let Err(error) = stop_members(std::mem::take(first)).await {
                 tell!("warning: {error:#}");
             }
+            *grpc_turn = None;
             pending().await
         };
-        let failures = others.iter_mut().map(|group| group.failed().boxed_local()).chain([of_first.boxed_local()]);
+        let failures =
+            others.iter_mut().map(|group| group.failed(news.clone()).boxed_local()).chain([of_first.boxed_local()]);
         exit_code(stop, select_all(failures).map(|(why, ..)| why)).await
     }
 

@@ -63,7 +63,7 @@ impl Admin {
             let answer = self.ask(&address, Command::request(own_request::GET_CONTROLLERS)).await?;
             Ok(Controllers { overview: read(&address, &answer)?, asked: address })
         };
-        let mut asked: BTreeSet<String> = self.nameservers().iter().cloned().collect();
+        let mut asked: BTreeSet<String> = self.awaited_nameservers().into_iter().collect();
         let mut answers: FuturesUnordered<_> = asked.iter().cloned().map(ask).collect();
         let mut best = None::<Controllers>;
         let mut failed = None;

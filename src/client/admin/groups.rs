@@ -99,7 +99,7 @@ impl Admin {
 
     pub(crate) async fn delete_group_on(&self, master: &str, group: &str, with_offsets: bool) -> Result<(), Error> {
         let header = DeleteSubscriptionGroup { group_name: group.into(), clean_offset: with_offsets };
-        self.tell(master, Command::request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&header)).await
+        self.tell(master, self.offsets_request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&header)).await
     }
 
     /// The connected members of a group and their subscriptions; `None` if no member is connected.

@@ -43,9 +43,10 @@ impl Admin {
         Ok(PromoteBrokerResponse::decode(&fields).map_err(|error| malformed(error.to_string()))?.end)
     }
 
-    /// The brokers that any NameServer knows of and does not route to. RocketMQ's NameServers know of none.
+    /// The brokers that any working NameServer knows of and does not route to. RocketMQ's NameServers know of none.
     pub(crate) async fn unrouted_brokers(&self) -> Vec<UnroutedBroker> {
-        let lists = join_all(self.client.nameservers.addresses().iter().map(|address| self.unrouted_at(address))).await;
+        let working = self.working_nameservers().await.unwrap_or_default();
+        let lists = join_all(working.iter().map(|address| self.unrouted_at(address))).await;
         let mut brokers: Vec<UnroutedBroker> = lists.into_iter().flatten().flatten().collect();
         brokers.retain(|broker| {
             let broker_name = broker.broker_name.clone();
@@ -79,10 +80,10 @@ impl Admin {
         lost
     }
 
-    /// Has every NameServer forget the lost broker at `address`. Returns how many of them remembered it.
+    /// Has every working NameServer forget the lost broker at `address`. Returns how many of them remembered it.
     pub(crate) async fn forget_lost_broker(&self, address: &str) -> Result<usize, Error> {
         let mut forgot = 0;
-        for nameserver in self.client.nameservers.addresses() {
+        for nameserver in &self.working_nameservers().await? {
             let unrouted = self.unrouted_at(nameserver).await?;
             if let Some(broker) = unrouted.iter().find(|broker| broker.lost && broker.address == address) {
                 let header = UnregisterBroker {

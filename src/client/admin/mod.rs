@@ -2,6 +2,7 @@
 
 mod brokers;
 mod controllers;
+mod departed;
 mod groups;
 mod lag;
 mod members;
@@ -23,6 +24,7 @@ mod whereabouts;
 mod tier;
 mod topics;
 mod transactions;
+mod unfinished;
 mod users;
 
 use std::sync::{Arc, Mutex};
@@ -77,12 +79,14 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 pub struct Admin {
     client: Arc<Shared>,
     missed: Arc<Mutex<MissedMasters>>,
+    /// The name of the command line that it moves offsets for.
+    line: Option<String>,
 }
 
 impl Client {
     /// Returns the admin API of the cluster.
     pub fn admin(&self) -> Admin {
-        Admin { client: Arc::clone(&self.shared), missed: Arc::default() }
+        Admin { client: Arc::clone(&self.shared), missed: Arc::default(), line: None }
     }
 }
 

@@ -1,23 +1,69 @@
-//! Asks each NameServer separately for its view of the cluster.
+//! Requests to all NameServers. They pass over one that is down, silent, or cut off from its cluster.
+
+use futures::future::join_all;
 
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::client::remote::ANSWER_LIMIT;
+use crate::proto::body::route::MAY_BE_STALE;
 use crate::proto::body::ClusterInfo;
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{Command, Reason};
 
 impl Admin {
     /// What each of the client's NameServers says of the cluster. Healthy ones say the same.
     pub async fn each_nameserver(&self) -> Vec<(String, Result<ClusterInfo, Error>)> {
-        let mut answers = Vec::new();
-        for address in self.client.nameservers.addresses() {
-            let command = Command::request(request::GET_BROKER_CLUSTER_INFO);
-            let answer = self.client.ask(address, command, ANSWER_LIMIT).await;
-            let info = answer.and_then(|answer| read_body(&answer));
-            answers.push((address.clone(), info.map(|info| self.client.scope.narrow_clusters(info))));
+        let answers = join_all(self.nameservers().iter().map(|address| self.client.probe(address))).await;
+        let view = |answer: Result<Command, Error>| Ok(self.client.scope.narrow_clusters(read_body(&answer?)?));
+        self.nameservers().iter().cloned().zip(answers.into_iter().map(view)).collect()
+    }
+
+    /// The NameServers that are not known to be silent; at least one.
+    pub(crate) fn awaited_nameservers(&self) -> Vec<String> {
+        self.nameservers().iter().filter(|address| !self.client.is_passed_over(address)).cloned().collect()
+    }
+
+    /// The NameServers that respond, without those that call their routes stale, unless all do; at least one.
+    /// A single NameServer is not probed.
+    pub(crate) async fn working_nameservers(&self) -> Result<Vec<String>, Error> {
+        let awaited = self.awaited_nameservers();
+        if awaited.len() == 1 {
+            return Ok(awaited);
         }
-        answers
+        let answers = join_all(awaited.iter().map(|address| self.client.probe(address))).await;
+        let mut fresh = Vec::new();
+        let mut stale = Vec::new();
+        let mut reason = String::new();
+        for (address, answer) in awaited.into_iter().zip(answers) {
+            match answer {
+                Ok(answer) if answer.ext(MAY_BE_STALE).is_some() => stale.push(address),
+                Ok(_) | Err(Error::Refused { .. }) => fresh.push(address),
+                Err(Error::Closed) => return Err(Error::Closed),
+                Err(error) => reason = error.to_string(),
+            }
+        }
+        [fresh, stale].into_iter().find(|found| !found.is_empty()).ok_or(Error::NoNameServer { reason })
+    }
+
+    /// Has the working NameServers make a change, side by side, and returns those that lack it.
+    ///
+    /// # Errors
+    /// If one has refused it, or none has made it.
+    pub(super) async fn tell_nameservers(&self, command: Command) -> Result<Vec<String>, Error> {
+        let working = self.working_nameservers().await?;
+        let outcomes = join_all(working.iter().map(|address| self.tell(address, command.clone()))).await;
+        let is_made = outcomes.iter().any(Result::is_ok);
+        let mut lacking = self.nameservers().to_vec();
+        for (address, outcome) in working.iter().zip(outcomes) {
+            match outcome {
+                Ok(()) => lacking.retain(|other| other != address),
+                // It is cut off from the brokers, and has not noticed that yet.
+                Err(error) if is_made && error.reason() == Some(Reason::UserUnchecked) => {}
+                Err(error) if error.code().is_some() || !is_made => return Err(error),
+                Err(_) => self.client.watch(address),
+            }
+        }
+        self.missed_masters().nameservers.extend(lacking.iter().cloned());
+        Ok(lacking)
     }
 
     /// All clusters and brokers, also those outside the client's scope.

@@ -7,7 +7,7 @@ use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::client::MessageQueue;
 use crate::env::Millis;
-use crate::proto::body::changes::COMMAND;
+use crate::proto::body::changes::{COMMAND, LINE};
 use crate::proto::body::ResetOffsetBody;
 use crate::proto::remoting::requests::{CloneGroupOffset, ResetOffset};
 use crate::proto::remoting::{request, Command};
@@ -92,13 +92,29 @@ impl Admin {
     /// # Errors
     /// [`Error::NoRoute`] if there is no such topic; [`Error::Refused`] if a broker knows no such group.
     pub async fn reset(&self, group: &str, topic: &str, to: ResetTo) -> Result<BTreeMap<MessageQueue, i64>, Error> {
+        let mut offsets = BTreeMap::new();
+        for master in &self.all_masters_of(topic, None).await? {
+            offsets.extend(self.reset_on(master, group, topic, to).await?);
+        }
+        Ok(offsets)
+    }
+
+    pub(crate) async fn reset_on(
+        &self,
+        master: &str,
+        group: &str,
+        topic: &str,
+        to: ResetTo,
+    ) -> Result<BTreeMap<MessageQueue, i64>, Error> {
         let timestamp = match to {
             ResetTo::Begin => 0,
             ResetTo::End => -1,
             ResetTo::Time(time) => time.0.max(0),
         };
-        let header = reset_header(group, topic, timestamp);
-        self.reset_at(topic, None, &header).await
+        let command = self
+            .offsets_request(request::INVOKE_BROKER_TO_RESET_OFFSET)
+            .with_ext(&reset_header(group, topic, timestamp));
+        Ok(read_body::<ResetOffsetBody>(&self.change(master, command).await?)?.offset_table)
     }
 
     /// Resets a group's offset of one queue.
@@ -106,25 +122,22 @@ impl Admin {
     /// # Errors
     /// As [`Admin::reset`]; also [`Error::Refused`] for an offset beyond the queue's ends.
     pub async fn reset_queue(&self, group: &str, queue: &MessageQueue, offset: i64) -> Result<(), Error> {
-        let header =
-            ResetOffset { queue_id: queue.queue_id, offset: Some(offset), ..reset_header(group, &queue.topic, 0) };
-        self.reset_at(&queue.topic, Some(&queue.broker_name), &header).await.map(drop)
+        for master in &self.all_masters_of(&queue.topic, Some(&queue.broker_name)).await? {
+            self.reset_queue_on(master, group, queue, offset).await?;
+        }
+        Ok(())
     }
 
-    async fn reset_at(
+    pub(crate) async fn reset_queue_on(
         &self,
-        topic: &str,
-        broker: Option<&str>,
-        header: &ResetOffset<'_>,
-    ) -> Result<BTreeMap<MessageQueue, i64>, Error> {
-        let mut offsets = BTreeMap::new();
-        for address in &self.all_masters_of(topic, broker).await? {
-            let command = Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET)
-                .with_ext(header)
-                .with(COMMAND, &self.client.id);
-            offsets.extend(read_body::<ResetOffsetBody>(&self.change(address, command).await?)?.offset_table);
-        }
-        Ok(offsets)
+        master: &str,
+        group: &str,
+        queue: &MessageQueue,
+        offset: i64,
+    ) -> Result<(), Error> {
+        let header =
+            ResetOffset { queue_id: queue.queue_id, offset: Some(offset), ..reset_header(group, &queue.topic, 0) };
+        self.tell(master, self.offsets_request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&header)).await
     }
 
     /// Copies one group's offsets to another, for one topic or for all. Neither group should be running.
@@ -138,14 +151,37 @@ impl Admin {
                 return Err(error);
             }
         }
+        for master in &self.masters().await? {
+            self.clone_offsets_on(master, from, to, topic).await?;
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn clone_offsets_on(
+        &self,
+        master: &str,
+        from: &str,
+        to: &str,
+        topic: Option<&str>,
+    ) -> Result<(), Error> {
         let header = CloneGroupOffset {
             src_group: from.into(),
             dest_group: to.into(),
             topic: topic.map(Into::into),
             offline: false,
         };
-        self.tell_all(Command::request(request::CLONE_GROUP_OFFSET).with_ext(&header).with(COMMAND, &self.client.id))
-            .await
+        self.tell(master, self.offsets_request(request::CLONE_GROUP_OFFSET).with_ext(&header)).await
+    }
+
+    /// The same, whose moves of offsets are recorded as those of the command line `name`.
+    pub(crate) fn for_line(&self, name: String) -> Admin {
+        Admin { line: Some(name), ..self.clone() }
+    }
+
+    /// A request that moves or drops offsets. It names its command for the record of changes.
+    pub(super) fn offsets_request(&self, code: i32) -> Command {
+        let line = self.line.as_ref().map_or_else(String::new, |name| format!("{LINE}{name} "));
+        Command::request(code).with(COMMAND, &format!("{line}{}", self.client.id))
     }
 }
 

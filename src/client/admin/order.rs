@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Admin;
 use crate::client::error::Error;
-use crate::proto::key_queues::{parse, print};
+use crate::proto::key_queues::{parse, print, KeyQueues, ATTRIBUTE};
 use crate::proto::remoting::requests::{DeleteKvConfig, GetKvConfig, PutKvConfig};
 use crate::proto::remoting::{request, response, Command};
 
@@ -27,7 +27,7 @@ impl Admin {
     }
 
     /// The entries of brokers outside the client's scope. NameServers keep one value a topic for all clusters.
-    async fn key_queues_elsewhere(&self, topic: &str) -> Result<BTreeMap<String, i32>, Error> {
+    pub(crate) async fn key_queues_elsewhere(&self, topic: &str) -> Result<BTreeMap<String, i32>, Error> {
         if self.client.scope.is_all() {
             return Ok(BTreeMap::new());
         }
@@ -47,12 +47,57 @@ impl Admin {
         }
     }
 
-    /// Sets a topic's key queues on all NameServers. With `orderMessageEnable`, routes then list exactly these queues,
-    /// even while one of their brokers is down.
+    /// Sets a topic's key queues on all NameServers, and in the topic if it has a list of its own. With that list or
+    /// `orderMessageEnable`, routes then list exactly these queues, even while one of their brokers is down.
     ///
     /// # Errors
-    /// [`Error::NoNameServer`]; some NameServers may already have the change.
+    /// [`Error::NoNameServer`] or [`Error::Unreachable`]; some servers may already have the change.
     pub async fn fix_queues(&self, topic: &str, queues: &BTreeMap<String, i32>) -> Result<(), Error> {
+        let lacking = self.tell_nameservers(self.put_request(topic, queues).await?).await?;
+        self.replace_own_list(topic, queues).await?;
+        fail_if_any(lacking)
+    }
+
+    /// Undoes [`Admin::fix_queues`]: routes list the queues of live brokers again.
+    ///
+    /// # Errors
+    /// As [`Admin::fix_queues`].
+    pub async fn unfix_queues(&self, topic: &str) -> Result<(), Error> {
+        let lacking = self.tell_nameservers(self.delete_request(topic).await?).await?;
+        self.replace_own_list(topic, &KeyQueues::new()).await?;
+        fail_if_any(lacking)
+    }
+
+    /// Sets only the topic's entry at the working NameServers.
+    pub(crate) async fn put_order_entry(&self, topic: &str, queues: &KeyQueues) -> Result<(), Error> {
+        self.tell_nameservers(self.put_request(topic, queues).await?).await.map(drop)
+    }
+
+    /// Deletes only the topic's entry at the working NameServers.
+    pub(crate) async fn delete_order_entry(&self, topic: &str) -> Result<(), Error> {
+        self.tell_nameservers(self.delete_request(topic).await?).await.map(drop)
+    }
+
+    /// Replaces a list of the topic's own that overrides the entry, or removes it if `queues` is empty.
+    async fn replace_own_list(&self, topic: &str, queues: &KeyQueues) -> Result<(), Error> {
+        let route = match self.route(topic).await {
+            Err(Error::NoRoute { .. }) => return Ok(()),
+            route => route?,
+        };
+        if route.order_topic_conf.as_deref().is_none_or(|shown| parse(shown) == *queues) {
+            return Ok(());
+        }
+        let sign = if queues.is_empty() { '-' } else { '+' };
+        for broker in &route.broker_datas {
+            let stored = self.topics_on(broker).await?.remove(topic);
+            let Some(mut config) = stored.filter(|config| config.attributes.contains_key(ATTRIBUTE)) else { continue };
+            config.attributes = [(format!("{sign}{ATTRIBUTE}"), print(queues))].into();
+            self.put_topics_on(&self.master(broker)?, &[config]).await?;
+        }
+        Ok(())
+    }
+
+    async fn put_request(&self, topic: &str, queues: &KeyQueues) -> Result<Command, Error> {
         if !self.client.scope.is_all() {
             let ours = self.clusters().await?.broker_addr_table;
             if let Some(other) = queues.keys().find(|broker| !ours.contains_key(*broker)) {
@@ -64,48 +109,27 @@ impl Admin {
         let value = print(&all);
         let header =
             PutKvConfig { namespace: Some(NAMESPACE.into()), key: Some(topic.into()), value: value.as_str().into() };
-        self.tell_nameservers(Command::request(request::PUT_KV_CONFIG).with_ext(&header)).await
+        Ok(Command::request(request::PUT_KV_CONFIG).with_ext(&header))
     }
 
-    /// Undoes [`Admin::fix_queues`]: routes list the queues of live brokers again.
-    ///
-    /// # Errors
-    /// As [`Admin::fix_queues`].
-    pub async fn unfix_queues(&self, topic: &str) -> Result<(), Error> {
+    async fn delete_request(&self, topic: &str) -> Result<Command, Error> {
         if !self.key_queues_elsewhere(topic).await?.is_empty() {
-            return self.fix_queues(topic, &BTreeMap::new()).await;
+            return self.put_request(topic, &KeyQueues::new()).await;
         }
         let header = DeleteKvConfig { namespace: NAMESPACE.into(), key: topic.into() };
-        self.tell_nameservers(Command::request(request::DELETE_KV_CONFIG).with_ext(&header)).await
-    }
-
-    /// Tells all NameServers, also after one has failed.
-    pub(super) async fn tell_nameservers(&self, command: Command) -> Result<(), Error> {
-        self.tell_responding_nameservers(command).await?.map_or(Ok(()), Err)
-    }
-
-    /// Succeeds if any has made the change and none has refused it, with the error of one that did not respond.
-    pub(super) async fn tell_responding_nameservers(&self, command: Command) -> Result<Option<Error>, Error> {
-        let addresses = self.client.nameservers.addresses();
-        let mut silent = BTreeMap::new();
-        for address in addresses {
-            match self.tell(address, command.clone()).await {
-                Err(refusal @ Error::Refused { .. }) => return Err(refusal),
-                told => silent.extend(told.err().map(|error| (address.clone(), error))),
-            }
-        }
-        let is_changed = addresses.iter().any(|address| !silent.contains_key(address));
-        self.missed_masters().nameservers.extend(silent.keys().filter(|_| is_changed).cloned());
-        match silent.into_values().next() {
-            Some(error) if !is_changed => Err(error),
-            error => Ok(error),
-        }
+        Ok(Command::request(request::DELETE_KV_CONFIG).with_ext(&header))
     }
 
     /// The key queues of all topics, also at brokers outside the client's scope.
     pub(crate) async fn key_queues_by_topic(&self) -> Result<BTreeMap<String, BTreeMap<String, i32>>, Error> {
         Ok(self.kv_pairs(NAMESPACE).await?.into_iter().map(|(topic, queues)| (topic, parse(&queues))).collect())
     }
+}
+
+/// A program gets no warning of the NameServers that lack a change, so it gets an error.
+fn fail_if_any(mut lacking: Vec<String>) -> Result<(), Error> {
+    let reason = "the NameServer is down or cut off".to_owned();
+    lacking.pop().map_or(Ok(()), |address| Err(Error::Unreachable { address, reason }))
 }
 
 #[cfg(test)]

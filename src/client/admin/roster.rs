@@ -10,11 +10,9 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use super::controllers::{read, request, OTHERS_LIMIT};
 use super::{Admin, Controllers};
 use crate::client::error::Error;
-use crate::client::nameservers::read_body;
 use crate::client::timing::within;
-use crate::proto::body::{BrokerData, KvTable};
+use crate::proto::body::BrokerData;
 use crate::proto::marks::MissedChange;
-use crate::proto::remoting::requests::GetKvListByNamespace;
 use crate::proto::remoting::{own_request, request as code, response, version, Command};
 use crate::proto::roster::{self, Roster, KNOWN_NAMES, RETIRED_NAMES};
 
@@ -81,7 +79,8 @@ impl Admin {
 
     /// One that has lost its files lacks the names that are down, so all are asked.
     async fn ask_for_groups(&self) -> Result<Vec<Told>, Error> {
-        let mut asked: FuturesUnordered<_> = self.nameservers().iter().map(|address| self.told_by(address)).collect();
+        let awaited = self.awaited_nameservers();
+        let mut asked: FuturesUnordered<_> = awaited.iter().map(|address| self.told_by(address)).collect();
         let mut told = Vec::new();
         let mut last_error = None;
         loop {
@@ -95,19 +94,17 @@ impl Admin {
                 (None, Some(error)) if told.is_empty() => {
                     return Err(Error::NoNameServer { reason: error.to_string() })
                 }
-                (None, _) => return Ok(told),
+                (None, _) => break,
             }
         }
+        if !asked.is_empty() {
+            // The probes find out which one is silent.
+            awaited.iter().for_each(|address| self.client.watch(address));
+        }
+        Ok(told)
     }
 
     async fn told_by(&self, address: &str) -> Result<Told, Error> {
-        let pairs = async |namespace: &str| {
-            let header = GetKvListByNamespace { namespace: namespace.into() };
-            match self.ask(address, Command::request(code::GET_KVLIST_BY_NAMESPACE).with_ext(&header)).await {
-                Err(Error::Refused { .. }) => Ok(BTreeMap::new()),
-                answer => Ok(read_body::<KvTable>(&answer?)?.table),
-            }
-        };
         let controllers = async {
             match self.ask(address, Command::request(own_request::GET_CONTROLLERS)).await {
                 Err(error) if error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED) => Ok(None),
@@ -120,8 +117,12 @@ impl Admin {
                 Either::Right(_) => Ok(None),
             }
         };
-        let (known, retired, controllers) =
-            futures::future::try_join3(pairs(KNOWN_NAMES), pairs(RETIRED_NAMES), controllers).await?;
+        let (known, retired, controllers) = futures::future::try_join3(
+            self.kv_pairs_at(address, KNOWN_NAMES),
+            self.kv_pairs_at(address, RETIRED_NAMES),
+            controllers,
+        )
+        .await?;
         Ok(Told { known, retired, controllers })
     }
 

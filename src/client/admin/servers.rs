@@ -1,5 +1,7 @@
 //! Admin requests to one broker or NameServer: settings, maintenance, the KV config and consume queue entries.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 
 use super::Admin;
@@ -8,7 +10,7 @@ use crate::client::nameservers::read_body;
 use crate::proto::body::{ConsumeStatsList, KvTable, ProducerTableInfo};
 use crate::proto::remoting::requests::{
     AddWritePermOfBroker, DeleteKvConfig, GetBrokerConsumeStats, GetKvListByNamespace, PutKvConfig, QueryConsumeQueue,
-    WipeWritePermOfBroker,
+    WipeWritePermOfBroker, MASTER_ONLY,
 };
 use crate::proto::remoting::{request, response, Command};
 
@@ -53,6 +55,12 @@ impl Admin {
         Ok(self.change(address, Command::request(code).with_body(body)).await?.remark.unwrap_or_default())
     }
 
+    /// Changes a broker's settings, unless an election has made it a slave. Returns its remark, which may be empty.
+    pub(crate) async fn configure_master(&self, address: &str, text: String) -> Result<String, Error> {
+        let command = Command::request(request::UPDATE_BROKER_CONFIG).with(MASTER_ONLY, "true").with_body(text);
+        Ok(self.change(address, command).await?.remark.unwrap_or_default())
+    }
+
     /// Makes all queues of a broker read-only, or readable and writable, in the memory of every NameServer.
     pub(crate) async fn set_routes_writable(&self, broker: &str, writable: bool) -> Result<(), Error> {
         let broker_name = broker.into();
@@ -61,7 +69,7 @@ impl Admin {
         } else {
             Command::request(request::WIPE_WRITE_PERM_OF_BROKER).with_ext(&WipeWritePermOfBroker { broker_name })
         };
-        self.tell_nameservers(command).await
+        self.tell_nameservers(command).await.map(drop)
     }
 
     /// The pairs of one namespace of the NameServers' KV config.
@@ -74,14 +82,23 @@ impl Admin {
         }
     }
 
+    /// The same at one NameServer; none if it refuses.
+    pub(crate) async fn kv_pairs_at(&self, address: &str, namespace: &str) -> Result<BTreeMap<String, String>, Error> {
+        let header = GetKvListByNamespace { namespace: namespace.into() };
+        match self.ask(address, Command::request(request::GET_KVLIST_BY_NAMESPACE).with_ext(&header)).await {
+            Err(Error::Refused { .. }) => Ok(BTreeMap::new()),
+            answer => Ok(read_body::<KvTable>(&answer?)?.table),
+        }
+    }
+
     pub(crate) async fn put_kv(&self, namespace: &str, key: &str, value: &str) -> Result<(), Error> {
         let header = PutKvConfig { namespace: Some(namespace.into()), key: Some(key.into()), value: value.into() };
-        self.tell_nameservers(Command::request(request::PUT_KV_CONFIG).with_ext(&header)).await
+        self.tell_nameservers(Command::request(request::PUT_KV_CONFIG).with_ext(&header)).await.map(drop)
     }
 
     pub(crate) async fn delete_kv(&self, namespace: &str, key: &str) -> Result<(), Error> {
         let header = DeleteKvConfig { namespace: namespace.into(), key: key.into() };
-        self.tell_nameservers(Command::request(request::DELETE_KV_CONFIG).with_ext(&header)).await
+        self.tell_nameservers(Command::request(request::DELETE_KV_CONFIG).with_ext(&header)).await.map(drop)
     }
 
     /// The offsets of all groups at one broker.

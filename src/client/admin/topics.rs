@@ -124,7 +124,7 @@ impl Admin {
     /// A topic of that name that is made later begins without them.
     pub(crate) async fn drop_key_queues(&self, topic: &str) -> Result<(), Error> {
         match self.fixed_queues(topic).await? {
-            Some(_) => self.unfix_queues(topic).await,
+            Some(_) => self.delete_order_entry(topic).await,
             None => Ok(()),
         }
     }
@@ -159,7 +159,7 @@ impl Admin {
             DeleteTopicInNamesrv { topic: topic.into(), cluster_name: scope.cluster.as_deref().map(Into::into) };
         let command = Command::request(request::DELETE_TOPIC_IN_NAMESRV).with_ext(&header);
         // A NameServer that is down has no routes, and gets them from the brokers at its start.
-        self.tell_responding_nameservers(command).await.map(drop)
+        self.tell_nameservers(command).await.map(drop)
     }
 
     /// The first and next offset of each queue, and the store time of its newest message.

@@ -41,6 +41,6 @@ impl Admin {
 
     pub(crate) async fn forget_offsets_on(&self, master: &str, group: &str, topic: &str) -> Result<(), Error> {
         let header = ForgetOffsets { group: group.into(), topic: topic.into() };
-        self.change(master, Command::request(own_request::FORGET_OFFSETS).with_ext(&header)).await.map(drop)
+        self.change(master, self.offsets_request(own_request::FORGET_OFFSETS).with_ext(&header)).await.map(drop)
     }
 }

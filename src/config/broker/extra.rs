@@ -37,6 +37,10 @@ settings! {
     /// pending data in this many ms. metaq only.
     stalled_connection_millis: u64 = 3_000, min(1);
 
+    /// The line of a `metaq broker retire` that has closed this replica group. While it is set, a drained broker refuses all
+    /// sends. `metaq broker undrain` clears it. metaq only.
+    unfinished_retirement: String = String::new(), live;
+
     /// Hours that the record of changes keeps a change, whatever `fileReservedTime` is. 0 records none. metaq only.
     changes_reserved_time: u32 = 720, live;
 

@@ -1,5 +1,7 @@
 //! Applies the changes that this replica group has missed, and reports them to the controllers (INV-CL-1).
 
+use std::collections::{BTreeSet, VecDeque};
+
 use anyhow::{anyhow, Context, Result};
 
 use super::survey::{self, body_at, master_of, table_at};
@@ -17,8 +19,19 @@ use crate::ops::admin::changes::{delete_groups, delete_topics, save_topics, set_
 use crate::ops::assignment::set_mode;
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{SubscriptionGroupWrapper, TopicConfig, TopicConfigSerializeWrapper};
-use crate::proto::marks::{Edit, PendingChange, Row};
+use crate::proto::marks::{Edit, PendingChange, Row, PENDING_CHANGES_MAX};
 use crate::proto::remoting::request;
+
+/// What a step has done.
+enum Progress<'a> {
+    Deleted,
+    /// From the replica group of this name.
+    Copied(&'a str),
+    /// The missed change does not concern this replica group, or the holder no longer has the row.
+    NothingToDo,
+    /// A consumer group is copied, except for its mode for a topic that is not here yet.
+    AwaitsTopic,
+}
 
 /// The pending changes of this broker's replica group.
 fn pending_changes(node: &Node) -> Vec<PendingChange> {
@@ -35,8 +48,10 @@ pub(super) async fn round(rules: &mut CatchUp, parts: &Parts) -> Result<()> {
     if !copies.is_empty() {
         outcome = outcome.and(copy_all(rules, parts, copies).await);
     }
-    if let Some(member) = parts.node.member().filter(|_| !rules.done().is_empty()) {
-        member.report_served(rules.done().to_vec()).await.map_err(|why| anyhow!(why))?;
+    if let Some(member) = parts.node.member() {
+        for steps in rules.done().chunks(PENDING_CHANGES_MAX) {
+            member.report_served(steps.to_vec()).await.map_err(|why| anyhow!(why))?;
+        }
     }
     outcome
 }
@@ -44,10 +59,15 @@ pub(super) async fn round(rules: &mut CatchUp, parts: &Parts) -> Result<()> {
 /// Tries one holder after the other, until all rows in `open` are copied.
 async fn copy_all(rules: &mut CatchUp, parts: &Parts, mut open: Vec<PendingChange>) -> Result<()> {
     let mut last_error = None;
+    let mut awaiting_topics = BTreeSet::new();
     for (name, listed) in &survey::others(parts).await? {
-        let mut source = Source::default();
-        for pending in open.iter().filter(|pending| can_copy_from(pending, name, listed)) {
-            let copied = async { source.copy(parts, master_of(listed)?, pending).await }.await;
+        let mut source = Source { name, ..Source::default() };
+        let mut queue = VecDeque::from_iter(open.iter().filter(|pending| can_copy_from(pending, name, listed)));
+        while let Some(pending) = queue.pop_front() {
+            let copied = async { source.copy(rules, parts, master_of(listed)?, pending).await }.await;
+            if matches!(copied, Ok(Progress::AwaitsTopic)) && awaiting_topics.insert(pending.row.clone()) {
+                queue.push_back(pending);
+            }
             if let Err(error) = record(rules, pending, copied.with_context(|| format!("from {name}"))) {
                 last_error = Some(error);
                 if source.has_failed {
@@ -57,38 +77,51 @@ async fn copy_all(rules: &mut CatchUp, parts: &Parts, mut open: Vec<PendingChang
         }
         open.retain(|pending| !rules.is_done(pending));
     }
-    match open.first() {
-        Some(pending) => Err(last_error.unwrap_or_else(|| anyhow!("no replica group that runs has {}", pending.row))),
-        None => Ok(()),
+    let without_holder = open.iter().find(|pending| !awaiting_topics.contains(&pending.row));
+    match (last_error, without_holder) {
+        (Some(error), _) if !open.is_empty() => Err(error),
+        (_, Some(pending)) => Err(anyhow!("no replica group that runs has {}", pending.row)),
+        _ => Ok(()),
     }
 }
 
 /// Records a step as done if it has succeeded.
-fn record(rules: &mut CatchUp, pending: &PendingChange, outcome: Result<()>) -> Result<()> {
-    outcome.with_context(|| format!("the missed change of {}", pending.row))?;
+fn record(rules: &mut CatchUp, pending: &PendingChange, outcome: Result<Progress<'_>>) -> Result<()> {
+    let row = &pending.row;
+    match outcome.with_context(|| format!("the missed change of {row}"))? {
+        Progress::Deleted => tracing::info!("caught up on the deletion of {row}"),
+        Progress::Copied(source) => tracing::info!("caught up on a change of {row} from {}", source.escape_debug()),
+        Progress::NothingToDo => tracing::debug!("the missed change of {row} changes nothing here"),
+        Progress::AwaitsTopic => return Ok(()),
+    }
     crate::sometimes!("a replica group caught up on a change");
-    tracing::info!("caught up on a change of {}", pending.row);
     rules.on_done(pending);
     Ok(())
 }
 
-async fn delete(Parts { node, tables, .. }: &Parts, pending: &PendingChange) -> Result<()> {
+async fn delete(Parts { node, tables, .. }: &Parts, pending: &PendingChange) -> Result<Progress<'static>> {
     match &pending.row {
-        Row::Topic(topic) if tables.topics().is_system(topic) => {}
+        Row::Topic(topic) if tables.topics().is_system(topic) => return Ok(Progress::NothingToDo),
         Row::Topic(topic) => {
             // The `FailoverAgent` hides the topic when it sees the pending change. Until then a send could create it again.
             anyhow::ensure!(tables.topics().is_doomed(topic), "the topic is not hidden yet");
+            let was_here = tables.topics().get(topic).is_some();
+            // Also for a missing topic: an earlier attempt may have failed to save its deletion.
             delete_topics(node, tables, &[topic]).await?;
+            if !was_here {
+                return Ok(Progress::NothingToDo);
+            }
         }
         Row::Group(group) => delete_groups(node, tables, &[group], pending.deletion == Some(Edit::Delete)).await?,
-        Row::User(_) | Row::AllUsers => {}
+        Row::User(_) | Row::AllUsers => return Ok(Progress::NothingToDo),
     }
-    Ok(())
+    Ok(Progress::Deleted)
 }
 
 /// The tables of one holder, each read when it is first needed.
 #[derive(Default)]
-struct Source {
+struct Source<'a> {
+    name: &'a str,
     topics: Option<TopicConfigSerializeWrapper>,
     groups: Option<(SubscriptionGroupWrapper, RequestModes)>,
     users: Option<Table>,
@@ -96,18 +129,27 @@ struct Source {
     has_failed: bool,
 }
 
-impl Source {
-    async fn copy(&mut self, parts: &Parts, master: &str, pending: &PendingChange) -> Result<()> {
+impl<'a> Source<'a> {
+    async fn copy(
+        &mut self,
+        rules: &CatchUp,
+        parts: &Parts,
+        master: &str,
+        pending: &PendingChange,
+    ) -> Result<Progress<'a>> {
         self.read(&parts.node, master, &pending.row).await.inspect_err(|_| self.has_failed = true)?;
         match (&pending.row, &self.topics, &self.groups, &self.users) {
             (Row::Topic(name), Some(topics), ..) => match topics.topic_config_table.get(name) {
                 Some(theirs) if !parts.node.env.canary(Canary::MarkNotCopied) => {
-                    copy_topic(parts, pending, theirs).await
+                    copy_topic(parts, pending, self.name, theirs).await
                 }
-                _ => Ok(()),
+                _ => Ok(Progress::NothingToDo),
             },
-            (Row::Group(name), _, Some((groups, modes)), _) => copy_group(parts, pending, name, groups, modes).await,
-            (row, .., Some(users)) => copy_users(parts, row.clone(), users.clone()).await,
+            (Row::Group(name), _, Some(theirs), _) => copy_group(rules, parts, pending, name, self.name, theirs).await,
+            (row, .., Some(users)) => {
+                copy_users(parts, row.clone(), users.clone()).await?;
+                Ok(Progress::Copied(self.name))
+            }
             _ => unreachable!("the row's table was read"),
         }
     }
@@ -128,42 +170,53 @@ impl Source {
     }
 }
 
-async fn copy_topic(
+async fn copy_topic<'a>(
     Parts { node, log, tables, .. }: &Parts,
     pending: &PendingChange,
+    source: &'a str,
     theirs: &TopicConfig,
-) -> Result<()> {
+) -> Result<Progress<'a>> {
     let name = &theirs.topic_name;
     let own = tables.topics().get(name).map(|topic| topic.config().clone());
     let has_messages = |id: i32| log.queue(name, id).is_some_and(|queue| log.store.oldest(&queue) < queue.max());
     let update = topic_update(pending, own.as_ref(), theirs, &node.settings().config.broker_name, has_messages);
+    let progress = if update.is_some() { Progress::Copied(source) } else { Progress::NothingToDo };
     // The table is saved even without an update: an earlier attempt may have changed it and failed to save it.
-    Ok(save_topics(node, tables, None, Vec::from_iter(update)).await?)
+    save_topics(node, tables, None, Vec::from_iter(update)).await?;
+    Ok(progress)
 }
 
-async fn copy_group(
+async fn copy_group<'a>(
+    rules: &CatchUp,
     Parts { node, tables, .. }: &Parts,
     pending: &PendingChange,
     name: &str,
-    groups: &SubscriptionGroupWrapper,
-    modes: &RequestModes,
-) -> Result<()> {
+    source: &'a str,
+    (groups, modes): &(SubscriptionGroupWrapper, RequestModes),
+) -> Result<Progress<'a>> {
     let own = tables.group_directory.get(name);
-    let Some(theirs) = groups.subscription_group_table.get(name) else { return Ok(()) };
-    let Some(update) = group_update(pending, own.as_ref().map(|own| own.config()), theirs) else { return Ok(()) };
+    let Some(theirs) = groups.subscription_group_table.get(name) else { return Ok(Progress::NothingToDo) };
+    let Some(update) = group_update(pending, own.as_ref().map(|own| own.config()), theirs) else {
+        return Ok(Progress::NothingToDo);
+    };
     update_groups(node, tables, vec![update]).await?;
 
     let permissions = read_permissions(own.as_ref().map(|own| own.forbidden()), groups.forbidden_table.get(name));
     for (topic, is_readable) in permissions {
         set_readable(node, tables, (name, &topic), Some(is_readable)).await?;
     }
+
+    let mut progress = Progress::Copied(source);
     for (topic, of_groups) in &modes.by_topic {
-        if let Some(set) = of_groups.get(name).filter(|_| tables.topic_directory.get(topic).is_some()) {
+        let Some(set) = of_groups.get(name) else { continue };
+        if rules.awaits_topic(topic) {
+            progress = Progress::AwaitsTopic;
+        } else if tables.topic_directory.get(topic).is_some() {
             set_mode(node, tables, (topic, name), Mode { request: set.mode, shared_with: set.pop_share_queue_num })
                 .await?;
         }
     }
-    Ok(())
+    Ok(progress)
 }
 
 async fn copy_users(Parts { node, replication, .. }: &Parts, row: Row, theirs: Table) -> Result<()> {

@@ -1,10 +1,11 @@
 //! Finds the other replica groups of this broker's cluster, and reads their tables.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{anyhow, bail, Context, Result};
+use futures::stream::{FuturesUnordered, StreamExt};
 use serde::de::DeserializeOwned;
 
 use super::Parts;
@@ -30,10 +31,18 @@ pub(super) async fn others(Parts { node, tables, .. }: &Parts) -> Result<Roster>
     Ok(roster)
 }
 
-/// The pairs of one namespace of the NameServers' KV config.
-pub(super) async fn pairs(node: &Node, namespace: &str) -> Result<BTreeMap<String, String>> {
-    let settings = node.settings();
-    node.nameservers.ask_any(&settings.config, |remote| async move { pairs_at(&remote, namespace).await }).await
+/// The keys in one namespace of the KV config that the first majority of NameServers to respond have in common, or all that
+/// respond. One that was down may still have a deleted key.
+pub(super) async fn agreed_keys(node: &Node, namespace: &str) -> Result<BTreeSet<String>> {
+    let remotes = node.nameservers.all(&node.settings().config);
+    let mut asked: FuturesUnordered<_> = remotes.iter().map(|remote| pairs_at(remote, namespace)).collect();
+    let mut tables: Vec<BTreeMap<String, String>> = Vec::new();
+    while tables.len() <= remotes.len() / 2 {
+        let Some(answer) = asked.next().await else { break };
+        tables.extend(answer.ok());
+    }
+    let last = tables.pop().context("no NameServer responds")?;
+    Ok(last.into_keys().filter(|key| tables.iter().all(|table| table.contains_key(key))).collect())
 }
 
 async fn call(remote: &Remote, command: Command) -> Result<Command> {

@@ -155,6 +155,7 @@ impl Member {
             begin: facts.log_min,
             fitness: self.succession.reported(now),
             timer_lags: self.standing.phase == Phase::Slave && facts.timer_lags,
+            promises_less: self.standing.phase == Phase::Slave && facts.promises_less,
             ..Report::default()
         };
         match &mut self.state {

@@ -69,6 +69,8 @@ pub(crate) struct Facts {
     pub has_fetched_segments: bool,
     /// At a slave: it is still reading the log for timed messages.
     pub timer_lags: bool,
+    /// At a slave: its settings promise less than its master's.
+    pub promises_less: bool,
 }
 
 /// What is to be done, in order. Each is complete before the next begins, unless it says "begin". The events that it causes

@@ -14,16 +14,18 @@ use crate::actors::address::Stopping;
 use crate::actors::broker::slave_sync::stamps::stamp;
 use crate::actors::state::{Log, Node, Replication, Tables};
 use crate::broker::groups::GroupView;
+use crate::broker::neighbours::key_lists::lacks_list;
 use crate::broker::role::MASTER_ID;
 use crate::broker::{BrokerError, Effect};
 use crate::config::broker::Update;
+use crate::config::{promises, retirement};
 use crate::env::{pause_point, spawn, Canary, Env};
 use crate::ops::only_on_master;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 use crate::proto::message::names;
 
-/// How long the creation of a topic waits to learn of its consumer groups at other brokers. That goes on afterwards.
-const SEEDING_LIMIT: Duration = Duration::from_millis(500);
+/// How long a change of a topic waits for its key queues, or to learn of its consumer groups at other brokers. That goes on afterwards.
+const ROUND_LIMIT: Duration = Duration::from_millis(500);
 
 /// Creates or changes topics: all of them or none. New ones count for `user`.
 pub(crate) async fn update_topics(
@@ -32,10 +34,18 @@ pub(crate) async fn update_topics(
     user: Option<&User>,
     configs: Vec<TopicConfig>,
 ) -> Result<(), BrokerError> {
+    // The tool may go on to a further broker, so a topic that has just got its first keys needs its list now.
+    let awaits_list = |config: &TopicConfig| {
+        tables.topic_directory.get(&config.topic_name).is_some_and(|stored| lacks_list(stored.config()))
+            && node.statistics.has_puts(&config.topic_name)
+    };
+    if configs.iter().any(awaits_list) {
+        select(pin!(tables.neighbours.next_round()), node.env.clock.sleep(ROUND_LIMIT)).await;
+    }
     let creates = configs.iter().any(|config| tables.topic_directory.get(&config.topic_name).is_none());
     save_topics(node, tables, user, configs).await?;
     if creates && tables.neighbours.exist() {
-        select(pin!(tables.neighbours.next_round()), node.env.clock.sleep(SEEDING_LIMIT)).await;
+        select(pin!(tables.neighbours.next_round()), node.env.clock.sleep(ROUND_LIMIT)).await;
     } else if creates {
         tables.neighbours.wake();
     }
@@ -198,12 +208,29 @@ pub(crate) async fn set_readable(
     Ok(is_readable)
 }
 
-/// After a change of settings: with failover, waits until the whole in-sync set has saved a drain or its end (INV-FO-8).
-pub(crate) async fn confirm_drain(node: &Node, replication: &Replication, update: &Update) -> Result<(), BrokerError> {
+/// After a change of settings, with failover: a master makes the promised ones its group's, and waits until the whole in-sync
+/// set has saved them, or a drain or its end (INV-FO-8).
+pub(crate) async fn share_settings(node: &Node, replication: &Replication, update: &Update) -> Result<(), BrokerError> {
+    let Some(failover) = &node.failover else { return Ok(()) };
     // The id stays when a master is deposed, whose last changes must fail.
-    let has_led = node.member().is_some() && node.role.broker_id() == MASTER_ID;
-    if !has_led || !update.now.iter().any(|key| key == "brokerPermission") || node.env.canary(Canary::TablesNotAwaited)
-    {
+    let has_led = node.role.broker_id() == MASTER_ID;
+    let changed_keys = Vec::from_iter(update.changes.iter().map(|(key, _)| key.clone()));
+    let saved = failover.group_settings.change(|values| {
+        for (key, value) in &node.settings().stored_promises {
+            // A slave adds no key. It updates those that it has, because a master of an older release sends none.
+            if changed_keys.contains(key) && (has_led || values.contains_key(key)) {
+                values.insert(key.clone(), value.clone());
+            }
+        }
+    });
+    saved
+        .await
+        .map_err(|error| BrokerError::NotApplied { what: format!("only this member has the change: {error:#}") })?;
+
+    let is_copied = changed_keys
+        .iter()
+        .any(|key| key == "brokerPermission" || key == retirement::KEY || promises::is_promised(key));
+    if !has_led || !is_copied || node.member().is_none() || node.env.canary(Canary::TablesNotAwaited) {
         return Ok(());
     }
     stamp(replication).await.map_err(|error| BrokerError::NotApplied { what: error.to_string() })

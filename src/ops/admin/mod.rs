@@ -5,6 +5,7 @@
 
 pub(crate) mod changes;
 pub(crate) mod clients;
+pub(crate) mod closing;
 mod filtered;
 pub(crate) mod group_report;
 pub(crate) mod lite;

@@ -13,6 +13,7 @@ use crate::broker::admin::health::{skew_text, Health, CLOCK, TIER_BACKUP_AGE, TI
 use crate::broker::admin::timers::TIMER_LAST_DUE;
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::BrokerError;
+use crate::config::retirement;
 use crate::env::{CheckedClock, Doubt};
 use crate::ha::replicas::{SlaveId, SlaveView};
 use crate::ops::offsets;
@@ -72,6 +73,11 @@ impl Status<'_> {
         ]
     }
 
+    /// The topics whose keys need an operator. This takes a pass over a table too.
+    pub(crate) fn key_findings(&self) -> Vec<(String, String)> {
+        self.tables.topics().key_findings(&self.node.settings().config.broker_name)
+    }
+
     /// Checks every condition that a send has to pass, whatever its topic, and adds the background work that fails.
     fn health(&self) -> Health {
         let Status { node, log, replication, half_messages, .. } = self;
@@ -90,7 +96,12 @@ impl Status<'_> {
             if node.wall() < settings.send.accept_from {
                 health.errors.push(BrokerError::NotAcceptingYet { until_ms: settings.send.accept_from.0 }.to_string());
             }
-            if !settings.send.writable {
+            if retirement::is_closed(&settings) {
+                let line = &settings.extra.unfinished_retirement;
+                health.warnings.push(format!(
+                    "refuses all sends, because its retirement is unfinished: run `metaq {line}`, or undrain it"
+                ));
+            } else if !settings.send.writable {
                 health.warnings.push("brokerPermission allows no writes, as after `broker drain`".to_owned());
             }
             if let Some(halves) = log.store.queue(TRANS_HALF_TOPIC, 0) {

@@ -33,6 +33,7 @@ use crate::broker::flow::SessionFlow;
 use crate::broker::send::{EntryCode, SendRequest};
 use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
+use crate::config::retirement;
 use crate::env::Millis;
 use crate::proto::message::{names, properties};
 use crate::store::{FlushMode, TagsCode};
@@ -138,6 +139,9 @@ impl<R: ReplyToken> Sends<R> {
         let request = &message.request;
         let settings = &*self.settings.get_or_insert_with(|| node.settings());
         settings.send.precheck(request, || node.wall())?;
+        if retirement::is_closed(settings) {
+            return Err(BrokerError::BrokerNotWritable { address: settings.send.address.clone() });
+        }
         let known = match names::is_retry_topic(request.topic) {
             true => None,
             false => session.topics.get(&tables.topic_directory, request.topic),

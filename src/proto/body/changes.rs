@@ -8,6 +8,8 @@ use crate::env::Millis;
 
 /// A field of a reset: a name that all requests of one command have.
 pub(crate) const COMMAND: &str = "commandId";
+/// Begins a [`COMMAND`] of the form `line:NAME CLIENT`. All runs of one command line have the same `NAME`.
+pub(crate) const LINE: &str = "line:";
 /// A field of a response: the change is not in the record, or not at all replicas.
 pub(crate) const UNRECORDED: &str = "unrecorded";
 
@@ -50,6 +52,11 @@ pub(crate) struct RecordedChange {
 }
 
 impl RecordedChange {
+    /// The name of its command line; see [`LINE`].
+    pub(crate) fn line(&self) -> Option<&str> {
+        self.command.as_deref()?.strip_prefix(LINE)?.split(' ').next()
+    }
+
     /// As rights name it.
     pub(crate) fn resource(&self) -> String {
         let kind = match &*self.kind {

@@ -2,6 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
+/// An optional field of GET_UNROUTED_BROKERS.
+pub(crate) const ASKED_TOPIC: &str = "topic";
+/// A field of its response, as a JSON array: the broker names that lacked that topic when they left the routes.
+pub(crate) const WITHOUT_TOPIC: &str = "withoutTopic";
+
 /// A broker process that is in no route.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]

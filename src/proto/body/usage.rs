@@ -4,6 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::access::UserLimits;
 
+/// The most rows in a response to GET_USAGE.
+pub(crate) const USAGE_ROWS_MAX: usize = 10_000;
+
 /// What a user, or else an address, takes of one broker. The first five numbers are totals since its start.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]

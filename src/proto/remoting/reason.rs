@@ -16,6 +16,8 @@ pub(crate) enum Reason {
     NoRights,
     /// Access control refuses, and no policy can change that.
     AccessDenied,
+    /// A NameServer has reached no broker that could check the user.
+    UserUnchecked,
     /// The user has created as many topics as it may.
     TopicLimit,
     /// No request may change this setting.
@@ -30,6 +32,8 @@ pub(crate) enum Reason {
     WrongLiteParent,
     /// The broker does not know the client's set of lite topics.
     LiteNotSubscribed,
+    /// The master has made a change, and its in-sync set has not saved it in time.
+    NotConfirmed,
     /// Other slaves may have acknowledged messages that the one to be promoted lacks.
     UnsafePromotion,
     /// The broker's replica group was retired.
@@ -38,11 +42,12 @@ pub(crate) enum Reason {
 
 impl Reason {
     /// The names on the wire. They never change, and docs/compatibility.md lists them.
-    pub(crate) const NAMES: [(Reason, &'static str); 13] = [
+    pub(crate) const NAMES: [(Reason, &'static str); 15] = [
         (Reason::Unauthenticated, "UNAUTHENTICATED"),
         (Reason::LacksRight, "LACKS_RIGHT"),
         (Reason::NoRights, "NO_RIGHTS"),
         (Reason::AccessDenied, "ACCESS_DENIED"),
+        (Reason::UserUnchecked, "USER_UNCHECKED"),
         (Reason::TopicLimit, "TOPIC_LIMIT"),
         (Reason::ProtectedSetting, "PROTECTED_SETTING"),
         (Reason::SqlFilterDisabled, "SQL_FILTER_DISABLED"),
@@ -50,6 +55,7 @@ impl Reason {
         (Reason::WrongGroupKind, "WRONG_GROUP_KIND"),
         (Reason::WrongLiteParent, "WRONG_LITE_PARENT"),
         (Reason::LiteNotSubscribed, "LITE_NOT_SUBSCRIBED"),
+        (Reason::NotConfirmed, "NOT_CONFIRMED"),
         (Reason::UnsafePromotion, "UNSAFE_PROMOTION"),
         (Reason::GroupRetired, "GROUP_RETIRED"),
     ];

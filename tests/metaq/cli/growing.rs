@@ -48,6 +48,21 @@ fn gr_2_each_command_that_changes_the_queues_of_keys_warns_or_pauses() {
     server.until("send Fifo late --key k --ordered", |ran| ran.code == Some(0));
 }
 
+#[tokio::test]
+async fn mo_3_a_start_script_with_apaches_tool_moves_no_key() {
+    let script = || crate::support::create_topic("T", 4, "+message.type=FIFO");
+    let server = Server::start();
+    server.client().await.get(script()).await;
+    let send = || ["a", "d", "f", "g"].map(|key| server.done(&format!("send T x --key {key} --ordered")));
+    send();
+    let second = start_second(&server, &[]);
+    for master in [&server, &second] {
+        master.client().await.get(script()).await;
+    }
+    assert_eq!(key_queues(&server, "T"), "broker-a:4");
+    assert!(send().iter().all(|sent| sent.starts_with("broker-a")));
+}
+
 #[test]
 fn gr_1_a_key_waits_for_its_broker() {
     let server = Server::start();
@@ -148,6 +163,7 @@ fn ev_4_dj_7_a_result_without_one_group_is_a_failure() {
     server.done("topic create T -q 1");
     server.done("topic create OnlyB -b broker-b");
     server.done("group create g");
+    server.done("topic create %DLQ%g -q 1");
     let whole = write(&server, &server.done("cluster export"));
     stop_second(&server, second);
     for command in [

@@ -46,3 +46,21 @@ async fn a_transaction_that_was_given_up_can_still_be_committed() {
     server.until(&["tail", "Orders", "--format", "{body}"], |ran| ran.out == "a\n");
     client.close().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn gp_13_a_half_message_of_a_deleted_topic_stays_out_of_a_new_one() {
+    let server = Server::with(&["--set", "transactionTimeOut=600000", "--set", "transactionCheckInterval=100"]);
+    server.done("topic create Orders");
+    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Commit }).unwrap();
+    let sent = producer.send(Message::new("Orders", "old"), |_| async { LocalTransaction::Unknown }).await.unwrap();
+    server.done("topic delete Orders --yes");
+    server.done("topic create Orders");
+    server.fails(&["txn", "commit", &sent.half.message_id, "--yes"], 1, &["TOPIC_NOT_EXIST"]);
+
+    server.done("cluster config set all transactionTimeOut=0");
+    server.until("txn list", |ran| ran.out.contains("given up"));
+    producer.send(Message::new("Orders", "new"), |_| async { LocalTransaction::Commit }).await.unwrap();
+    server.until("tail Orders --format {body}", |ran| ran.out == "new\n");
+    client.close().await;
+}

@@ -70,3 +70,16 @@ async fn a_deleted_topic_leaves_no_key_queues() {
     assert_eq!(admin.fixed_queues("Orders").await.unwrap(), None);
     admin.delete_topic("Orders").await.unwrap();
 }
+
+#[tokio::test]
+async fn gp_7_a_program_changes_the_topics_own_list_too() {
+    let cluster = Cluster::start(1, "").await;
+    let admin = cluster.client().admin();
+    let attributes = [("key.queues".to_owned(), "broker-a:2".to_owned())].into();
+    let config = TopicConfig { attributes, ..TopicConfig::new("Orders", 2, permission::READ | permission::WRITE) };
+    admin.put_topic(&config).await.unwrap();
+    admin.fix_queues("Orders", &BTreeMap::from([("broker-a".to_owned(), 1)])).await.unwrap();
+    assert_eq!(admin.route("Orders").await.unwrap().order_topic_conf.as_deref(), Some("broker-a:1"));
+    admin.unfix_queues("Orders").await.unwrap();
+    assert_eq!(admin.route("Orders").await.unwrap().order_topic_conf, None);
+}

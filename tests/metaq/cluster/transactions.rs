@@ -276,9 +276,8 @@ async fn a_commit_to_a_topic_that_is_gone_leaves_the_transaction_open() {
     client.get(delete_topic("Orders")).await;
     assert_eq!(end(&client, &half, COMMIT).await.0, 17);
     client.send("Orders", "new", &[]).await;
-    assert_eq!(end(&client, &half, COMMIT).await.0, 0);
-    let seen = eventually(async || Some(all(&client, "Orders").await).filter(|seen| seen.len() > 1)).await;
-    assert_eq!(bodies(&seen), ["new", "a"]);
+    assert_eq!(end(&client, &half, COMMIT).await.0, 17);
+    assert_eq!(bodies(&all(&client, "Orders").await), ["new"]);
 }
 
 #[tokio::test]

@@ -30,9 +30,9 @@ fn cu_12_users_and_a_drain_outlast_a_switch_over_without_inner_credentials() {
     warns(&trio, &["brokerPermission allows no writes"]);
     trio.done(&["broker", "undrain", NAME]);
 
-    trio.done(&["cluster", "config", "set", NAME, "fileReservedTime=48"]);
-    warns(&trio, &["fileReservedTime (`48`, `72`)"; 2]);
-    trio.done(&["cluster", "config", "set", NAME, "--slaves", "fileReservedTime=48"]);
+    trio.done(&["cluster", "config", "set", NAME, "traceOn=false"]);
+    warns(&trio, &["traceOn (`false`, `true`)"; 2]);
+    trio.done(&["cluster", "config", "set", NAME, "--slaves", "traceOn=false"]);
     warns(&trio, &[]);
 
     let absent = (trio.master() + 1) % 3;

@@ -125,6 +125,26 @@ fn gr_4_gr_8_a_new_group_has_the_users_and_one_that_was_down_catches_up() {
     admin.until("cluster health", |ran| ran.says("secrets differ between broker-a and broker-b"));
 }
 
+/// `-b` leaves what an interruption after the first request does.
+#[test]
+fn gp_5_the_same_line_finishes_a_change_of_the_own_secret() {
+    let cluster = Secure::start();
+    let admin = &cluster.admin;
+    let _second = cluster.add_host()();
+    cluster.form_second();
+    std::fs::write(cluster.path("given"), "a given one").unwrap();
+    let given = format!("user update admin --reset-secret --new-secret-file {}", text(&cluster.path("given")));
+    for line in [given.as_str(), "user update admin --reset-secret", "user rotate admin"] {
+        admin.done(&format!("{line} -b broker-b"));
+        admin.until("cluster health", |ran| ran.says("repeat"));
+        let printed = admin.done(line);
+        let secret = if line == given { "a given one" } else { &printed };
+        std::fs::write(cluster.path("secure/admin.secret"), secret).unwrap();
+        cluster.await_second("up::");
+        admin.until("cluster health", |ran| ran.code == Some(0) && !ran.says("repeat"));
+    }
+}
+
 #[test]
 fn gr_6_a_retired_group_stops_and_its_store_is_refused_until_that_is_undone() {
     let cluster = Secure::start();
@@ -141,6 +161,7 @@ fn gr_6_a_retired_group_stops_and_its_store_is_refused_until_that_is_undone() {
     cluster.admin.done("broker retire broker-b --undo --yes");
     let second = start_second();
     cluster.await_second("up::");
+    assert!(!cluster.admin.run("cluster health").says("unfinished"));
 
     second.stop();
     cluster.admin.until("cluster health", |ran| ran.code == Some(1) && ran.says("`metaq broker retire broker-b`"));
@@ -172,7 +193,7 @@ fn gr_9_three_nodes_grow_one_by_one_and_a_host_is_vacated() {
     trio.until("cluster health", |ran| ran.err.ends_with("healthy\n"));
     let masters = || trio.rows("cluster groups", "{master}");
     let vacated = masters().split('|').next().unwrap().to_owned();
-    trio.done(&format!("cluster vacate {vacated}"));
+    assert!(!trio.exits(&format!("cluster vacate {vacated}"), 0, "has no master").says("stops now"));
     let now = masters();
     assert!(hosts.iter().all(|host| now.contains(host) == (*host != vacated)), "{now}");
     trio.fails("cluster vacate nowhere", 1, &["has a member on `nowhere`"]);

@@ -1,14 +1,18 @@
 //! Automatic failover with real processes over TCP. `tests/interop/failover_rounds.py` repeats the faults under load.
 
 mod administered;
+mod catching_up;
 mod faults;
 mod groups;
 mod growing;
 mod large_tables;
 mod operating;
+mod retiring;
 mod moving;
 mod released;
 mod secure;
 mod service_address;
 mod secure_init;
+mod settings;
+mod unconfirmed;
 mod wrong;

@@ -35,7 +35,7 @@ fn an_operator_sees_and_steers_the_group() {
 
     let old = group.master.unwrap();
     let id = group.trusted().find(|id| Some(*id) != group.master).unwrap();
-    trio.exits(&["broker", "promote", NAME, "--id", &old.to_string(), "--yes"], 1, "is the master");
+    trio.exits(&["broker", "promote", NAME, "--id", &old.to_string(), "--yes"], 0, "is the master");
     trio.exits(&["broker", "forget", NAME, "--id", &id.to_string(), "--yes"], 1, "is running");
     trio.exits(&["broker", "manual", "broker-b", "--yes"], 1, "did you mean `broker-a`");
     trio.done(&["broker", "promote", NAME, "--id", &id.to_string(), "--yes"]);
@@ -57,6 +57,7 @@ fn an_operator_sees_and_steers_the_group() {
     assert_eq!([&absent["state"], &absent["inSet"]], [&json!("down"), &json!(false)]);
     trio.exits(&["broker", "promote", NAME, "--id", &id.to_string(), "--force", "--yes"], 1, "is down");
     trio.done(&["broker", "forget", NAME, "--id", &id.to_string(), "--yes"]);
+    trio.exits(&["broker", "forget", NAME, "--id", &id.to_string(), "--yes"], 0, "any more");
     assert_eq!(rows(&trio.json(&["cluster", "list"])).count(), 2);
 
     let last = (0..3).find(|n| *n != trio.master() && *n != lost).unwrap();

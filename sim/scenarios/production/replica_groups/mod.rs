@@ -1,7 +1,6 @@
 //! Up to three replica groups on three shared machines. An operator's steps are drawn: groups come, stop, return and are retired,
 //! machines fail, and topics, consumer groups, secrets and the queues of keys change meanwhile.
 
-mod hosts;
 mod tables;
 mod traffic;
 
@@ -17,11 +16,11 @@ use metaq::config::broker::FlushDiskType::SyncFlush;
 use metaq::env::Credentials;
 use serde_json::Value;
 
-use self::hosts::{Hosts, GROUPS};
 use self::tables::{Edit, Tables, ROWS};
 use self::traffic::{Traffic, AWAY, FIFO, PLAIN};
 use crate::checkers::Violation;
 use crate::faults::{self, Fault, NetFault, ProcessFault};
+use crate::kit::hosts::{self, Hosts, GROUPS};
 use crate::plan::{broker_name, Plan};
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};

@@ -9,11 +9,11 @@ use std::time::Duration;
 use metaq::client::{Action, Client, ConsumeFrom, Durability, Message, OrderlyAction, Received};
 use metaq::proto::grpc::kinds::message_type;
 
-use super::hosts::Hosts;
 use super::{IN_ORDER, UNSKIPPED};
 use crate::checkers::Violation;
 use crate::client::sdk::Sdk;
 use crate::kit::calls;
+use crate::kit::hosts::Hosts;
 use crate::scenarios::Verdict;
 use crate::world::NodeId;
 

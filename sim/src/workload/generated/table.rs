@@ -224,12 +224,7 @@ impl Setting {
 pub fn served() -> Vec<String> {
     let remoting = (0..=request::BATCH_ACK_MESSAGE).filter_map(|code| request::name(code).or(own_request::name(code)));
     let grpc = Method::ALL.iter().map(|method| method.name());
-    let reference = include_str!("../../../../docs/reference/commands.md");
-    let headings =
-        Vec::from_iter(reference.lines().filter_map(|line| line.split_once("# `metaq ")?.1.strip_suffix('`')));
-    let is_noun =
-        |name: &str| name != "cluster config" && headings.iter().any(|other| other.starts_with(&format!("{name} ")));
-    remoting.chain(grpc).chain(headings.iter().copied().filter(|name| !is_noun(name))).map(str::to_owned).collect()
+    remoting.chain(grpc).chain(crate::manual::commands()).map(str::to_owned).collect()
 }
 
 /// What no row asks for: the reason, and the names, with commas between them. A `*` at the end stands for any rest.

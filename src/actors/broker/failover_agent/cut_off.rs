@@ -1,5 +1,5 @@
 //! Detects that this broker is cut off from its replica group, and can neither serve clients nor relay them to the
-//! master. Its ports then turn clients away, so that they try another member.
+//! master. Its ports then turn clients away, so that they try another member, and it serves only super users.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -37,6 +37,7 @@ async fn monitor(parts: &Parts) {
         let has_other_master = standing.other_master().is_some();
         let reach = Reach { timeout, blocked: now.since(worked), leaderless: now.since(led), has_other_master };
         let is_cut_off = reach.is_cut_off();
+        node.access.withhold_ordinary(is_cut_off);
         if !failover.standing.send_if_modified(|it| std::mem::replace(&mut it.is_cut_off, is_cut_off) != is_cut_off) {
             continue;
         }

@@ -266,6 +266,7 @@ impl Parts {
             is_left_behind: ha.left_behind().is_some(),
             has_fetched_segments: ha.has_fetched(),
             timer_lags: self.timer.scan_lags(node.now()),
+            promises_less: self.failover.promises_less.load(Ordering::Relaxed),
         }
     }
 }

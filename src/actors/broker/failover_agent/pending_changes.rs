@@ -7,7 +7,7 @@ use crate::proto::marks::{PendingChange, Row};
 
 /// Call it before the broker acts on the same version of its group: a master must not serve a revoked secret even once.
 pub(super) fn put_in_force(Parts { node, tables, .. }: &Parts, pending_changes: &[PendingChange]) {
-    let mut users = Withheld::default();
+    let mut users = Withheld { ordinary: node.is_cut_off(), ..Withheld::default() };
     let mut doomed = std::collections::BTreeSet::new();
     for pending in pending_changes {
         match &pending.row {

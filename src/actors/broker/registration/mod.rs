@@ -58,7 +58,7 @@ const SAY_EVERY: Duration = Duration::from_secs(300);
 pub enum RegistrarMessage {
     /// Registers with every NameServer now, for example because the topics or the role have changed.
     Register {
-        /// Notified once the registration has succeeded or failed at every NameServer.
+        /// Notified once the registration has succeeded or failed at every NameServer that is not silent.
         done: Option<oneshot::Sender<()>>,
     },
     /// Starts the periodic registration (`registerNameServerPeriod`).
@@ -176,6 +176,8 @@ struct NameServer {
     again: bool,
     /// The last attempt failed: said once, not every period.
     failing: bool,
+    /// The last attempt timed out, so no change waits for this NameServer while another one responds.
+    is_silent: bool,
     /// When the last attempt began, and when the next is due if that one failed.
     tried: Millis,
     retry_at: Option<Millis>,
@@ -270,6 +272,8 @@ impl Actor for Registrar {
             }
             RegistrarMessage::Registered { index, change, outcome } => match state.nameservers.get_mut(&index) {
                 Some(nameserver) => {
+                    let took = Duration::from_millis(state.node.now().since(nameserver.tried));
+                    nameserver.is_silent = outcome.is_err() && took >= RECONNECT_AFTER;
                     let accepted = nameserver.on_outcome(outcome);
                     state.registered(&myself, index, change, accepted).await;
                 }
@@ -365,7 +369,9 @@ impl State {
 
     /// Answers those whose change every NameServer was told of.
     fn answer_told(&mut self) {
-        let told = self.nameservers.values().map(|nameserver| nameserver.told).min().unwrap_or(u64::MAX);
+        let are_all_silent = self.nameservers.values().all(|nameserver| nameserver.is_silent);
+        let awaited = self.nameservers.values().filter(|nameserver| are_all_silent || !nameserver.is_silent);
+        let told = awaited.map(|nameserver| nameserver.told).min().unwrap_or(u64::MAX);
         for (_, done) in self.waiting.extract_if(.., |(change, _)| *change <= told) {
             let _ = done.send(());
         }

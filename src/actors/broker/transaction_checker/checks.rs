@@ -19,7 +19,7 @@ use crate::proto::grpc::handles::with_receipt;
 use crate::proto::message::encode::patch_offsets;
 use crate::proto::message::{encode_record, hash, parse, properties, system, BodyCrc, NewRecord, Parsed, RecordView};
 use crate::proto::remoting::request;
-use crate::proto::QueueOffset;
+use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::AppendBatch;
 
 /// The maximum number of transactions in one step of a round of back-checks.
@@ -72,11 +72,11 @@ impl State {
         self.store_missing_ops().await;
         let rules = self.check_rules();
         let Some(ledger) = &self.ledger else { return Ok(()) };
-        let due = ledger.due(pass.from..pass.to, STEP_MAX, &rules, self.node.now());
+        let mut due = ledger.due(pass.from..pass.to, STEP_MAX, &rules, self.node.now());
         if due.is_empty() {
             return Ok(());
         }
-        if due.iter().any(|due| due.kind == DueKind::GiveUp) && !self.ensure_topic().await {
+        if !self.prepare_giving_up(&mut due).await {
             return Ok(());
         }
         let mut batch = AppendBatch::default();
@@ -110,20 +110,20 @@ impl State {
         }
         self.follow();
         loop {
-            let halves = self.ledger.iter().flat_map(|ledger| ledger.standing());
-            let halves: Vec<Place> = halves.take_while(|half| half.position < wanted).take(STEP_MAX).collect();
+            let mut halves = self.halves_below(wanted);
+            if !self.prepare_giving_up(&mut halves).await {
+                return self.log.store.holds.set_moving_fails(true);
+            }
             let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };
             let mut steps = Vec::new();
-            for half in halves {
+            for due in halves {
                 if batch.bytes.len() >= STEP_BYTES {
                     break;
                 }
-                match self
-                    .prepare_roll(Due { half: half.offset, position: half.position, kind: DueKind::Ask }, &mut batch)
-                {
+                match self.prepare_roll(due, &mut batch) {
                     Ok(step) => steps.extend(step),
                     Err(Unmoved::Now(_)) => self.log.store.holds.set_moving_fails(true),
-                    Err(Unmoved::Ever(why)) => self.half_is_lost(half.offset, why.why()),
+                    Err(Unmoved::Ever(why)) => self.half_is_lost(due.half, why.why()),
                 }
             }
             if steps.is_empty() {
@@ -137,7 +137,30 @@ impl State {
         }
     }
 
+    /// The first open half messages below a position of the log.
+    fn halves_below(&self, end: PhysicalOffset) -> Vec<Due> {
+        let halves = self.ledger.iter().flat_map(|ledger| ledger.standing());
+        let below = halves.take_while(|half| half.position < end).take(STEP_MAX);
+        below.map(|half| Due { half: half.offset, position: half.position, kind: DueKind::Ask }).collect()
+    }
+
+    /// Marks the transactions of deleted topics to be given up: a rewritten half message would lie behind the deletion,
+    /// and could be committed into a new topic of that name. Returns whether all that are marked can be given up.
+    async fn prepare_giving_up(&mut self, all: &mut [Due]) -> bool {
+        for due in all.iter_mut() {
+            let Some(id) = self.ledger.as_ref().and_then(|ledger| ledger.id_of(due.half)).cloned() else { continue };
+            if due.position < self.log.store.deleted_at(&id.topic).await {
+                due.kind = DueKind::GiveUp;
+            }
+        }
+        let gives_up = all.iter().any(|due| due.kind == DueKind::GiveUp);
+        !gives_up || self.ensure_topic().await
+    }
+
     fn prepare_roll(&mut self, due: Due, batch: &mut AppendBatch) -> Result<Option<Step>, Unmoved> {
+        if due.kind == DueKind::GiveUp {
+            return self.prepare_step(due, batch);
+        }
         let Some(id) = self.ledger.as_ref().and_then(|ledger| ledger.id_of(due.half)).cloned() else { return Ok(None) };
         let mut bytes = Vec::new();
         let record = restore::read(&self.log, due.position, &mut bytes)?;

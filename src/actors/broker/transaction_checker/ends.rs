@@ -69,7 +69,7 @@ impl State {
             let mut later = Vec::new();
             for (request, done) in waiting {
                 let full = writes.batch.bytes.len() >= APPEND_BYTES || writes.ends.len() >= REQUESTS_MAX;
-                let prepared = if full { Ok(Prepared::Later) } else { self.prepare(&request, &mut writes) };
+                let prepared = if full { Ok(Prepared::Later) } else { self.prepare(&request, &mut writes).await };
                 match prepared {
                     Ok(Prepared::Written) => written.push(done),
                     Ok(Prepared::Later) => later.push((request, done)),
@@ -85,7 +85,7 @@ impl State {
         }
     }
 
-    fn prepare(&mut self, request: &TransactionRequest, writes: &mut Writes) -> Result<Prepared, BrokerError> {
+    async fn prepare(&mut self, request: &TransactionRequest, writes: &mut Writes) -> Result<Prepared, BrokerError> {
         match request {
             TransactionRequest::End { half, group, id, decision, from_check } => {
                 // Retention may have deleted the half message that the producer knows.
@@ -93,7 +93,7 @@ impl State {
                 let stored = ledger.and_then(|ledger| ledger.current_half(half.offset)).unwrap_or(*half);
                 let named = self.named(stored, group, id.as_deref())?;
                 let end = End { id: named, offset: half.offset, from_check: *from_check };
-                self.prepare_end(&end, stored.position, *decision, writes)
+                self.prepare_end(&end, stored.position, *decision, writes).await
             }
             TransactionRequest::Resume { position } => self.prepare_resume(*position, writes),
         }
@@ -120,13 +120,14 @@ impl State {
         }
     }
 
-    fn prepare_end(
+    async fn prepare_end(
         &mut self,
         end: &End,
         position: PhysicalOffset,
         decision: Decision,
         writes: &mut Writes,
     ) -> Result<Prepared, BrokerError> {
+        let is_of_deleted_topic = position < self.log.store.deleted_at(&end.id.topic).await;
         let Some(ledger) = &self.ledger else { return Err(BrokerError::TransactionOnSlave) };
         let half = match ledger.on_end(end, self.node.now()) {
             Verdict::Decide(half) => half,
@@ -139,6 +140,10 @@ impl State {
         };
         if writes.ends.iter().any(|write| write.ends.is_some_and(|(ends, _)| ends == half)) {
             return Ok(Prepared::Later);
+        }
+        if decision == Decision::Commit && is_of_deleted_topic {
+            // A new topic of that name is another topic.
+            return Err(BrokerError::TopicNotExist { topic: end.id.topic.to_string() });
         }
         let mut op = ledger.op_of(half);
         if op.is_empty() {

@@ -6,7 +6,7 @@ use openraft::{EntryPayload, LogId, Membership, StoredMembership};
 use serde::{Deserialize, Serialize};
 
 use super::Proposal;
-use crate::controller::{Change, Groups};
+use crate::controller::{Change, Groups, Step};
 
 type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, u64>;
 pub(super) type RaftVote = openraft::Vote<LeaderId>;
@@ -243,4 +243,16 @@ pub(super) struct Hello {
     /// It can read pending changes and the other steps that release 0.3 lacks.
     #[serde(default)]
     pub knows_marks: bool,
+    /// It can read [`Step::MarkShared`], which release 0.4 lacks.
+    #[serde(default)]
+    pub knows_shared_marks: bool,
+}
+
+impl Hello {
+    pub(super) fn can_read(&self, step: &Step) -> bool {
+        match step {
+            Step::MarkShared(_) => self.knows_shared_marks,
+            _ => self.knows_marks || step.is_known_to_all_releases(),
+        }
+    }
 }

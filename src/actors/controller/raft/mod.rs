@@ -238,7 +238,7 @@ impl Consensus {
     pub(super) async fn propose(&self, change: Change) -> Result<(), Declined> {
         let voter = self.leading_voter()?;
         if !change.step.is_known_to_all_releases() {
-            scoped(&self.site.env, self.refuse_old_controllers(&voter).boxed()).await?;
+            scoped(&self.site.env, self.refuse_old_controllers(&voter, &change).boxed()).await?;
         }
         let written = scoped(&self.site.env, voter.within(voter.raft.client_write(Proposal(change))).boxed()).await;
         let lost = |_| Declined::Unsure("the controllers' leader has changed".to_owned());
@@ -246,11 +246,16 @@ impl Consensus {
     }
 
     /// A controller that cannot read an entry takes no later one either, until it is upgraded.
-    async fn refuse_old_controllers(&self, voter: &Voter) -> Result<(), Refusal> {
+    async fn refuse_old_controllers(&self, voter: &Voter, change: &Change) -> Result<(), Refusal> {
         let roster = voter.roster();
         let others = roster.addresses.iter().filter(|(id, _)| **id != voter.id && voter.is_alive(**id));
         let ask = async |(_, address): (&u64, &String)| {
-            self.site.links.hello(address).await.is_ok_and(|hello| !hello.knows_marks).then(|| address.clone())
+            self.site
+                .links
+                .hello(address)
+                .await
+                .is_ok_and(|hello| !hello.can_read(&change.step))
+                .then(|| address.clone())
         };
         match join_all(others.map(ask)).await.into_iter().flatten().next() {
             Some(old) => {

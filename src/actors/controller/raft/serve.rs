@@ -31,7 +31,16 @@ impl Voter {
         let cluster = self.files.state().bound();
         let peers = self.site.peers.clone();
         let led = self.leader().is_some();
-        Hello { voter: self.id, run: self.site.run, cluster, peers, roster: self.roster(), led, knows_marks: true }
+        Hello {
+            voter: self.id,
+            run: self.site.run,
+            cluster,
+            peers,
+            roster: self.roster(),
+            led,
+            knows_marks: true,
+            knows_shared_marks: true,
+        }
     }
 
     fn admit(&self, cluster: u64) -> Result<(), String> {

@@ -182,7 +182,16 @@ mod tests {
 
     fn empty(voter: u64) -> Hello {
         let peers = PEERS.map(str::to_owned).to_vec();
-        Hello { voter, run: voter, cluster: None, peers, roster: Roster::default(), led: false, knows_marks: true }
+        Hello {
+            voter,
+            run: voter,
+            cluster: None,
+            peers,
+            roster: Roster::default(),
+            led: false,
+            knows_marks: true,
+            knows_shared_marks: true,
+        }
     }
 
     fn member(voter: u64) -> Hello {

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::config::promises::PROMISES;
 use crate::proto::body::access::{AclInfo, UserInfo};
+use crate::proto::body::permission::WRITE;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
+use crate::proto::key_queues;
 use crate::proto::message::system::is_system_group;
 
 /// Differences that one row names.
@@ -37,11 +38,6 @@ pub fn is_group_key(key: &str) -> bool {
     key == "serviceAddress" || !OWN_KEYS.contains(&key) && PLACES.iter().all(|place| !key.contains(place))
 }
 
-/// Whether the masters of a cluster should.
-pub fn is_cluster_key(key: &str) -> bool {
-    PROMISES.iter().any(|(promised, _)| *promised == key)
-}
-
 /// The shared keys that differ, in words. A key that only one side has is one that the other's release lacks.
 pub fn settings([one, other]: [&Settings; 2], is_shared: fn(&str) -> bool) -> Option<String> {
     let differing = one.iter().filter_map(|(key, value)| {
@@ -59,6 +55,10 @@ pub struct Table {
     automatic: Option<String>,
     /// The names that another broker need not have.
     optional: BTreeSet<String>,
+    /// A second text that another broker may have for a name.
+    alternatives: BTreeMap<String, String>,
+    /// The write queues of each topic.
+    queues: BTreeMap<String, i32>,
     /// The last name that was read, if more follow.
     read_to: Option<String>,
 }
@@ -100,7 +100,15 @@ impl Table {
 
     /// Brokers may differ in their numbers of queues. With `autoCreateTopicEnable`, a plain topic of at most four queues counts as
     /// present: a first send makes it at one broker.
-    pub fn of_topics(topics: impl Iterator<Item = TopicConfig>, read_to: Option<String>, creates: bool) -> Table {
+    ///
+    /// `drained` is the broker's name if it is drained. `broker replace` leaves the topics whose keys it has moved read-only
+    /// there, so those may be writable elsewhere.
+    pub fn of_topics(
+        topics: impl Iterator<Item = TopicConfig>,
+        read_to: Option<String>,
+        creates: bool,
+        drained: Option<&str>,
+    ) -> Table {
         let text = |topic: &TopicConfig| format!("{} {} {:?}", topic.perm, topic.order, topic.attributes);
         let plain = text(&TopicConfig::default());
         let is_automatic = |topic: &TopicConfig| creates && topic.write_queue_nums <= 4 && text(topic) == plain;
@@ -108,7 +116,12 @@ impl Table {
         for mut topic in topics {
             topic.attributes.remove(crate::broker::attributes::CREATOR);
             table.optional.extend(is_automatic(&topic).then(|| topic.topic_name.clone()));
+            table.queues.insert(topic.topic_name.clone(), topic.write_queue_nums);
             table.entries.insert(topic.topic_name.clone(), text(&topic));
+            if drained.zip(key_queues::of(&topic)).is_some_and(|(broker, list)| !list.contains_key(broker)) {
+                topic.perm |= WRITE;
+                table.alternatives.insert(topic.topic_name.clone(), text(&topic));
+            }
         }
         table
     }
@@ -142,10 +155,31 @@ pub fn tables([one, other]: [Side<'_>; 2]) -> Option<String> {
         (None, _) | (_, None) if is_optional(name) => None,
         (Some(_), None) => Some(format!("`{name}` (only at {})", one.label)),
         (None, Some(_)) => Some(format!("`{name}` (only at {})", other.label)),
+        (Some(text), _) if theirs.alternatives.get(name) == Some(text) => None,
+        (_, Some(text)) if ours.alternatives.get(name) == Some(text) => None,
         (ours, theirs) => (ours != theirs).then(|| format!("`{name}`")),
     });
     named(differing.collect())
         .or_else(|| read_to.filter(|_| digests_differ).map(|last| format!("names after `{last}`")))
+}
+
+/// What [`tables`] accepts, but an interrupted command leaves too: other numbers of queues, and a name that only one side
+/// has and a first use would create.
+pub fn variations([one, other]: [Side<'_>; 2]) -> Option<String> {
+    let (ours, theirs) = one.table.zip(other.table)?;
+    let read_to = ours.read_to.iter().chain(&theirs.read_to).min();
+    let mut found = Vec::new();
+    for (has, lacks, label) in [(ours, theirs, one.label), (theirs, ours, other.label)] {
+        let read = has.entries.keys().take_while(|name| read_to.is_none_or(|last| *name <= last));
+        let alone = read.filter(|name| !lacks.entries.contains_key(*name));
+        let accepted = alone.filter(|name| has.optional.contains(*name) || has.get(name) == lacks.get(name));
+        found.extend(accepted.map(|name| format!("`{name}` (only at {label})")));
+    }
+    for (name, queues) in &ours.queues {
+        let others = theirs.queues.get(name).filter(|others| *others != queues);
+        found.extend(others.map(|others| format!("`{name}` ({queues} and {others} queues)")));
+    }
+    named(found)
 }
 
 fn named(mut all: Vec<String>) -> Option<String> {

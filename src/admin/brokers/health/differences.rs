@@ -17,7 +17,8 @@ use crate::admin::topics::Kinds;
 use crate::admin::Cluster;
 use crate::broker::admin::digests;
 use crate::broker::admin::health::FENCED;
-use crate::config::properties;
+use crate::config::{promises, properties};
+use crate::proto::body::permission::is_writable;
 
 /// Of a broker's consumer groups or topics, this much is read: about 1,200 groups, or 2,000 topics.
 const GROUPS_BYTES: usize = 512 << 10;
@@ -34,6 +35,15 @@ enum Subject {
     Users,
     Groups,
     Topics,
+}
+
+/// How one broker's table compares with the first broker's.
+struct Compared {
+    /// Its index among the others.
+    at: usize,
+    differing: Option<String>,
+    /// See [`compare::variations`].
+    varying: Option<String>,
 }
 
 /// One warning for each broker and subject that differs.
@@ -54,7 +64,9 @@ pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
         rows.extend(of_slaves(cluster, master, &slaves).await);
         clusters.entry(&master.broker.cluster).or_default().push(master);
     }
-    for masters in clusters.values() {
+    for masters in clusters.values_mut() {
+        // Two masters can differ although each agrees with a drained one.
+        masters.sort_by_key(|master| master.is_drained());
         rows.extend(of_masters(cluster, masters[0], &masters[1..]).await);
     }
     rows
@@ -104,29 +116,37 @@ async fn of_masters(cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>])
     };
     let mut rows = Vec::new();
     for other in others {
-        let keys = compare::settings([&first.settings, &other.settings], compare::is_cluster_key);
+        let keys = compare::settings([&first.settings, &other.settings], promises::is_promised);
         let step = "run `metaq cluster config set all --slaves KEY=VALUE`, or edit their settings files";
         rows.extend(keys.map(|keys| row(other, "settings", &keys, step)));
     }
-    for (at, groups) in Subject::Groups.differences(cluster, first, others).await {
-        let step = "fill a new broker with `metaq broker init NEW --from OLD`, or set each on all brokers with \
-                    `metaq group create NAME --replace` and its options";
-        rows.push(row(others[at], "consumer groups", &groups, step));
-    }
-    for (at, topics) in Subject::Topics.differences(cluster, first, others).await {
-        let step =
-            "fill a new broker with `metaq broker init NEW --from OLD`, or make all alike with `metaq cluster apply`";
-        rows.push(row(others[at], "topics", &topics, step));
+    for (subject, plural, noun, repair) in [
+        (Subject::Groups, "consumer groups", "group", "`metaq group create NAME --replace` and its options"),
+        (Subject::Topics, "topics", "topic", "`metaq cluster apply`"),
+    ] {
+        let repeat =
+            format!("if `metaq {noun} create`, `update`, `delete` or `cluster apply` was interrupted, repeat it");
+        let step = format!(
+            "{repeat}; else fill a new broker with `metaq broker init NEW --from OLD`, or make all alike with {repair}"
+        );
+        for Compared { at, differing, varying } in subject.compare(cluster, first, others).await {
+            rows.extend(differing.map(|names| row(others[at], plural, &names, &step)));
+            let both = format!("{} and {}", first.broker.name, others[at].broker.name);
+            let what =
+                varying.map(|names| format!("{plural} vary between {both}, which is allowed: {names}; {repeat}"));
+            rows.extend(what.map(|what| HealthCheck::new("cluster", None, "-", (State::Ok, what))));
+        }
     }
     let other_users = Subject::Users.differences(cluster, first, others).await;
     let has_same_users = |at: &usize| other_users.iter().all(|(differing, _)| differing != at);
     for at in (0..others.len()).filter(has_same_users).filter(|at| first.has_other_secrets(others[*at])) {
-        let step = "give the user whose secret was last changed a new one with `metaq user update NAME --reset-secret`";
+        let step = "repeat an interrupted `metaq user` command, or give the user whose secret was last changed a new \
+                    one with `metaq user update NAME --reset-secret`";
         rows.push(row(others[at], "secrets", "a revoked one may still be valid", step));
     }
     for (at, users) in other_users {
-        let step = "`metaq acl list` shows who has which rights; copy them with \
-                    `metaq broker init NEW --from OLD --only-users`";
+        let step = "repeat an interrupted `metaq user`, `metaq acl` or `metaq cluster apply`; else `metaq acl list` \
+                    shows who has which rights; copy them with `metaq broker init NEW --from OLD --only-users`";
         rows.push(row(others[at], "users or rights", &users, step));
     }
     rows
@@ -140,6 +160,11 @@ impl<'a> Known<'a> {
 
     fn is_on(&self, key: &str) -> bool {
         self.settings.get(key).is_some_and(|value| value == "true")
+    }
+
+    fn is_drained(&self) -> bool {
+        let permission = self.settings.get("brokerPermission").and_then(|value| value.parse::<i32>().ok());
+        permission.is_some_and(|permission| !is_writable(permission))
     }
 
     /// The digests are keyed with the inner secrets, of which brokers that can reach each other share one.
@@ -159,6 +184,11 @@ impl<'a> Known<'a> {
 impl Subject {
     /// The index of each of `others` that differs from `first`, and in what.
     async fn differences(self, cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>]) -> Vec<(usize, String)> {
+        let compared = self.compare(cluster, first, others).await;
+        compared.into_iter().filter_map(|it| Some((it.at, it.differing?))).collect()
+    }
+
+    async fn compare(self, cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>]) -> Vec<Compared> {
         let digest = self.digest(first);
         let suspects: Vec<usize> =
             (0..others.len()).filter(|at| digest.is_none() || self.digest(others[*at]) != digest).collect();
@@ -174,11 +204,11 @@ impl Subject {
                 true => ["the master", "this slave"],
                 false => [first.broker.name.as_str(), other.broker.name.as_str()],
             };
-            let names = compare::tables([
+            let sides = [
                 Side { label: labels[0], digest, table: ours.as_ref() },
                 Side { label: labels[1], digest: self.digest(other), table: theirs.as_ref() },
-            ]);
-            found.extend(names.map(|names| (at, names)));
+            ];
+            found.push(Compared { at, differing: compare::tables(sides), varying: compare::variations(sides) });
         }
         found
     }
@@ -200,7 +230,8 @@ impl Subject {
                 let is_own =
                     |name: &String| of.settings.get("msgTraceTopicName") == Some(name) || kinds.kind(name) != "normal";
                 let topics = topics.into_values().filter(|topic| !is_own(&topic.topic_name));
-                Some(Table::of_topics(topics, read_to, of.is_on("autoCreateTopicEnable")))
+                let drained = of.is_drained().then_some(of.broker.name.as_str());
+                Some(Table::of_topics(topics, read_to, of.is_on("autoCreateTopicEnable"), drained))
             }
             Subject::Groups => {
                 let (groups, read_to) = cluster.admin.first_groups_at(&of.broker.address, GROUPS_BYTES).await.ok()?;

@@ -187,7 +187,7 @@ fn settings_differ_unless_they_are_each_members_own() {
     let slave = settings("fileReservedTime=48\nslaveReadEnable=true");
     let found = |is_shared| compare::settings([&master, &slave], is_shared).unwrap();
     assert_eq!(found(compare::is_group_key), "fileReservedTime (`72`, `48`), slaveReadEnable (`false`, `true`)");
-    assert_eq!(found(compare::is_cluster_key), "fileReservedTime (`72`, `48`)");
+    assert_eq!(found(crate::config::promises::is_promised), "fileReservedTime (`72`, `48`)");
 }
 
 fn differing(digests: [Option<&str>; 2], [one, other]: [Option<&Table>; 2]) -> Option<String> {

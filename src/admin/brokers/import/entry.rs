@@ -13,10 +13,10 @@ use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{
     to_vec, BrokerData, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicConfigList,
 };
-use crate::proto::key_queues;
+use crate::proto::{key_pause, key_queues};
 
 /// The attributes that name brokers and users of the cluster that a file is from.
-const OF_ONE_CLUSTER: [&str; 2] = [key_queues::ATTRIBUTE, ATTRIBUTE_CREATOR];
+const OF_ONE_CLUSTER: [&str; 3] = [key_queues::ATTRIBUTE, key_pause::ATTRIBUTE, ATTRIBUTE_CREATOR];
 use crate::proto::remoting::request;
 
 /// The settings of a topic or a group.
@@ -36,6 +36,10 @@ pub trait Entry: Clone + Serialize + DeserializeOwned {
     async fn check(&mut self, cluster: &Cluster, broker: &str, old: Option<&Self>) -> Result<()>;
 
     fn as_topic(&self) -> Option<&TopicConfig> {
+        None
+    }
+
+    fn as_topic_mut(&mut self) -> Option<&mut TopicConfig> {
         None
     }
 }
@@ -74,6 +78,10 @@ impl Entry for TopicConfig {
     }
 
     fn as_topic(&self) -> Option<&TopicConfig> {
+        Some(self)
+    }
+
+    fn as_topic_mut(&mut self) -> Option<&mut TopicConfig> {
         Some(self)
     }
 }

@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 use clap::Args;
+use futures::future::join_all;
 
+use super::reach::{self, Chosen};
 use crate::admin::brokers::target::{self, Target};
 use crate::admin::brokers::tier_orders::on_default_shortened;
 use crate::admin::{note, record, Cluster, Failure};
 use crate::config::broker::BrokerSettings;
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
-use crate::config::properties;
+use crate::config::{promises, properties};
 use crate::proto::error_texts;
 use crate::proto::remoting::{request, Reason};
 
@@ -23,7 +25,7 @@ pub struct SetArgs {
     /// Keys of broker.conf or namesrv.conf with their new values
     #[arg(value_name = "KEY=VALUE", required = true)]
     settings: Vec<String>,
-    /// Also change the registered slaves of each master
+    /// Also change the registered slaves of each master. With failover, they copy settings such as fileReservedTime anyway
     #[arg(long)]
     slaves: bool,
 }
@@ -41,44 +43,87 @@ record! {
     effect: &'static str, "EFFECT";
 }
 
+/// A server that has told its settings.
+struct Server {
+    target: Target,
+    chosen: Chosen,
+    before: Settings,
+}
+
 pub async fn set(cluster: Cluster, args: SetArgs) -> Result<Vec<ChangedSetting>> {
     let changes = changes(&args.settings)?;
-    let mut targets = target::nameservers(&cluster, &args.broker).await?;
-    if targets.is_empty() {
-        targets = target::brokers(&cluster, &args.broker, args.slaves).await?;
-    }
+    let servers = servers(&cluster, &args).await?;
     // Servers ignore unknown keys, so a slip is caught here, before any server has changed.
-    let mut before = Vec::new();
-    for target in &targets {
-        let settings: Settings = properties::parse(&target.settings(&cluster).await?).into_iter().collect();
-        changes.keys().try_for_each(|key| check_known(target, &settings, key))?;
-        before.push(settings);
+    for server in &servers {
+        changes.keys().try_for_each(|key| check_known(&server.target, &server.before, key))?;
     }
+    // Masters first: until the command has finished, health then finds a slave that differs from its master.
+    let (masters, others): (Vec<_>, Vec<_>) = servers.into_iter().partition(|server| server.target.id == Some(0));
     let mut rows = Vec::new();
-    for (target, before) in targets.iter().zip(&before) {
-        let remark = send(&cluster, target, &changes).await?;
-        let effects: Vec<&str> = changes.keys().map(|key| effect(target, before, key, &remark)).collect();
-        for ((key, value), effect) in changes.iter().zip(&effects) {
-            rows.push(ChangedSetting {
-                server: target.name.clone(),
-                address: target.address.clone(),
-                key: key.clone(),
-                old: before.get(key).cloned(),
-                new: keys::hidden(key, value).to_owned(),
-                effect,
-            });
-        }
-        // At once: the next server may fail.
-        note_effects(&cluster, target, &changes, &effects);
-        let hours = |settings: &Settings| settings.get("tieredStoreFileReservedTime")?.parse::<i64>().ok();
-        if let Some(hours) = hours(&changes).filter(|new| hours(before) > Some(*new) && target.id == Some(0)) {
-            on_default_shortened(&cluster, target, hours).await;
-        }
-        if let Some(address) = error_texts::new_address(&remark) {
-            note!(cluster, "warning: clients are now sent to {address}, but the broker still listens where it did");
+    for servers in [masters, others] {
+        for changed in join_all(servers.into_iter().map(|server| change(&cluster, server, &changes))).await {
+            rows.extend(changed?);
         }
     }
+    if rows.is_empty() {
+        return Err(Failure::unreachable("no server has confirmed the change").into());
+    }
+    rows.sort_by(|one, other| one.server.cmp(&other.server));
     Ok(rows)
+}
+
+/// The servers that the arguments mean, without those that are passed over.
+async fn servers(cluster: &Cluster, args: &SetArgs) -> Result<Vec<Server>> {
+    let mut targets = target::nameservers(cluster, &args.broker).await?;
+    if targets.is_empty() {
+        targets = target::brokers(cluster, &args.broker, args.slaves).await?;
+    }
+    let are_several = targets.len() > 1;
+    let read = async |mut target: Target| -> Result<Option<Server>> {
+        let chosen = match target.id == Some(0) {
+            true if args.broker == target.name || args.broker == target::ALL => Chosen::AsMaster,
+            false if are_several => Chosen::AmongOthers,
+            _ => Chosen::Itself,
+        };
+        let text = reach::ask(cluster, &mut target, chosen, async |at: &Target| at.settings(cluster).await).await?;
+        Ok(text.map(|text| Server { target, chosen, before: properties::parse(&text).into_iter().collect() }))
+    };
+    join_all(targets.into_iter().map(&read)).await.into_iter().filter_map(Result::transpose).collect()
+}
+
+/// Changes one server, and says so at once: another may fail.
+async fn change(cluster: &Cluster, server: Server, changes: &Settings) -> Result<Vec<ChangedSetting>> {
+    let Server { mut target, chosen, before } = server;
+    let request = async |at: &Target| send(cluster, at, chosen, changes).await;
+    let Some(remark) = reach::ask(cluster, &mut target, chosen, request).await? else { return Ok(Vec::new()) };
+    let effects: Vec<&str> = changes.keys().map(|key| effect(&target, &before, key, &remark)).collect();
+    note_effects(cluster, &target, changes, &effects);
+
+    let hours = |settings: &Settings| settings.get("tieredStoreFileReservedTime")?.parse::<i64>().ok();
+    if let Some(hours) = hours(changes).filter(|new| hours(&before) > Some(*new) && target.id == Some(0)) {
+        on_default_shortened(cluster, &target, hours).await;
+    }
+    if let Some(address) = error_texts::new_address(&remark) {
+        note!(cluster, "warning: clients are now sent to {address}, but the broker still listens where it did");
+    }
+    let has_failover = before.get("enableFailover").is_some_and(|value| value == "true");
+    let is_lone_slave = has_failover && chosen == Chosen::Itself && target.id != Some(0);
+    for key in changes.keys().filter(|key| is_lone_slave && promises::is_promised(key)) {
+        note!(
+            cluster,
+            "warning: only this slave has the new {key}, and a value that was set for its group replaces it"
+        );
+    }
+
+    let rows = changes.iter().zip(effects).map(|((key, value), effect)| ChangedSetting {
+        server: target.name.clone(),
+        address: target.address.clone(),
+        key: key.clone(),
+        old: before.get(key).cloned(),
+        new: keys::hidden(key, value).to_owned(),
+        effect,
+    });
+    Ok(rows.collect())
 }
 
 /// The last value of each key.
@@ -109,11 +154,16 @@ fn check_known(target: &Target, settings: &Settings, key: &str) -> Result<(), Fa
 }
 
 /// Returns the server's remark.
-async fn send(cluster: &Cluster, target: &Target, changes: &Settings) -> Result<String> {
+async fn send(cluster: &Cluster, target: &Target, chosen: Chosen, changes: &Settings) -> Result<String> {
     let code = if target.is_nameserver() { request::UPDATE_NAMESRV_CONFIG } else { request::UPDATE_BROKER_CONFIG };
     let mut text = String::new();
     changes.iter().for_each(|(key, value)| properties::write(&mut text, key, value));
-    match cluster.admin.change_with(&target.address, code, text.into_bytes()).await {
+    let answer = if chosen == Chosen::AsMaster {
+        cluster.admin.configure_master(&target.address, text).await
+    } else {
+        cluster.admin.change_with(&target.address, code, text.into_bytes()).await
+    };
+    match answer {
         Err(error) if error.reason() == Some(Reason::ProtectedSetting) => {
             let what = format!(
                 "{} refused: a request cannot change paths, security settings or keys in configBlackList",

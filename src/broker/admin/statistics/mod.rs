@@ -367,6 +367,11 @@ impl Statistics {
         self.tables().topics.get(topic).map_or(0.0, |tracked| tracked.series[0].rate())
     }
 
+    /// Whether a message was stored in the topic since the start.
+    pub(crate) fn has_puts(&self, topic: &str) -> bool {
+        self.tables().topics.get(topic).is_some_and(|tracked| tracked.counters.puts.sum() > 0)
+    }
+
     /// Messages read per second by a group in a topic, over the last minute.
     pub fn get_rate(&self, topic: &str, group: &str) -> f64 {
         self.tables().groups.get(&(topic.into(), group.into())).map_or(0.0, |tracked| tracked.series[0].rate())

@@ -13,10 +13,10 @@ use futures::future::{select, Either};
 use self::follow::follow;
 use self::printer::{Printed, Printer};
 use crate::admin::messages::place::From;
-use crate::admin::messages::range::readable;
+use crate::admin::messages::range::{readable, require_all_queues};
 use crate::admin::messages::read::{read, ReadMessages};
 use crate::admin::text::words;
-use crate::admin::{groups, Cluster, Failure, Needs};
+use crate::admin::{groups, Cluster, Failure};
 use crate::cli::support::connect::ClusterArgs;
 use crate::cli::support::signals;
 use crate::client::{ConsumeFrom, PullConsumerBuilder};
@@ -94,7 +94,7 @@ async fn read_without_group(cluster: &Cluster, args: &TailArgs, printer: &mut Pr
     match read(cluster, &args.read, args.follow, print).await?.filter(|_| args.follow) {
         Some(ranges) => follow(cluster, args, &ranges, |message| printer.print_if_wanted(&args.read, message)).await,
         // What was printed stands. A script that saves it has to know that it is not all.
-        None if args.read.from.is_some() && !args.follow => cluster.every_group(Needs::Messages).await.map(drop),
+        None if args.read.from.is_some() && !args.follow => require_all_queues(cluster, &args.read.topic).await,
         None => Ok(()),
     }
 }

@@ -10,7 +10,7 @@ use crate::broker::{attributes, BrokerError, Effect};
 use crate::config::broker::{UpdateError, MOVED_TO};
 use crate::frontend::remoting::responses::refusal;
 use crate::frontend::Backend;
-use crate::ops::admin::changes;
+use crate::ops::admin::{changes, closing};
 use crate::proto::body::lists::{DeletedGroups, QueueMapping};
 use crate::proto::body::topic::TopicConfigList;
 use crate::proto::body::{
@@ -18,7 +18,7 @@ use crate::proto::body::{
 };
 use crate::proto::remoting::requests::{
     DeleteSubscriptionGroup, DeleteTopicInBroker, ForgetOffsets, GetSubscriptionGroupConfig, GetTopicConfig,
-    UpdateAndCreateTopic, UpdateAndGetGroupForbidden,
+    UpdateAndCreateTopic, UpdateAndGetGroupForbidden, MASTER_ONLY,
 };
 use crate::proto::remoting::{request, response, Response};
 
@@ -188,13 +188,17 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
     let text = String::from_utf8_lossy(&call.command.body).into_owned();
     let node = &call.backend.node;
     let tables = &call.backend.tables;
+    if call.command.ext(MASTER_ONLY).is_some() && node.member().is_some() && !node.role.takes_writes() {
+        return Err(Refused(Response::error(response::SERVICE_NOT_AVAILABLE, BrokerError::NotAMaster.to_string())));
+    }
     let old_address = node.route_address();
     match tables.flusher.update_settings(text).await? {
         Ok(update) => {
             tracing::info!(now = ?update.now, at_next_start = ?update.at_next_start, "settings were changed by request");
-            changes::confirm_drain(node, &call.backend.replication, &update).await?;
+            changes::share_settings(node, &call.backend.replication, &update).await?;
             let address = node.route_address();
             let mut remarks = vec![update.to_string()];
+            closing::await_sends(node, &call.backend.log, &update).await?;
             if address != old_address {
                 // A NameServer that misses it is told again.
                 let _ = tables.apply(vec![Effect::Register]).await;

@@ -8,12 +8,12 @@ use crate::access::{Actions, Kind, Need};
 use crate::ops::admin::topics::topic_figures;
 use crate::ops::admin::usage;
 use crate::proto::body::reports::{Rows, TopicReport};
+use crate::proto::body::usage::USAGE_ROWS_MAX;
 use crate::proto::remoting::requests::{GetGroupReport, GetTopicReports};
 use crate::proto::remoting::Response;
 
 /// About what a row takes, for the size of a page.
 const ROW_BYTES: usize = 512;
-const USAGE_ROWS_MAX: usize = 10_000;
 
 /// The page that was asked for. `names` are sorted, and `row` gives `None` for what the caller may not see.
 fn rows<T: serde::Serialize>(

@@ -33,6 +33,7 @@ pub fn runtime(call: &Call) -> Result<Response, Refused> {
     let status = call.backend.status();
     let mut table = status.runtime_info();
     table.extend(status.digests());
+    table.extend(status.key_findings());
     Ok(runtime_response(table))
 }
 

@@ -4,6 +4,9 @@ use std::borrow::Cow;
 
 use super::fields::ext_fields;
 
+/// A field of UPDATE_BROKER_CONFIG: the change is meant for the replica group, so with failover only its master may take it.
+pub(crate) const MASTER_ONLY: &str = "masterOnly";
+
 ext_fields! {
     /// 17.
     pub struct UpdateAndCreateTopic<'a> {

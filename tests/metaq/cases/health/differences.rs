@@ -72,3 +72,35 @@ async fn cu_10_cu_12_a_plain_slave_gets_users_and_a_drain_and_is_no_margin_alone
     let warnings = warnings_of(&cluster).await;
     assert!(warnings.len() == 1 && warnings[0].contains("after one more loss they get no SEND_OK"), "{warnings:?}");
 }
+
+/// `--broker` leaves what an interruption after the first request does.
+#[tokio::test]
+async fn gp_5_health_names_a_half_made_change_and_the_same_line_finishes_it() {
+    let cluster = Server::start_nameserver(&[]);
+    let _brokers = [start_broker(&cluster, "").await, start_broker(&cluster, "brokerName=broker-b\n").await];
+    let asks_to_repeat = async || json_of(&cluster, "cluster health").await.to_string().contains("repeat");
+    for line in [
+        "topic create Plain -q 2",
+        "topic update Plain -q 3",
+        "topic create Fifo -q 2 --type fifo",
+        "group create g --retries 3",
+        "group delete g --yes",
+        "user create shop",
+        "acl grant shop Pub Topic:Plain",
+    ] {
+        done(&cluster, &format!("{line} --broker broker-a")).await;
+        assert!(asks_to_repeat().await, "{line}");
+        done(&cluster, line).await;
+        assert!(!asks_to_repeat().await, "{line}");
+    }
+    assert_eq!(json_of(&cluster, "topic order Fifo").await.as_array().unwrap().len(), 2);
+
+    // A secret that may be in use is not replaced, and none is printed.
+    done(&cluster, "user rotate shop --broker broker-a").await;
+    done(&cluster, "user create used --broker broker-a").await;
+    done(&cluster, "acl grant used Pub Topic:Plain --broker broker-a").await;
+    for line in ["user rotate shop", "user create used", "user create shop"] {
+        let refused = cluster.run_async(line).await;
+        assert!(refused.code == Some(1) && refused.out.is_empty(), "{line}: {refused:?}");
+    }
+}

@@ -120,7 +120,8 @@ async fn op_8_a_killed_master_is_missed_until_it_is_back_or_forgotten() {
     assert_eq!(cluster.run_async(&["cluster", "health", "--cluster", "DefaultCluster"]).await.code, Some(1));
     assert_eq!(cluster.run_async(&["cluster", "health", "--broker", "broker-a"]).await.code, Some(0));
     assert_eq!(cluster.run_async(&["cluster", "forget", &address]).await.code, Some(0));
-    assert_eq!(cluster.run_async(&["cluster", "forget", &address]).await.code, Some(1));
+    let repeated = cluster.run_async(&["cluster", "forget", &address]).await;
+    assert!(repeated.code == Some(1) && repeated.says("no NameServer reports"), "{repeated:?}");
     assert_eq!(cluster.run_async(&["cluster", "health"]).await.code, Some(0));
 
     start_broker(&cluster, "brokerName=broker-c\n").await.stop().await;

@@ -3,8 +3,8 @@
 //!
 //! An elected master has every acknowledged change, so its tables replace the slave's.
 
-mod drain;
 mod fetch;
+mod settings;
 pub(crate) mod stamps;
 
 use std::future::Future;
@@ -231,9 +231,9 @@ impl Mirror {
         let Fetched { news, topics, groups, modes, locks, users, offsets, progress, deleted, expired, .. } = fetched;
         let MetadataSyncArguments { node, log, tables, .. } = &self.parts;
         let mut effects = Vec::new();
-        // Only the master knows which messages still wait for their time.
+        // Only the master knows which messages still wait for their time, and which retention is in force.
         log.store.pin(Some(PhysicalOffset(news.log_min)));
-        drain::follow(node, tables, news.writable).await?;
+        settings::follow(node, tables, &self.failover, &news).await?;
         if let Some(users) = users {
             users::replace(node, users).await?;
         }

@@ -55,7 +55,8 @@ pub(crate) async fn news(
 ) -> Result<News, BrokerError> {
     let quorum = replication.ha.quorum();
     let asked = node.now();
-    let mut standing = node.member().ok_or(BrokerError::NotAMaster)?.watch();
+    let failover = node.member().ok_or(BrokerError::NotAMaster)?;
+    let mut standing = failover.watch();
     loop {
         // It gets every notification from here on.
         let changed = replication.metadata_changed.notified();
@@ -73,9 +74,20 @@ pub(crate) async fn news(
             let seen = question.seen.filter(|seen| seen.run == run);
             let topics = seen.and_then(|seen| tables.topics().delta(seen.topics));
             let groups = seen.and_then(|seen| tables.groups().delta(seen.groups));
-            let writable = Some(node.settings().config.is_writable());
+            let settings = node.settings();
             let subscriptions = lacks_subscriptions.then(|| tables.clients().consumers.kept.snapshot());
-            return Ok(News { stamp, marks, log_min: log.store.min().0, topics, groups, writable, subscriptions });
+            return Ok(News {
+                stamp,
+                marks,
+                log_min: log.store.min().0,
+                topics,
+                groups,
+                writable: Some(settings.config.is_writable()),
+                retirement: Some(settings.extra.unfinished_retirement.clone()),
+                group_settings: Some(failover.group_settings.values()),
+                promises: settings.promises.clone(),
+                subscriptions,
+            });
         }
         let rest_ms = question.rest_ms.checked_sub(waited_ms).filter(|left| *left > 0).unwrap_or(POLL_INTERVAL_MS);
         let pause = node.env.clock.sleep(Duration::from_millis(rest_ms.min(POLL_INTERVAL_MS)));

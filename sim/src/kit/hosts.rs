@@ -21,20 +21,20 @@ use crate::random::SimRng;
 use crate::security;
 use crate::world::{NodeId, World};
 
-pub(super) const GROUPS: usize = 3;
+pub(crate) const GROUPS: usize = 3;
 const RUNS: &str = "a server keeps running";
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// What the machines run of one group.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Wanted {
+pub(crate) struct Wanted {
     pub runs: bool,
     /// Each time that the name is used again, its members get new folders.
     pub generation: u32,
 }
 
 #[derive(Clone)]
-pub(super) struct Hosts {
+pub(crate) struct Hosts {
     pub world: World,
     pub nodes: Vec<NodeId>,
     plan: Arc<Plan>,
@@ -93,6 +93,9 @@ impl Hosts {
     async fn serve_names(self, node: NodeId) -> anyhow::Result<()> {
         let mut controller = ControllerConfig::default();
         controller.set("controllerPeers", &self.nameservers())?;
+        for (key, value) in self.plan.failover.iter().flat_map(|layout| &layout.controllers) {
+            controller.set(key, value)?;
+        }
         let mut secured = BrokerSettings::default();
         security::apply(&self.world, node, &mut secured)?;
         let address = SocketAddr::new(self.world.ip(node).into(), NAMESERVER_PORT);
@@ -121,10 +124,14 @@ impl Hosts {
                 "{}",
                 failure.unwrap_or_default()
             );
-            member.stop(STOP_LIMIT).await?;
-            if failure.is_some() {
-                self.until(&env, group, is_over).await;
-            }
+            // The operator may restart a retired member before it has stopped.
+            let restarted = async {
+                if failure.is_some() {
+                    self.until(&env, group, is_over).await;
+                }
+                anyhow::Ok(())
+            };
+            futures::future::try_join(member.stop(STOP_LIMIT), restarted).await?;
         }
     }
 
@@ -145,6 +152,9 @@ impl Hosts {
         settings.config.store_path_root_dir = format!("/data/group-{group}-{generation}");
         security::apply(&self.world, node, &mut settings)?;
         settings.apply(&format!("enableFailover=true\ngrpcServerPort={}", if group == 0 { GRPC_PORT } else { 0 }))?;
+        for (key, value) in self.plan.failover.iter().flat_map(|layout| &layout.members) {
+            settings.apply(&format!("{key}={value}"))?;
+        }
         Ok(settings)
     }
 }

@@ -1,43 +1,44 @@
-"""Ordered and plain traffic of three libraries with default settings, and its judgement."""
+"""Ordered and plain traffic of foreign libraries with default settings, and its judgement."""
 
 import contextlib
 import itertools
 import threading
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from harness.process import wait_until
 from harness.sdk.agent import Agent, Client, Failed
 
-from ..deployment import LIMIT_SECONDS, Deployment
-from ..load import AGENTS, JAVA_REMOTING, start_agents, start_client
+from .deployment import LIMIT_SECONDS, Deployment
+from .load import AGENTS, JAVA_REMOTING, start_agents, start_client
 
 ORDERED, PLAIN = "Ordered", "Plain"
 KEYS = 6
-REST_SECONDS = 0.1
 
 
 class Traffic(contextlib.ExitStack):
     """Each library sends to both topics, and consumes both. A body is `LIBRARY-KEY NUMBER`."""
 
-    def __init__(self, deployment: Deployment) -> None:
+    def __init__(self, deployment: Deployment, libraries: Collection[str] = AGENTS, rest_seconds: float = 0.1) -> None:
         super().__init__()
         self.deployment = deployment
         self.acknowledged: dict[str, list[str]] = {ORDERED: [], PLAIN: []}
         self.failed = 0
+        self._libraries = libraries
+        self._rest_seconds = rest_seconds
         self._consumers: dict[tuple[str, str], Client] = {}
         self._senders: list[threading.Thread] = []
         self._stopping = threading.Event()
         self.callback(self._stopping.set)
 
     def start(self) -> None:
+        """Both topics have to exist."""
         metaq = self.deployment.metaq
-        metaq("topic", "create", ORDERED, "--queues", "2", "--type", "fifo")
-        metaq("topic", "create", PLAIN, "--queues", "2")
-        for name, topic in itertools.product(AGENTS.values(), self.acknowledged):
+        for name, topic in itertools.product((AGENTS[library] for library in self._libraries), self.acknowledged):
             metaq("group", "create", f"{name}-{topic}", "--orderly", str(topic == ORDERED).lower())
             metaq("group", "reset", f"{name}-{topic}", topic, "--to", "begin", "--yes")
-        for (library, agent), topic in itertools.product(start_agents(self, self.deployment).items(), (ORDERED, PLAIN)):
+        agents = start_agents(self, self.deployment, self._libraries)
+        for (library, agent), topic in itertools.product(agents.items(), (ORDERED, PLAIN)):
             self._start_clients(library, agent, topic)
 
     def _start_clients(self, library: str, agent: Agent, topic: str) -> None:
@@ -53,7 +54,7 @@ class Traffic(contextlib.ExitStack):
 
     def _send(self, producer: Client, topic: str) -> None:
         for number in itertools.count():
-            if self._stopping.wait(REST_SECONDS):
+            if self._stopping.wait(self._rest_seconds):
                 return
             key = f"{producer.agent.name}-{number % KEYS}"
             try:
@@ -68,7 +69,7 @@ class Traffic(contextlib.ExitStack):
 
         def have_all_keys() -> bool:
             keys = ({key_of(body) for body in self.acknowledged[topic][mark:]} for topic, mark in marks.items())
-            return all(len(each) == KEYS * len(AGENTS) for each in keys)
+            return all(len(each) == KEYS * len(self._libraries) for each in keys)
 
         wait_until(have_all_keys, LIMIT_SECONDS, "each key to take a send")
         self.await_consumers()

@@ -8,9 +8,9 @@ from pathlib import Path
 from harness.process import Child, wait_until
 from harness.report import Report
 
-from ..deployment import LIMIT_SECONDS, NODES, SMALL_FILES, Plan, hosts_for
-from ..replica_groups import ReplicaGroups
-from .traffic import Traffic
+from .deployment import LIMIT_SECONDS, NODES, SMALL_FILES, Plan, hosts_for
+from .ordered_traffic import ORDERED, PLAIN, Traffic
+from .replica_groups import ReplicaGroups
 
 TARGET, CASE = "production", "growth"
 # A group of one broker on the client's host. It can be down as a whole while the three nodes run.
@@ -22,7 +22,7 @@ def play(plan: Plan, report: Report, directory: Path) -> None:
     with hosts_for(plan, directory) as deployment, Traffic(deployment) as traffic:
         cluster = Growth(deployment)
         steps: dict[str, list[Callable[[], object]]] = {
-            "starts": [deployment.start, traffic.start],
+            "starts": [deployment.start, cluster.create_topics, traffic.start],
             "upgrades": [lambda: cluster.restart_in_turn(groups=1)],
             "grows": [lambda: cluster.restart_in_turn(groups=3), cluster.fill_new_groups, cluster.await_spread],
             "loses-a-machine": [cluster.silence_a_node],
@@ -42,6 +42,10 @@ def play(plan: Plan, report: Report, directory: Path) -> None:
 
 
 class Growth(ReplicaGroups):
+    def create_topics(self) -> None:
+        self.metaq("topic", "create", ORDERED, "--queues", "2", "--type", "fifo")
+        self.metaq("topic", "create", PLAIN, "--queues", "2")
+
     def restart_in_turn(self, groups: int) -> None:
         for node in self.deployment.nodes.values():
             node.stop()

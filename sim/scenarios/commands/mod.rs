@@ -1,0 +1,106 @@
+//! A command can stop anywhere. Each line of `table.yaml` runs once undisturbed, on three hosts with three replica groups.
+//! Then it runs again for each point among its requests, and meets a mishap there.
+
+mod operator;
+mod servers;
+mod table;
+mod tap;
+mod traffic;
+mod trial;
+mod views;
+
+use std::sync::Arc;
+
+use futures::channel::oneshot;
+use futures::FutureExt;
+
+use self::operator::Operator;
+use self::trial::Trials;
+use super::{Scenario, Subject, Verdict};
+use crate::checkers::Violation;
+use crate::draft::Draft;
+use crate::interruptions::{Interruptions, Mishap, Points};
+use crate::kit::hosts::Hosts;
+use crate::plan::Plan;
+use crate::security::Security;
+use crate::world::{NodeId, World};
+
+/// INV-OP-1.
+pub(crate) const FINISHES: &str = "the same line finishes an interrupted command";
+/// INV-OP-2.
+pub(crate) const REPORTED: &str = "health names what a command has left unfinished";
+/// INV-OP-3.
+pub(crate) const NOT_STRANDED: &str = "a command strands no acknowledged message";
+/// INV-OP-5.
+pub(crate) const KEYS_STAY: &str = "keys move only when asked, and behind their messages";
+const WORKS: &str = "a healthy cluster carries out a command";
+
+pub const SUBJECT: Subject = Subject {
+    name: "commands",
+    about: "Commands that are interrupted",
+    scenarios: &[(INTERRUPTED, 24), (EVERY_POINT, 1)],
+};
+
+/// The marks that only these scenarios reach.
+pub const MARKS: &[&str] = &[STRUCK, "health named an unfinished command", "a send with an old route was acknowledged"];
+
+const STRUCK: &str = "a command met a mishap at one of its requests";
+
+/// Seeds take these in turn. Few cases have a stale send, so it needs no runs of its own.
+const MISHAPS: [&[Mishap]; 3] = [&[Mishap::End, Mishap::StaleSend], &[Mishap::LostResponse], &[Mishap::LostHost]];
+
+const INTERRUPTED: Scenario = scenario("interrupted", "related commands are each interrupted at one point", |d| {
+    let families = table::families();
+    let seed = d.plan().seed as usize;
+    let family = &families[seed % families.len()];
+    let round = seed / families.len();
+    let percent = if round == 0 { 50 } else { d.random("point").below(100) as usize };
+    let mishaps = MISHAPS[round % MISHAPS.len()].to_vec();
+    draft(d, family.security, Interruptions { cases: family.cases.clone(), mishaps, points: Points::Percent(percent) });
+});
+
+const EVERY_POINT: Scenario = scenario("every_point", "one command meets one mishap at each of its points", |d| {
+    let cases = table::cases();
+    let seed = d.plan().seed as usize;
+    let (security, case) = cases[seed / MISHAPS.len() % cases.len()];
+    let mishaps = MISHAPS[seed % MISHAPS.len()].to_vec();
+    draft(d, security, Interruptions { cases: vec![case.clone()], mishaps, points: Points::All });
+});
+
+const fn scenario(name: &'static str, story: &'static str, draft: fn(&mut Draft)) -> Scenario {
+    Scenario { name, mark: STRUCK, story, draft, play: |world, plan| play(world, plan).boxed_local() }
+}
+
+fn draft(d: &mut Draft, security: Security, interruptions: Interruptions) {
+    d.lan().usual().in_memory().security(security).interrupt(interruptions);
+    d.draw_for_nameservers("orderMessageEnable", &[true]);
+    let layout = d.failover();
+    // Heartbeats are half of the cost of an idle cluster.
+    layout.members.insert("brokerHeartbeatInterval".to_owned(), "500".to_owned());
+    // A master that moves by itself would be a second mishap.
+    layout.controllers.insert("spreadMasters".to_owned(), "false".to_owned());
+}
+
+async fn play(world: World, plan: Arc<Plan>) -> Verdict {
+    let Some(interruptions) = plan.interruptions.clone() else {
+        return Err(Violation::new("a plan can run", "this scenario needs `interruptions`"));
+    };
+    let hosts = Hosts::start(&world, &plan);
+    let node = world.add_node("operator");
+    let (done, verdict) = oneshot::channel();
+    world.spawn_local(node, move || async move { drop(done.send(run_cases(hosts, node, interruptions).await)) });
+    verdict.await.expect("the operator's machine does not fail")
+}
+
+/// Goes on after a point has failed. The verdict has the checker of the first failure, and the findings of all.
+async fn run_cases(hosts: Hosts, node: NodeId, interruptions: Interruptions) -> Verdict {
+    let mut operator = Operator::start(hosts, node).await?;
+    let mut failures: Vec<Violation> = Vec::new();
+    for case in &interruptions.cases {
+        let mut trials = Trials::new(&mut operator, case);
+        failures.extend(trials.run(&interruptions.mishaps, &interruptions.points).await);
+    }
+    let Some((first, others)) = failures.split_first() else { return Ok(()) };
+    let others = others.iter().map(|other| format!("\n  also: {other}"));
+    Err(Violation::new(first.checker, format!("{}{}", first.finding, String::from_iter(others))))
+}

@@ -1,0 +1,100 @@
+//! A longer retention belongs to the replica group (GP-6, INV-FO-8). Every member starts with one hour, as if by `--set`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use metaq::proto::remoting::{request, Command};
+
+use super::caller::{Caller, TOPIC};
+use super::drafts::{cluster, kill};
+use crate::checkers::Violation;
+use crate::client::body_of;
+use crate::draft::Draft;
+use crate::faults::{Fault, GroupFault};
+use crate::kit::requests::{self, SendMessage};
+use crate::plan::Plan;
+use crate::replicas::log_index::segments;
+use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
+use crate::stage::failover::checkers::TABLES;
+use crate::stage::Stage;
+use crate::world::{NodeId, World};
+
+pub const SETTINGS: Scenario = Scenario {
+    name: "failover_settings",
+    mark: "a longer retention outlasted its master",
+    story: "the retention is raised while a member is down or wiped; it takes over, and keeps the old messages",
+    draft,
+    play: |world, plan| play(world, plan).boxed_local(),
+};
+
+const LONGER: &str = "fileReservedTime=720";
+const AGE_MS: i64 = 2 * 3_600_000;
+const DOWN_MS: u64 = 4_000;
+/// A deletion waits 10 s for the fsync of the consume queues.
+const DELETED_WITHIN: Duration = Duration::from_secs(12);
+
+fn draft(draft: &mut Draft) {
+    let every_hour = Vec::from_iter((0..24).map(|hour| format!("{hour:02}"))).join(";");
+    cluster(draft).set("mappedFileSizeCommitLog", 16_384).set("cleanResourceInterval", 1_000);
+    let layout = draft.set("deleteWhen", every_hour).failover();
+    layout.apart = true;
+    layout.members.insert("fileReservedTime".to_owned(), "1".to_owned());
+}
+
+async fn play(world: World, plan: Arc<Plan>) -> Verdict {
+    let stage = Stage::start(&world, &plan).await?;
+    let caller = Caller::start(&stage).await?;
+    let workload = stage.begin();
+    for _ in 0..12 {
+        caller.insist(SendMessage::new(TOPIC, 0).command(body_of(world.next_message(), 3_000))).await?;
+    }
+
+    let old = caller.master();
+    let members = &stage.members[0];
+    let absent = *members.iter().find(|node| **node != old).expect("the group has slaves");
+    let machine = world.name(absent);
+    let fault = match world.random("absence").chance(500) {
+        true => Fault::Group(GroupFault::DiskEmptied { machine, down_us: DOWN_MS * 1_000 }),
+        false => kill(&machine, DOWN_MS),
+    };
+    fault.apply(&world);
+    caller.insist(requests::configure(LONGER.to_owned())).await?;
+    world.sleep(Duration::from_millis(DOWN_MS + 100)).await;
+    stage.become_whole().await?;
+
+    stage.promote(absent, false).await;
+    caller.await_successor(old).await?;
+    stage.become_whole().await?;
+    world.nodes_by_name().into_values().for_each(|node| world.shift_clock(node, AGE_MS));
+    world.sleep(DELETED_WITHIN).await;
+    check_kept(&caller, members).await?;
+
+    // Now no running member can tell the others.
+    for node in members {
+        kill(&world.name(*node), 100).apply(&world);
+    }
+    world.sleep(Duration::from_millis(200)).await;
+    stage.become_whole().await?;
+    check_kept(&caller, members).await?;
+    sometimes!("a longer retention outlasted its master");
+
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
+}
+
+/// Each member has its whole log, and the master has the setting.
+async fn check_kept(caller: &Caller, members: &[NodeId]) -> Verdict {
+    let world = &caller.stage.world;
+    let broken =
+        |node, what| Violation::new(TABLES, format!("{LONGER} was acknowledged, and {} {what}", world.name(node)));
+    if let Some(node) = members.iter().find(|node| !segments(&world.disk(**node)).contains(&0)) {
+        return Err(broken(*node, "has deleted messages of two hours"));
+    }
+    let settings = caller.insist(Command::request(request::GET_BROKER_CONFIG)).await?;
+    match String::from_utf8_lossy(&settings.body).contains(LONGER) {
+        true => Ok(()),
+        false => Err(broken(caller.master(), "lacks it")),
+    }
+}

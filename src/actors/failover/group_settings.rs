@@ -1,0 +1,91 @@
+//! The promised settings that requests have changed. They belong to the replica group, so each member keeps them in
+//! `config/groupSettings.json`, and at a start they override its own.
+
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+
+use anyhow::{Context, Result};
+use serde::{Deserialize, Serialize};
+
+use crate::actors::locking::lock;
+use crate::actors::saved::Saved;
+use crate::config::broker::BrokerSettings;
+use crate::config::promises::{self, Values};
+use crate::env::Env;
+use crate::proto::body::config_files::ConfigFile;
+
+/// One member's copy.
+pub(crate) struct GroupSettings {
+    env: Env,
+    root: PathBuf,
+    /// As they are saved.
+    values: Mutex<Values>,
+    /// Held for the whole of a change.
+    saving: futures::lock::Mutex<()>,
+}
+
+#[derive(Default, Deserialize, Serialize)]
+struct Content {
+    settings: Values,
+}
+
+impl ConfigFile for Content {
+    const NAME: &'static str = "groupSettings.json";
+}
+
+impl GroupSettings {
+    /// Reads the store's copy, and puts its values into `settings`. It writes nothing.
+    pub(crate) fn load_into(env: &Env, settings: &mut BrokerSettings) -> Result<GroupSettings> {
+        let root = PathBuf::from(&settings.config.store_path_root_dir);
+        let mut values = Values::new();
+        if files(&root).iter().any(|path| env.disk.exists(path)) {
+            values = Saved::open::<Content>(env, &root)?.1.settings;
+            override_own(settings, &values);
+        }
+        Ok(GroupSettings { env: env.clone(), root, values: Mutex::new(values), saving: Default::default() })
+    }
+
+    /// The store runs without failover from now on.
+    pub(crate) async fn remove(env: &Env, root: &Path) -> Result<()> {
+        for path in files(root).iter().filter(|path| env.disk.exists(path)) {
+            env.disk.remove_file(path).with_context(|| format!("cannot remove {}", path.display()))?;
+            env.disk.sync_dir(&root.join("config")).await?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn values(&self) -> Values {
+        lock(&self.values).clone()
+    }
+
+    /// Saves the values with this change, if it is one. After an error they are as before.
+    pub(crate) async fn change(&self, change: impl FnOnce(&mut Values)) -> Result<()> {
+        let _saving = self.saving.lock().await;
+        let mut changed = Content { settings: self.values() };
+        change(&mut changed.settings);
+        if changed.settings != self.values() {
+            let (mut file, _) = Saved::open::<Content>(&self.env, &self.root)?;
+            file.save(&changed).await.map_err(anyhow::Error::msg)?;
+            *lock(&self.values) = changed.settings;
+        }
+        Ok(())
+    }
+}
+
+fn override_own(settings: &mut BrokerSettings, of_group: &Values) {
+    for (key, value) in promises::to_take(&settings.config, &promises::of(settings), of_group) {
+        match settings.set(&key, &value) {
+            Ok(()) => tracing::warn!(
+                key,
+                value,
+                "the replica group's value overrides this member's; change it with `metaq cluster config set`"
+            ),
+            Err(error) => tracing::warn!(%error, "cannot take a setting of the replica group"),
+        }
+    }
+}
+
+/// The backup and the file.
+fn files(root: &Path) -> [PathBuf; 2] {
+    [".bak", ""].map(|suffix| root.join("config").join(format!("{}{suffix}", Content::NAME)))
+}

@@ -1,0 +1,59 @@
+//! Compares the key queues in the NameServers' routes with each other, and with their entries in `ORDER_TOPIC_CONFIG`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::future::{join_all, try_join_all};
+
+use super::{HealthCheck, State};
+use crate::admin::text::words;
+use crate::admin::Cluster;
+use crate::proto::key_queues::{parse, KeyQueues};
+use crate::proto::message::system::ORDER_TOPIC_CONFIG;
+
+/// How many topics' routes are looked up. Those whose entries differ come first.
+const TOPICS_MAX: usize = 100;
+
+/// One NameServer's entries, by topic.
+type Entries = BTreeMap<String, String>;
+
+/// A NameServer that does not respond has a row of its own, so errors are dropped here.
+pub async fn find(cluster: &Cluster) -> Vec<HealthCheck> {
+    let nameservers = cluster.admin.working_nameservers().await.unwrap_or_default();
+    let asked = nameservers.iter().map(|address| cluster.admin.kv_pairs_at(address, ORDER_TOPIC_CONFIG));
+    let tables = try_join_all(asked).await.unwrap_or_default();
+    let mut topics = Vec::from_iter(tables.iter().flat_map(BTreeMap::keys).collect::<BTreeSet<_>>());
+    topics.sort_by_cached_key(|topic| agreed_entry(&tables, topic).is_some());
+
+    let check = async |topic: &String| {
+        let asked = nameservers.iter().map(|address| cluster.admin.route_at(address, topic));
+        let routes = try_join_all(asked).await.ok()?.into_iter().flatten();
+        let shown = routes.map(|route| route.order_topic_conf).collect();
+        let what = finding(cluster, topic, &shown, agreed_entry(&tables, topic))?;
+        Some(HealthCheck::new("cluster", None, "-", (State::Warning, what)))
+    };
+    join_all(topics.into_iter().take(TOPICS_MAX).map(check)).await.into_iter().flatten().collect()
+}
+
+/// The topic's entry, if all NameServers have the same.
+fn agreed_entry(tables: &[Entries], topic: &str) -> Option<KeyQueues> {
+    let first = tables.first()?.get(topic)?;
+    tables.iter().all(|table| table.get(topic) == Some(first)).then(|| parse(first))
+}
+
+fn finding(
+    cluster: &Cluster,
+    topic: &str,
+    shown: &BTreeSet<Option<String>>,
+    entry: Option<KeyQueues>,
+) -> Option<String> {
+    let fix = cluster.command(&words!("topic order {} --fix BROKER:N", topic));
+    if shown.len() > 1 {
+        let free = cluster.command(&words!("topic order {} --free", topic));
+        return Some(format!(
+            "the NameServers differ in the key queues of {topic}: set them with {fix}, or clear them with {free}"
+        ));
+    }
+    let in_force = parse(shown.first()?.as_deref()?);
+    (entry? != in_force)
+        .then(|| format!("the key queues of {topic} override its entry in ORDER_TOPIC_CONFIG: set both with {fix}"))
+}

@@ -1,0 +1,81 @@
+//! Finds consumer groups that one master tells to pull a topic, and another to POP it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::stream::{self, StreamExt};
+
+use super::findings::State;
+use super::{HealthCheck, PROBES_MAX};
+use crate::admin::brokers::Broker;
+use crate::admin::moving::named;
+use crate::admin::text::words;
+use crate::admin::Cluster;
+use crate::broker::admin::health::FENCED;
+use crate::proto::body::{BrokerData, MessageRequestMode, SetMessageRequestModeRequestBody};
+
+/// Modes whose topic is looked up in the routes.
+const SUSPECTS_MAX: usize = 256;
+const ROWS_MAX: usize = 5;
+
+/// The modes that are set at one master.
+struct Modes<'a> {
+    broker: &'a Broker,
+    /// By topic and consumer group.
+    set: BTreeMap<(String, String), SetMessageRequestModeRequestBody>,
+}
+
+/// One warning for each mode that not all masters of its topic have, with the command that sets it everywhere.
+pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
+    // Only metaq's brokers say whether they are fenced. RocketMQ 4 has no modes.
+    let masters = Vec::from_iter(all.iter().filter(|broker| broker.id == 0 && broker.text(FENCED).is_some()));
+    if masters.len() < 2 {
+        return Vec::new();
+    }
+    let asked = stream::iter(masters).map(|broker| Modes::ask(cluster, broker)).buffered(PROBES_MAX);
+    let mut clusters = BTreeMap::<&str, Vec<Modes<'_>>>::new();
+    for modes in asked.collect::<Vec<_>>().await.into_iter().flatten() {
+        clusters.entry(&modes.broker.cluster).or_default().push(modes);
+    }
+    let mut rows = Vec::new();
+    for masters in clusters.values() {
+        let keys = BTreeSet::from_iter(masters.iter().flat_map(|master| master.set.keys()));
+        let suspects =
+            keys.into_iter().filter(|key| masters.iter().any(|it| it.set.get(*key) != masters[0].set.get(*key)));
+        let found =
+            stream::iter(suspects.take(SUSPECTS_MAX)).map(|key| row(cluster, masters, key)).buffered(PROBES_MAX);
+        rows.extend(found.collect::<Vec<_>>().await.into_iter().flatten().take(ROWS_MAX));
+    }
+    rows
+}
+
+/// `None` if the masters that have the topic agree.
+async fn row(cluster: &Cluster, masters: &[Modes<'_>], key: &(String, String)) -> Option<HealthCheck> {
+    let (topic, group) = key;
+    let route = cluster.admin.route(topic).await.ok()?;
+    let has_topic = |master: &&Modes<'_>| route.broker_datas.iter().any(|it| it.broker_name == master.broker.name);
+    let masters = Vec::from_iter(masters.iter().filter(has_topic));
+    let (first, set) = masters.iter().find_map(|master| Some((&master.broker.name, master.set.get(key)?)))?;
+    let others = named(masters.iter().filter(|it| it.set.get(key) != Some(set)).map(|it| &it.broker.name));
+    if others.is_empty() {
+        return None;
+    }
+    let mode = match set.mode {
+        MessageRequestMode::Pull => "pull".to_owned(),
+        MessageRequestMode::Pop if set.pop_share_queue_num > 0 => format!("pop --share {}", set.pop_share_queue_num),
+        MessageRequestMode::Pop => "pop".to_owned(),
+    };
+    let command = words!("metaq group mode {} {}", group, topic);
+    let what = format!(
+        "consume modes differ between {first} and {others}; `{command} {mode}` sets the first one's everywhere"
+    );
+    Some(HealthCheck::new("cluster", None, "-", (State::Warning, what)))
+}
+
+impl<'a> Modes<'a> {
+    async fn ask(cluster: &Cluster, broker: &'a Broker) -> Option<Modes<'a>> {
+        let master = BrokerData { broker_addrs: [(0, broker.address.clone())].into(), ..BrokerData::default() };
+        let modes = cluster.admin.all_consume_modes(&master).await.ok()?;
+        let set = modes.into_iter().map(|mode| ((mode.topic.clone(), mode.consumer_group.clone()), mode));
+        Some(Modes { broker, set: set.collect() })
+    }
+}

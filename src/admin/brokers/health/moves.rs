@@ -1,0 +1,43 @@
+//! Health findings about unfinished moves: paused topics, queues that got no keys, and replacements of brokers.
+
+use std::collections::BTreeSet;
+
+use super::findings::State;
+use super::HealthCheck;
+use crate::admin::brokers::Broker;
+use crate::admin::text::words;
+use crate::admin::Cluster;
+use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNUSED_QUEUES};
+use crate::env::Canary;
+
+/// `nameservers` are those that respond.
+pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Vec<HealthCheck> {
+    let mut rows = Vec::new();
+    for (broker, line) in cluster.admin.unfinished_replacements(nameservers).await {
+        if all.iter().any(|it| it.name == broker) {
+            let what = format!("its replacement is unfinished: unless it is running, finish it with `metaq {line}`");
+            rows.push(HealthCheck::new("replicas", Some(&broker), "-", (State::Warning, what)));
+        }
+    }
+    let update = |topic: &str| words!("`metaq topic update {} --ordered pause`", topic);
+    let paused = topics_under(PAUSED_TOPICS, all);
+    for topic in paused.iter().filter(|_| !cluster.env.canary(Canary::HealthIgnoresPause)) {
+        let what = format!(
+            "topic {topic} is paused, and refuses sends: unless its command is running, repeat that, finish with {}, \
+             or go back with `--ordered cancel`",
+            update(topic)
+        );
+        rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));
+    }
+    for topic in topics_under(TOPICS_WITH_UNUSED_QUEUES, all).difference(&paused) {
+        let what = format!("topic {topic} has write queues that get no keys: spread them with {}", update(topic));
+        rows.push(HealthCheck::new("cluster", None, "-", (State::Warning, what)));
+    }
+    rows
+}
+
+/// The topics that any master names under this key of its runtime information.
+fn topics_under<'a>(key: &str, all: &'a [Broker]) -> BTreeSet<&'a str> {
+    let masters = all.iter().filter(|broker| broker.id == 0);
+    masters.filter_map(|master| master.text(key)).flat_map(|topics| topics.split(',')).collect()
+}

@@ -1,0 +1,38 @@
+//! Finds NameServers whose settings differ, as after a `cluster config set nameserver` that did not reach all of them.
+
+use futures::future::join_all;
+
+use super::compare::{self, Settings};
+use super::findings::State;
+use super::HealthCheck;
+use crate::admin::Cluster;
+use crate::config::properties;
+
+/// One warning for each NameServer that differs from the first.
+pub async fn find(cluster: &Cluster, responding: &[&str]) -> Vec<HealthCheck> {
+    if responding.len() < 2 {
+        return Vec::new();
+    }
+    let answers = join_all(responding.iter().map(|address| settings_at(cluster, address))).await;
+    let mut known = responding.iter().zip(answers).filter_map(|(address, settings)| Some((*address, settings?)));
+    let Some((first, of_first)) = known.next() else { return Vec::new() };
+    let row = |(other, of_other): (&str, Settings)| {
+        let keys = compare::settings([&of_first, &of_other], is_shared)?;
+        let step = "run `metaq cluster config set nameserver KEY=VALUE`, or edit their settings files";
+        let what = format!("settings differ between the NameServers {first} and {other}: {keys}; {step}");
+        Some(HealthCheck::new("cluster", None, "-", (State::Warning, what)))
+    };
+    known.filter_map(row).collect()
+}
+
+/// `None` also for Apache's NameServer, which has other keys and defaults.
+async fn settings_at(cluster: &Cluster, address: &str) -> Option<Settings> {
+    let text = cluster.admin.nameserver_settings(address).await.ok()?;
+    let settings: Settings = properties::parse(&text).into_iter().collect();
+    settings.contains_key("maxRouteEntries").then_some(settings)
+}
+
+/// The lists of peers may be spelled differently, and have their own check.
+fn is_shared(key: &str) -> bool {
+    compare::is_group_key(key) && key != "controllerPeers"
+}

@@ -1,0 +1,64 @@
+//! Reaches the servers of `cluster config set`. It follows a master through elections, and passes over a slave or a
+//! NameServer that is down.
+
+use anyhow::{Context, Result};
+
+use crate::admin::brokers::target::Target;
+use crate::admin::failure::{self, story, Kind};
+use crate::admin::persist::persist;
+use crate::admin::{note, Cluster, Failure};
+
+/// Why a server is among the targets.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Chosen {
+    /// The operator has named this process, or it is the only one.
+    Itself,
+    /// It stands for its replica group.
+    AsMaster,
+    /// It is one of the slaves, or one of several NameServers.
+    AmongOthers,
+}
+
+/// Makes `request` at the target, whose address changes with an election. `None` if it was passed over.
+pub(super) async fn ask<T>(
+    cluster: &Cluster,
+    target: &mut Target,
+    chosen: Chosen,
+    request: impl AsyncFn(&Target) -> Result<T>,
+) -> Result<Option<T>> {
+    let error = match request(target).await {
+        Ok(answer) => return Ok(Some(answer)),
+        Err(error) => error,
+    };
+    if chosen == Chosen::AmongOthers && failure::kind(&error) == Kind::Unreachable {
+        let server = format!("{} at {}", target.name, target.address);
+        note!(cluster, "warning: passed over {server}: {}; repeat the command when it is back", story(&error));
+        return Ok(None);
+    }
+    if chosen != Chosen::AsMaster || !may_pass(cluster, target, &error).await {
+        return Err(error);
+    }
+
+    let unconfirmed = format!("{} has no master that confirms the request", target.name);
+    note!(cluster, "warning: {unconfirmed}: {}; trying again", story(&error));
+    let mut outcome = Err(error);
+    let repeated = persist(cluster, async || {
+        let known = cluster.admin.known_groups().await?;
+        let master = known.roster.get(&target.name).and_then(|listed| listed.routed_master());
+        target.address.clone_from(master.ok_or_else(|| Failure::unreachable(&unconfirmed))?);
+        outcome = match request(target).await {
+            Err(error) if may_pass(cluster, target, &error).await => return Err(error),
+            judged => judged,
+        };
+        Ok(None)
+    });
+    repeated.await.with_context(|| format!("{unconfirmed}; repeat the command when it has one"))?;
+    outcome.map(Some)
+}
+
+/// Whether the group has failover, and its master has not judged the request.
+async fn may_pass(cluster: &Cluster, target: &Target, error: &anyhow::Error) -> bool {
+    let Ok(known) = cluster.admin.known_groups().await else { return false };
+    let Some(listed) = known.roster.get(&target.name).filter(|listed| listed.managed.is_some()) else { return false };
+    failure::is_passing(error) || listed.routed_master() != Some(&target.address)
+}

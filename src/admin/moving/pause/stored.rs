@@ -1,0 +1,105 @@
+//! Reads and writes paused topics at their masters.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use futures::future::join_all;
+
+use crate::admin::each_broker::only_master;
+use crate::admin::moving::copy::with_perm;
+use crate::admin::topics::order::configs_at;
+use crate::admin::Cluster;
+use crate::client::Error;
+use crate::proto::body::permission::is_writable;
+use crate::proto::body::{BrokerData, TopicConfig};
+use crate::proto::error_texts;
+use crate::proto::key_pause::Pause;
+use crate::proto::key_queues::{self, KeyQueues};
+use crate::proto::remoting::response;
+
+/// One topic, as each of its masters has it.
+#[derive(Clone, Debug, Default)]
+pub struct StoredTopic(Vec<TopicConfig>);
+
+impl StoredTopic {
+    /// Those of the topics that any of these brokers has.
+    pub async fn read(
+        cluster: &Cluster,
+        brokers: &[BrokerData],
+        topics: &[&String],
+    ) -> Result<BTreeMap<String, StoredTopic>> {
+        let mut configs = Vec::new();
+        for broker in brokers {
+            configs.extend(configs_at(cluster, &only_master(broker), topics).await?);
+        }
+        Ok(StoredTopic::by_name(configs))
+    }
+
+    /// As [`StoredTopic::read`], but passes over the brokers that fail. The others show a pause or a list too.
+    pub async fn read_available(
+        cluster: &Cluster,
+        brokers: &[BrokerData],
+        topics: &[&String],
+    ) -> BTreeMap<String, StoredTopic> {
+        let masters = Vec::from_iter(brokers.iter().map(only_master));
+        let answers = join_all(masters.iter().map(|master| configs_at(cluster, master, topics))).await;
+        StoredTopic::by_name(answers.into_iter().flatten().flatten().collect())
+    }
+
+    fn by_name(configs: Vec<TopicConfig>) -> BTreeMap<String, StoredTopic> {
+        let mut all = BTreeMap::<String, StoredTopic>::new();
+        for config in configs {
+            all.entry(config.topic_name.clone()).or_default().0.push(config);
+        }
+        all
+    }
+
+    /// The record of any master. A pause begins and ends at one master after the other.
+    pub fn pause(&self) -> Option<Pause> {
+        self.0.iter().find_map(Pause::of)
+    }
+
+    /// Whether a master takes sends under this list. If it is a pause's new list, the pause can only be finished.
+    pub fn is_open_with(&self, list: &KeyQueues) -> bool {
+        self.0.iter().any(|topic| is_writable(topic.perm) && key_queues::of(topic).as_ref() == Some(list))
+    }
+
+    /// The lists of the masters that have one.
+    pub fn lists(&self) -> impl Iterator<Item = KeyQueues> + '_ {
+        self.0.iter().filter_map(key_queues::of)
+    }
+}
+
+/// Replaces the topics at every master by what `edit` makes of them, whose attributes have signs. It leaves no pending
+/// change, because a replica group that missed a step of a pause could take sends.
+pub async fn edit_at_masters(
+    cluster: &Cluster,
+    topics: &[&String],
+    edit: impl Fn(&str, &TopicConfig) -> TopicConfig,
+) -> Result<()> {
+    for (broker, master) in cluster.every_master().await? {
+        let present = configs_at(cluster, &only_master(&broker), topics).await?;
+        let edited = Vec::from_iter(present.iter().map(|topic| edit(&broker.broker_name, topic)));
+        put_topics(cluster, &master, &edited).await?;
+    }
+    Ok(())
+}
+
+/// Apache's brokers and older releases refuse the record of a pause, and get the topics without attributes.
+pub async fn put_topics(cluster: &Cluster, master: &str, topics: &[TopicConfig]) -> Result<()> {
+    match cluster.admin.put_topics_on(master, topics).await {
+        Err(Error::Refused { code, remark, .. })
+            if code == response::REQUEST_CODE_NOT_SUPPORTED || error_texts::refuses_key_pause(&remark) => {}
+        outcome => return Ok(outcome?),
+    }
+    for topic in topics {
+        cluster.admin.put_topic_on(master, &with_perm(topic, topic.perm)).await?;
+    }
+    Ok(())
+}
+
+/// The request that gives a topic this permission, and removes the record of its pause.
+pub fn unpaused(topic: &TopicConfig, perm: i32) -> TopicConfig {
+    let attributes = Pause::of(topic).map(|_| Pause::removal()).into_iter().collect();
+    TopicConfig { perm, attributes, ..topic.clone() }
+}

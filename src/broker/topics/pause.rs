@@ -1,0 +1,50 @@
+//! Keeps paused topics closed, and reports unfinished moves of keys.
+
+use super::TopicTable;
+use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNUSED_QUEUES};
+use crate::broker::BrokerError;
+use crate::proto::body::permission::is_writable;
+use crate::proto::body::TopicConfig;
+use crate::proto::key_pause::{self, Pause};
+use crate::proto::key_queues;
+
+/// Topics that one entry of the runtime information names.
+const NAMED_MAX: usize = 100;
+
+impl TopicTable {
+    /// Refuses a request that opens a paused topic and does not end its pause. New messages could overtake unread ones.
+    pub(super) fn refuse_opening_paused(&self, asked: &TopicConfig) -> Result<(), BrokerError> {
+        let topic = asked.topic_name.as_str();
+        let is_closed = self.topics.get(topic).is_some_and(|it| is_paused(it.config()) && !it.is_writable());
+        if !is_closed || !is_writable(asked.perm) || asked.attributes.contains_key(&Pause::removal().0) {
+            return Ok(());
+        }
+        let what = format!(
+            "topic {topic} is paused while its keys move; finish with `metaq topic update {topic} --ordered pause`, \
+             or go back with `--ordered cancel`"
+        );
+        Err(BrokerError::TopicConfig { what })
+    }
+
+    /// The entries of the runtime information about keys, for the broker of this name.
+    pub(crate) fn key_findings(&self, broker: &str) -> Vec<(String, String)> {
+        let entry = |key: &str, applies: &dyn Fn(&TopicConfig) -> bool| {
+            let topics = self.iter().map(|topic| topic.config()).filter(|topic| applies(topic));
+            let names = Vec::from_iter(topics.take(NAMED_MAX).map(|topic| topic.topic_name.as_str()));
+            (!names.is_empty()).then(|| (key.to_owned(), names.join(",")))
+        };
+        let paused = entry(PAUSED_TOPICS, &is_paused);
+        let unused = entry(TOPICS_WITH_UNUSED_QUEUES, &|topic: &TopicConfig| has_unused_queues(topic, broker));
+        paused.into_iter().chain(unused).collect()
+    }
+}
+
+fn is_paused(topic: &TopicConfig) -> bool {
+    topic.attributes.contains_key(key_pause::ATTRIBUTE)
+}
+
+/// A broker that the list leaves out does not count: keys come to a further broker only when the operator asks.
+fn has_unused_queues(topic: &TopicConfig, broker: &str) -> bool {
+    let listed = key_queues::of(topic).and_then(|list| list.get(broker).copied());
+    is_writable(topic.perm) && listed.is_some_and(|listed| listed < topic.write_queue_nums)
+}

@@ -1,0 +1,132 @@
+//! Which replica groups of `metaq up --groups` do not run, because they are retired.
+//!
+//! A retired name starts anew only where the operator has deleted its folder. A node that has lost all of its files leaves it
+//! out, and makes an empty folder for it, so that its next start does the same.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::Result;
+use futures::future::{LocalBoxFuture, Shared};
+use futures::FutureExt;
+
+use super::groups::{folder, left_out, name};
+use super::{own_cluster, store_of};
+use crate::admin::text::words;
+use crate::admin::{Cluster, Failure};
+use crate::cli::support::output::tell;
+use crate::config::broker::BrokerSettings;
+use crate::env::{Env, Retry};
+
+/// How long a start waits to hear which groups are retired.
+const START_LIMIT: Duration = Duration::from_secs(1);
+/// The same if it cannot go on without that.
+const LEFT_OUT_LIMIT: Duration = Duration::from_secs(5);
+
+/// The retired names that a node hears of only after its start. The controllers do not refuse their new stores.
+#[derive(Clone)]
+pub struct LateNews(Shared<LocalBoxFuture<'static, BTreeSet<String>>>);
+
+impl LateNews {
+    fn none() -> LateNews {
+        LateNews(std::future::pending().boxed_local().shared())
+    }
+
+    /// Asks until the controllers' leader responds.
+    fn ask(cluster: Cluster, reused: BTreeSet<String>) -> LateNews {
+        let asking = async move {
+            let mut retry = Retry::every(&cluster.env.clock, Duration::from_millis(500));
+            loop {
+                let heard = Heard::ask(&cluster).await;
+                if heard.is_current {
+                    cluster.client.close().await;
+                    return &heard.retired - &reused;
+                }
+                retry.pause().await;
+            }
+        };
+        LateNews(asking.boxed_local().shared())
+    }
+
+    /// Completes if this replica group turns out to be retired.
+    pub async fn of(self, name: &str) {
+        if !self.0.await.contains(name) {
+            std::future::pending::<()>().await;
+        }
+    }
+}
+
+#[derive(Default)]
+struct Heard {
+    retired: BTreeSet<String>,
+    is_current: bool,
+}
+
+impl Heard {
+    async fn ask(cluster: &Cluster) -> Heard {
+        let Ok(known) = cluster.admin.known_groups().await else { return Heard::default() };
+        let is_current = known.controllers.as_ref().is_none_or(|all| all.have_majority());
+        Heard { retired: known.retired, is_current }
+    }
+}
+
+/// The groups that start even if their names are retired. Ask before anything is written to the stores.
+pub fn reused(env: &Env, data: &Path, first: &BrokerSettings, groups: u16) -> BTreeSet<String> {
+    let (kept, deleted): (Vec<u16>, Vec<u16>) = (2..=groups).partition(|group| env.disk.exists(&folder(data, *group)));
+    let (_, is_first_new) = store_of(&first.config);
+    let is_wiped = is_first_new && kept.is_empty();
+    // Without failover, NameServers cannot tell a new store from the retired one.
+    if is_wiped || !first.extra.enable_failover {
+        return BTreeSet::new();
+    }
+    deleted.into_iter().map(|group| name(&first.config.broker_name, group)).collect()
+}
+
+/// Takes the retired groups out of `configs`, except the `reused` names. The first of the others gets the gRPC port.
+pub async fn leave_out(
+    env: &Env,
+    data: &Path,
+    groups: u16,
+    reused: BTreeSet<String>,
+    configs: &mut Vec<BrokerSettings>,
+) -> Result<LateNews> {
+    let left_out = left_out(data, groups);
+    if groups == 1 && left_out.is_empty() {
+        return Ok(LateNews::none());
+    }
+    let first = configs[0].clone();
+    let cluster = own_cluster(env, &first, None)?;
+    let heard = hear(&cluster, &first.config.broker_name, &left_out).await;
+    cluster.client.close().await;
+    let heard = heard?;
+
+    for name in heard.retired.intersection(&reused) {
+        tell!("note: {name} was retired and has no folder here, so it starts as a new replica group");
+    }
+    let retired = &heard.retired - &reused;
+    for settings in configs.extract_if(.., |settings| retired.contains(&settings.config.broker_name)) {
+        tell!("note: {} is retired, and is not started", settings.config.broker_name);
+        env.disk.create_dir_all(Path::new(&settings.config.store_path_root_dir))?;
+    }
+    let remaining =
+        configs.first_mut().ok_or_else(|| Failure::refused("every replica group of this node is retired"))?;
+    remaining.extra.grpc_server_port = first.extra.grpc_server_port;
+    Ok(if heard.is_current { LateNews::none() } else { LateNews::ask(own_cluster(env, &first, None)?, reused) })
+}
+
+/// Fails unless the groups that are left out are retired: their messages would be out of reach.
+async fn hear(cluster: &Cluster, first: &str, left_out: &[u16]) -> Result<Heard> {
+    let missed = |heard: &Heard| left_out.iter().copied().rfind(|group| !heard.retired.contains(&name(first, *group)));
+    let mut heard = Heard::default();
+    let is_settled = async || {
+        heard = Heard::ask(cluster).await;
+        heard.is_current || !left_out.is_empty() && missed(&heard).is_none()
+    };
+    cluster.until(if left_out.is_empty() { START_LIMIT } else { LEFT_OUT_LIMIT }, is_settled).await;
+    let Some(group) = missed(&heard) else { return Ok(heard) };
+    let name = name(first, group);
+    let failure = Failure::usage(format!("the data directory has a store of {name}, which is not retired"));
+    let retire = words!("`metaq broker retire {}`", name);
+    Err(failure.hint(format!("start with `--groups {group}`; after {retire}, the number may be smaller")).into())
+}

@@ -1,0 +1,40 @@
+//! Remembers the topics of broker names that have left the routes, so that a command about one topic can tell whether it
+//! needs a replica group that is down. No route depends on this.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::server::json;
+use super::NameServer;
+use crate::proto::body::unrouted::{ASKED_TOPIC, WITHOUT_TOPIC};
+use crate::proto::remoting::{ExtFields, Response};
+
+const NAMES_MAX: usize = 64;
+
+/// The last registered topics, by broker name.
+#[derive(Default)]
+pub(super) struct Departed(BTreeMap<String, BTreeSet<String>>);
+
+impl Departed {
+    /// Without topics, only slaves were registered, and the master's topics are unknown.
+    pub(super) fn note(&mut self, broker: &str, topics: BTreeSet<String>, entries_max: usize) {
+        self.0.remove(broker);
+        let entries = self.0.values().map(BTreeSet::len).sum::<usize>() + topics.len();
+        if self.0.len() >= NAMES_MAX || entries > entries_max {
+            self.0.clear();
+        }
+        if !topics.is_empty() {
+            self.0.insert(broker.to_owned(), topics);
+        }
+    }
+}
+
+impl NameServer {
+    /// The response to GET_UNROUTED_BROKERS.
+    pub(super) fn unrouted_brokers(&self, ext: &ExtFields<'_>) -> Response {
+        let response = json(&self.routes.unrouted.list());
+        let Some(topic) = ext.str(ASKED_TOPIC) else { return response };
+        let down = self.routes.departed.0.iter().filter(|(name, _)| !self.routes.brokers.contains_key(name.as_str()));
+        let without = down.filter(|(_, topics)| !topics.contains(&*topic)).map(|(name, _)| name.as_str());
+        response.with(WITHOUT_TOPIC, serde_json::Value::from_iter(without).to_string())
+    }
+}
