@@ -118,6 +118,9 @@ pub(crate) fn run_observed(plan: &Plan, watch: Watch, mut reader: Option<&mut dy
     if watch.print {
         crate::logs::print();
     }
+    // Each hash map changes the keys of the next one on its thread, and so the order in which ractor stops children.
+    // Whether a run builds these tables would otherwise depend on how its plan was made.
+    metaq::config::build_tables();
     let scenario = plan.scenario().expect("a plan of a scenario");
     let plan = plan.clone();
     let (send, outcome) = mpsc::channel();

@@ -54,3 +54,6 @@ pub(crate) mod yaml;
 #[cfg(test)]
 #[allow(dead_code, reason = "its test needs the command line's feature")]
 pub(crate) mod reference;
+
+#[cfg(feature = "sim")]
+pub use self::rows::build_tables;

@@ -77,6 +77,14 @@ pub(super) static OF_NAME_SERVER: LazyLock<Rows> = LazyLock::new(|| {
     rows
 });
 
+/// Builds the tables of settings, which are otherwise built at their first use.
+#[cfg(feature = "sim")]
+pub fn build_tables() {
+    LazyLock::force(&OF_BROKER);
+    LazyLock::force(&OF_NAME_SERVER);
+    LazyLock::force(&super::security::DEFAULTS);
+}
+
 /// Serde lists the keys in the order of the table.
 fn add<T: Default + Serialize>(rows: &mut Rows, table: &[Row]) {
     rows.extend(keys::list(&T::default()).into_iter().map(|(key, _)| key).zip(table.iter().copied()));

@@ -244,7 +244,7 @@ impl AccessConfig {
     }
 }
 
-static DEFAULTS: LazyLock<[Vec<(String, String)>; 2]> =
+pub(super) static DEFAULTS: LazyLock<[Vec<(String, String)>; 2]> =
     LazyLock::new(|| [keys::list(&SecurityConfig::default()), keys::list(&AccessConfig::default())]);
 
 /// The default of a key of either struct; `None` for all other keys.
