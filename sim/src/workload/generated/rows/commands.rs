@@ -218,12 +218,12 @@ pub async fn explain(c: &mut Client) -> Taken {
 }
 
 pub async fn decide(c: &mut Client) -> Taken {
-    let Some((it, _)) = sending::choose(c, |_, sent| sent.kind == Kind::Half && sent.broker.is_some()) else {
+    let Some((it, half)) = sending::choose(c, |_, sent| sent.kind == Kind::Half && sent.broker.is_some()) else {
         return Ok(());
     };
     let commits = c.dice.chance(700);
     let command = if commits { "txn commit" } else { "txn rollback" };
-    c.command(sending::decides(c, it, commits), command, &calls::id_of(it)).await?;
+    c.command(sending::decides(c, (it, &half), commits), command, &calls::id_of(it)).await?;
     Ok(c.model(|model| model.saw_decision(it))?)
 }
 

@@ -225,17 +225,19 @@ pub async fn recall(c: &mut Client) -> Taken {
     }
 }
 
-/// A decision has to succeed if it is the transaction's first, and its topic exists.
-pub fn decides(c: &Client, number: Message, commits: bool) -> Intent {
+/// A decision has to succeed if it is the transaction's first, and its topic has existed since the half message.
+pub fn decides(c: &Client, (number, half): (Message, &Sent), commits: bool) -> Intent {
     let is_first = c.model(|model| model.writers(&Fact::Decision(number)).next().is_none());
-    let intent = needs_any_broker(c).lenient().may_fail(!is_first);
+    let now = c.now();
+    let may_be_deleted = c.model(|model| model.may_change(&Fact::Deletion(c.topic), model.calls[half.call].asked, now));
+    let intent = needs_any_broker(c).lenient().may_fail(!is_first || may_be_deleted);
     intent.writes(Fact::Decision(number), exactly(commits), Hold::Saved)
 }
 
 pub async fn decide(c: &mut Client) -> Taken {
     let Some((number, half)) = choose(c, |_, sent| sent.kind == Kind::Half) else { return Ok(()) };
     let commits = c.dice.chance(700);
-    let intent = decides(c, number, commits).to(To::AnyMember);
+    let intent = decides(c, (number, &half), commits).to(To::AnyMember);
     c.run.stage.world.note(c.node, "deciding", &[number, commits.into()], "");
     if let Some(position) = half.position {
         let decision = if commits { TRANSACTION_COMMIT } else { TRANSACTION_ROLLBACK };
