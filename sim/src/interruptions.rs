@@ -100,9 +100,6 @@ pub struct View {
     /// The keys that count, of each response or row. Without any, the whole body does.
     #[serde(default, skip_serializing_if = "is_default")]
     pub keys: Vec<String>,
-    /// Why health does not report that this part is half changed: a known gap in INV-OP-2.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub unreported: Option<String>,
 }
 
 /// Where a view is read. A request is written as its name and its fields: `GET_TOPIC_CONFIG topic=Fifo`.

@@ -12,7 +12,7 @@ use anyhow::Result;
 use clap::Args;
 use futures::future::{pending, select, Either, LocalBoxFuture};
 
-use super::text::{with_flags, words, When};
+use super::text::{option, with_flags, words, When};
 use super::Failure;
 use crate::client::{Admin, Client, ClientOptions, Credentials, Error, Scope};
 use crate::config::keys::nearest;
@@ -332,9 +332,12 @@ impl Cluster {
     /// A command for hints, complete; build one with arguments by `words!`.
     /// It keeps `--cluster` and `--broker`, so that it cannot reach further than this one.
     pub fn command(&self, command: &str) -> String {
-        let cluster = self.scope.cluster.as_ref().map_or_else(String::new, |name| words!(" --cluster {}", name));
-        let broker = self.scope.broker.as_ref().map_or_else(String::new, |name| words!(" --broker {}", name));
-        format!("`metaq {}`", with_flags(&format!("{command}{cluster}{broker}"), &self.session.hint_flags))
+        format!("`metaq {}`", with_flags(&self.scoped(command), &self.session.hint_flags))
+    }
+
+    /// The words with this operation's `--cluster` and `--broker`.
+    pub(super) fn scoped(&self, words: &str) -> String {
+        format!("{words}{}{}", option("cluster", &self.scope.cluster), option("broker", &self.scope.broker))
     }
 
     /// Says what to type next.

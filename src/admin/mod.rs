@@ -31,6 +31,7 @@ pub mod simulated;
 pub mod text;
 pub mod topics;
 pub mod transactions;
+mod unfinished;
 pub mod usage;
 pub mod users;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::proto::body::{from_slice, to_vec_pretty, JsonError};
+use crate::proto::body::{from_slice, to_vec, to_vec_pretty, JsonError};
 
 /// The namespace of ordered topics: topic → `broker-a:8;broker-b:8`, its key queues.
 pub const ORDER_TOPIC_CONFIG: &str = crate::proto::message::system::ORDER_TOPIC_CONFIG;
@@ -78,6 +78,13 @@ impl KvConfig {
     /// All pairs of a namespace; `None` if it never existed.
     pub fn namespace(&self, namespace: &str) -> Option<&KvTable> {
         self.tables.get(namespace)
+    }
+
+    /// A checksum of each namespace that has keys.
+    pub(super) fn digests(&self) -> KvTable {
+        let digest = |table: &KvTable| format!("{:08x}", crc32fast::hash(&to_vec(table)));
+        let used = self.tables.iter().filter(|(_, table)| !table.is_empty());
+        used.map(|(namespace, table)| (namespace.clone(), digest(table))).collect()
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::config::nameserver::{ChangeError, NameServerSettings};
 use crate::env::{Canaries, ConnectionId, Millis};
 use crate::proto::body::unrouted::UnroutedBroker;
-use crate::proto::body::{self, KvTable, TopicList};
+use crate::proto::body::{self, KvTable, TopicList, KV_DIGESTS};
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::{
     AddWritePermOfBroker, AddWritePermOfBrokerResponse, DeleteKvConfig, DeleteTopicInNamesrv, GetBrokerMemberGroup,
@@ -244,6 +244,9 @@ impl NameServer {
     }
 
     fn list_kv(&self, ext: &ExtFields<'_>) -> Result<Response, FieldError> {
+        if ext.bool(KV_DIGESTS) == Some(true) {
+            return Ok(json(&KvTable { table: self.kv.digests() }).with(KV_DIGESTS, "true"));
+        }
         let namespace = GetKvListByNamespace::decode(ext)?.namespace;
         Ok(match self.kv.namespace(&namespace) {
             Some(table) => json(&KvTable { table: table.clone() }),

@@ -25,10 +25,8 @@ families:
     refuses_when_done: true
   - line: topic update Plain --queues 1
     prepare: [run: topic update Plain --queues 2]
-    views:
-    - masters: GET_TOPIC_CONFIG topic=Plain
-      keys: *topic
-      unreported: replica groups may have different numbers of queues
+    views: [{masters: GET_TOPIC_CONFIG topic=Plain, keys: *topic}]
+    health_names: topic update Plain --queues 1
     removes: [broker-1, 1]
 
 # A pause
@@ -109,7 +107,15 @@ families:
     views: &offsets
     - masters: QUERY_CONSUMER_OFFSET consumerGroup=pickers topic=Plain queueId=0 setZeroIfNotFound=false
       keys: [offset]
-      unreported: the offsets of different queues have nothing to agree on
+    health_names: group reset pickers Plain --to offset:1
+  - line: group reset pickers Plain --undo
+    prepare:
+    - try: group create pickers
+    - fill: Plain
+    - run: group reset pickers Plain --to 0
+    - run: group reset pickers Plain --to 1
+    views: *offsets
+    health_names: group reset pickers Plain --undo
   - line: group clone readers pickers --topic Plain
     prepare:
     - try: group create pickers
@@ -117,20 +123,23 @@ families:
     - run: group reset readers Plain --to 1
     - run: group reset pickers Plain --to 0
     views: *offsets
+    health_names: group clone readers pickers --topic Plain
   - line: group forget pickers Plain
     prepare: [try: group create pickers, fill: Plain, run: group reset pickers Plain --to 1]
     views: *offsets
+    health_names: group forget pickers Plain
     refuses_when_done: true
 
 # Messages
 - cases:
   - line: dlq redrive pickers
     prepare: &letters [try: group create pickers, dead_letters: pickers]
-    views: &open_letters
-    - {command: dlq list, keys: [group, new], unreported: "`dlq list` counts the letters that are left"}
+    views: &open_letters [{command: dlq list, keys: [group, new]}]
+    health_names: dlq redrive pickers
   - line: dlq discard pickers
     prepare: *letters
     views: *open_letters
+    health_names: dlq discard pickers
   - line: txn commit AB{n}
     prepare: &half [transaction: "AB{n}"]
     views: &transactions [{command: txn list, keys: [state]}]
@@ -148,13 +157,12 @@ families:
     health_names: fileReservedTime
   - line: cluster kv put Shop colour red
     prepare: &blue [run: cluster kv put Shop colour blue]
-    views: &colour
-    - nameservers: GET_KV_CONFIG namespace=Shop key=colour
-      keys: [value]
-      unreported: no request lists the namespaces of a NameServer
+    views: &colour [{nameservers: GET_KV_CONFIG namespace=Shop key=colour, keys: [value]}]
+    health_names: cluster kv put Shop colour
   - line: cluster kv delete Shop colour
     prepare: *blue
     views: *colour
+    health_names: cluster kv delete Shop colour
   - line: cluster import topics /data/topics.json
     prepare:
     - try: topic delete Fruit

@@ -209,18 +209,21 @@ impl<'a> Trials<'a> {
     /// INV-OP-2. A command that has succeeded may leave nothing undone that health is silent about.
     async fn check_reported(&mut self, has_succeeded: bool) -> Result<()> {
         let state = self.state().await?;
-        let counts = |index: &usize| has_succeeded || self.case.views[*index].unreported.is_none();
-        let is_as = |other: &[Value]| (0..state.len()).filter(counts).all(|index| state[index] == other[index]);
-        if is_as(&self.after) || (is_as(&self.before) && !has_succeeded) {
+        if state == self.after || (state == self.before && !has_succeeded) {
             return Ok(());
         }
-        let rows = self.operator.run("cluster health").await?;
-        let troubled = rows.as_array().into_iter().flatten().filter(|row| row["state"] != "ok");
-        let findings = Vec::from_iter(troubled.filter_map(|row| row["what"].as_str()));
+        let findings = self.findings().await?;
         let is_named = findings.iter().any(|it| it.contains(&self.case.health_names) && it.contains("`metaq "));
         ensure!(is_named, "{}, and health finds {findings:?}", self.difference(&state, &self.after));
         sometimes!("health named an unfinished command");
         Ok(())
+    }
+
+    /// The text of each row of health that is not `ok`.
+    async fn findings(&self) -> Result<Vec<String>> {
+        let rows = self.operator.run("cluster health").await?;
+        let troubled = rows.as_array().into_iter().flatten().filter(|row| row["state"] != "ok");
+        Ok(troubled.filter_map(|row| row["what"].as_str()).map(str::to_owned).collect())
     }
 
     /// INV-OP-1.
@@ -239,7 +242,9 @@ impl<'a> Trials<'a> {
             }
             Err(error) => return Err(error.context("the repeat fails")),
         };
-        self.await_state(self.after.clone()).await.context(repeat)
+        self.await_state(self.after.clone()).await.context(repeat)?;
+        let left = self.findings().await?.into_iter().find(|finding| finding.contains("unfinished"));
+        left.map_or(Ok(()), |finding| bail!("after the repeat, health still finds: {finding}"))
     }
 
     async fn state(&mut self) -> Result<Vec<Value>> {

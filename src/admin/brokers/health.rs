@@ -1,11 +1,11 @@
 //! `metaq cluster health`: checks NameServers, controllers and brokers, and reports the findings for each.
 
 mod compare;
-mod deletions;
 mod differences;
 mod failover;
 mod findings;
 mod key_lists;
+mod kv;
 mod leaving;
 mod margin;
 mod moves;
@@ -17,6 +17,7 @@ mod reach;
 mod roster;
 #[cfg(test)]
 mod tests;
+mod unfinished;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -131,7 +132,8 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     }
     rows.extend(moves::find(cluster, &responding, &survey.all).await);
     rows.extend(differences);
-    rows.extend(deletions::find(cluster, &responding).await);
+    rows.extend(unfinished::find(cluster, &responding).await);
+    rows.extend(kv::find(cluster, &responding).await);
     rows.extend(modes::find(cluster, &survey.all).await);
     rows.extend(nameserver_settings::find(cluster, &responding).await);
     if !responding.is_empty() {

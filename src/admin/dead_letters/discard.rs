@@ -9,7 +9,8 @@ use super::marks::{Marker, State};
 use super::{choose, Selection, KEPT};
 use crate::admin::messages::bodies::BodyArg;
 use crate::admin::messages::records::Message;
-use crate::admin::text::{count, words};
+use crate::admin::text::{count, option, words};
+use crate::admin::unfinished::Note;
 use crate::admin::{note, record, Cluster, Plan};
 
 #[derive(Debug, Args)]
@@ -37,11 +38,14 @@ pub async fn discard(cluster: Cluster, args: DiscardArgs) -> Result<Plan<Vec<Mes
         KEPT.into_iter().filter(|state| args.state.as_deref().is_none_or(|only| only == state.name())).collect();
     let (found, listed) =
         choose(&cluster, &letters, &states, (args.max.map_or(usize::MAX, NonZeroUsize::get), args.body)).await?;
+    let subject = args.of.subject("discard");
     if found == 0 {
         note!(cluster, "there is nothing to discard");
-        return Ok(Plan::without_change(async { Ok(Discarded { discarded: 0 }) }));
+        return Ok(cluster.nothing_to_do(subject, Discarded { discarded: 0 }).await);
     }
     let group = args.of.group;
+    let options = [letters.filter.as_options(), option("state", &args.state), option("max", &args.max)];
+    let note = Note { subject, line: words!("dlq discard {}", group) + &options.concat(), steps: found };
     Ok(Plan::new(format!("discard {} of group {group}", count(found as i64, "dead letter")), listed, async move {
         let mut marker = Marker::new(&cluster, &group, State::Discarded);
         let mut discarded = 0;
@@ -51,7 +55,7 @@ pub async fn discard(cluster: Cluster, args: DiscardArgs) -> Result<Plan<Vec<Mes
             Ok(discarded < found)
         };
         letters.scan(&cluster, (&states, None), take).await?;
-        marker.save().await?;
+        cluster.with_note(note, async |progress| marker.save(progress).await).await?;
         cluster.closing_note(format!("discarded {}", count(discarded as i64, "dead letter")));
         cluster.closing_hint(
             "until retention deletes them, see them with",

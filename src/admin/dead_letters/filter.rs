@@ -5,7 +5,7 @@ use clap::Args;
 
 use crate::admin::messages::bodies::contains;
 use crate::admin::messages::refuse_blank_in;
-use crate::admin::text::When;
+use crate::admin::text::{option, zoned_text, When, Zone};
 use crate::admin::Cluster;
 use crate::client::Received;
 use crate::env::Millis;
@@ -54,6 +54,23 @@ impl FilterArgs {
 }
 
 impl Filter {
+    /// Options that select the same letters at any later time. They hide a key and a text, because all users can read
+    /// the note of an unfinished command.
+    pub fn as_options(&self) -> String {
+        let args = &self.args;
+        let time = |given: Option<When>, time: Millis| given.map(|_| zoned_text(time, Zone::LOCAL));
+        let options = [
+            option("from", &time(args.from, self.from)),
+            option("to", &time(args.to, self.to)),
+            option("topic", &args.topic),
+            option("key", &args.key.as_ref().map(|_| "KEY")),
+            option("tag", &args.tag),
+            option("id", &args.id),
+            option("contains", &args.contains.as_ref().map(|_| "TEXT")),
+        ];
+        options.concat()
+    }
+
     /// The id that is looked for.
     pub fn id(&self) -> Option<&str> {
         self.args.id.as_deref()

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::admin::messages::merge::Merge;
 use crate::admin::messages::range::Range;
+use crate::admin::unfinished::Progress;
 use crate::admin::Cluster;
 use crate::client::{Error, MessageQueue, Received};
 use crate::proto::message::names::marks_topic;
@@ -138,11 +139,12 @@ impl<'a> Marker<'a> {
     }
 
     /// What fails stays for the next call.
-    pub async fn save(&mut self) -> Result<()> {
+    pub async fn save(&mut self, progress: &Progress) -> Result<()> {
         while let Some((queue, letters)) = self.unsaved.first_key_value() {
             let offsets: Vec<_> = letters.iter().map(|offsets| (offsets.start, offsets.end)).collect();
             for part in offsets.chunks(RANGES_MAX) {
                 self.store(queue, part.to_vec()).await?;
+                progress.step_done();
             }
             self.unsaved.pop_first();
         }

@@ -63,6 +63,11 @@ pub struct ShowDeadLetters {
 }
 
 impl Selection {
+    /// The subject of the note of an unfinished `redrive` or `discard`.
+    fn subject(&self, verb: &str) -> String {
+        format!("{verb}:{}", self.group)
+    }
+
     /// As [`Selection::open`], but fails if some may be at a replica group that is down.
     async fn open_all(&self, cluster: &Cluster) -> Result<Letters> {
         require_all_queues(cluster, &dlq_topic(&self.group)).await?;

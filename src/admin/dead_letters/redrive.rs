@@ -13,7 +13,8 @@ use super::{choose, Selection};
 use crate::admin::messages::bodies::{unpacked, BodyArg};
 use crate::admin::messages::records::Message;
 use crate::admin::messages::resend::{copy_of, CopySender};
-use crate::admin::text::{count, words};
+use crate::admin::text::{count, flag, option, words};
+use crate::admin::unfinished::{Note, Progress};
 use crate::admin::{groups, note, record, Cluster, Failure, Partial, Plan};
 use crate::client::{Durability, Error, MessageQueue, Producer, Received};
 use crate::proto::message::names::retry_topic;
@@ -70,7 +71,7 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<Plan<Vec<Mes
         if args.states() == [State::Open] && letters.queues.iter().any(|queue| queue.count(State::Redriven) > 0) {
             note!(cluster, "hint: `--again` includes messages that were already redriven");
         }
-        return Ok(Plan::without_change(async { Ok(None) }));
+        return Ok(cluster.nothing_to_do(args.of.subject("redrive"), None).await);
     }
     let to = match &args.to_topic {
         Some(topic) => format!("topic {topic}"),
@@ -119,6 +120,19 @@ impl RedriveArgs {
         self.to_topic.is_none() && !self.to_own_topic
     }
 
+    fn note(&self, letters: &Letters, found: usize) -> Note {
+        let options = [
+            letters.filter.as_options(),
+            flag("again", self.again),
+            flag("discarded", self.discarded),
+            option("to-topic", &self.to_topic),
+            flag("to-own-topic", self.to_own_topic),
+            option("max", &self.max),
+        ];
+        let line = words!("dlq redrive {}", self.of.group) + &options.concat();
+        Note { subject: self.of.subject("redrive"), line, steps: found }
+    }
+
     fn states(&self) -> &'static [State] {
         match (self.discarded, self.again) {
             (true, _) => &[State::Discarded],
@@ -154,8 +168,8 @@ impl Redrive {
         let mut sent = 0;
         let mut left = 0;
         let mut marked = cluster.env.clock.monotonic();
-        let outcome = letters
-            .scan(&cluster, (args.states(), None), async |message, _| {
+        let send_all = async |progress: &Progress| {
+            let take = async |message, _| {
                 let message = unpacked(&cluster, message)?;
                 if let Some(error) = &message.body_error {
                     note!(cluster, "warning: skipped {}: {error}", message.message_id());
@@ -166,27 +180,30 @@ impl Redrive {
                         .await
                         .with_context(|| format!("at {}", message.message_id()))?;
                     sent += 1;
+                    progress.step_done();
                     marker.add(&message);
                 }
                 if cluster.env.clock.monotonic() >= marked + MARK_EVERY {
                     // It may meet an election. The last save reports a failure that lasts.
-                    let _ = marker.save().await;
+                    let _ = marker.save(progress).await;
                     marked = cluster.env.clock.monotonic();
                 }
                 Ok(sent + left < found)
-            })
-            .await;
-        marker.save().await.with_context(|| format!("{sent} dead letters were sent, but not marked as redriven"))?;
-        let outcome =
-            outcome.with_context(|| format!("{sent} of {found} dead letters were sent to {to}")).and_then(|_| {
-                let done = format!("sent {} to {to}", count(sent as i64, "dead letter"));
-                anyhow::ensure!(left == 0, "{done}, and skipped {left} whose body cannot be decompressed");
-                cluster.closing_note(done);
-                if args.is_for_group() {
-                    cluster.closing_hint("see whether they are consumed with", &words!("group lag {}", args.of.group));
-                }
-                Ok(())
-            });
+            };
+            let scanned = letters.scan(&cluster, (args.states(), None), take).await;
+            let saved = marker.save(progress).await;
+            saved.with_context(|| format!("{sent} dead letters were sent, but not marked as redriven"))?;
+            scanned.with_context(|| format!("{sent} of {found} dead letters were sent to {to}"))
+        };
+        let outcome = cluster.with_note(args.note(&letters, found), send_all).await.and_then(|_| {
+            let done = format!("sent {} to {to}", count(sent as i64, "dead letter"));
+            anyhow::ensure!(left == 0, "{done}, and skipped {left} whose body cannot be decompressed");
+            cluster.closing_note(done);
+            if args.is_for_group() {
+                cluster.closing_hint("see whether they are consumed with", &words!("group lag {}", args.of.group));
+            }
+            Ok(())
+        });
         Ok(Some(Partial { data: Redriven { redriven: sent, to }, outcome }))
     }
 }

@@ -5,12 +5,14 @@ use clap::Args;
 
 use super::change::refuse_system_group;
 use super::lag::{lag_of, QueueLag};
+use super::reset::offsets_subject;
 use super::undo::name_line;
 use super::{require_known, settings};
 use crate::admin::each_broker::{of_broker, only_master};
 use crate::admin::failure::{self, Kind};
 use crate::admin::moving::rules::named;
-use crate::admin::text::{count, words};
+use crate::admin::text::{count, flag, words};
+use crate::admin::unfinished::{Note, Progress};
 use crate::admin::{note, topics, Cluster, Failure, Plan};
 use crate::broker::lite::LiteGroup;
 use crate::client::Error;
@@ -65,35 +67,23 @@ async fn delete_own_topics(cluster: &Cluster, group: &str, known: &[String]) -> 
 /// The group goes last, so that a repeat of an interrupted command still finds it. Until then a note tells `cluster health`.
 async fn delete_with_topics(cluster: &Cluster, args: &DeleteGroup, known: &[String]) -> Result<()> {
     let group = &args.group;
-    let delete = async || {
-        delete_own_topics(cluster, group, known).await?;
-        delete_everywhere(cluster, std::slice::from_ref(group), !args.keep_offsets).await
-    };
-    // The line of a note must not reach further than this one.
-    if cluster.is_narrowed() {
-        return delete().await;
-    }
     cluster.check_change(own_topics(group).map(|topic| (Row::Topic(topic), Edit::Delete)).into()).await?;
-    let is_repeat = is_deletion_unfinished(cluster, group).await;
-    let flag = if args.keep_offsets { " --keep-offsets" } else { "" };
-    let line = words!("group delete {} --with-topics", group) + flag;
-    cluster.admin.note_group_deletion(group, Some(&line)).await?;
-    let outcome: Result<()> = delete().await;
-    // After a refusal that has changed nothing, health must not advise deleting the group.
-    let is_untouched = !is_repeat
-        && outcome.as_ref().is_err_and(|error| !failure::is_passing(error))
-        && known_own_topics(cluster, group).await.is_ok_and(|left| left == known);
-    if outcome.is_ok() || is_untouched {
-        let removed = cluster.admin.note_group_deletion(group, None).await;
-        return outcome.and(removed.map_err(anyhow::Error::from));
-    }
-    outcome
+    let line = words!("group delete {} --with-topics", group) + &flag("keep-offsets", args.keep_offsets);
+    let delete = async |progress: &Progress| {
+        let mut outcome = delete_own_topics(cluster, group, known).await;
+        if outcome.is_ok() {
+            outcome = delete_everywhere(cluster, std::slice::from_ref(group), !args.keep_offsets).await;
+        }
+        if outcome.is_err() && !known_own_topics(cluster, group).await.is_ok_and(|left| left == known) {
+            progress.step_done();
+        }
+        outcome
+    };
+    cluster.with_note(Note { subject: deletion_subject(group), line, steps: 2 }, delete).await
 }
 
-async fn is_deletion_unfinished(cluster: &Cluster, group: &str) -> bool {
-    let awaited = cluster.admin.awaited_nameservers();
-    let nameservers = Vec::from_iter(awaited.iter().map(String::as_str));
-    cluster.admin.unfinished_group_deletions(&nameservers).await.contains_key(group)
+fn deletion_subject(group: &str) -> String {
+    format!("group:{group}")
 }
 
 /// Each with its address, for the plan of a deletion.
@@ -122,7 +112,7 @@ pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<
         Ok(_) => lag_of(&cluster, &args.group, None).await?.queues,
         Err(error) => {
             let may_be_repeat = args.with_topics && failure::kind(&error) == Kind::NotFound;
-            if !(may_be_repeat && is_deletion_unfinished(&cluster, &args.group).await) {
+            if !(may_be_repeat && cluster.unfinished_line(&deletion_subject(&args.group)).await.is_some()) {
                 return Err(error);
             }
             Vec::new()
@@ -178,7 +168,9 @@ pub async fn forget(mut cluster: Cluster, args: ForgetTopic) -> Result<Plan<Vec<
         ));
         return Err(failure.hint("stop them, or take the topic out of their subscriptions").into());
     }
-    if reports.iter().all(|(_, report)| !report.known_topics.contains(&topic)) {
+    let subject = offsets_subject(&group, Some(&topic));
+    let has_offsets = reports.iter().any(|(_, report)| report.known_topics.contains(&topic));
+    if !has_offsets && cluster.unfinished_line(&subject).await.is_none() {
         return Err(Failure::not_found(format!("group `{group}` has no offsets in `{topic}`")).into());
     }
     let is_of_topic = |it: &&TopicProgress| it.topic == topic;
@@ -195,14 +187,17 @@ pub async fn forget(mut cluster: Cluster, args: ForgetTopic) -> Result<Plan<Vec<
         let forget = async |broker: &BrokerData, master: &str| {
             of_broker(&broker.broker_name, cluster.admin.forget_offsets_on(master, &group, &topic).await)
         };
-        for broker in &brokers {
-            cluster.at_master(broker, || false, &forget).await?;
-        }
-        // A master that was elected meanwhile may have given the group first offsets again, because the brokers after it
-        // still had some (INV-CL-4). Now they have none.
-        for broker in brokers.iter().rev().skip(1) {
-            cluster.at_master(broker, || false, &forget).await?;
-        }
+        let forget_everywhere = async |progress: &Progress| {
+            // A master that is elected meanwhile may give the group first offsets again, because the brokers after it
+            // still have some (INV-CL-4). On the way back they have none.
+            for broker in brokers.iter().chain(brokers.iter().rev().skip(1)) {
+                cluster.at_master(broker, || false, &forget).await?;
+                progress.step_done();
+            }
+            Ok(())
+        };
+        let line = words!("group forget {} {}", group, topic);
+        cluster.with_note(Note { subject, line, steps: brokers.len() }, forget_everywhere).await?;
         note!(cluster, "dropped the offsets of group {group} in topic {topic}");
         if !is_lite {
             cluster.hint("put them back with", &words!("group reset {} {} --undo", group, topic));

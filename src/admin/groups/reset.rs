@@ -9,7 +9,8 @@ use super::settings;
 use super::undo::{last_move, name_line};
 use crate::admin::messages::place::{From, Place};
 use crate::admin::messages::range::{ends, named, require_all_queues, Range};
-use crate::admin::text::{count, span, words};
+use crate::admin::text::{count, flag, option, span, words};
+use crate::admin::unfinished::{Note, Progress};
 use crate::admin::{note, record, Cluster, Failure, Needs, Plan};
 use crate::broker::lite::LiteGroup;
 use crate::client::{Error, MessageQueue, ResetTo};
@@ -33,6 +34,23 @@ pub struct ResetArgs {
     /// Never skip messages: leave a queue unchanged if the target is ahead of the consumer offset
     #[arg(long)]
     pub rewind_only: bool,
+}
+
+impl ResetArgs {
+    fn subject(&self) -> String {
+        offsets_subject(&self.group, Some(&self.topic)) + &option("queue", &self.queue)
+    }
+
+    fn note(&self, place: Place, steps: usize) -> Note {
+        let line = words!("group reset {} {} --to {}", self.group, self.topic, place.as_argument());
+        let line = line + &option("queue", &self.queue) + &flag("rewind-only", self.rewind_only);
+        Note { subject: self.subject(), line, steps }
+    }
+}
+
+/// The [`Note::subject`] of a command that moves a group's offsets in one topic, or in all.
+pub(super) fn offsets_subject(group: &str, topic: Option<&str>) -> String {
+    format!("offsets:{group}{}", topic.map_or_else(String::new, |topic| format!(":{topic}")))
 }
 
 record! {
@@ -96,7 +114,7 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
     }
     if args.rewind_only && targets.is_empty() {
         note!(cluster, "nothing was changed: group {} is not past that position in any queue", args.group);
-        return Ok(Plan::without_change(async { Ok(changes) }));
+        return Ok(cluster.nothing_to_do(args.subject(), changes).await);
     }
     let group = args.group.clone();
     let topic = format!("topic {}{}", args.topic, cluster.place());
@@ -111,8 +129,8 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
     };
     Ok(Plan::new(what, changes.clone(), async move {
         match of_topic {
-            Some(to) => reset_brokers(&cluster, &args, &brokers, to).await?,
-            None => reset_queues(&cluster, &args.group, &targets).await?,
+            Some(to) => reset_brokers(&cluster, &args, &brokers, to, args.note(place, brokers.len())).await?,
+            None => reset_queues(&cluster, &args.group, &targets, args.note(place, targets.len())).await?,
         }
         cluster.closing_note(format!("group {group} was reset in {topic} to {to}"));
         cluster.closing_hint("see its lag with", &words!("group lag {}", group));
@@ -130,29 +148,44 @@ async fn with_masters(cluster: &Cluster, names: BTreeSet<&String>) -> Result<BTr
     Ok(brokers)
 }
 
-async fn reset_brokers(cluster: &Cluster, args: &ResetArgs, brokers: &[BrokerData], to: ResetTo) -> Result<()> {
-    for broker in with_masters(cluster, brokers.iter().map(|it| &it.broker_name).collect()).await?.values() {
-        let reset = async |_: &BrokerData, master: &str| {
-            Ok(cluster.admin.reset_on(master, &args.group, &args.topic, to).await?)
-        };
-        cluster.at_master(broker, || false, reset).await?;
-    }
-    Ok(())
+async fn reset_brokers(
+    cluster: &Cluster,
+    args: &ResetArgs,
+    brokers: &[BrokerData],
+    to: ResetTo,
+    note: Note,
+) -> Result<()> {
+    let brokers = with_masters(cluster, brokers.iter().map(|it| &it.broker_name).collect()).await?;
+    let reset =
+        async |_: &BrokerData, master: &str| Ok(cluster.admin.reset_on(master, &args.group, &args.topic, to).await?);
+    let reset_all = async |progress: &Progress| {
+        for broker in brokers.values() {
+            cluster.at_master(broker, || false, &reset).await?;
+            progress.step_done();
+        }
+        Ok(())
+    };
+    cluster.with_note(note, reset_all).await
 }
 
-async fn reset_queues(cluster: &Cluster, group: &str, targets: &[(MessageQueue, i64)]) -> Result<()> {
-    for (name, broker) in with_masters(cluster, targets.iter().map(|(queue, _)| &queue.broker_name).collect()).await? {
-        let mut open = targets.iter().filter(|(queue, _)| queue.broker_name == name).peekable();
-        let reset = async |_: &BrokerData, master: &str| {
-            while let Some((queue, offset)) = open.peek().copied() {
-                cluster.admin.reset_queue_on(master, group, queue, *offset).await?;
-                open.next();
-            }
-            Ok(())
-        };
-        cluster.at_master(&broker, || false, reset).await?;
-    }
-    Ok(())
+async fn reset_queues(cluster: &Cluster, group: &str, targets: &[(MessageQueue, i64)], note: Note) -> Result<()> {
+    let brokers = with_masters(cluster, targets.iter().map(|(queue, _)| &queue.broker_name).collect()).await?;
+    let reset_all = async |progress: &Progress| {
+        for (name, broker) in &brokers {
+            let mut open = targets.iter().filter(|(queue, _)| queue.broker_name == *name).peekable();
+            let reset = async |_: &BrokerData, master: &str| {
+                while let Some((queue, offset)) = open.peek().copied() {
+                    cluster.admin.reset_queue_on(master, group, queue, *offset).await?;
+                    progress.step_done();
+                    open.next();
+                }
+                Ok(())
+            };
+            cluster.at_master(broker, || false, reset).await?;
+        }
+        Ok(())
+    };
+    cluster.with_note(note, reset_all).await
 }
 
 async fn undo(
@@ -161,7 +194,13 @@ async fn undo(
     wholes: Vec<Range>,
 ) -> Result<Plan<Vec<QueueReset>, Vec<QueueReset>>> {
     let ResetArgs { group, topic, .. } = args;
+    let subject = offsets_subject(&group, Some(&topic));
     let last = last_move(&cluster, &group, &topic, &wholes).await?;
+    // The repeat of an undo that was interrupted after its last step must not undo the undo.
+    if last.is_undo && cluster.unfinished_line(&subject).await.is_some_and(|line| line.contains(" --undo")) {
+        return Ok(cluster.nothing_to_do(subject, Vec::new()).await);
+    }
+    let line = words!("group reset {} {} --undo", group, topic);
     cluster.admin = cluster.admin.for_line(last.undo_line());
     let has_moved = |broker: &&String| last.before.keys().any(|(moved, _)| moved == *broker);
     for broker in BTreeSet::from_iter(wholes.iter().map(|it| &it.queue.broker_name).filter(|it| !has_moved(it))) {
@@ -213,7 +252,7 @@ async fn undo(
         last.by
     );
     Ok(Plan::new(what, changes.clone(), async move {
-        reset_queues(&cluster, &group, &targets).await?;
+        reset_queues(&cluster, &group, &targets, Note { subject, line, steps: targets.len() }).await?;
         cluster.closing_note(format!("group {group} has its earlier offsets in topic {topic}"));
         Ok(changes)
     }))
@@ -276,9 +315,19 @@ pub async fn clone(mut cluster: Cluster, args: CloneArgs) -> Result<Plan<Vec<Cop
             }
             anyhow::Ok(())
         };
-        for broker in &brokers {
-            cluster.at_master(broker, || false, &copy).await?;
-        }
+        let copy_everywhere = async |progress: &Progress| {
+            for broker in &brokers {
+                cluster.at_master(broker, || false, &copy).await?;
+                progress.step_done();
+            }
+            Ok(())
+        };
+        let note = Note {
+            subject: offsets_subject(&args.to, args.topic.as_deref()),
+            line: words!("group clone {} {}", args.from, args.to) + &option("topic", &args.topic),
+            steps: brokers.len() * topics.len(),
+        };
+        cluster.with_note(note, copy_everywhere).await?;
         note!(cluster, "copied the offsets of group {} to group {}", args.from, args.to);
         Ok(())
     }))

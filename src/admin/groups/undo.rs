@@ -34,6 +34,7 @@ pub(super) struct LastMove {
     pub time: Millis,
     /// Its user, or else its address.
     pub by: String,
+    pub is_undo: bool,
     /// By broker name and queue id. `None` where the group had no offset.
     pub before: BTreeMap<(String, i32), Option<i64>>,
     /// The queues of `before` that were not at their target already.
@@ -116,7 +117,7 @@ fn left_by_undo(moves: &[(String, RecordedChange)]) -> Option<LastMove> {
     let mut undone = last_of(&earlier).filter(|undone| undone.undo_line() == line)?;
     let put_back = BTreeSet::from_iter(undoing.iter().flat_map(queues_of));
     undone.before.retain(|queue, _| !put_back.contains(queue));
-    Some(undone)
+    Some(LastMove { is_undo: false, ..undone })
 }
 
 fn last_of(moves: &[(String, RecordedChange)]) -> Option<LastMove> {
@@ -126,7 +127,8 @@ fn last_of(moves: &[(String, RecordedChange)]) -> Option<LastMove> {
         None => requests_of_other_tool(moves, last),
     };
     let by = last.user.clone().unwrap_or_else(|| last.address.clone());
-    let mut found = LastMove { time: last.time, by, before: BTreeMap::new(), moved: BTreeSet::new() };
+    let is_undo = last.line().is_some_and(|line| line.starts_with(UNDO));
+    let mut found = LastMove { time: last.time, by, is_undo, before: BTreeMap::new(), moved: BTreeSet::new() };
     for request in requests {
         let (_, change) = request;
         found.time = change.time;

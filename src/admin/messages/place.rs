@@ -122,6 +122,16 @@ impl Place {
         stream::iter(searches).buffered(SEARCHES_MAX).try_collect().await
     }
 
+    /// An argument that means this place at any later time.
+    pub fn as_argument(self) -> String {
+        match self {
+            Place::Begin => "begin".to_owned(),
+            Place::End => "end".to_owned(),
+            Place::Offset(offset) => format!("offset:{offset}"),
+            Place::Time(time) => zoned_text(time, Zone::LOCAL),
+        }
+    }
+
     /// How it was understood, for a question.
     pub fn described(self, cluster: &Cluster) -> String {
         match self {

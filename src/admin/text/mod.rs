@@ -31,6 +31,20 @@ pub fn argument(word: &str) -> String {
     }
 }
 
+/// ` --NAME VALUE` for a command of [`words!`]; empty without a value.
+pub fn option(name: &str, value: &Option<impl ToString>) -> String {
+    value.as_ref().map_or_else(String::new, |value| format!(" --{name} {}", argument(&value.to_string())))
+}
+
+/// ` --NAME` if it is set.
+pub fn flag(name: &str, is_set: bool) -> String {
+    if is_set {
+        format!(" --{name}")
+    } else {
+        String::new()
+    }
+}
+
 /// A command of [`words!`] with `flags` added, in which no name is read as an option. Its names come before its options.
 pub fn with_flags(command: &str, flags: &str) -> String {
     let mut words = Vec::<String>::new();

@@ -22,7 +22,8 @@ use crate::admin::groups::remove::members_of;
 use crate::admin::messages::waiting;
 use crate::admin::moving::pause;
 use crate::admin::moving::rules::named;
-use crate::admin::text::{count, words};
+use crate::admin::text::{count, flag, option, words};
+use crate::admin::unfinished::{Note, Progress};
 use crate::admin::{note, record, Cluster, Failure, Plan};
 use crate::broker::attributes::SETTABLE_TOPIC_ATTRIBUTES;
 use crate::broker::lite::{is_lite_parent, EXPIRATION};
@@ -95,6 +96,15 @@ pub struct UpdateTopic {
 }
 
 impl UpdateTopic {
+    /// Health accepts other numbers of queues at other brokers, so it needs a note of such a change. It sees the rest.
+    fn note(&self, brokers: usize) -> Option<Note> {
+        self.queues.or(self.read_queues)?;
+        let options =
+            [option("queues", &self.queues), option("read-queues", &self.read_queues), flag("force", self.force)];
+        let line = words!("topic update {}", self.topic) + &options.concat();
+        Some(Note { subject: format!("queues:{}", self.topic), line, steps: brokers })
+    }
+
     fn kept_fields(&self) -> KeptFields {
         KeptFields {
             read_queues: self.read_queues.or(self.queues).is_none(),
@@ -318,7 +328,15 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
         Ok(true)
     };
     let edits = vec![(Row::Topic(args.topic.clone()), Edit::Update)];
-    let change = async || cluster.change_every_group_keeping(edits, args.kept_fields(), put).await;
+    let put_all = async |progress: &Progress| {
+        let put = async |broker: &BrokerData, master: &str| put(broker, master).await.inspect(|_| progress.step_done());
+        cluster.change_every_group_keeping(edits, args.kept_fields(), put).await
+    };
+    // A pause has its own record, and the line of a note would move the keys without one.
+    let change = async || match args.note(configs.len()).filter(|_| keys.paused().is_empty()) {
+        Some(note) => cluster.with_note(note, put_all).await,
+        None => put_all(&Progress::default()).await,
+    };
     let changed = keys.carry_out(&cluster, change).await?.len() as i64;
     note!(cluster, "updated topic {} on {}", args.topic, count(changed, "broker"));
     if before.iter().zip(&configs).any(|((_, old), (_, new))| is_lite_parent(old) && !is_lite_parent(new)) {

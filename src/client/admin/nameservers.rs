@@ -49,6 +49,13 @@ impl Admin {
     /// # Errors
     /// If one has refused it, or none has made it.
     pub(super) async fn tell_nameservers(&self, command: Command) -> Result<Vec<String>, Error> {
+        let lacking = self.tell_working_nameservers(command).await?;
+        self.missed_masters().nameservers.extend(lacking.iter().cloned());
+        Ok(lacking)
+    }
+
+    /// [`Admin::tell_nameservers`] without the command's warning about those that lack the change.
+    pub(super) async fn tell_working_nameservers(&self, command: Command) -> Result<Vec<String>, Error> {
         let working = self.working_nameservers().await?;
         let outcomes = join_all(working.iter().map(|address| self.tell(address, command.clone()))).await;
         let is_made = outcomes.iter().any(Result::is_ok);
@@ -62,7 +69,6 @@ impl Admin {
                 Err(_) => self.client.watch(address),
             }
         }
-        self.missed_masters().nameservers.extend(lacking.iter().cloned());
         Ok(lacking)
     }
 

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::proto::body::{ConsumeStatsList, KvTable, ProducerTableInfo};
+use crate::proto::body::{ConsumeStatsList, KvTable, ProducerTableInfo, KV_DIGESTS};
 use crate::proto::remoting::requests::{
     AddWritePermOfBroker, DeleteKvConfig, GetBrokerConsumeStats, GetKvListByNamespace, PutKvConfig, QueryConsumeQueue,
     WipeWritePermOfBroker, MASTER_ONLY,
@@ -88,6 +88,17 @@ impl Admin {
         match self.ask(address, Command::request(request::GET_KVLIST_BY_NAMESPACE).with_ext(&header)).await {
             Err(Error::Refused { .. }) => Ok(BTreeMap::new()),
             answer => Ok(read_body::<KvTable>(&answer?)?.table),
+        }
+    }
+
+    /// A checksum of each namespace that has keys. `None` from Apache's NameServers and older releases.
+    pub(crate) async fn kv_digests_at(&self, address: &str) -> Result<Option<BTreeMap<String, String>>, Error> {
+        let header = GetKvListByNamespace { namespace: "".into() };
+        let command = Command::request(request::GET_KVLIST_BY_NAMESPACE).with_ext(&header).with(KV_DIGESTS, "true");
+        match self.ask(address, command).await {
+            Ok(answer) if answer.ext(KV_DIGESTS).is_some() => Ok(Some(read_body::<KvTable>(&answer)?.table)),
+            Ok(_) | Err(Error::Refused { .. }) => Ok(None),
+            Err(error) => Err(error),
         }
     }
 

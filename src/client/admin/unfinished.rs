@@ -13,28 +13,29 @@ use crate::proto::remoting::{request, Command};
 
 /// A key is the name of the broker that is to go, and its value the line that finishes the replacement.
 const REPLACEMENTS: &str = "METAQ_REPLACEMENTS";
-/// A key is a consumer group that is being deleted with its topics, and its value the line that finishes that.
-const GROUP_DELETIONS: &str = "METAQ_GROUP_DELETIONS";
+/// A key is what a command changes, and its value the line that finishes the command.
+pub(crate) const UNFINISHED_COMMANDS: &str = "METAQ_UNFINISHED";
 
 impl Admin {
     pub(crate) async fn note_replacement(&self, broker: &str, line: Option<&str>) -> Result<(), Error> {
-        self.note_unfinished(REPLACEMENTS, broker, line).await
+        self.note_unfinished(REPLACEMENTS, broker, line).await.map(drop)
     }
 
     pub(crate) async fn unfinished_replacements(&self, nameservers: &[&str]) -> BTreeMap<String, String> {
         self.unfinished(REPLACEMENTS, nameservers).await
     }
 
-    pub(crate) async fn note_group_deletion(&self, group: &str, line: Option<&str>) -> Result<(), Error> {
-        self.note_unfinished(GROUP_DELETIONS, group, line).await
+    pub(crate) async fn note_command(&self, subject: &str, line: Option<&str>) -> Result<bool, Error> {
+        self.note_unfinished(UNFINISHED_COMMANDS, subject, line).await
     }
 
-    pub(crate) async fn unfinished_group_deletions(&self, nameservers: &[&str]) -> BTreeMap<String, String> {
-        self.unfinished(GROUP_DELETIONS, nameservers).await
+    pub(crate) async fn unfinished_commands(&self, nameservers: &[&str]) -> BTreeMap<String, String> {
+        self.unfinished(UNFINISHED_COMMANDS, nameservers).await
     }
 
-    /// `None` removes the note. NameServers that refuse it, or do not respond, are passed over.
-    async fn note_unfinished(&self, namespace: &str, key: &str, line: Option<&str>) -> Result<(), Error> {
+    /// `None` removes the note. It returns `false` if the NameServers refuse, as they do for a user who may not change the
+    /// cluster. Those that do not respond are passed over in silence, because readers go by the majority.
+    async fn note_unfinished(&self, namespace: &str, key: &str, line: Option<&str>) -> Result<bool, Error> {
         let command = match line {
             Some(line) => {
                 let header =
@@ -46,23 +47,24 @@ impl Admin {
                 Command::request(request::DELETE_KV_CONFIG).with_ext(&header)
             }
         };
-        match self.tell_nameservers(command).await {
-            Err(Error::Refused { .. }) => Ok(()),
-            outcome => outcome.map(drop),
+        match self.tell_working_nameservers(command).await {
+            Err(Error::Refused { .. }) => Ok(false),
+            outcome => outcome.map(|_| true),
         }
     }
 
-    /// The notes that more than half of these NameServers have. One that was down may have missed a note, or its removal.
+    /// The notes that more than half of the responding NameServers have. One that was down may have missed a note, or its removal.
     async fn unfinished(&self, namespace: &str, nameservers: &[&str]) -> BTreeMap<String, String> {
         let header = GetKvListByNamespace { namespace: namespace.into() };
         let command = Command::request(request::GET_KVLIST_BY_NAMESPACE).with_ext(&header);
         let answers = join_all(nameservers.iter().map(|address| self.ask(address, command.clone()))).await;
+        let responding = answers.iter().filter(|answer| matches!(answer, Ok(_) | Err(Error::Refused { .. }))).count();
         let tables = answers.into_iter().filter_map(|answer| read_body::<KvTable>(&answer.ok()?).ok());
         let mut holders = BTreeMap::<(String, String), usize>::new();
         for note in tables.flat_map(|notes| notes.table) {
             *holders.entry(note).or_default() += 1;
         }
-        holders.retain(|_, holders| *holders * 2 > nameservers.len());
+        holders.retain(|_, holders| *holders * 2 > responding);
         holders.into_keys().collect()
     }
 }

@@ -51,6 +51,7 @@ pub use queue::{
 };
 pub use register::{RegisterBrokerBody, RegisterBrokerError};
 pub use route::{BrokerData, BrokerMemberGroup, ClusterInfo, QueueData, TopicRouteData};
+pub(crate) use small::KV_DIGESTS;
 pub use small::{GroupList, KvTable, TopicList};
 pub use stats::{
     BrokerStatsData, BrokerStatsItem, ConsumeStats, ConsumeStatsList, OffsetWrapper, QueryConsumeTimeSpanBody,

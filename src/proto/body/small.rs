@@ -14,6 +14,9 @@ pub struct TopicList {
     pub topic_list: BTreeSet<String>,
 }
 
+/// Ext field of request 219 and of its response, unknown to RocketMQ: the table has a checksum of each namespace instead.
+pub(crate) const KV_DIGESTS: &str = "kvDigests";
+
 /// Names and texts: answer of 28, 103 and 219.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]

@@ -30,7 +30,11 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Ve
         rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));
     }
     for topic in topics_under(TOPICS_WITH_UNUSED_QUEUES, all).difference(&paused) {
-        let what = format!("topic {topic} has write queues that get no keys: spread them with {}", update(topic));
+        let lower = words!("`metaq topic update {} --queues N`", topic);
+        let what = format!(
+            "topic {topic} has write queues that get no keys: spread the keys with {}, or remove those queues with {lower}",
+            update(topic)
+        );
         rows.push(HealthCheck::new("cluster", None, "-", (State::Warning, what)));
     }
     rows

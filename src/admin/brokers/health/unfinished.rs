@@ -1,13 +1,20 @@
-//! Finds each `metaq group delete --with-topics` that is unfinished.
+//! Reports the notes of unfinished commands.
 
 use super::findings::State;
 use super::HealthCheck;
+use crate::admin::text::words;
 use crate::admin::Cluster;
+use crate::client::UNFINISHED_COMMANDS;
+
+const ROWS_MAX: usize = 20;
 
 pub async fn find(cluster: &Cluster, nameservers: &[&str]) -> Vec<HealthCheck> {
-    let row = |line: String| {
-        let what = format!("a deletion is unfinished: unless it is running, finish it with `metaq {line}`");
+    let row = |(subject, line): (String, String)| {
+        let drop = words!("`metaq cluster kv delete {} {}`", UNFINISHED_COMMANDS, subject);
+        let what = format!(
+            "a command is unfinished: unless it is running, finish it with `metaq {line}`, or leave it so with {drop}"
+        );
         HealthCheck::new("cluster", None, "-", (State::Warning, what))
     };
-    cluster.admin.unfinished_group_deletions(nameservers).await.into_values().map(row).collect()
+    cluster.admin.unfinished_commands(nameservers).await.into_iter().take(ROWS_MAX).map(row).collect()
 }
