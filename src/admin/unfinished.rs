@@ -1,13 +1,18 @@
 //! Tells `metaq cluster health` of a command whose half-made change looks like an intended state (INV-OP-2).
 
 use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::Result;
+use anyhow::{ensure, Result};
 
 use super::failure::is_passing;
 use super::persist::ask_again;
 use super::text::with_flags;
-use super::{Cluster, Plan};
+use super::{note, Cluster, Failure, Plan};
+
+const MAY_NOT_REMOVE: &str =
+    "an interrupted run has left a note, which only a user with the right Update on the cluster can \
+                              remove; `metaq cluster health` shows how";
 
 /// What the NameServers store while a command is unfinished.
 pub struct Note {
@@ -29,44 +34,81 @@ impl Progress {
     }
 }
 
+/// A note as the NameServers have it.
+pub struct StoredNote {
+    pub line: String,
+    /// The name under which the brokers have recorded the command's moves of offsets.
+    pub recorded_as: Option<String>,
+}
+
+impl StoredNote {
+    /// A line has no line break: [`words!`](super::text::words) escapes them.
+    pub fn parse(value: &str) -> StoredNote {
+        let mut lines = value.lines().map(str::to_owned);
+        StoredNote { line: lines.next().unwrap_or_default(), recorded_as: lines.next() }
+    }
+}
+
 impl Cluster {
-    /// Runs `work` under a note. The note stays if `work` fails, unless it was refused before its first step.
+    /// Runs `work` under a note. The note stays if `work` fails, unless it was refused before its first step. A success also
+    /// removes the notes of narrower commands, whose subjects go on with options.
     pub async fn with_note<T>(&self, note: Note, work: impl AsyncFnOnce(&Progress) -> Result<T>) -> Result<T> {
-        let subject = self.scoped(&note.subject);
-        let line = with_flags(&self.scoped(&note.line), "");
-        let is_repeat = self.unfinished_line(&note.subject).await.is_some();
-        let put = async || Ok(self.admin.note_command(&subject, Some(&line)).await?);
+        let key = self.scoped(&note.subject);
+        let mut obsolete = self.notes().await;
+        let is_repeat = obsolete.contains_key(&key);
+        obsolete.retain(|other, _| *other == key || other.starts_with(&format!("{key} --")));
+        let value = format!("{}\n{}", self.note_line(&note), self.admin.line_name().unwrap_or_default());
+        let put = async || Ok(self.admin.note_command(&key, Some(value.trim_end())).await?);
         let is_noted = (note.steps > 1 || is_repeat) && ask_again(self, put).await?;
 
         let progress = Progress::default();
         let outcome = Box::pin(work(&progress)).await;
-        let is_untouched = !is_repeat && !progress.0.get() && outcome.as_ref().is_err_and(|error| !is_passing(error));
-        if is_noted && (outcome.is_ok() || is_untouched) {
-            let removed = self.remove_note(&subject).await;
-            return outcome.and_then(|done| removed.map(|()| done));
+        match &outcome {
+            Ok(_) => {
+                for key in BTreeSet::from_iter(obsolete.keys().chain(is_noted.then_some(&key))) {
+                    if !self.remove_note(key).await? {
+                        note!(self, "warning: {MAY_NOT_REMOVE}");
+                    }
+                }
+            }
+            Err(error) if is_noted && !is_repeat && !progress.0.get() && !is_passing(error) => {
+                // The refusal matters more than this outcome.
+                let _ = self.remove_note(&key).await;
+            }
+            Err(_) => {}
         }
         outcome
     }
 
-    /// The line of the note that a command with this subject has left.
-    pub async fn unfinished_line(&self, subject: &str) -> Option<String> {
-        let working = self.admin.working_nameservers().await.unwrap_or_default();
-        let nameservers = Vec::from_iter(working.iter().map(String::as_str));
-        self.admin.unfinished_commands(&nameservers).await.remove(&self.scoped(subject))
+    /// The note's line with this operation's scope.
+    pub fn note_line(&self, note: &Note) -> String {
+        with_flags(&self.scoped(&note.line), "")
+    }
+
+    /// The note that a command with this subject has left.
+    pub async fn stored_note(&self, subject: &str) -> Option<StoredNote> {
+        self.notes().await.get(&self.scoped(subject)).map(|value| StoredNote::parse(value))
     }
 
     /// The plan of a command that finds nothing to do. If it was interrupted after its last step, that removes its note.
     pub async fn nothing_to_do<C: Default, D: 'static>(&self, subject: String, done: D) -> Plan<C, D> {
-        let Some(line) = self.unfinished_line(&subject).await else {
+        let Some(StoredNote { line, .. }) = self.stored_note(&subject).await else {
             return Plan::without_change(async { Ok(done) });
         };
         let cluster = self.clone();
         Plan::new(format!("mark `metaq {line}` as finished"), C::default(), async move {
-            cluster.remove_note(&cluster.scoped(&subject)).await.map(|()| done)
+            ensure!(cluster.remove_note(&cluster.scoped(&subject)).await?, Failure::refused(MAY_NOT_REMOVE));
+            Ok(done)
         })
     }
 
-    async fn remove_note(&self, key: &str) -> Result<()> {
-        ask_again(self, async || Ok(self.admin.note_command(key, None).await?)).await.map(drop)
+    async fn notes(&self) -> BTreeMap<String, String> {
+        let working = self.admin.working_nameservers().await.unwrap_or_default();
+        self.admin.unfinished_commands(&Vec::from_iter(working.iter().map(String::as_str))).await
+    }
+
+    /// `false` if the user may not.
+    async fn remove_note(&self, key: &str) -> Result<bool> {
+        ask_again(self, async || Ok(self.admin.note_command(key, None).await?)).await
     }
 }

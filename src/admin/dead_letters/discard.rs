@@ -44,7 +44,7 @@ pub async fn discard(cluster: Cluster, args: DiscardArgs) -> Result<Plan<Vec<Mes
         return Ok(cluster.nothing_to_do(subject, Discarded { discarded: 0 }).await);
     }
     let group = args.of.group;
-    let options = [letters.filter.as_options(), option("state", &args.state), option("max", &args.max)];
+    let options = [letters.filter.as_options(cluster.now()), option("state", &args.state), option("max", &args.max)];
     let note = Note { subject, line: words!("dlq discard {}", group) + &options.concat(), steps: found };
     Ok(Plan::new(format!("discard {} of group {group}", count(found as i64, "dead letter")), listed, async move {
         let mut marker = Marker::new(&cluster, &group, State::Discarded);

@@ -44,6 +44,18 @@ pub struct Filter {
 }
 
 impl FilterArgs {
+    /// They hide a key and a text, because all users can read the note of an unfinished command.
+    pub fn options_without_times(&self) -> String {
+        let options = [
+            option("topic", &self.topic),
+            option("key", &self.key.as_ref().map(|_| "KEY")),
+            option("tag", &self.tag),
+            option("id", &self.id),
+            option("contains", &self.contains.as_ref().map(|_| "TEXT")),
+        ];
+        options.concat()
+    }
+
     /// With their times known.
     pub fn resolve(&self, cluster: &Cluster) -> Result<Filter> {
         self.key.as_deref().map(refuse_blank_in).transpose()?;
@@ -54,21 +66,11 @@ impl FilterArgs {
 }
 
 impl Filter {
-    /// Options that select the same letters at any later time. They hide a key and a text, because all users can read
-    /// the note of an unfinished command.
-    pub fn as_options(&self) -> String {
-        let args = &self.args;
-        let time = |given: Option<When>, time: Millis| given.map(|_| zoned_text(time, Zone::LOCAL));
-        let options = [
-            option("from", &time(args.from, self.from)),
-            option("to", &time(args.to, self.to)),
-            option("topic", &args.topic),
-            option("key", &args.key.as_ref().map(|_| "KEY")),
-            option("tag", &args.tag),
-            option("id", &args.id),
-            option("contains", &args.contains.as_ref().map(|_| "TEXT")),
-        ];
-        options.concat()
+    /// Options that select the same letters at any later time.
+    pub fn as_options(&self, now: Millis) -> String {
+        let from = self.args.from.map(|_| zoned_text(self.from, Zone::LOCAL));
+        let to = zoned_text(self.to.min(now), Zone::LOCAL);
+        option("from", &from) + &option("to", &Some(to)) + &self.args.options_without_times()
     }
 
     /// The id that is looked for.

@@ -65,7 +65,7 @@ pub struct ShowDeadLetters {
 impl Selection {
     /// The subject of the note of an unfinished `redrive` or `discard`.
     fn subject(&self, verb: &str) -> String {
-        format!("{verb}:{}", self.group)
+        format!("{verb}:{}{}", self.group, self.filter.options_without_times())
     }
 
     /// As [`Selection::open`], but fails if some may be at a replica group that is down.

@@ -17,6 +17,7 @@ use crate::admin::text::{count, flag, option, words};
 use crate::admin::unfinished::{Note, Progress};
 use crate::admin::{groups, note, record, Cluster, Failure, Partial, Plan};
 use crate::client::{Durability, Error, MessageQueue, Producer, Received};
+use crate::env::Millis;
 use crate::proto::message::names::retry_topic;
 use crate::proto::message::properties;
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
@@ -120,9 +121,9 @@ impl RedriveArgs {
         self.to_topic.is_none() && !self.to_own_topic
     }
 
-    fn note(&self, letters: &Letters, found: usize) -> Note {
+    fn note(&self, letters: &Letters, now: Millis, found: usize) -> Note {
         let options = [
-            letters.filter.as_options(),
+            letters.filter.as_options(now),
             flag("again", self.again),
             flag("discarded", self.discarded),
             option("to-topic", &self.to_topic),
@@ -195,7 +196,7 @@ impl Redrive {
             saved.with_context(|| format!("{sent} dead letters were sent, but not marked as redriven"))?;
             scanned.with_context(|| format!("{sent} of {found} dead letters were sent to {to}"))
         };
-        let outcome = cluster.with_note(args.note(&letters, found), send_all).await.and_then(|_| {
+        let outcome = cluster.with_note(args.note(&letters, cluster.now(), found), send_all).await.and_then(|_| {
             let done = format!("sent {} to {to}", count(sent as i64, "dead letter"));
             anyhow::ensure!(left == 0, "{done}, and skipped {left} whose body cannot be decompressed");
             cluster.closing_note(done);

@@ -112,7 +112,7 @@ pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<
         Ok(_) => lag_of(&cluster, &args.group, None).await?.queues,
         Err(error) => {
             let may_be_repeat = args.with_topics && failure::kind(&error) == Kind::NotFound;
-            if !(may_be_repeat && cluster.unfinished_line(&deletion_subject(&args.group)).await.is_some()) {
+            if !(may_be_repeat && cluster.stored_note(&deletion_subject(&args.group)).await.is_some()) {
                 return Err(error);
             }
             Vec::new()
@@ -170,7 +170,7 @@ pub async fn forget(mut cluster: Cluster, args: ForgetTopic) -> Result<Plan<Vec<
     }
     let subject = offsets_subject(&group, Some(&topic));
     let has_offsets = reports.iter().any(|(_, report)| report.known_topics.contains(&topic));
-    if !has_offsets && cluster.unfinished_line(&subject).await.is_none() {
+    if !has_offsets && cluster.stored_note(&subject).await.is_none() {
         return Err(Failure::not_found(format!("group `{group}` has no offsets in `{topic}`")).into());
     }
     let is_of_topic = |it: &&TopicProgress| it.topic == topic;

@@ -14,6 +14,7 @@ use crate::admin::unfinished::{Note, Progress};
 use crate::admin::{note, record, Cluster, Failure, Needs, Plan};
 use crate::broker::lite::LiteGroup;
 use crate::client::{Error, MessageQueue, ResetTo};
+use crate::env::Millis;
 use crate::proto::body::BrokerData;
 
 #[derive(Debug, Args)]
@@ -41,8 +42,8 @@ impl ResetArgs {
         offsets_subject(&self.group, Some(&self.topic)) + &option("queue", &self.queue)
     }
 
-    fn note(&self, place: Place, steps: usize) -> Note {
-        let line = words!("group reset {} {} --to {}", self.group, self.topic, place.as_argument());
+    fn note(&self, place: Place, now: Millis, steps: usize) -> Note {
+        let line = words!("group reset {} {} --to {}", self.group, self.topic, place.as_argument(now));
         let line = line + &option("queue", &self.queue) + &flag("rewind-only", self.rewind_only);
         Note { subject: self.subject(), line, steps }
     }
@@ -116,6 +117,12 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
         note!(cluster, "nothing was changed: group {} is not past that position in any queue", args.group);
         return Ok(cluster.nothing_to_do(args.subject(), changes).await);
     }
+    let note = args.note(place, cluster.now(), if of_topic.is_some() { brokers.len() } else { targets.len() });
+    // The line that health shows continues the interrupted command, so that an undo goes back to before both.
+    let continued = cluster.stored_note(&note.subject).await.filter(|it| it.line == cluster.note_line(&note));
+    if let Some(name) = continued.and_then(|it| it.recorded_as) {
+        cluster.admin = cluster.admin.for_line(name);
+    }
     let group = args.group.clone();
     let topic = format!("topic {}{}", args.topic, cluster.place());
     let to = place.described(&cluster);
@@ -129,8 +136,8 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
     };
     Ok(Plan::new(what, changes.clone(), async move {
         match of_topic {
-            Some(to) => reset_brokers(&cluster, &args, &brokers, to, args.note(place, brokers.len())).await?,
-            None => reset_queues(&cluster, &args.group, &targets, args.note(place, targets.len())).await?,
+            Some(to) => reset_brokers(&cluster, &args, &brokers, to, note).await?,
+            None => reset_queues(&cluster, &args.group, &targets, note).await?,
         }
         cluster.closing_note(format!("group {group} was reset in {topic} to {to}"));
         cluster.closing_hint("see its lag with", &words!("group lag {}", group));
@@ -197,7 +204,8 @@ async fn undo(
     let subject = offsets_subject(&group, Some(&topic));
     let last = last_move(&cluster, &group, &topic, &wholes).await?;
     // The repeat of an undo that was interrupted after its last step must not undo the undo.
-    if last.is_undo && cluster.unfinished_line(&subject).await.is_some_and(|line| line.contains(" --undo")) {
+    let stored = cluster.stored_note(&subject).await;
+    if last.undo_name.is_some() && stored.is_some_and(|stored| stored.recorded_as == last.undo_name) {
         return Ok(cluster.nothing_to_do(subject, Vec::new()).await);
     }
     let line = words!("group reset {} {} --undo", group, topic);

@@ -34,7 +34,8 @@ pub(super) struct LastMove {
     pub time: Millis,
     /// Its user, or else its address.
     pub by: String,
-    pub is_undo: bool,
+    /// The name of its line, if it was an undo that has ended.
+    pub undo_name: Option<String>,
     /// By broker name and queue id. `None` where the group had no offset.
     pub before: BTreeMap<(String, i32), Option<i64>>,
     /// The queues of `before` that were not at their target already.
@@ -117,7 +118,7 @@ fn left_by_undo(moves: &[(String, RecordedChange)]) -> Option<LastMove> {
     let mut undone = last_of(&earlier).filter(|undone| undone.undo_line() == line)?;
     let put_back = BTreeSet::from_iter(undoing.iter().flat_map(queues_of));
     undone.before.retain(|queue, _| !put_back.contains(queue));
-    Some(LastMove { is_undo: false, ..undone })
+    Some(LastMove { undo_name: None, ..undone })
 }
 
 fn last_of(moves: &[(String, RecordedChange)]) -> Option<LastMove> {
@@ -127,8 +128,8 @@ fn last_of(moves: &[(String, RecordedChange)]) -> Option<LastMove> {
         None => requests_of_other_tool(moves, last),
     };
     let by = last.user.clone().unwrap_or_else(|| last.address.clone());
-    let is_undo = last.line().is_some_and(|line| line.starts_with(UNDO));
-    let mut found = LastMove { time: last.time, by, is_undo, before: BTreeMap::new(), moved: BTreeSet::new() };
+    let undo_name = last.line().filter(|line| line.starts_with(UNDO)).map(str::to_owned);
+    let mut found = LastMove { time: last.time, by, undo_name, before: BTreeMap::new(), moved: BTreeSet::new() };
     for request in requests {
         let (_, change) = request;
         found.time = change.time;

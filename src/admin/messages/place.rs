@@ -123,10 +123,10 @@ impl Place {
     }
 
     /// An argument that means this place at any later time.
-    pub fn as_argument(self) -> String {
+    pub fn as_argument(self, now: Millis) -> String {
         match self {
             Place::Begin => "begin".to_owned(),
-            Place::End => "end".to_owned(),
+            Place::End => zoned_text(now, Zone::LOCAL),
             Place::Offset(offset) => format!("offset:{offset}"),
             Place::Time(time) => zoned_text(time, Zone::LOCAL),
         }

@@ -97,12 +97,18 @@ pub struct UpdateTopic {
 
 impl UpdateTopic {
     /// Health accepts other numbers of queues at other brokers, so it needs a note of such a change. It sees the rest.
-    fn note(&self, brokers: usize) -> Option<Note> {
+    fn note(&self, keys: &KeyPlan, brokers: usize) -> Option<Note> {
         self.queues.or(self.read_queues)?;
-        let options =
-            [option("queues", &self.queues), option("read-queues", &self.read_queues), flag("force", self.force)];
+        let pauses = !keys.paused().is_empty();
+        let options = [
+            option("queues", &self.queues),
+            option("read-queues", &self.read_queues),
+            flag("force", self.force),
+            option("ordered", &pauses.then_some("pause")),
+        ];
         let line = words!("topic update {}", self.topic) + &options.concat();
-        Some(Note { subject: format!("queues:{}", self.topic), line, steps: brokers })
+        // A pause has its own record.
+        Some(Note { subject: format!("queues:{}", self.topic), line, steps: if pauses { 1 } else { brokers } })
     }
 
     fn kept_fields(&self) -> KeptFields {
@@ -329,11 +335,16 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
     };
     let edits = vec![(Row::Topic(args.topic.clone()), Edit::Update)];
     let put_all = async |progress: &Progress| {
-        let put = async |broker: &BrokerData, master: &str| put(broker, master).await.inspect(|_| progress.step_done());
+        let put = async |broker: &BrokerData, master: &str| {
+            let has_topic = put(broker, master).await?;
+            if has_topic {
+                progress.step_done();
+            }
+            Ok(has_topic)
+        };
         cluster.change_every_group_keeping(edits, args.kept_fields(), put).await
     };
-    // A pause has its own record, and the line of a note would move the keys without one.
-    let change = async || match args.note(configs.len()).filter(|_| keys.paused().is_empty()) {
+    let change = async || match args.note(&keys, configs.len()) {
         Some(note) => cluster.with_note(note, put_all).await,
         None => put_all(&Progress::default()).await,
     };

@@ -178,6 +178,11 @@ impl Admin {
         Admin { line: Some(name), ..self.clone() }
     }
 
+    /// The name that [`Admin::for_line`] has given it.
+    pub(crate) fn line_name(&self) -> Option<&str> {
+        self.line.as_deref()
+    }
+
     /// A request that moves or drops offsets. It names its command for the record of changes.
     pub(super) fn offsets_request(&self, code: i32) -> Command {
         let line = self.line.as_ref().map_or_else(String::new, |name| format!("{LINE}{name} "));

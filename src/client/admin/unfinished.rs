@@ -9,7 +9,7 @@ use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::proto::body::KvTable;
 use crate::proto::remoting::requests::{DeleteKvConfig, GetKvListByNamespace, PutKvConfig};
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{request, response, Command};
 
 /// A key is the name of the broker that is to go, and its value the line that finishes the replacement.
 const REPLACEMENTS: &str = "METAQ_REPLACEMENTS";
@@ -33,8 +33,8 @@ impl Admin {
         self.unfinished(UNFINISHED_COMMANDS, nameservers).await
     }
 
-    /// `None` removes the note. It returns `false` if the NameServers refuse, as they do for a user who may not change the
-    /// cluster. Those that do not respond are passed over in silence, because readers go by the majority.
+    /// `None` removes the note. It returns `false` if the user may not change the cluster. NameServers that do not
+    /// respond, or cannot save it, are passed over in silence, because readers go by the majority.
     async fn note_unfinished(&self, namespace: &str, key: &str, line: Option<&str>) -> Result<bool, Error> {
         let command = match line {
             Some(line) => {
@@ -48,7 +48,7 @@ impl Admin {
             }
         };
         match self.tell_working_nameservers(command).await {
-            Err(Error::Refused { .. }) => Ok(false),
+            Err(Error::Refused { code, .. }) => Ok(code != response::NO_PERMISSION),
             outcome => outcome.map(|_| true),
         }
     }

@@ -3,13 +3,15 @@
 use super::findings::State;
 use super::HealthCheck;
 use crate::admin::text::words;
+use crate::admin::unfinished::StoredNote;
 use crate::admin::Cluster;
 use crate::client::UNFINISHED_COMMANDS;
 
 const ROWS_MAX: usize = 20;
 
 pub async fn find(cluster: &Cluster, nameservers: &[&str]) -> Vec<HealthCheck> {
-    let row = |(subject, line): (String, String)| {
+    let row = |(subject, value): (String, String)| {
+        let line = StoredNote::parse(&value).line;
         let drop = words!("`metaq cluster kv delete {} {}`", UNFINISHED_COMMANDS, subject);
         let what = format!(
             "a command is unfinished: unless it is running, finish it with `metaq {line}`, or leave it so with {drop}"
