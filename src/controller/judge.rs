@@ -137,9 +137,11 @@ impl Judge {
     }
 
     /// At the leader, after a tick: asks one master to hand over, because its host is vacated or has too many. Returns its
-    /// broker name and the successor. The next one is asked when that request has run out.
+    /// broker name and the successor. The next one is asked after the election, or some time after that request has run out.
     pub(crate) fn move_master(&mut self, groups: &Groups, now: Millis) -> Option<(String, u64)> {
-        let is_waiting = |watch: &Watch| watch.hand_over.is_some_and(|(_, until)| now < until);
+        // A master follows a request once, and takes the next only after a response without any.
+        let is_waiting =
+            |watch: &Watch| watch.hand_over.is_some_and(|(_, until)| now < until.plus(HAND_OVER_REQUEST_MS));
         if !self.has_listened(now) || self.watches.values().any(is_waiting) {
             return None;
         }

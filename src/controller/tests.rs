@@ -284,3 +284,22 @@ fn reports_of_other_releases_are_understood() {
     assert_eq!(fitness(r#"{"ready":true}"#), Fitness::Fit);
     assert_eq!(fitness(r#"{"fitness":"overheated"}"#), Fitness::Refusing);
 }
+
+/// The request was renewed without a gap, so the master never tried again, and no other master was moved either.
+#[test]
+fn a_master_whose_switch_over_has_failed_hears_a_new_request() {
+    let mut bench = Bench::settled();
+    let vacate = Order::Vacate { name: NAME.into(), host: "m1".into(), undo: false };
+    let Ok(Ordered::Propose(change)) = bench.judge.on_order(&bench.groups, &vacate, bench.now, 0) else {
+        panic!("nothing is vacated");
+    };
+    bench.groups.apply(&change, &Canaries::default()).unwrap();
+    let mut is_asked = Vec::new();
+    for _ in 0..8_000 / TICK_MS {
+        bench.pass(TICK_MS);
+        bench.judge.move_master(&bench.groups, bench.now);
+        is_asked.push(bench.answer(0).hand_over.is_some());
+    }
+    is_asked.dedup();
+    assert_eq!(is_asked, [true, false, true]);
+}
