@@ -156,7 +156,7 @@ pub struct State {
     waiting: Vec<(u64, oneshot::Sender<()>)>,
     /// What was said of brokers with this one's name.
     said: LogLimit<String>,
-    /// It has said goodbye, so a closed connection is no reason to register.
+    /// It has said goodbye, and registers no more.
     has_left: bool,
 }
 
@@ -259,7 +259,7 @@ impl Actor for Registrar {
             }
             RegistrarMessage::Retry => {
                 let now = state.node.now();
-                let due = state.nameservers.iter().filter(|(_, it)| !state.has_left && it.needs_retry(now));
+                let due = state.nameservers.iter().filter(|(_, it)| it.needs_retry(now));
                 for index in due.map(|(index, _)| *index).collect::<Vec<_>>() {
                     state.register(&myself, index);
                 }
@@ -271,19 +271,18 @@ impl Actor for Registrar {
                 }
             }
             RegistrarMessage::Registered { index, change, outcome } => match state.nameservers.get_mut(&index) {
-                Some(nameserver) => {
+                Some(nameserver) if !state.has_left => {
                     let took = Duration::from_millis(state.node.now().since(nameserver.tried));
                     nameserver.is_silent = outcome.is_err() && took >= RECONNECT_AFTER;
                     let accepted = nameserver.on_outcome(outcome);
                     state.registered(&myself, index, change, accepted).await;
                 }
-                // It left the list while this registration was under way.
-                None => {
-                    state.leave(&myself, outcome.map_or_else(|failed| failed, |accepted| Some(accepted.connection)))
-                }
+                // It left the list while this registration was under way, or the broker has said goodbye.
+                _ => state.leave(&myself, outcome.map_or_else(|failed| failed, |accepted| Some(accepted.connection))),
             },
             RegistrarMessage::Unregister { reply } => {
                 state.has_left = true;
+                state.waiting.drain(..).for_each(|(_, done)| _ = done.send(()));
                 state.unregister().await;
                 let _ = reply.send(());
             }
@@ -380,10 +379,10 @@ impl State {
     fn register(&mut self, myself: &ActorRef<RegistrarMessage>, index: usize) {
         let limit = self.limit();
         let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
-        // It has no id yet, or is about to start anew. Or it is a master that would refuse every user.
+        // It is stopping, has no id yet, or is about to start anew. Or it is a master that would refuse every user.
         let lacks_users = self.node.role.takes_writes() && self.node.access.table().is_provisional;
         let phase = self.node.failover.as_ref().map(|failover| failover.standing().phase);
-        if lacks_users || matches!(phase, Some(Phase::Joining | Phase::Reopening)) {
+        if self.has_left || lacks_users || matches!(phase, Some(Phase::Joining | Phase::Reopening)) {
             nameserver.told = self.change;
             return;
         }
