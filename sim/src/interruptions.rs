@@ -63,6 +63,9 @@ pub struct Case {
     /// It may say "already exists" or "not found" once nothing is left to do.
     #[serde(default, skip_serializing_if = "is_default")]
     pub refuses_when_done: bool,
+    /// A second run undoes a finished one, so the operator repeats it only if something is left to do.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub toggles: bool,
     /// It places masters, which an election or a restart undoes.
     #[serde(default, skip_serializing_if = "is_default")]
     pub places_masters: bool,

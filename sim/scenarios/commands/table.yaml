@@ -116,6 +116,7 @@ families:
     - run: group reset pickers Plain --to 1
     views: *offsets
     health_names: group reset pickers Plain --undo
+    toggles: true
   - line: group clone readers pickers --topic Plain
     prepare:
     - try: group create pickers

@@ -229,6 +229,9 @@ impl<'a> Trials<'a> {
     /// INV-OP-1.
     async fn repeat(&mut self) -> Result<()> {
         let case = self.case;
+        if case.toggles && self.state().await? == self.after && self.unfinished().await?.is_none() {
+            return Ok(());
+        }
         let mut outcome = self.outcome(self.operator.launch(&case.line, case.logins.first())).await;
         for login in case.logins.iter().skip(1) {
             if outcome.is_err() {
@@ -243,8 +246,11 @@ impl<'a> Trials<'a> {
             Err(error) => return Err(error.context("the repeat fails")),
         };
         self.await_state(self.after.clone()).await.context(repeat)?;
-        let left = self.findings().await?.into_iter().find(|finding| finding.contains("unfinished"));
-        left.map_or(Ok(()), |finding| bail!("after the repeat, health still finds: {finding}"))
+        self.unfinished().await?.map_or(Ok(()), |finding| bail!("after the repeat, health still finds: {finding}"))
+    }
+
+    async fn unfinished(&self) -> Result<Option<String>> {
+        Ok(self.findings().await?.into_iter().find(|finding| finding.contains("unfinished")))
     }
 
     async fn state(&mut self) -> Result<Vec<Value>> {

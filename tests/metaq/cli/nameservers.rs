@@ -80,3 +80,32 @@ fn gp_7_a_nameserver_that_missed_a_change_shows_the_topics_own_list() {
     both.done("topic order T --free");
     assert!(!both.done("cluster health").contains("key queues"));
 }
+
+#[test]
+fn health_names_a_key_that_one_nameserver_lacks() {
+    let servers = [Server::start(), Server::start()];
+    let both = Tools::new(format!("{};{}", servers[0].nameserver(), servers[1].nameserver()));
+    servers[0].done("cluster kv put Shop colour red");
+    assert!(both.run("cluster health").says("`metaq cluster kv put Shop colour VALUE`"));
+    both.done("cluster kv put Shop colour red");
+    assert!(!both.run("cluster health").says("KV config"));
+}
+
+#[test]
+fn a_reset_removes_the_notes_of_narrower_ones_and_a_refusal_leaves_none() {
+    let server = Server::start();
+    server.done("topic create T -q 2");
+    server.done("group create g");
+    server.done(&[
+        "cluster",
+        "kv",
+        "put",
+        "METAQ_UNFINISHED",
+        "offsets:g:T --queue 0",
+        "group reset g T --to 0 --queue 0",
+    ]);
+    assert!(server.run("cluster health").says("finish it with `metaq group reset g T --to 0 --queue 0`"));
+    server.done("group reset g T --to 0 --yes");
+    server.fails("group delete nobody --with-topics --yes", 1, &["not found"]);
+    assert!(!server.run("cluster health").says("unfinished"));
+}
