@@ -24,7 +24,7 @@ const RETRY_MS: i64 = 5_000;
 #[derive(Default)]
 pub(crate) struct LateQueues {
     has_completed_first_pass: bool,
-    /// The log's end at the first round. A queue that was young then stays so while a replica group does not respond.
+    /// The log's end when this master began. A queue that was young then stays so while a replica group does not respond.
     first_end: Option<u64>,
     /// The new topics that this pass seeds.
     topics: BTreeSet<Arc<str>>,
@@ -55,7 +55,8 @@ pub(crate) enum Queues {
 }
 
 impl LateQueues {
-    /// Takes the topic table's unseeded topics and its change count. `None` if this round has nothing to ask.
+    /// Takes the topic table's unseeded topics and its change count, and the log's end when this master began.
+    /// `None` if this round has nothing to ask.
     pub(crate) fn on_round(
         &mut self,
         unseeded: &BTreeSet<Arc<str>>,

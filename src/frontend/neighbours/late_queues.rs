@@ -18,8 +18,9 @@ use crate::proto::QueueOffset;
 
 /// Seeds the topics that are due. It returns no error, since a replica group that is down is no fault of this broker.
 pub(super) async fn round(rules: &mut LateQueues, parts: &Parts) {
-    let Parts { node, tables, log, .. } = parts;
-    let log_end = log.store.end().0;
+    let Parts { node, tables, log, replication, .. } = parts;
+    // Sends may have come before the first round.
+    let log_end = replication.ha.epochs().last().map_or(log.store.end(), |epoch| epoch.start).0;
     let reason = {
         let mut table = tables.topics();
         if rules.is_first_pass() {
