@@ -53,7 +53,7 @@ impl Needs {
 impl Cluster {
     /// The replica groups that meet the need. It fails if any does not, unless `--partial` was given.
     pub async fn every_group(&self, needs: Needs) -> Result<Vec<BrokerData>> {
-        let known = self.once_caught_up(|_| needs != Needs::Messages).await?;
+        let known = self.once_caught_up(|_| needs != Needs::Messages, needs).await?;
         self.has_named_lost.set(true);
         let unmet = known.roster.iter().filter_map(|(name, it)| Some(format!("{name} {}", needs.unmet_by(it)?)));
         let unmet: Vec<String> = unmet.collect();
@@ -72,7 +72,7 @@ impl Cluster {
 
     /// [`Cluster::every_group`] with [`Needs::Master`], for a step that `--partial` would make unsafe.
     pub async fn every_group_despite_partial(&self) -> Result<Vec<BrokerData>> {
-        let known = self.once_caught_up(|_| true).await?;
+        let known = self.once_caught_up(|_| true, Needs::Master).await?;
         self.has_named_lost.set(true);
         let unmet =
             named(known.roster.iter().filter_map(|(name, it)| Some(format!("{name} {}", Needs::Master.unmet_by(it)?))));
@@ -88,7 +88,7 @@ impl Cluster {
 
     /// Fails if one of these replica groups has missed a change.
     pub async fn caught_up(&self, names: &[&String]) -> Result<()> {
-        let known = self.once_caught_up(|name| names.contains(&name)).await?;
+        let known = self.once_caught_up(|name| names.contains(&name), Needs::Tables).await?;
         match names.iter().find(|name| known.roster.get(**name).is_some_and(|it| !it.pending_changes().is_empty())) {
             Some(name) => Err(self
                 .with_groups_hint(Failure::unreachable(format!("{name} has not caught up on all changes")))
@@ -97,13 +97,17 @@ impl Cluster {
         }
     }
 
-    /// Gives the groups that matter and have a master a moment for their pending changes.
-    async fn once_caught_up(&self, matters: impl Fn(&String) -> bool) -> Result<KnownGroups> {
+    /// Gives the groups that matter a moment for their pending changes, and for an election if their masters are needed.
+    async fn once_caught_up(&self, matters: impl Fn(&String) -> bool, needs: Needs) -> Result<KnownGroups> {
         let mut retry = Retry::every(&self.env.clock, Duration::from_millis(100)).within(PATIENCE);
         loop {
             let known = self.admin.known_groups().await?;
             let catches_up = |(name, it): (&String, &Listed)| {
-                matters(name) && it.routed_master().is_some() && !it.pending_changes().is_empty()
+                let is_busy = match it.routed_master() {
+                    Some(_) => !it.pending_changes().is_empty(),
+                    None => needs == Needs::Master && it.managed.is_some() && it.routed.is_some(),
+                };
+                matters(name) && is_busy
             };
             if !known.roster.iter().any(catches_up) || retry.is_over() {
                 return Ok(known);

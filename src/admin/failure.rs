@@ -187,7 +187,8 @@ fn refusal_hint(code: i32, reason: Option<Reason>) -> Option<&'static str> {
         (Some(Reason::NotConfirmed), _) => "repeat the command when `metaq cluster health` shows no failure",
         (Some(Reason::BucketBusy), _) => "see `metaq tier status`",
         (None, response::NO_PERMISSION) => {
-            "`metaq topic show TOPIC` shows the permission; `topic update --perm rw` changes it"
+            "`metaq cluster health` shows a pause or a retirement; otherwise `metaq topic show TOPIC` shows the permission, \
+             and `topic update --perm rw` changes it"
         }
         (None, response::SUBSCRIPTION_GROUP_NOT_EXIST) => "`metaq group list` shows all groups",
         (None, response::SYSTEM_BUSY) => "the broker is busy; try again",

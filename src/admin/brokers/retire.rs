@@ -246,7 +246,7 @@ fn reinstate(cluster: Cluster, known: KnownGroups, name: String) -> Plan<Vec<Rep
             if is_running {
                 closing::open(&cluster, &name).await?;
             }
-            note!(cluster, "{name} is not retired");
+            note!(cluster, "{name} is not retired, and any unfinished retirement is cancelled");
             Ok(())
         });
     }

@@ -51,7 +51,12 @@ pub(super) async fn nameservers(cluster: &Cluster, word: &str) -> Result<Vec<Tar
 
 /// The process at an address, or the master of a broker name or of [`ALL`] brokers; at least one.
 pub(super) async fn brokers(cluster: &Cluster, word: &str, with_slaves: bool) -> Result<Vec<Target>> {
-    let table = cluster.admin.clusters().await?.broker_addr_table;
+    let mut table = cluster.admin.clusters().await?.broker_addr_table;
+    if word == ALL && !table.contains_key(ALL) {
+        // It waits for an election.
+        cluster.every_group(Needs::Master).await?;
+        table = cluster.admin.clusters().await?.broker_addr_table;
+    }
     let registered = super::spelling::registered_address(cluster, word).await;
     let word = registered.as_deref().unwrap_or(word);
     let at_address = table.values().flat_map(members).find(|member| member.address == word);
@@ -59,10 +64,7 @@ pub(super) async fn brokers(cluster: &Cluster, word: &str, with_slaves: bool) ->
         (Some(broker), _) => vec![broker],
         (None, Some(member)) if with_slaves && member.id == Some(0) => vec![&table[&member.name]],
         (None, Some(member)) => return Ok(vec![member]),
-        (None, None) if word == ALL => {
-            cluster.every_group(Needs::Master).await?;
-            table.values().collect()
-        }
+        (None, None) if word == ALL => table.values().collect(),
         (None, None) => {
             // It has the error with the nearest name, and succeeds only if the broker has just registered.
             let (name, address) = master(cluster, word).await?;

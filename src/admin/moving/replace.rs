@@ -128,6 +128,8 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
     let mut saved = None;
     let mut retry = Retry::every(clock, pause).within(FAILING_LIMIT);
     let mut told = None::<(String, Duration)>;
+    // Health shows it, and may be read in another folder.
+    let finishing_line = args.line(&std::path::absolute(file)?);
     loop {
         let stage = journal.stage;
         if saved.as_ref() != Some(&journal) {
@@ -141,7 +143,7 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
             }
         }
         let began = clock.monotonic();
-        let outcome = advance(cluster, &mut journal, &args.patience, &args.line(file)).await;
+        let outcome = advance(cluster, &mut journal, &args.patience, &finishing_line).await;
         let is_long = stage == Stage::Watching && outcome.is_ok();
         let line = match outcome {
             Ok(None) if stage == journal.stage => break,
@@ -176,7 +178,7 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
         _ => {
             note!(cluster, "undone: {} takes the sends again", journal.old);
             cluster.hint(
-                "keep the other broker until it is empty; drain it, and see",
+                "the other broker keeps what it has stored; to switch it off, drain it and see",
                 &words!("broker remaining {}", journal.new),
             );
         }

@@ -10,6 +10,9 @@ use crate::admin::Cluster;
 use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNUSED_QUEUES};
 use crate::env::Canary;
 
+/// So many paused topics get a row each.
+const PAUSES_MAX: usize = 5;
+
 /// `nameservers` are those that respond.
 pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Vec<HealthCheck> {
     let mut rows = Vec::new();
@@ -21,12 +24,18 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Ve
     }
     let update = |topic: &str| words!("`metaq topic update {} --ordered pause`", topic);
     let paused = topics_under(PAUSED_TOPICS, all);
-    for topic in paused.iter().filter(|_| !cluster.env.canary(Canary::HealthIgnoresPause)) {
+    let mut reported = paused.iter().filter(|_| !cluster.env.canary(Canary::HealthIgnoresPause));
+    for topic in reported.by_ref().take(PAUSES_MAX) {
         let what = format!(
             "topic {topic} is paused, and refuses sends: unless its command is running, repeat that, finish with {}, \
              or go back with `--ordered cancel`",
             update(topic)
         );
+        rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));
+    }
+    if let more @ 1.. = reported.count() {
+        let what =
+            format!("at least {more} more topics are paused: the command that has paused them finishes them all");
         rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));
     }
     for topic in topics_under(TOPICS_WITH_UNUSED_QUEUES, all).difference(&paused) {
