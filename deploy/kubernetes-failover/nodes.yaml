@@ -71,7 +71,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 45
+      terminationGracePeriodSeconds: 105
       securityContext:
         runAsNonRoot: true
         runAsUser: 10911
@@ -110,6 +110,11 @@ spec:
             - {name: remoting, containerPort: 10911}
             - {name: grpc, containerPort: 8081}
             - {name: metrics, containerPort: 5557}
+          # A pod that is deleted or evicted first waits, for a minute at most, until the others can do without it.
+          lifecycle:
+            preStop:
+              exec:
+                command: [metaq, cluster, may-stop, --wait=60s]
           startupProbe:
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 2

@@ -287,3 +287,28 @@ tests:
             exp_annotations:
               summary: The backup of a is over 10 minutes behind
               description: "`metaq tier status` names the cause. The disk fills until the bucket works again."
+
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="metaq-balancer",instance="mq"}', values: 1 0x5 1x5}
+      - {series: 'haproxy_backend_active_servers{job="metaq-balancer",instance="mq",proxy="master"}', values: 1 0x5 1x5}
+      - {series: 'haproxy_backend_backup_servers{job="metaq-balancer",instance="mq",proxy="master"}', values: 0x12}
+      - {series: 'haproxy_backend_active_servers{job="metaq-balancer",instance="mq",proxy="any-master"}', values: 0x12}
+      - {series: 'haproxy_backend_backup_servers{job="metaq-balancer",instance="mq",proxy="any-master"}', values: 1x12}
+    alert_rule_test:
+      - {alertname: MetaqBalancerDown, eval_time: 8m, exp_alerts: []}
+      - {alertname: MetaqBalancerHasNoServer, eval_time: 8m, exp_alerts: []}
+      - alertname: MetaqBalancerDown
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: metaq-balancer, instance: mq}
+            exp_annotations:
+              summary: The balancer mq does not respond to scrapes
+              description: Clients cannot reach the cluster through it. Check HAProxy on that host.
+      - alertname: MetaqBalancerHasNoServer
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: metaq-balancer, instance: mq, proxy: master}
+            exp_annotations:
+              summary: The balancer mq has no server for master
+              description: Run `metaq cluster health`. If that replica group is retired, remove its sections from haproxy.cfg.

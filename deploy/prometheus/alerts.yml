@@ -42,6 +42,25 @@ groups:
           summary: "{{ $labels.node_id }} has a slave that is missing or behind"
           description: "`metaq cluster list` shows which. Promoting that slave would lose messages."
 
+  # These need the job `metaq-balancer`, which scrapes port 8405 of deploy/haproxy.cfg.
+  - name: metaq-balancer
+    rules:
+      - alert: MetaqBalancerDown
+        expr: up{job="metaq-balancer"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The balancer {{ $labels.instance }} does not respond to scrapes"
+          description: Clients cannot reach the cluster through it. Check HAProxy on that host.
+
+      - alert: MetaqBalancerHasNoServer
+        expr: haproxy_backend_active_servers{job="metaq-balancer"} + haproxy_backend_backup_servers{job="metaq-balancer"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The balancer {{ $labels.instance }} has no server for {{ $labels.proxy }}"
+          description: Run `metaq cluster health`. If that replica group is retired, remove its sections from haproxy.cfg.
+
   # Only servers with automatic failover have these metrics.
   - name: metaq-failover
     rules:

@@ -326,6 +326,8 @@ pub const ALL: &[Planted] = &[
     row(Canary::MastersNeverSettle, "replica_groups", &[replica_groups::SETTLES]),
     row(Canary::PauseNotResumed, "interrupted", &[commands::FINISHES]),
     row(Canary::HealthIgnoresPause, "interrupted", &[commands::REPORTED]),
+    row(Canary::HealthSkipsServiceAddress, "failover_balancer_stops", &[model::HEALTH_IS_TRUE]),
+    row(Canary::MayStopIgnoresSet, "may_stop", &[commands::SAFE_TO_STOP]),
     row(Canary::RetireChecksOnlyBefore, "interrupted", &[commands::NOT_STRANDED]),
     row(Canary::ReplaceDropsKeyQueues, "interrupted", &[commands::KEYS_STAY]),
     row(Canary::UnpackedSegmentsDeleted, "tier", &[tier::KEPT]),

@@ -225,6 +225,11 @@ impl Cluster {
         Client::within(&self.env, &self.session.nameservers, self.scope.clone(), self.session.options.clone())
     }
 
+    /// The TLS settings and credentials of this operation.
+    pub fn client_options(&self) -> ClientOptions {
+        self.session.options.clone()
+    }
+
     /// The same caller at one broker, with a client of its own that has to be closed. It says nothing of the others.
     pub fn narrowed_to(&self, broker: &str) -> Result<Cluster, Error> {
         let scope = Scope { broker: Some(broker.to_owned()), ..self.scope.clone() };

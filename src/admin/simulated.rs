@@ -9,7 +9,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::brokers::{
-    clean, drain, health, import, inspect, kv, list, promote, replica_groups, retire, settings, stats, tier, vacate,
+    clean, drain, health, import, inspect, kv, list, may_stop, promote, replica_groups, retire, settings, stats, tier,
+    vacate,
 };
 use super::cluster::{Caller, Limits, ScopeArgs, Session};
 use super::definition::{self, ApplyArgs};
@@ -127,6 +128,7 @@ async fn dispatch(command: &str, line: Line<'_>) -> Result<Value> {
         "cluster kv delete" => line.apply(kv::delete).await,
         "cluster kv put" => line.run(kv::put).await,
         "cluster list" => line.run(list::list).await,
+        "cluster may-stop" => line.run(may_stop::may_stop).await,
         "cluster stats" => line.run(stats::stats).await,
         "cluster vacate" => line.run(vacate::vacate).await,
         "dlq discard" => line.apply(dead_letters::discard::discard).await,

@@ -138,7 +138,7 @@ enum Command {
     Txn(txn::TxnArgs),
     /// Offsets: search, entries
     Offset(offset::OffsetArgs),
-    /// Brokers and NameServers: list, groups, health, vacate, controllers, config, stats, changes, forget, export, apply, import, kv
+    /// Brokers and NameServers: list, groups, health, may-stop, vacate, controllers, config, stats, changes, forget, export, apply, import, kv
     Cluster(cluster::ClusterCommands),
     User(user::UserArgs),
     Acl(acl::AclArgs),

@@ -403,6 +403,10 @@ pub enum Canary {
     PauseNotResumed,
     /// `cluster health` says nothing of a paused topic.
     HealthIgnoresPause,
+    /// `cluster health` does not try the service addresses.
+    HealthSkipsServiceAddress,
+    /// `cluster may-stop` does not look at the in-sync sets.
+    MayStopIgnoresSet,
     /// `broker replace` ends by dropping the lists of key queues that name one broker.
     ReplaceDropsKeyQueues,
     /// A broker counts as empty while timed messages wait in it.

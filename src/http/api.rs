@@ -28,6 +28,10 @@ use crate::env::real::process::on_blocking_thread;
 pub(super) const PREFIX: &str = "/api/v1/";
 /// Operations that run at one time. Each has a thread.
 pub(super) const OPERATIONS_MAX: usize = 4;
+/// Those of [`SURVEYS`] that run at one time, beside the others.
+pub(super) const SURVEYS_MAX: usize = 16;
+/// Reads that ask every server, and so wait for a silent one. Their results are small.
+const SURVEYS: [&str; 4] = ["/health", "/brokers", "/stats", "/replica-groups"];
 const BODY_BYTES_MAX: usize = 1 << 20;
 /// Of a login, which anybody may send.
 const LOGIN_BYTES_MAX: usize = 32 << 10;
@@ -68,7 +72,8 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
         turns.push(take_turn(site, &site.large_definitions).await?);
     }
     // Parameters take many times the body's size, so only the operations that run have theirs.
-    turns.push(take_turn(site, &site.operations).await?);
+    let is_survey = !changes && body.is_empty() && SURVEYS.contains(&operation.path);
+    turns.push(take_turn(site, if is_survey { &site.surveys } else { &site.operations }).await?);
     if let Some(credentials) = credentials.as_ref().filter(|_| body.len() > SMALL_BODY_BYTES) {
         login::require_any_right(site, peer.remote, credentials).await?;
     }

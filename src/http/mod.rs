@@ -129,6 +129,7 @@ struct Site {
     runtime: Handle,
     started: Millis,
     operations: Arc<Semaphore>,
+    surveys: Arc<Semaphore>,
     large_definitions: Arc<Semaphore>,
     scrapes: Arc<Semaphore>,
     /// Room for responses that clients have not read, in KiB.
@@ -229,6 +230,7 @@ async fn open(
         servers: OnceLock::new(),
         started: env.clock.now(),
         operations: Arc::new(Semaphore::new(api::OPERATIONS_MAX)),
+        surveys: Arc::new(Semaphore::new(api::SURVEYS_MAX)),
         large_definitions: Arc::new(Semaphore::new(1)),
         scrapes: Arc::new(Semaphore::new(1)),
         unread: Arc::new(Semaphore::new(listen::UNREAD_BYTES_MAX >> 10)),

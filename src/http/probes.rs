@@ -38,12 +38,15 @@ pub(super) async fn readiness(site: &Arc<Site>) -> Result<Reply, Problem> {
     in_turn(site, |site| verdict(failure(site))).await
 }
 
-/// Passes only where the master of `?broker=NAME` serves, or without that, of the first replica group. It asks on the servers'
-/// thread, so a master that hangs fails it.
+/// Passes only where the master of `?broker=NAME` serves, with `?any` of any replica group, and otherwise of the first. It asks
+/// on the servers' thread, so a master that hangs fails it.
 pub(super) async fn mastership(site: &Site, query: Option<&str>) -> Reply {
-    let named = query.into_iter().flat_map(|query| query.split('&')).find_map(|pair| pair.strip_prefix("broker="));
+    let parameters = || query.into_iter().flat_map(|query| query.split('&'));
+    let named = parameters().find_map(|pair| pair.strip_prefix("broker="));
+    let takes_any = named.is_none() && parameters().any(|word| word == "any");
     let name = named.or_else(|| Some(site.servers.get()?.groups.first()?));
-    let brokers: Vec<_> = brokers(site).filter(|it| name == Some(&it.node.settings().config.broker_name)).collect();
+    let is_meant = |it: &Arc<Backend>| takes_any || name == Some(&it.node.settings().config.broker_name);
+    let brokers: Vec<_> = brokers(site).filter(is_meant).collect();
     let asked = site.runtime.spawn(async move {
         let mut failure = "no broker runs here".to_owned();
         for broker in brokers {

@@ -30,6 +30,7 @@ mod rolling;
 mod saving;
 mod scripts;
 mod sending;
+mod serving;
 mod transactions;
 mod whereabouts;
 

@@ -2,6 +2,7 @@
 //! Then it runs again for each point among its requests, and meets a mishap there.
 
 mod operator;
+mod rolling;
 mod servers;
 mod table;
 mod tap;
@@ -9,6 +10,7 @@ mod traffic;
 mod trial;
 mod views;
 
+use std::future::Future;
 use std::sync::Arc;
 
 use futures::channel::oneshot;
@@ -23,7 +25,7 @@ use crate::interruptions::{Interruptions, Mishap, Points};
 use crate::kit::hosts::Hosts;
 use crate::plan::Plan;
 use crate::security::Security;
-use crate::world::{NodeId, World};
+use crate::world::World;
 
 /// INV-OP-1.
 pub(crate) const FINISHES: &str = "the same line finishes an interrupted command";
@@ -33,16 +35,23 @@ pub(crate) const REPORTED: &str = "health names what a command has left unfinish
 pub(crate) const NOT_STRANDED: &str = "a command strands no acknowledged message";
 /// INV-OP-5.
 pub(crate) const KEYS_STAY: &str = "keys move only when asked, and behind their messages";
+pub(crate) const SAFE_TO_STOP: &str = "a host may stop only if sends go on without it";
+const ONE_TIME_OUT: &str = "a silent host costs a report one time-out";
 const WORKS: &str = "a healthy cluster carries out a command";
 
 pub const SUBJECT: Subject = Subject {
     name: "commands",
     about: "Commands that are interrupted",
-    scenarios: &[(INTERRUPTED, 24), (EVERY_POINT, 1)],
+    scenarios: &[(INTERRUPTED, 24), (EVERY_POINT, 1), (ROLLING, 3)],
 };
 
 /// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[STRUCK, "health named an unfinished command", "a send with an old route was acknowledged"];
+pub const MARKS: &[&str] = &[
+    STRUCK,
+    "all hosts were restarted in turn",
+    "health named an unfinished command",
+    "a send with an old route was acknowledged",
+];
 
 const STRUCK: &str = "a command met a mishap at one of its requests";
 
@@ -67,12 +76,25 @@ const EVERY_POINT: Scenario = scenario("every_point", "one command meets one mis
     draft(d, security, Interruptions { cases: vec![case.clone()], mishaps, points: Points::All });
 });
 
+const ROLLING: Scenario = Scenario {
+    name: "may_stop",
+    mark: "all hosts were restarted in turn",
+    story: "each host is stopped as soon as `cluster may-stop` allows it",
+    draft: |d| draft_hosts(d, Security::default()),
+    play: |world, plan| as_operator(world, plan, rolling::restart_all).boxed_local(),
+};
+
 const fn scenario(name: &'static str, story: &'static str, draft: fn(&mut Draft)) -> Scenario {
     Scenario { name, mark: STRUCK, story, draft, play: |world, plan| play(world, plan).boxed_local() }
 }
 
 fn draft(d: &mut Draft, security: Security, interruptions: Interruptions) {
-    d.lan().usual().in_memory().security(security).interrupt(interruptions);
+    draft_hosts(d, security);
+    d.interrupt(interruptions);
+}
+
+fn draft_hosts(d: &mut Draft, security: Security) {
+    d.lan().usual().in_memory().security(security);
     d.draw_for_nameservers("orderMessageEnable", &[true]);
     let layout = d.failover();
     // Heartbeats are half of the cost of an idle cluster.
@@ -85,16 +107,27 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let Some(interruptions) = plan.interruptions.clone() else {
         return Err(Violation::new("a plan can run", "this scenario needs `interruptions`"));
     };
+    as_operator(world, plan, move |operator| run_cases(operator, interruptions)).await
+}
+
+/// Starts the hosts, and runs `story` on the operator's machine.
+async fn as_operator<F: Future<Output = Verdict>>(
+    world: World,
+    plan: Arc<Plan>,
+    story: impl FnOnce(Operator) -> F + Send + 'static,
+) -> Verdict {
     let hosts = Hosts::start(&world, &plan);
     let node = world.add_node("operator");
     let (done, verdict) = oneshot::channel();
-    world.spawn_local(node, move || async move { drop(done.send(run_cases(hosts, node, interruptions).await)) });
+    world.spawn_local(node, move || async move {
+        let played = async { story(Operator::start(hosts, node).await?).await };
+        drop(done.send(played.await));
+    });
     verdict.await.expect("the operator's machine does not fail")
 }
 
 /// Goes on after a point has failed. The verdict has the checker of the first failure, and the findings of all.
-async fn run_cases(hosts: Hosts, node: NodeId, interruptions: Interruptions) -> Verdict {
-    let mut operator = Operator::start(hosts, node).await?;
+async fn run_cases(mut operator: Operator, interruptions: Interruptions) -> Verdict {
     let mut failures: Vec<Violation> = Vec::new();
     for case in &interruptions.cases {
         let mut trials = Trials::new(&mut operator, case);

@@ -1,6 +1,7 @@
 //! Single requests to the servers of the three hosts.
 
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use anyhow::{ensure, Context, Result};
@@ -9,6 +10,7 @@ use metaq::proto::body::{from_slice, BrokerData, ClusterInfo, TopicRouteData};
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::client::Remote;
+use crate::cluster::NAMESERVER_PORT;
 use crate::kit::hosts::Hosts;
 use crate::kit::requests;
 use crate::world::NodeId;
@@ -60,6 +62,10 @@ impl Servers {
         self.routes_asked += 1;
         let nameserver = self.nameservers[self.routes_asked % self.nameservers.len()].clone();
         Ok(from_slice(&self.ask(&nameserver, requests::route(topic)).await?.body)?)
+    }
+
+    pub async fn route_at(&mut self, host: Ipv4Addr, topic: &str) -> Result<TopicRouteData> {
+        Ok(from_slice(&self.ask(&format!("{host}:{NAMESERVER_PORT}"), requests::route(topic)).await?.body)?)
     }
 
     /// The replica groups, if all NameServers agree on them and know all their members.

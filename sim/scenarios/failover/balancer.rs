@@ -35,8 +35,13 @@ impl Balancer {
         let is_up = stage.members[0].iter().map(|member| (*member, AtomicBool::new(true))).collect();
         let balancer =
             Arc::new(Balancer { stage: stage.clone(), env: stage.world.env(node), is_up, turn: AtomicUsize::new(0) });
-        stage.world.spawn(node, Arc::clone(&balancer).accept(node));
+        balancer.forward_port(node, BROKER_PORT);
         balancer
+    }
+
+    /// Passes the connections at this port on to the same port of a member.
+    pub fn forward_port(self: &Arc<Self>, node: NodeId, port: u16) {
+        self.stage.world.spawn(node, Arc::clone(self).accept(node, port));
     }
 
     pub fn mark(&self, member: NodeId, is_up: bool) {
@@ -47,16 +52,16 @@ impl Balancer {
         self.is_up[&member].load(Ordering::Relaxed)
     }
 
-    async fn accept(self: Arc<Self>, node: NodeId) {
-        let address = SocketAddr::new(self.stage.world.ip(node).into(), BROKER_PORT);
+    async fn accept(self: Arc<Self>, node: NodeId, port: u16) {
+        let address = SocketAddr::new(self.stage.world.ip(node).into(), port);
         let mut listener = self.env.net.listen(address).await.expect("the machine has no other program");
         while let Ok((client, _)) = listener.accept().await {
-            self.stage.world.spawn(node, Arc::clone(&self).serve(client));
+            self.stage.world.spawn(node, Arc::clone(&self).serve(client, port));
         }
     }
 
-    async fn serve(self: Arc<Self>, mut client: Box<dyn Stream>) {
-        let Some((member, mut server)) = self.connect().await else { return };
+    async fn serve(self: Arc<Self>, mut client: Box<dyn Stream>, port: u16) {
+        let Some((member, mut server)) = self.connect(port).await else { return };
         let mut requests = Vec::new();
         let mut responses = Vec::new();
         let closed = poll_fn(|cx| match forward(cx, &mut *client, &mut *server, &mut requests) {
@@ -71,13 +76,13 @@ impl Balancer {
         select(pin!(closed), pin!(marked_down)).await;
     }
 
-    async fn connect(&self) -> Option<(NodeId, Box<dyn Stream>)> {
+    async fn connect(&self, port: u16) -> Option<(NodeId, Box<dyn Stream>)> {
         let mut members = self.stage.members[0].clone();
         let first = self.turn.fetch_add(1, Ordering::Relaxed) % members.len();
         members.rotate_left(first);
         members.retain(|member| self.is_up(*member));
         for member in members {
-            let address = self.stage.address(member);
+            let address = format!("{}:{port}", self.stage.world.ip(member));
             let connected = select(self.env.net.connect(&address), self.env.clock.sleep(CONNECT_LIMIT)).await;
             if let Either::Left((Ok(server), _)) = connected {
                 return Some((member, server));

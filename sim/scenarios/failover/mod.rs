@@ -4,6 +4,7 @@
 //! One with clients of its own calls the four steps of [`crate::stage::Stage`] itself.
 
 mod balancer;
+mod balancer_stops;
 mod caller;
 mod drafts;
 mod proxied;
@@ -58,6 +59,7 @@ pub const SUBJECT: Subject = Subject {
         (stale_routes::LIBRARY, 2),
         (service_address::FOLLOWING, 2),
         (service_address::BALANCED, 2),
+        (balancer_stops::STOPS, 1),
         (cut_off::CUT_OFF, 6),
         (cut_off::ONLY_CONTROLLERS, 1),
         (cut_off::FORWARDED, 2),
@@ -94,6 +96,7 @@ pub const SUBJECT: Subject = Subject {
 
 /// The marks that only these scenarios reach.
 pub const MARKS: &[&str] = &[
+    "health warned of a stopped balancer",
     "another master was elected",
     "sends went on at the successor of a stuck master",
     "a doubted member was elected",

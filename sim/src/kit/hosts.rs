@@ -31,6 +31,8 @@ pub(crate) struct Wanted {
     pub runs: bool,
     /// Each time that the name is used again, its members get new folders.
     pub generation: u32,
+    /// The one machine on which its member does not run.
+    pub stopped_at: Option<NodeId>,
 }
 
 #[derive(Clone)]
@@ -111,10 +113,11 @@ impl Hosts {
     async fn keep_member(self, node: NodeId, group: usize) -> anyhow::Result<()> {
         let env = self.env(node, &broker_name(group));
         loop {
-            let generation = self.until(&env, group, |wanted| wanted.runs).await.generation;
+            let runs = move |wanted: Wanted| wanted.runs && wanted.stopped_at != Some(node);
+            let generation = self.until(&env, group, runs).await.generation;
             let address = SocketAddr::new(self.world.ip(node).into(), BROKER_PORT + 100 * group as u16);
             let member = BrokerHandle::start_with(&env, self.settings(node, group, generation)?, address).await?;
-            let is_over = move |wanted: Wanted| !wanted.runs || wanted.generation != generation;
+            let is_over = move |wanted: Wanted| !runs(wanted) || wanted.generation != generation;
             let failure = match select(self.until(&env, group, is_over).boxed(), member.failed().boxed()).await {
                 Either::Left(_) => None,
                 Either::Right((why, _)) => Some(why),

@@ -1,7 +1,7 @@
 //! [`Node`]: a broker's environment, addresses, settings and role.
 
 use std::net::{Ipv6Addr, SocketAddr};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
 use super::{NameServers, Settings};
 use crate::actors::failover::{Failover, Phase};
@@ -22,6 +22,8 @@ pub(crate) struct Node {
     /// The address that clients were to connect to at the start; it is part of message ids.
     pub advertised: SocketAddr,
     listen_port: u16,
+    /// Set once it serves gRPC clients.
+    pub grpc_port: OnceLock<u16>,
     /// The address that slaves replicate from.
     pub ha_address: SocketAddr,
     /// Master or slave. Only the `Broker` actor changes it.
@@ -86,6 +88,7 @@ impl Node {
         let statistics = Statistics::new(env.clock.monotonic_ms(), config.topics_max);
         Arc::new(Node {
             started: env.clock.now(),
+            grpc_port: OnceLock::new(),
             unique_keys: Arc::new(UniqueKeys::new(advertised.ip(), (incarnation >> 32) as u32, incarnation as u32)),
             flow: ByteBudget::new(config.in_flight_bytes_per_broker),
             other_flow: ByteBudget::new(config.in_flight_request_bytes_per_broker),

@@ -14,7 +14,9 @@ mod nameserver_settings;
 mod own_secret;
 mod peers;
 mod reach;
+mod probe;
 mod roster;
+mod service;
 #[cfg(test)]
 mod tests;
 mod unfinished;
@@ -25,15 +27,14 @@ use std::ops::Range;
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::{join5, join_all};
-use futures::stream::{self, StreamExt};
+use futures::future::{join, join3, join_all};
 
 pub(super) use self::differences::differing_users;
 use self::findings::Finding;
 pub use self::findings::State;
+pub use self::probe::probe;
 use self::reach::Reach;
-use super::memberships::find_cut_off;
-use super::{survey_of, Broker, Survey};
+use super::{survey_of, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
 use crate::admin::text::count;
 use crate::admin::{record, Cluster};
 use crate::broker::admin::health::{skew_text, CLOCK};
@@ -43,7 +44,7 @@ use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::{BrokerData, ClusterInfo};
 use crate::proto::remoting::response;
 
-/// Brokers that are asked at a time: a dead host takes a whole timeout.
+/// Requests at a time to servers that have responded.
 const PROBES_MAX: usize = 32;
 
 #[derive(Debug, Args)]
@@ -56,15 +57,7 @@ pub struct HealthArgs {
 /// Why a broker with this runtime information fails the check, whatever the state of the others.
 pub fn own_failure(runtime: BTreeMap<String, String>) -> Option<String> {
     // Without the others, a slave would be found to have no master.
-    let broker = Broker {
-        cluster: Default::default(),
-        name: Default::default(),
-        id: 0,
-        address: Default::default(),
-        state: Ok(runtime),
-        replication: None,
-        membership: None,
-    };
+    let broker = Broker { state: Ok(runtime), ..Broker::unasked("", "", 0, "") };
     let (state, what) = findings::of_registered(&broker, &[], None);
     (state == State::Failed).then_some(what)
 }
@@ -73,7 +66,7 @@ record! {
     /// One finding.
     HealthCheck, "";
     state: State, "STATE";
-    /// `nameserver`, `controller`, `replicas`, `broker` or `cluster`.
+    /// `nameserver`, `controller`, `replicas`, `broker`, `service`, `probe` or `cluster`.
     kind: &'static str, "KIND";
     /// The broker name, if it is about one.
     name: Option<String>, "NAME";
@@ -92,23 +85,52 @@ impl HealthCheck {
 /// What each NameServer says of the brokers.
 type Answers = [(String, Result<ClusterInfo, Error>)];
 
+/// The brokers of one table of routes, and when they were asked.
+struct Surveyed {
+    table: BTreeMap<String, BrokerData>,
+    survey: Survey,
+    asked: Range<Millis>,
+}
+
+impl Surveyed {
+    async fn ask(cluster: &Cluster, table: BTreeMap<String, BrokerData>, controllers: Option<Controllers>) -> Surveyed {
+        let began = cluster.now();
+        let survey = survey_of(cluster, &table, controllers).await;
+        Surveyed { table, survey, asked: began..cluster.now() }
+    }
+
+    /// By the first NameServer that responds.
+    async fn ask_at_once(cluster: &Cluster) -> Surveyed {
+        let (routes, controllers) = join(cluster.admin.clusters(), cluster.admin.controllers()).await;
+        Surveyed::ask(cluster, routes.unwrap_or_default().broker_addr_table, controllers.ok().flatten()).await
+    }
+}
+
 /// Bad health is a result, not a failure.
+///
+/// NameServers and brokers are asked side by side, and later steps leave out those that have not responded. So a silent
+/// host costs one time-out.
 pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
-    let answers = cluster.admin.each_nameserver().await;
+    let (answers, mut surveyed) = join(cluster.admin.each_nameserver(), Surveyed::ask_at_once(cluster)).await;
     let responding: Vec<&str> = answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(at, _)| &**at).collect();
-    let controllers = if responding.is_empty() { None } else { cluster.admin.controllers().await.ok().flatten() };
-    let best = best_informed(&answers, controllers.as_ref());
-    let table = best.map(|info| info.broker_addr_table.clone()).unwrap_or_default();
-    let asked_at = cluster.now();
-    let mut survey = survey_of(cluster, table, controllers).await;
-    let clocks = clock_rows(&survey.all, asked_at..cluster.now());
+    let best = best_informed(&answers, surveyed.survey.controllers.as_ref());
+    if let Some(better) = best.map(|info| &info.broker_addr_table).filter(|table| **table != surveyed.table) {
+        surveyed = Surveyed::ask(cluster, better.clone(), surveyed.survey.controllers).await;
+    }
+    let Surveyed { survey, asked, .. } = surveyed;
+    let clocks = clock_rows(&survey.all, asked);
     let known = if responding.is_empty() { None } else { Some(cluster.admin.known_groups().await) };
-    let (mut reach, differences, refusals, (), warnings) = join5(
-        Reach::ask(cluster, &responding, survey.controllers.as_ref()),
-        differences::find(cluster, &survey.all),
-        peers::find(cluster, &survey.all),
-        find_cut_off(cluster, &survey.all, &mut survey.unlisted),
-        join_all(responding.iter().map(|address| cluster.admin.nameserver_warning(address))),
+    let ((mut reach, differences, refusals), (unrouted, services, warnings)) = join(
+        join3(
+            Reach::ask(cluster, &responding, survey.controllers.as_ref()),
+            Box::pin(differences::find(cluster, &survey.all)),
+            peers::find(cluster, &survey.all),
+        ),
+        join3(
+            unrouted_rows(cluster, &survey),
+            Box::pin(service::find(cluster, &responding, &survey.all)),
+            join_all(responding.iter().map(|address| cluster.admin.nameserver_warning(address))),
+        ),
     )
     .await;
 
@@ -124,7 +146,8 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         reach.peers.clear();
     }
     rows.extend(surveyed_rows(&survey, &reach));
-    rows.extend(unrouted_rows(cluster, &survey).await);
+    rows.extend(unrouted);
+    rows.extend(services);
     if let Some(Ok(known)) = &known {
         rows.retain(|row| row.name.as_ref().is_none_or(|name| !known.retired.contains(name) || survey.has(name)));
         rows.extend(roster::rows(known, &rows));
@@ -244,10 +267,10 @@ async fn unrouted_rows(cluster: &Cluster, Survey { all, unlisted, controllers }:
     unrouted.retain(|unrouted| all.iter().all(|broker| broker.address != unrouted.address));
     let probe = async |unrouted: UnroutedBroker| {
         let UnroutedBroker { address, broker_id: id, broker_name: name, cluster: of, lost } = unrouted;
-        let state = cluster.admin.broker_state(&address).await;
-        let broker = Broker { cluster: of, name, id, address, state, replication: None, membership: None };
+        let state = within(cluster, SIGN_OF_LIFE_LIMIT, &address, cluster.admin.broker_state(&address)).await;
+        let broker = Broker { state, ..Broker::unasked(&of, &name, id, &address) };
         let finding = findings::of_unrouted(&broker, lost, all)?;
         Some(HealthCheck::new("broker", Some(&broker.name), &broker.address, finding))
     };
-    stream::iter(unrouted).map(probe).buffered(PROBES_MAX).collect::<Vec<_>>().await.into_iter().flatten().collect()
+    join_all(unrouted.into_iter().map(probe)).await.into_iter().flatten().collect()
 }

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 
-use super::memberships::{find_cut_off, Membership, Unlisted};
+use super::memberships::{Membership, Unlisted};
 use super::{survey, Broker, Survey, SyncState};
 use crate::admin::{record, Cluster, NoArgs};
 
@@ -41,8 +41,7 @@ record! {
 }
 
 pub async fn list(cluster: Cluster, _: NoArgs) -> Result<Vec<BrokerProcess>> {
-    let Survey { all, mut unlisted, controllers } = survey(&cluster).await?;
-    find_cut_off(&cluster, &all, &mut unlisted).await;
+    let Survey { all, unlisted, controllers } = survey(&cluster).await?;
     let registered = all.iter().map(|broker| registered(broker, &all));
     let mut rows: Vec<_> = registered.chain(unlisted.into_iter().map(absent)).collect();
     rows.sort_by(|one, other| one.broker.cmp(&other.broker));

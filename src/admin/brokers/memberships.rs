@@ -66,7 +66,7 @@ pub(super) struct Unlisted {
     pub membership: Option<Membership>,
     /// It is running, and not yet in the routes.
     pub is_joining: bool,
-    /// It responds, but its heartbeats do not arrive. Only [`find_cut_off`] sets this.
+    /// It responds, but its heartbeats do not arrive.
     pub is_cut_off: bool,
 }
 
@@ -116,10 +116,10 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
 }
 
 /// Asks the members that the controllers do not hear: they may be running behind a broken link.
-pub(super) async fn find_cut_off(cluster: &Cluster, all: &[Broker], unlisted: &mut [Unlisted]) {
+pub(super) async fn find_cut_off(cluster: &Cluster, routed: &[String], unlisted: &mut [Unlisted]) {
     // Whoever responds at the address of a wiped disk is its successor.
     let joining = unlisted.iter().filter(|member| member.is_joining).map(|member| member.address.clone());
-    let taken: Vec<String> = all.iter().map(|broker| broker.address.clone()).chain(joining).collect();
+    let taken: Vec<String> = routed.iter().cloned().chain(joining).collect();
     let ask = async |member: &mut Unlisted| {
         member.is_cut_off = responds(cluster, cluster.admin.broker_state(&member.address)).await;
     };

@@ -10,6 +10,7 @@ pub mod import;
 pub mod inspect;
 pub mod kv;
 pub mod list;
+pub mod may_stop;
 pub mod orders;
 pub mod promote;
 pub mod replica_groups;
@@ -29,13 +30,13 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::Result;
-use futures::future::{select, Either};
+use futures::future::{join, join_all, select, Either};
 
 use self::memberships::{Membership, Unlisted};
 use crate::admin::text::{size, span};
 use crate::admin::Cluster;
 use crate::broker::admin::health::KNOWN_SLAVES;
-use crate::client::Controllers;
+use crate::client::{Controllers, Error};
 use crate::proto::body::{BrokerData, HaConnectionRuntimeInfo, HaRuntimeInfo};
 use crate::proto::remoting::response;
 
@@ -49,7 +50,7 @@ struct Broker {
     id: i64,
     address: String,
     /// Its own words, or why there are none.
-    state: Result<BTreeMap<String, String>, crate::client::Error>,
+    state: Result<BTreeMap<String, String>, Error>,
     /// How replication stands there, if it tells.
     replication: Option<HaRuntimeInfo>,
     /// In a group with automatic failover.
@@ -57,6 +58,28 @@ struct Broker {
 }
 
 impl Broker {
+    /// Its state is empty until [`Broker::ask`].
+    fn unasked(cluster: &str, name: &str, id: i64, address: &str) -> Broker {
+        Broker {
+            cluster: cluster.to_owned(),
+            name: name.to_owned(),
+            id,
+            address: address.to_owned(),
+            state: Ok(BTreeMap::new()),
+            replication: None,
+            membership: None,
+        }
+    }
+
+    async fn ask(&mut self, cluster: &Cluster) {
+        let admin = &cluster.admin;
+        self.state = admin.broker_state(&self.address).await;
+        if matches!(self.state, Ok(_) | Err(Error::Refused { .. })) {
+            // RocketMQ before 5.0 does not know the question.
+            self.replication = admin.replication(&self.address).await.ok();
+        }
+    }
+
     fn text(&self, key: &str) -> Option<&str> {
         self.state.as_ref().ok()?.get(key).map(String::as_str)
     }
@@ -64,7 +87,7 @@ impl Broker {
     /// Why it has no state to show.
     fn silence(&self) -> &'static str {
         match self.state {
-            Err(crate::client::Error::Refused { code: response::NO_PERMISSION, .. }) => "no access",
+            Err(Error::Refused { code: response::NO_PERMISSION, .. }) => "no access",
             _ => "does not answer",
         }
     }
@@ -153,35 +176,42 @@ async fn survey(cluster: &Cluster) -> Result<Survey> {
     let table = cluster.admin.clusters().await?.broker_addr_table;
     cluster.name_lost_brokers().await;
     // Whether the NameServers respond is known from the request for the table.
-    Ok(survey_of(cluster, table, cluster.admin.controllers().await.ok().flatten()).await)
+    Ok(survey_of(cluster, &table, cluster.admin.controllers().await.ok().flatten()).await)
 }
 
-async fn survey_of(cluster: &Cluster, table: BTreeMap<String, BrokerData>, controllers: Option<Controllers>) -> Survey {
-    let mut all = ask_brokers(cluster, table).await;
-    let unlisted = controllers.as_ref().map_or_else(Vec::new, |controllers| memberships::assign(controllers, &mut all));
+/// Asks all brokers side by side, so that a silent host costs one time-out however many it has.
+async fn survey_of(
+    cluster: &Cluster,
+    table: &BTreeMap<String, BrokerData>,
+    controllers: Option<Controllers>,
+) -> Survey {
+    let mut all = Vec::new();
+    for (name, data) in table {
+        all.extend(data.broker_addrs.iter().map(|(id, address)| Broker::unasked(&data.cluster, name, *id, address)));
+    }
+    let mut unlisted = controllers.as_ref().map_or_else(Vec::new, |known| memberships::assign(known, &mut all));
+    let routed = Vec::from_iter(all.iter().map(|broker| broker.address.clone()));
+    let asked = join_all(all.iter_mut().map(|broker| broker.ask(cluster)));
+    join(asked, memberships::find_cut_off(cluster, &routed, &mut unlisted)).await;
     Survey { all, unlisted, controllers }
 }
 
-async fn ask_brokers(cluster: &Cluster, table: BTreeMap<String, BrokerData>) -> Vec<Broker> {
-    let mut brokers = Vec::new();
-    for (name, data) in table {
-        for (id, address) in data.broker_addrs {
-            let state = cluster.admin.broker_state(&address).await;
-            // RocketMQ before 5.0 does not know the question.
-            let replication = cluster.admin.replication(&address).await.ok();
-            let cluster = data.cluster.clone();
-            let name = name.clone();
-            brokers.push(Broker { cluster, name, id, address, state, replication, membership: None });
-        }
-    }
-    brokers
+/// Whether the server responds to `request` soon, if only with a refusal.
+async fn responds<T>(cluster: &Cluster, request: impl Future<Output = Result<T, Error>>) -> bool {
+    matches!(within(cluster, SIGN_OF_LIFE_LIMIT, "", request).await, Ok(_) | Err(Error::Refused { .. }))
 }
 
-/// Whether the server responds to `request` soon, if only with a refusal.
-async fn responds<T>(cluster: &Cluster, request: impl Future<Output = Result<T, crate::client::Error>>) -> bool {
-    let request = pin!(request);
-    let outcome = select(request, cluster.env.clock.sleep(SIGN_OF_LIFE_LIMIT)).await;
-    matches!(outcome, Either::Left((Ok(_) | Err(crate::client::Error::Refused { .. }), _)))
+/// The outcome of a request to `address`, or its time-out after `limit`.
+async fn within<T>(
+    cluster: &Cluster,
+    limit: Duration,
+    address: &str,
+    request: impl Future<Output = Result<T, Error>>,
+) -> Result<T, Error> {
+    match select(pin!(request), cluster.env.clock.sleep(limit)).await {
+        Either::Left((outcome, _)) => outcome,
+        Either::Right(_) => Err(Error::TimedOut { address: address.to_owned(), limit_ms: limit.as_millis() as u64 }),
+    }
 }
 
 /// The name and the master's address of a broker that is called by its name or, as Apache's tools do, by an address.

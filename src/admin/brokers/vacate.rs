@@ -7,6 +7,7 @@ use clap::Args;
 
 use super::controllers::{give_order, leader, no_controller};
 use super::host;
+use super::may_stop::objections;
 use crate::admin::moving::named;
 use crate::admin::text::words;
 use crate::admin::{note, Cluster, Failure};
@@ -47,7 +48,9 @@ pub async fn vacate(cluster: Cluster, VacateArgs { host: typed, undo }: VacateAr
         note!(cluster, "{vacated} can have masters again");
         return Ok(());
     }
-    warn_of_outage(&cluster, all, &vacated).await;
+    for objection in objections(&cluster, &vacated).await.unwrap_or_default() {
+        note!(cluster, "warning: {vacated} may not stop now: {objection}");
+    }
     let mut left = masters_on(&known.roster, &vacated);
     let limit = MOVE_LIMIT * left.len() as u32;
     let has_none = async || {
@@ -77,29 +80,6 @@ async fn as_advertised(cluster: &Cluster, all: &Controllers, name: &str) -> Stri
     let addresses = cluster.env.net.resolve(name).await.unwrap_or_default();
     let found = hosts.into_iter().find(|host| values::ip(host).is_some_and(|ip| addresses.contains(&ip)));
     found.unwrap_or(name).to_owned()
-}
-
-/// Warns if an in-sync set or the controllers' majority needs the host.
-async fn warn_of_outage(cluster: &Cluster, all: &Controllers, vacated: &str) {
-    let needs_host = |name: &&String| {
-        all.managed(name).is_some_and(|(group, report)| {
-            let in_sync = group.trusted().filter(|id| report.living.contains_key(id));
-            let (here, elsewhere): (Vec<_>, Vec<_>) =
-                in_sync.filter_map(|id| group.members.get(&id)).partition(|member| member.host() == vacated);
-            !here.is_empty() && elsewhere.len() < group.min_in_sync.max(1)
-        })
-    };
-    let groups = named(all.overview.groups.keys().filter(needs_host));
-    if !groups.is_empty() {
-        note!(cluster, "warning: if {vacated} stops now, sends to {groups} fail: too few other members are in sync");
-    }
-    let mut voters_left = 0;
-    for voter in all.voters().filter(|voter| all.reaches(voter) == Some(true)) {
-        voters_left += usize::from(as_advertised(cluster, all, host(&voter.address)).await != vacated);
-    }
-    if 2 * voters_left <= all.voters().count() {
-        note!(cluster, "warning: if {vacated} stops now, the controllers have no majority, and elect no master");
-    }
 }
 
 /// A master has moved once the routes show its successor.

@@ -22,6 +22,9 @@ pub(crate) const PAUSED_TOPICS: &str = "pausedTopics";
 /// The first topics that have more write queues than key queues here.
 pub(crate) const TOPICS_WITH_UNUSED_QUEUES: &str = "topicsWithUnusedQueues";
 
+/// The port at which this broker serves gRPC clients, if it does.
+pub(crate) const GRPC_PORT: &str = "grpcPort";
+
 /// The broker's wall-clock time, in ms.
 pub(crate) const CLOCK: &str = "clockMillis";
 

@@ -1,5 +1,7 @@
 //! Cluster administration: topics, groups, offsets, routes, message queries and statistics. Start with [`Admin`].
 
+#[cfg(feature = "operations")]
+mod as_client;
 mod brokers;
 mod controllers;
 mod departed;

@@ -146,13 +146,13 @@ impl Admin {
         Ok(entries.queue_data.first().map(|entry| entry.physic_offset))
     }
 
-    /// Stores a message in the first queue of `topic` at the broker of `beside`. That topic needs no route, and is created if it is missing.
-    pub(crate) async fn append_beside(&self, beside: &MessageQueue, topic: &str, body: Vec<u8>) -> Result<(), Error> {
+    /// A send to the first queue of `topic`. A broker that lacks the topic creates it from `template`, if it has that.
+    pub(super) fn send_request(&self, topic: &str, template: &str, body: Vec<u8>) -> Command {
         let born = self.client.env.clock.now().0.to_string();
         let fields = [
             ("producerGroup", "metaq-tools"),
             ("topic", topic),
-            ("defaultTopic", AUTO_CREATE_TOPIC),
+            ("defaultTopic", template),
             ("defaultTopicQueueNums", "1"),
             ("queueId", "0"),
             ("sysFlag", "0"),
@@ -160,7 +160,12 @@ impl Admin {
             ("flag", "0"),
         ];
         let command = Command::request(request::SEND_MESSAGE).with_body(body);
-        let command = fields.into_iter().fold(command, |command, (name, value)| command.with(name, value));
+        fields.into_iter().fold(command, |command, (name, value)| command.with(name, value))
+    }
+
+    /// Stores a message in the first queue of `topic` at the broker of `beside`. That topic needs no route, and is created if it is missing.
+    pub(crate) async fn append_beside(&self, beside: &MessageQueue, topic: &str, body: Vec<u8>) -> Result<(), Error> {
+        let command = self.send_request(topic, AUTO_CREATE_TOPIC, body);
         let mut retry = Retry::every(&self.client.env.clock, Duration::from_millis(500)).at_most(APPEND_ATTEMPTS - 1);
         let mut is_first = true;
         loop {

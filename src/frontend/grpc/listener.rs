@@ -84,6 +84,9 @@ impl GrpcPort {
         threads: Arc<SessionThreads>,
     ) -> GrpcPort {
         let env = &backend.node.env;
+        if let Ok(address) = listener.local_addr() {
+            backend.node.grpc_port.get_or_init(|| address.port());
+        }
         let listener = admission::for_clients(env, listener, &budget, backend.node.settings().config.sessions_max);
         let stop = Arc::<Stop>::default();
         let logged = Mutex::new(LogLimit::new(LOG_EVERY));

@@ -370,6 +370,7 @@ export const TEXTS = new Map([
   ["member", "成员"],
   ["ms", "毫秒"],
   ["nameserver", "NameServer"],
+  ["service", "服务地址"],
   ["no", "否"],
   ["normal", "普通"],
   ["ok", "正常"],

@@ -1,9 +1,12 @@
-//! When the certificates that a process presents expire.
+//! When the certificates that a process presents expire, and which hosts they name.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use rustls::client::verify_server_name;
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::server::ParsedCertificate;
 use time::{Duration, OffsetDateTime};
 use yasna::{ASN1Result, BERReader, Tag};
 
@@ -22,6 +25,7 @@ pub(crate) struct Expiry {
 }
 
 struct InUse {
+    certificate: CertificateDer<'static>,
     own: Validity,
     /// When all certificates of its file are valid.
     chain: Validity,
@@ -54,8 +58,9 @@ impl Expiry {
             return Err(format!("{}: the certificate {fault}", path.display()));
         }
         let both = |a: Validity, b: Validity| Validity { from: a.from.max(b.from), until: a.until.min(b.until) };
+        let certificate = chain[0].clone();
         let chain = chain[1..].iter().flat_map(|der| Validity::of(der)).fold(own, both);
-        self.in_use().insert(side, InUse { own, chain, logged: None });
+        self.in_use().insert(side, InUse { certificate, own, chain, logged: None });
         self.remind();
         Ok(())
     }
@@ -75,6 +80,14 @@ impl Expiry {
     /// Of the certificates that are not valid, or not for long.
     pub(crate) fn warnings(&self) -> Vec<String> {
         self.in_use().iter().filter_map(|(side, certificate)| certificate.warning(side, self.now())).collect()
+    }
+
+    /// Whether clients that verify the server's certificate refuse it for this host.
+    pub(crate) fn lacks_name(&self, host: &str) -> bool {
+        let in_use = self.in_use();
+        let certificate = in_use.get("server").and_then(|it| ParsedCertificate::try_from(&it.certificate).ok());
+        let name = ServerName::try_from(host).ok();
+        certificate.zip(name).is_some_and(|(certificate, name)| verify_server_name(&certificate, &name).is_err())
     }
 
     /// When each side's chain expires, in seconds since 1970.

@@ -9,7 +9,7 @@ use crate::actors::broker::transaction_checker::HalfMessages;
 use crate::actors::state::tier::Concern;
 use crate::actors::state::{Log, LongPolls, Node, Replication, Tables};
 use crate::broker::admin::digests;
-use crate::broker::admin::health::{skew_text, Health, CLOCK, TIER_BACKUP_AGE, TIER_BYTES};
+use crate::broker::admin::health::{skew_text, Health, CLOCK, GRPC_PORT, TIER_BACKUP_AGE, TIER_BYTES};
 use crate::broker::admin::timers::TIMER_LAST_DUE;
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::BrokerError;
@@ -54,6 +54,7 @@ impl Status<'_> {
         };
         let mut table = runtime_info(&facts, &log.store, &node.statistics, &self.health());
         table.insert(CLOCK.to_owned(), facts.wall.0.to_string());
+        table.extend(node.grpc_port.get().map(|port| (GRPC_PORT.to_owned(), port.to_string())));
         table.extend(self.timer.last_due().map(|time| (TIMER_LAST_DUE.to_owned(), time.0.to_string())));
         if let Some(status) = log.tier.get().map(|tier| tier.status()) {
             table.insert(TIER_BYTES.to_owned(), status.bytes.to_string());
@@ -117,6 +118,13 @@ impl Status<'_> {
         health.warnings.extend(node.env.checked_clock.iter().flat_map(|clock| clock_warnings(clock)));
         // No error, even once expired: replicas would stop being ready together, also for clients that do not verify.
         health.warnings.extend(node.entrance.iter().flat_map(|entrance| entrance.expiry().warnings()));
+        let service_host = settings.extra.service_host();
+        if node.entrance.as_ref().is_some_and(|entrance| entrance.expiry().lacks_name(service_host)) {
+            health.warnings.push(format!(
+                "its certificate does not name {service_host}, the host of its service address: clients that verify it \
+                 fail whenever it is the master"
+            ));
+        }
         // Sends and local reads go on until the disk is full. But a store that has lost its bucket must not stay in service.
         if let Some(tier) = log.tier.get() {
             let notices = tier.report().notices.clone();

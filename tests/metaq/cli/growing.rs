@@ -245,6 +245,7 @@ fn gr_9_one_process_runs_several_groups_and_keeps_their_number() {
         ["broker-c", "broker-d"].map(|name| server.http().get(&format!("/masterz?broker={name}")).status),
         [200, 503]
     );
+    assert_eq!(server.http().get("/masterz?any").status, 200);
     assert!(server.stop().says("group{name=broker-c}"));
 
     let refused = Process::spawn(serve::up(data.path(), &["--groups", "2"])).ended();

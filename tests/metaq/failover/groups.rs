@@ -193,10 +193,17 @@ fn gr_9_three_nodes_grow_one_by_one_and_a_host_is_vacated() {
     trio.until("cluster health", |ran| ran.err.ends_with("healthy\n"));
     let masters = || trio.rows("cluster groups", "{master}");
     let vacated = masters().split('|').next().unwrap().to_owned();
-    assert!(!trio.exits(&format!("cluster vacate {vacated}"), 0, "has no master").says("stops now"));
+    assert!(!trio.exits(&format!("cluster vacate {vacated}"), 0, "has no master").says("may not stop"));
+    trio.exits(&format!("cluster may-stop {vacated} --wait 60s"), 0, "may stop");
     let now = masters();
     assert!(hosts.iter().all(|host| now.contains(host) == (*host != vacated)), "{now}");
     trio.fails("cluster vacate nowhere", 1, &["has a member on `nowhere`"]);
+    // DP-1: the balancer sends the NameServer's and the gRPC port to the hosts that have any master.
+    let passes = |host: &String| HttpPort(format!("{host}:11082")).get("/masterz?any").status == 200;
+    assert!(hosts.iter().all(|host| passes(host) == (*host != vacated)));
+    trio.kill(hosts.iter().position(|host| *host == vacated).unwrap());
+    let next = hosts.iter().find(|host| **host != vacated).unwrap();
+    trio.until(&format!("cluster may-stop {next}"), |ran| ran.code == Some(1) && ran.says("sends to broker-a need 2"));
 }
 
 #[test]

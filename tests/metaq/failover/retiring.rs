@@ -54,7 +54,7 @@ fn gp_10_vacate_takes_the_name_of_a_peer_and_warns_of_an_outage() {
     server.until("broker promote broker-a --force --yes", |ran| ran.code == Some(0) || ran.says("no slave"));
     server.until("send T x", |ran| ran.code == Some(0));
     let vacating = Process::spawn(server.command("cluster vacate localhost"));
-    vacating.wait_for("if 127.0.0.1 stops now, sends to broker-a fail");
+    vacating.wait_for("127.0.0.1 may not stop now: sends to broker-a need 1 member");
     vacating.wait_for("the controllers have no majority");
 }
 

@@ -128,3 +128,34 @@ fn init_keeps_secrets_private_and_overwrites_nothing() {
     let ended = run(&["up", "--data", data.to_str().unwrap(), "--secure-dir", dir]);
     assert!(ended.code == Some(1) && ended.says("has no cert.pem") && !data.exists(), "{ended:?}");
 }
+
+#[test]
+fn dp_3_a_further_host_gets_the_shared_names() {
+    let directory = TempDir::new().unwrap();
+    init(directory.path(), &["--hosts", "a", "--service-address", "mq.test:10911", "--also-name", "old.test"]);
+    let made = directory.path().join("made");
+    assert_eq!(run(&["secure", "add", "d", made.to_str().unwrap()]).code, Some(0));
+    let pem = std::fs::read_to_string(made.join("d/cert.pem")).unwrap();
+    let body: String = pem.lines().filter(|line| !line.starts_with('-')).collect();
+    let certificate = base64::Engine::decode(&base64::prelude::BASE64_STANDARD, body).unwrap();
+    assert!(["mq.test", "old.test"].iter().all(|name| String::from_utf8_lossy(&certificate).contains(name)));
+
+    std::fs::remove_file(made.join("names")).unwrap();
+    assert!(run(&["secure", "add", "e", made.to_str().unwrap()]).says("names only the host"), "as with 0.4.0's folder");
+}
+
+#[test]
+fn dp_3_a_node_warns_if_its_certificate_lacks_the_service_host() {
+    let directory = TempDir::new().unwrap();
+    let host = format!("localhost:{}", free_port());
+    let mut line = arguments(init(directory.path(), &["--hosts", &host]).lines().next().unwrap());
+    let port = free_port();
+    // A single node with failover would get no master.
+    line.truncate(line.iter().position(|word| word == "--peers").unwrap());
+    line.extend(["--service-address".to_owned(), format!("127.0.0.1:{port}")]);
+    let _node = start(directory.path(), &line, port);
+    let [secret, ca] = ["admin.secret", "ca.pem"].map(|file| directory.path().join("made").join(file));
+    let login = format!("--user admin --secret-file {} --tls-ca {}", secret.display(), ca.display());
+    Tools::new(host)
+        .until(&format!("cluster health {login}"), |ran| ran.says("its certificate does not name 127.0.0.1"));
+}

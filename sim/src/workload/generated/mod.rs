@@ -30,6 +30,8 @@ use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
+/// INV-OP-4.
+pub(crate) const HEALTH_IS_TRUE: &str = "while health says `healthy`, a client can work";
 const TOPICS: [&str; 3] = ["apples", "pears", "plums"];
 /// The most that a topic has.
 const QUEUES: u32 = 4;

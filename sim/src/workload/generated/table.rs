@@ -271,6 +271,7 @@ pub const UNDRAWN: &[(&str, &str)] = &[
         "it adds, moves or removes a replica group; the scenario `replica_groups` draws it",
         "MARK_CHANGE, broker init, broker retire, cluster groups, cluster vacate",
     ),
+    ("it is about hosts; the scenario `may_stop` has it", "cluster may-stop"),
     ("it overrides a safeguard of the bucket; tests over TCP cover it", "tier shorten, tier take-over"),
     (
         "it starts a server, measures, or works on local files",

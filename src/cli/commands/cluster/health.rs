@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use clap::Args;
 
-use crate::admin::brokers::health::{check, HealthArgs, HealthCheck, State};
+use crate::admin::brokers::health::{check, probe, HealthArgs, HealthCheck, State};
 use crate::admin::text::{count, seconds};
 use crate::admin::{Cluster, Failure};
 use crate::cli::support::command::List;
@@ -26,6 +26,9 @@ pub(super) struct WatchedHealth {
     /// With `--watch`, exit after this time
     #[arg(long, value_name = "DURATION", value_parser = seconds, requires = "watch")]
     timeout: Option<Duration>,
+    /// Also send a message to each replica group and read it, at the address that clients use, and show the times
+    #[arg(long)]
+    probe: bool,
     #[command(flatten)]
     check: HealthArgs,
 }
@@ -40,7 +43,10 @@ async fn watch(cluster: Cluster, args: WatchedHealth, list: ListArgs) -> Result<
     let mut retry = Retry::every(&cluster.env.clock, Duration::from_secs(1)).within(limit.unwrap_or(Duration::MAX));
     let mut shown = None;
     loop {
-        let checks = check(&cluster, &args.check).await;
+        let mut checks = check(&cluster, &args.check).await;
+        if args.probe {
+            checks.extend(probe(&cluster).await);
+        }
         let healthy = checks.iter().all(|check| check.state != State::Failed);
         if shown.replace(checks.clone()).as_ref() != Some(&checks) {
             list.print(checks.clone())?;

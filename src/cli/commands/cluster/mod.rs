@@ -14,6 +14,7 @@ use self::health::WatchedHealth;
 use crate::admin::brokers::controllers::{self, ControllersArgs};
 use crate::admin::brokers::forget::{forget, ForgetArgs};
 use crate::admin::brokers::import::{import, ImportArgs};
+use crate::admin::brokers::may_stop::{may_stop, MayStopArgs};
 use crate::admin::brokers::replica_groups;
 use crate::admin::brokers::settings::set::{set, SetArgs};
 use crate::admin::brokers::settings::{self, ShowSettings};
@@ -44,6 +45,11 @@ enum ClusterCommand {
     Groups(List<NoArgs>),
     /// Move all masters off a host, until it has restarted
     Vacate(Change<VacateArgs>),
+    /// Say whether sends and elections go on if a host stops now; exit code 1 if not
+    ///
+    ///   metaq cluster may-stop b --wait 10m    wait for it, in a rolling restart
+    #[command(verbatim_doc_comment)]
+    MayStop(Change<MayStopArgs>),
     /// Check the health of NameServers and brokers; exit code 1 if a check fails
     ///
     ///   metaq cluster health --watch --exit-when-healthy    wait until it is up
@@ -132,6 +138,7 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
         ClusterCommand::List(it) => it.run_with(list_brokers),
         ClusterCommand::Groups(it) => it.run(replica_groups::list),
         ClusterCommand::Vacate(it) => it.run(vacate),
+        ClusterCommand::MayStop(it) => it.run(may_stop),
         ClusterCommand::Health(it) => health::run(it),
         ClusterCommand::Controllers(it) => it.run_with(async |cluster, args, confirm| {
             let afterwards = confirm.apply(controllers::change(cluster, args).await?, Listing::from).await?;

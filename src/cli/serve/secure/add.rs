@@ -8,7 +8,9 @@ use clap::Args;
 use serde_json::json;
 
 use super::folder::{AUTHORITY, INNER_CREDENTIALS};
-use super::init::{create_all, name, node, node_files, service, with_port, Node, AUTHORITY_KEY, BROKER_PORT, PEERS};
+use super::init::{
+    create_all, name, node, node_files, service, with_port, Node, AUTHORITY_KEY, BROKER_PORT, PEERS, SHARED_NAMES,
+};
 use crate::admin::text::{quoted, words};
 use crate::admin::Failure;
 use crate::cli::support::output::{say, tell};
@@ -33,7 +35,7 @@ pub struct AddArgs {
     /// The address of a load balancer in front of the replica group. It goes into the certificate and the start line
     #[arg(long, value_name = "HOST:PORT", value_parser = service)]
     service_address: Option<Node>,
-    /// Another host name or IP address for the certificate; repeatable
+    /// Another host name or IP address for the certificate, beside those that `metaq secure init` gave all hosts; repeatable
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = name)]
     also_name: Vec<String>,
     /// Print JSON
@@ -60,7 +62,12 @@ pub fn add(args: &AddArgs) -> Result<ExitCode> {
     };
     let shared = [(AUTHORITY, certificate), (INNER_CREDENTIALS, inner_credentials(&env, &args.dir)?)];
     let hosts = std::iter::once(&args.host).chain(&args.service_address).map(|it| &it.host);
-    let names = hosts.chain(&args.also_name).cloned().collect();
+    let mut names = Vec::from_iter(hosts.chain(&args.also_name).cloned());
+    for shared in shared_names(&env, args)? {
+        if !names.contains(&shared) {
+            names.push(shared);
+        }
+    }
     create_all(&env, &node_files(&authority, &folder, names, &shared).context("cannot make the certificate")?)?;
 
     let line = args.start_line(&folder, &peers);
@@ -112,6 +119,23 @@ impl AddArgs {
 fn read(env: &Env, file: &Path) -> Result<String> {
     let unreadable = || format!("cannot read {}", file.display());
     String::from_utf8(env.disk.read_to_end(file, FILE_BYTES_MAX).with_context(unreadable)?).with_context(unreadable)
+}
+
+/// The names that `secure init` has put into all certificates. Before 0.5.0 it did not record them.
+fn shared_names(env: &Env, args: &AddArgs) -> Result<Vec<String>> {
+    let file = args.dir.join(SHARED_NAMES);
+    if !env.disk.exists(&file) {
+        if args.also_name.is_empty() && args.service_address.is_none() {
+            tell!(
+                "warning: {} is missing, so the certificate names only the host; with a balancer, add `--also-name`",
+                file.display()
+            );
+        }
+        return Ok(Vec::new());
+    }
+    let text = read(env, &file)?;
+    let names = text.trim_start_matches('\u{feff}').split_whitespace();
+    names.map(|it| name(it).map_err(|why| anyhow!("{}: `{it}`: {why}", file.display()))).collect()
 }
 
 /// Those in the folders of the other hosts, which have to agree.

@@ -27,6 +27,8 @@ pub(super) const CONTEXT: &str = "cluster";
 pub(super) const AUTHORITY_KEY: &str = "ca.key";
 /// Holds the list of NameServers, for the lines of later hosts.
 pub(super) const PEERS: &str = "peers";
+/// Holds the names that all certificates have, such as the balancer's, one on each line.
+pub(super) const SHARED_NAMES: &str = "names";
 const NAMESERVER_PORT: u16 = 9876;
 pub(super) const BROKER_PORT: usize = 10911;
 /// From the broker's port of one node to that of the next on the same host.
@@ -131,7 +133,11 @@ pub(super) struct NewFile {
 
 impl NewFile {
     fn new(folder: &Path, name: &str, content: String) -> NewFile {
-        NewFile { path: folder.join(name), content, is_private: ![AUTHORITY, CERTIFICATE, PEERS].contains(&name) }
+        NewFile {
+            path: folder.join(name),
+            content,
+            is_private: ![AUTHORITY, CERTIFICATE, PEERS, SHARED_NAMES].contains(&name),
+        }
     }
 }
 
@@ -160,7 +166,10 @@ impl InitArgs {
         let authority = Authority::new(env.clock.now())?;
         let inner = new_inner_credentials(env);
         let secret = format!("{}\n", new_secret(env));
+        let shared_names =
+            Vec::from_iter(self.service_address.iter().map(|it| &it.host).chain(&self.also_name).cloned());
         let shared = [
+            (SHARED_NAMES, shared_names.iter().map(|name| format!("{name}\n")).collect()),
             (AUTHORITY, authority.certificate()),
             (AUTHORITY_KEY, authority.key()),
             (ADMIN_SECRET, secret.clone()),
@@ -169,13 +178,8 @@ impl InitArgs {
         let mut files = Vec::from(shared.map(|(name, content)| NewFile::new(&self.dir, name, content)));
         let for_nodes = [(AUTHORITY, authority.certificate()), (INNER_CREDENTIALS, inner), (ADMIN_SECRET, secret)];
         for node in &self.hosts {
-            let hosts = std::iter::once(node).chain(&self.service_address).map(|it| &it.host);
-            files.extend(node_files(
-                &authority,
-                &self.folder(node),
-                hosts.chain(&self.also_name).cloned().collect(),
-                &for_nodes,
-            )?);
+            let names = std::iter::once(&node.host).chain(&shared_names).cloned().collect();
+            files.extend(node_files(&authority, &self.folder(node), names, &for_nodes)?);
         }
         Ok(files)
     }

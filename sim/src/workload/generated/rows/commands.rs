@@ -6,8 +6,8 @@ use serde_json::Value;
 use super::super::client::{Client, Stop, Taken, TENANT};
 use super::super::intent::Intent;
 use super::super::model::{exactly, Call, Fact, Hold, Kind, Name, Outcome, Place, ABSENT, FACTS, KEPT, TOLD};
-use super::super::QUEUES;
-use super::reading::saw_lookup;
+use super::super::{HEALTH_IS_TRUE, QUEUES};
+use super::reading::{self, saw_lookup};
 use super::sending::{self, key_of, DEAD_LETTERS};
 use super::servers::{is_damaged, setting_value, SETTING, SETTING_BASE};
 use super::{groups, offsets, topics, GROUPS, POPPERS, PULLERS};
@@ -289,16 +289,31 @@ pub async fn health(c: &mut Client) -> Taken {
     let (call, findings) = c.command_with(Intent::new(), "cluster health", &[]).await?;
     let stage = &c.run.stage;
     let is_broken = stage.servers().into_iter().any(|node| !stage.is_spared(node) && !stage.world.is_up(node));
-    let failed = rows(&findings).find(|row| row["state"] == "failed");
+    let failed = rows(&findings).find(|row| row["state"] == "FAILED");
     let what = match failed {
         _ if call.calm_since.is_none() => return Ok(()),
         Some(row) if stage.plan.lasting.is_empty() => format!("`cluster health` fails: {}", row["what"]),
         None if is_broken && rows(&findings).all(|row| row["state"] == "ok") => {
             "`cluster health` misses a dead server".to_owned()
         }
+        None if rows(&findings).all(|row| row["state"] == "ok") => return works_at_once(c, &call).await,
         _ => return Ok(()),
     };
     Err(Stop::Failed { what, patience: Some(c.run.route_patience()) })
+}
+
+/// INV-OP-4: unless a fault has come since `health`, a valid send and a valid pull succeed at their first try.
+async fn works_at_once(c: &mut Client, health: &Call) -> Taken {
+    for outcome in [sending::send(c).await, reading::pull(c).await] {
+        match outcome {
+            Err(Stop::Failed { what, patience: Some(_) }) if c.run.calm_since() == health.calm_since => {
+                return Err(Violation::new(HEALTH_IS_TRUE, format!("after `healthy`, {what}")).into());
+            }
+            Err(broken @ Stop::Broken(_)) => return Err(broken),
+            Ok(()) | Err(Stop::Failed { .. }) => {}
+        }
+    }
+    Ok(())
 }
 
 /// Commands that change nothing, and of which only the success is judged. `{t}`, `{g}` and `{b}` stand for a topic, a group and

@@ -1,0 +1,45 @@
+//! `metaq cluster health --probe`: sends a message to each replica group and reads it, at the address that clients use.
+
+use futures::future::join_all;
+
+use super::findings::{Finding, State};
+use super::HealthCheck;
+use crate::admin::Cluster;
+use crate::client::Error;
+
+/// One row for each replica group that is registered.
+pub async fn probe(cluster: &Cluster) -> Vec<HealthCheck> {
+    let brokers = cluster.admin.brokers().await.unwrap_or_default();
+    join_all(brokers.iter().map(|broker| row(cluster, &broker.broker_name))).await
+}
+
+async fn row(cluster: &Cluster, broker: &str) -> HealthCheck {
+    match cluster.admin.address_for_clients(broker).await {
+        Ok(address) => HealthCheck::new("probe", Some(broker), &address, round_trip(cluster, broker, &address).await),
+        Err(error) => HealthCheck::new("probe", Some(broker), "-", failure("clients get no route", &error)),
+    }
+}
+
+/// Every broker has a system topic of its own name, so no other replica group takes this message.
+async fn round_trip(cluster: &Cluster, topic: &str, address: &str) -> Finding {
+    let clock = &cluster.env.clock;
+    let body = format!("metaq cluster health --probe {:016x}", cluster.env.rng.next_u64());
+    let began = clock.monotonic();
+    let offset = match cluster.admin.send_at(address, topic, body.as_bytes()).await {
+        Ok(offset) => offset,
+        Err(error) => return failure("a send fails", &error),
+    };
+    let sent = clock.monotonic();
+    match cluster.admin.pull_at(address, topic, offset).await {
+        Ok(read) if read == body.as_bytes() => {
+            let [send_ms, read_ms] = [sent - began, clock.monotonic() - sent].map(|time| time.as_secs_f64() * 1e3);
+            (State::Ok, format!("sent in {send_ms:.1} ms, read in {read_ms:.1} ms"))
+        }
+        Ok(_) => (State::Failed, format!("another message is at offset {offset} than the one that was sent")),
+        Err(error) => failure("the message was sent, but cannot be read", &error),
+    }
+}
+
+fn failure(what: &str, error: &Error) -> Finding {
+    (State::Failed, format!("{what}: {error}"))
+}

@@ -1,0 +1,129 @@
+//! Checks the service addresses, at which clients reach the cluster through a load balancer (INV-OP-4).
+//!
+//! A fault is only a warning: the command's machine may have no way to the balancer.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures::future::{join3, join_all};
+
+use super::findings::{Finding, State};
+use super::HealthCheck;
+use crate::admin::brokers::{host, within, Broker};
+use crate::admin::Cluster;
+use crate::broker::admin::health::GRPC_PORT;
+use crate::client::grpc::{Channel, GrpcError};
+use crate::client::Error;
+use crate::config::properties;
+use crate::env::Canary;
+use crate::proto::grpc::{code, QueryRouteRequest, Resource};
+use crate::proto::remoting::response;
+
+const GRPC_LIMIT: Duration = Duration::from_secs(3);
+const CURE: &str = "check the balancer, and the names in the nodes' certificates";
+
+/// A replica group whose routes have another address than its master's.
+struct Service<'a> {
+    name: &'a str,
+    address: String,
+}
+
+/// `nameservers` are those that respond.
+pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Vec<HealthCheck> {
+    if cluster.env.canary(Canary::HealthSkipsServiceAddress) {
+        return Vec::new();
+    }
+    // A master that does not respond has a row of its own.
+    let masters =
+        all.iter().filter(|broker| broker.id == 0 && matches!(broker.state, Ok(_) | Err(Error::Refused { .. })));
+    let services = join_all(masters.map(|master| Service::of(cluster, master, all))).await;
+    let services = Vec::from_iter(services.into_iter().flatten());
+
+    let mut grpc_ports = BTreeSet::new();
+    let mut nameserver_ports = BTreeSet::new();
+    for service in &services {
+        let at = |port: &str| format!("{}:{port}", host(&service.address));
+        let members = all.iter().filter(|broker| broker.name == service.name);
+        grpc_ports.extend(members.filter_map(|member| member.text(GRPC_PORT)).take(1).map(at));
+        nameserver_ports.extend(nameservers.iter().filter_map(|it| it.rsplit_once(':')).map(|(_, port)| at(port)));
+    }
+    nameserver_ports.retain(|address| !cluster.admin.nameservers().contains(address));
+
+    let (of_groups, of_grpc, of_nameservers) = join3(
+        join_all(services.iter().map(|service| service.row(cluster))),
+        join_all(grpc_ports.iter().map(|address| grpc_row(cluster, address, &services))),
+        join_all(nameserver_ports.iter().map(|address| nameserver_row(cluster, address))),
+    )
+    .await;
+    of_groups.into_iter().chain(of_grpc).chain(of_nameservers.into_iter().flatten()).collect()
+}
+
+impl<'a> Service<'a> {
+    async fn of(cluster: &Cluster, master: &'a Broker, all: &[Broker]) -> Option<Service<'a>> {
+        let address = cluster.admin.address_for_clients(&master.name).await.ok()?;
+        let is_member = all.iter().any(|broker| broker.name == master.name && broker.address == address);
+        (!is_member).then_some(Service { name: &master.name, address })
+    }
+
+    async fn row(&self, cluster: &Cluster) -> HealthCheck {
+        let finding = match cluster.admin.broker_settings(&self.address).await {
+            Ok(settings) => self.judge(&settings),
+            Err(error) if error.code() == Some(response::NO_PERMISSION) => {
+                (State::Ok, "a broker responds to remoting clients; this user may not ask which".to_owned())
+            }
+            Err(error) => (State::Warning, format!("remoting clients cannot reach the replica group: {error}; {CURE}")),
+        };
+        HealthCheck::new("service", Some(self.name), &self.address, finding)
+    }
+
+    fn judge(&self, settings: &str) -> Finding {
+        match properties::parse(settings).into_iter().find(|(key, _)| key == "brokerName") {
+            Some((_, name)) if name == self.name => (State::Ok, "responds to remoting clients".to_owned()),
+            Some((_, name)) => {
+                (State::Failed, format!("leads to {name}: correct the balancer's backend for this port"))
+            }
+            None => (
+                State::Failed,
+                "leads to a server that is no broker: correct the balancer's backend for this port".to_owned(),
+            ),
+        }
+    }
+}
+
+async fn grpc_row(cluster: &Cluster, address: &str, services: &[Service<'_>]) -> HealthCheck {
+    let asked = async { Ok(unknown_group(cluster, address, services).await) };
+    let cure = format!("{CURE}, or start the nodes with `--grpc off`");
+    let finding = match within(cluster, GRPC_LIMIT, address, asked).await {
+        Ok(Ok(None)) => (State::Ok, "responds to gRPC clients".to_owned()),
+        Ok(Ok(Some(refusal))) => (State::Warning, format!("gives gRPC clients no route to {refusal}")),
+        Ok(Err(error)) => (State::Warning, format!("gRPC clients cannot connect: {error}; {cure}")),
+        Err(error) => (State::Warning, format!("gRPC clients cannot connect: {error}; {cure}")),
+    };
+    HealthCheck::new("service", None, address, finding)
+}
+
+/// The first replica group to which the gRPC port knows no route, with the reason. Each has a topic of its name.
+async fn unknown_group(
+    cluster: &Cluster,
+    address: &str,
+    services: &[Service<'_>],
+) -> Result<Option<String>, GrpcError> {
+    let channel = Channel::connect_with(&cluster.env, address, cluster.client.id(), cluster.client_options()).await?;
+    let ask = async |service: &Service<'_>| {
+        let query = QueryRouteRequest { topic: Resource::named(service.name), endpoints: None };
+        let status = channel.call(&query, GRPC_LIMIT).await?.status.unwrap_or_default();
+        let is_served = [code::OK, code::FORBIDDEN, code::UNAUTHORIZED].contains(&status.code);
+        Ok((!is_served).then(|| format!("{}: {}", service.name, status.message)))
+    };
+    join_all(services.iter().map(ask)).await.into_iter().find_map(Result::transpose).transpose()
+}
+
+/// `None` if the balancer takes no connection at this port: clients may be meant to use the NameServers' own addresses.
+async fn nameserver_row(cluster: &Cluster, address: &str) -> Option<HealthCheck> {
+    let finding = match cluster.admin.nameserver_warning(address).await {
+        Ok(_) | Err(Error::Refused { .. }) => (State::Ok, "responds as a NameServer".to_owned()),
+        Err(error @ Error::Unreachable { .. }) if error.connection_failure().is_none() => return None,
+        Err(error) => (State::Warning, format!("clients get no routes: {error}; {CURE}")),
+    };
+    Some(HealthCheck::new("service", None, address, finding))
+}

@@ -1,0 +1,63 @@
+//! Admin requests that go the way of an application's: by its routes, and so through a load balancer.
+
+use super::Admin;
+use crate::client::error::Error;
+use crate::client::instance::refusal;
+use crate::client::nameservers::read_body;
+use crate::client::remote::ANSWER_LIMIT;
+use crate::client::rules::route::MASTER_ID;
+use crate::proto::body::TopicRouteData;
+use crate::proto::message::record::{iterate, BodyCrc};
+use crate::proto::message::system::TOOLS_GROUP;
+use crate::proto::remoting::requests::GetRouteInfoByTopic;
+use crate::proto::remoting::{request, response, Command};
+
+/// The `sysFlag` of a pull that carries its subscription, and waits for a message.
+const WAITS_WITH_SUBSCRIPTION: &str = "6";
+/// A message may be acknowledged before it is confirmed.
+const PULL_WAIT_MS: &str = "2000";
+
+impl Admin {
+    /// Where the routes send the clients of this replica group. It is read from the route of the topic of the group's name.
+    pub(crate) async fn address_for_clients(&self, broker: &str) -> Result<String, Error> {
+        let header = GetRouteInfoByTopic { topic: broker.into(), accept_standard_json_only: Some(true) };
+        let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header);
+        let route: TopicRouteData = read_body(&self.client.ask_nameservers(command).await?)?;
+        let own = route.broker_datas.into_iter().find(|it| it.broker_name == broker);
+        let address = own.and_then(|mut own| own.broker_addrs.remove(&MASTER_ID));
+        address.ok_or_else(|| Error::NoBroker { broker: broker.to_owned() })
+    }
+
+    /// Sends a message to the first queue of `topic` at this address, and returns its offset. It creates no topic.
+    pub(crate) async fn send_at(&self, address: &str, topic: &str, body: &[u8]) -> Result<i64, Error> {
+        let answer = self.ask(address, self.send_request(topic, topic, body.to_vec())).await?;
+        let offset = answer.ext("queueOffset").and_then(|offset| offset.parse().ok());
+        offset.ok_or_else(|| Error::Malformed { address: address.to_owned(), what: "no queueOffset".to_owned() })
+    }
+
+    /// The body of the message at `offset` of the first queue of `topic` at this address.
+    pub(crate) async fn pull_at(&self, address: &str, topic: &str, offset: i64) -> Result<Vec<u8>, Error> {
+        let offset = offset.to_string();
+        let fields = [
+            ("consumerGroup", TOOLS_GROUP),
+            ("topic", topic),
+            ("queueId", "0"),
+            ("queueOffset", &offset),
+            ("maxMsgNums", "1"),
+            ("sysFlag", WAITS_WITH_SUBSCRIPTION),
+            ("commitOffset", "0"),
+            ("suspendTimeoutMillis", PULL_WAIT_MS),
+            ("subscription", "*"),
+            ("subVersion", "0"),
+            ("expressionType", "TAG"),
+        ];
+        let pull = Command::request(request::PULL_MESSAGE);
+        let pull = fields.into_iter().fold(pull, |pull, (name, value)| pull.with(name, value));
+        let answer = self.client.connections.call(address, pull, ANSWER_LIMIT).await?;
+        if answer.code != response::SUCCESS {
+            return Err(refusal(address, answer));
+        }
+        let body = iterate(&answer.body, BodyCrc::Verify).flatten().next().map(|record| record.body().to_vec());
+        body.ok_or_else(|| Error::Malformed { address: address.to_owned(), what: "no intact message".to_owned() })
+    }
+}
