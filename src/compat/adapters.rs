@@ -225,6 +225,7 @@ pub async fn handle(Call { shared, connection, peer, command }: Call) -> Respons
     let lane = shared.backend.log.cold_reads.lane(None);
     // The program that calls this is trusted.
     handlers::handle(handlers::Call {
+        is_relayed: false,
         backend: Arc::clone(&shared.backend),
         connection,
         lane,

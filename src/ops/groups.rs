@@ -67,6 +67,19 @@ pub(crate) async fn heartbeat(
     room.map(|()| Some(reply))
 }
 
+/// Precedes a heartbeat that a slave has relayed. With a service address, routes name no slaves, so that connection is the
+/// client's only one.
+pub(crate) fn note_relayed(node: &Node, tables: &Tables, peers: &Peers, connection: ConnectionId) {
+    if !node.settings().extra.service_address.is_empty() {
+        return;
+    }
+    let mut clients = tables.clients();
+    // Nobody would remove the mark of a connection that has closed.
+    if peers.is_open(connection) {
+        clients.consumers.note_secondary(connection);
+    }
+}
+
 /// Takes a client out of a producer group, a consumer group or both; an empty name is none. Its queue locks are released.
 pub(crate) async fn unregister(
     tables: &Tables,

@@ -73,6 +73,8 @@ pub struct Member {
     pub(crate) joined: Millis,
     /// It is a gRPC client, here or at the broker that forwards its calls.
     pub(crate) is_grpc: bool,
+    /// See [`ConsumerGroups::note_secondary`].
+    pub(crate) is_secondary: bool,
     consume_type: ConsumeType,
     broadcasts: bool,
     /// How it was last seen to read each of its topics.
@@ -141,6 +143,8 @@ pub enum Subscription<'a> {
 pub struct ConsumerGroups {
     groups: BTreeMap<Arc<str>, Group>,
     connections: BTreeMap<ConnectionId, BTreeSet<Arc<str>>>,
+    /// See [`ConsumerGroups::note_secondary`].
+    secondary: BTreeSet<ConnectionId>,
     count: usize,
     limit: usize,
     pub(crate) kept: KeptSubscriptions,
@@ -166,10 +170,17 @@ impl ConsumerGroups {
         ConsumerGroups {
             groups: BTreeMap::new(),
             connections: BTreeMap::new(),
+            secondary: BTreeSet::new(),
             count: 0,
             limit,
             kept: KeptSubscriptions::default(),
         }
+    }
+
+    /// Marks a connection that a slave relays, before its heartbeat. Clients send heartbeats to every address of a route, so
+    /// it stands for no further process.
+    pub(crate) fn note_secondary(&mut self, connection: ConnectionId) {
+        self.secondary.insert(connection);
     }
 
     /// A member's heartbeat. Members are told if one came or the set of topics changed. True: a heartbeat v2 has to
@@ -182,6 +193,7 @@ impl ConsumerGroups {
         };
         let known = self.groups.get(&name).and_then(|group| group.members.get(&connection.id));
         let came = known.is_none();
+        let is_secondary = self.secondary.contains(&connection.id);
         if came && self.count >= self.limit {
             out.push(Effect::Report(Report::TableFull { setting: "clientsMax", limit: self.limit }));
             return false;
@@ -209,6 +221,7 @@ impl ConsumerGroups {
             last_seen: now,
             joined: now,
             is_grpc: false,
+            is_secondary,
             consume_type: data.consume_type,
             broadcasts: false,
             ways: BTreeMap::new(),
@@ -228,7 +241,8 @@ impl ConsumerGroups {
             self.count += 1;
             let is_twin =
                 |other: &&Member| other.connection.id != connection.id && &*other.client == client && other.pulls(now);
-            if let Some(other) = group.members.values().find(is_twin).filter(|_| group.shares_queues()) {
+            if let Some(other) = group.members.values().find(is_twin).filter(|_| !is_secondary && group.shares_queues())
+            {
                 let peers = [other.connection.peer, connection.peer];
                 out.push(Effect::Report(Report::SameClientId { group: name.clone(), client: client.into(), peers }));
             }
@@ -247,6 +261,7 @@ impl ConsumerGroups {
     }
 
     pub(super) fn on_connection_closed(&mut self, connection: ConnectionId, out: &mut Vec<Effect>) {
+        self.secondary.remove(&connection);
         for group in self.connections.get(&connection).cloned().unwrap_or_default() {
             self.leave(&group, &[connection], out);
         }
@@ -322,10 +337,10 @@ impl ConsumerGroups {
         Some(&self.groups.get(group)?.members.get(&connection)?.client)
     }
 
-    /// The connection of a member, the newest with subscriptions if it has several.
+    /// The connection of a member, the newest with subscriptions if it has several, and a direct one before a relayed one.
     pub fn connection_of(&self, group: &str, client: &str) -> Option<&Member> {
         let own = self.groups.get(group)?.members.values().filter(|member| &*member.client == client);
-        own.max_by_key(|member| !member.subscriptions.is_empty())
+        own.max_by_key(|member| (!member.subscriptions.is_empty(), !member.is_secondary))
     }
 
     /// The client ids of a group's members, each once (GET_CONSUMER_LIST_BY_GROUP).
@@ -398,10 +413,11 @@ impl ConsumerGroups {
 }
 
 impl Member {
-    /// A connection that a client has given up without closing it has missed a heartbeat.
+    /// Whether it stands for a process that takes queues. A connection that a client has given up without closing it has
+    /// missed a heartbeat.
     fn pulls(&self, now: Millis) -> bool {
         const HEARTBEAT_MS: u64 = 35_000;
-        !self.subscriptions.is_empty() && now.since(self.last_seen) <= HEARTBEAT_MS
+        !self.is_secondary && !self.subscriptions.is_empty() && now.since(self.last_seen) <= HEARTBEAT_MS
     }
 
     /// `TOPIC EXPRESSION` for each topic that its application has chosen.

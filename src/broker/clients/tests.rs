@@ -338,3 +338,26 @@ proptest::proptest! {
         }
     }
 }
+
+#[test]
+fn dp_4_a_connection_that_a_slave_relays_is_no_further_process() {
+    let mut broker = broker();
+    let data = consumer("a", &[("T", "*", 1)]);
+    let warns = |out: Vec<Effect>| {
+        out.iter().any(|it| matches!(it, Effect::Report(crate::broker::Report::SameClientId { .. })))
+    };
+    broker.clients.consumers.note_secondary(ConnectionId(1));
+    broker.clients.consumers.note_secondary(ConnectionId(3));
+    for id in 1..=3 {
+        assert!(!warns(broker.beat(id, &data, 0).1), "connection {id}");
+    }
+    assert!(broker.clients.consumers.twins("g", Millis(0)).is_empty());
+
+    // It pulls, and then receives over its direct connection.
+    broker.clients.consumers.note_pull("g", "a", "T");
+    broker.clients.consumers.note_receive("g", ConnectionId(2), "T", Millis(0));
+    assert!(broker.clients.consumers.mixed_members("g").is_empty());
+
+    assert!(warns(broker.beat(4, &data, 0).1));
+    assert_eq!(broker.clients.consumers.twins("g", Millis(0))["a"].len(), 2);
+}

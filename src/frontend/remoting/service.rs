@@ -79,6 +79,8 @@ pub struct BrokerConnection {
     has_named_namespace: bool,
     /// It comes from a relay that responds to probes itself.
     pub(super) takes_probes: bool,
+    /// Another member of the replica group relays it.
+    pub(super) is_relayed: bool,
     /// The users for which it is probed.
     probed_for: Vec<Arc<Meter>>,
 }
@@ -383,6 +385,7 @@ impl BrokerService {
                     connection: connection.handle.clone(),
                     lane: connection.lane.clone(),
                     peer: connection.peer,
+                    is_relayed: connection.is_relayed,
                     command,
                     ticket: admitted.map(Admitted::ticket),
                 };
@@ -466,6 +469,7 @@ impl Service for BrokerService {
             paced: Paced::default(),
             has_named_namespace: false,
             takes_probes: false,
+            is_relayed: false,
             probed_for: Vec::new(),
             handle,
             peer,

@@ -1,16 +1,23 @@
 //! Reports the connected producers and consumers, and their subscriptions.
 
+use std::collections::BTreeSet;
+
 use crate::broker::clients::{Clients, Connection as Known};
 use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::proto::body::client::QuerySubscriptionResponseBody;
 use crate::proto::body::{Connection, ConsumerConnection, ProducerConnection, ProducerInfo, ProducerTableInfo};
 
+/// A connection that a slave relays is listed only if its client has no other.
 pub(crate) fn consumer_connections(group: &str, clients: &Clients) -> Result<ConsumerConnection, BrokerError> {
     let info = clients.consumers.info(group);
     let info = info.ok_or_else(|| BrokerError::ConsumerNotOnline { group: group.to_owned() })?;
+    let direct = info.members.iter().filter(|member| !member.is_secondary);
+    let mut clients_listed: BTreeSet<&str> = direct.map(|member| &*member.client).collect();
+    let listed =
+        info.members.iter().copied().filter(|&member| !member.is_secondary || clients_listed.insert(&*member.client));
     Ok(ConsumerConnection {
-        connection_set: info.members.iter().map(|member| connection(&member.client, member.connection)).collect(),
+        connection_set: listed.map(|member| connection(&member.client, member.connection)).collect(),
         consume_from_where: info.consume_from_where,
         consume_type: info.consume_type,
         message_model: info.message_model,

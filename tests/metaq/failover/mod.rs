@@ -2,6 +2,7 @@
 
 mod administered;
 mod catching_up;
+mod explaining;
 mod faults;
 mod groups;
 mod growing;

@@ -71,7 +71,8 @@ impl Group {
 
     /// The member that keeps receives away from a queue, whose last puller was `owner`.
     fn puller(&self, topic: &str, owner: Option<&Arc<str>>) -> Option<Arc<str>> {
-        let owner = self.members.values().rev().find(|member| Some(&member.client) == owner);
+        let own = self.members.values().filter(|member| Some(&member.client) == owner);
+        let owner = own.max_by_key(|member| !member.is_secondary);
         if let Some(owner) = owner.filter(|member| !member.broadcasts && !member.receives(topic)) {
             return Some(Arc::clone(&owner.client));
         }
@@ -101,7 +102,8 @@ impl ConsumerGroups {
     /// `false` for a broadcasting member, whose pulls are no progress of the group.
     pub(crate) fn note_pull(&mut self, group: &str, client: &str, topic: &str) -> bool {
         let members = self.groups.get_mut(group).into_iter().flat_map(|group| group.members.values_mut());
-        let Some(member) = members.rev().find(|member| *member.client == *client) else { return true };
+        let own = members.filter(|member| *member.client == *client);
+        let Some(member) = own.max_by_key(|member| !member.is_secondary) else { return true };
         member.note(topic, Way::Pulls);
         !member.broadcasts
     }

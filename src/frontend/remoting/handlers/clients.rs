@@ -39,6 +39,9 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
     call.backend.note_namespace(call.command.ext("ns").unwrap_or_default());
     pop::holder_seen(call.backend.pop_context(), holder(call, &data.client_id));
     let protocol = if call.command.ext(IS_GRPC) == Some("true") { Protocol::Grpc } else { Protocol::Remoting };
+    if call.is_relayed {
+        groups::note_relayed(node, tables, peers, connection.id);
+    }
     let Some(reply) = groups::heartbeat(node, tables, peers, (connection, protocol), &data).await? else {
         return Ok(Response::success());
     };

@@ -53,6 +53,8 @@ pub(crate) struct Call {
     pub lane: Lane,
     /// The peer's address.
     pub peer: SocketAddr,
+    /// Another member of the replica group has relayed it.
+    pub is_relayed: bool,
     /// The request.
     pub command: Command,
     /// What the request was let in with; `None` if access control is off.

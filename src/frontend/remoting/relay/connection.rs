@@ -221,6 +221,7 @@ impl MemberConnection {
         self.peer = client.ok_or_else(|| refused("the field clientAddr must be IP:PORT"))?;
         self.introduction.adopt(frame.body, member.now());
         self.origin = Origin::Relay;
+        self.local.is_relayed = true;
         self.local.takes_probes = head.ext.bool(TAKES_PROBES) == Some(true);
         self.is_unknown_here = true;
         self.has_needed_master = true;

@@ -21,6 +21,8 @@ pub(super) struct Run {
 pub(super) struct Local {
     /// The connection comes from a relay that responds to probes itself.
     pub takes_probes: bool,
+    /// Another member relays the connection.
+    pub is_relayed: bool,
     run: Option<Arc<Run>>,
     /// Made by the first request that the run serves.
     connection: Option<BrokerConnection>,
@@ -73,6 +75,7 @@ impl Local {
         let Some(Run { service, .. }) = self.run.as_deref() else { return Ok(()) };
         let connection = self.connection.get_or_insert_with(|| service.connected(handle.clone(), peer));
         connection.takes_probes = self.takes_probes;
+        connection.is_relayed = self.is_relayed;
         service.request(connection, head, frame, output)
     }
 
