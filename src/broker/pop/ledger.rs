@@ -174,6 +174,10 @@ pub(crate) struct Ledger {
     suspects: BTreeSet<u64>,
     /// Since its first change in this process.
     pace: Option<Pace>,
+    /// [`Ledger::oldest`] after the last change.
+    noted_oldest: u64,
+    /// When that last moved in this process.
+    oldest_moved_at: Option<Millis>,
     /// For reports; at most [`FINISHERS_MAX`].
     finishers: BTreeMap<Holder, Finished>,
 }
@@ -201,6 +205,8 @@ impl Ledger {
             batches: Default::default(),
             suspects: Default::default(),
             pace: None,
+            noted_oldest: next,
+            oldest_moved_at: None,
             finishers: Default::default(),
         }
     }
@@ -285,6 +291,16 @@ impl Ledger {
             let oldest = self.finishers.iter().min_by_key(|(_, last)| last.at).map(|(holder, _)| *holder);
             self.finishers.retain(|holder, _| Some(*holder) != oldest);
         }
+    }
+
+    /// For how long the group has not got past its oldest message. One that has waited behind others of its batch counts
+    /// from when they were done.
+    pub(crate) fn still_ms(&self, now: Millis, wall: Millis) -> Option<u64> {
+        let Some(held) = self.oldest_delivery(now).filter(|it| !it.is_retried && !self.is_ordered) else {
+            return self.pace.as_ref().map(|pace| pace.still_ms(now));
+        };
+        let oldest_for_ms = self.oldest_moved_at.map_or(u64::MAX, |at| now.since(at));
+        Some(wall.since(held.at).min(oldest_for_ms))
     }
 
     pub(crate) fn pace(&self) -> Option<&Pace> {
@@ -451,6 +467,10 @@ impl Ledger {
         match (&mut self.pace, moment) {
             (Some(pace), Moment::Live { .. }) => pace.note(done, now),
             (pace, _) => *pace = Some(Pace::new(done, now)),
+        }
+        let oldest = self.oldest();
+        if std::mem::replace(&mut self.noted_oldest, oldest) != oldest {
+            self.oldest_moved_at = matches!(moment, Moment::Live { .. }).then_some(now);
         }
     }
 

@@ -111,6 +111,18 @@ fn inv_pop_4_a_handle_acts_only_on_its_own_delivery() {
 }
 
 #[test]
+fn lo_13_a_batch_stands_still_only_while_its_oldest_message_stays() {
+    let mut world = World::new();
+    let batch = world.receive(PLAIN, 3);
+    world.now = Millis(40);
+    assert_eq!(world.ack(&batch[0]), Validity::Valid);
+    assert_eq!(world.ledger().still_ms(Millis(50), Millis(50)), Some(10));
+    world.now = Millis(80);
+    assert_eq!(world.ack(&batch[2]), Validity::Valid);
+    assert_eq!(world.ledger().still_ms(Millis(90), Millis(90)), Some(50), "a later message is no progress");
+}
+
+#[test]
 fn inv_pop_4_a_deposed_master_refuses_the_ack_of_a_later_delivery() {
     let mut world = World::new();
     let first = world.receive(FIFO, 2);

@@ -277,10 +277,7 @@ impl GroupReporter<'_> {
             queue.owner = oldest.and_then(|it| members.get(&it.holder?)).map(|client| client.to_string());
             queue.out_per_second = ledger.pace().and_then(|pace| pace.per_second(now));
             queue.idle_ms = ledger.pace().and_then(|pace| pace.idle_ms(now));
-            queue.still_ms = match oldest.filter(|it| !it.is_retried && !ledger.is_ordered()) {
-                Some(held) => Some(wall.since(held.at) as i64),
-                None => ledger.pace().map(|pace| pace.still_ms(now) as i64),
-            };
+            queue.still_ms = ledger.still_ms(now, wall).map(|ms| ms as i64);
         });
     }
 
