@@ -163,6 +163,8 @@ export const SENTENCES = [
   ["at least {#} more topics are paused: the command that has paused them finishes them all", "另有至少 {0} 个主题已暂停：重新执行暂停它们的命令即可全部完成"],
   ["topic {} has write queues that get no keys: spread the keys with {}, or remove those queues with {}",
     "主题 {0} 的部分写队列未分配到键：请用 {1} 重新分布，或用 {2} 移除这些队列"],
+  ["object storage: this broker takes sends, and makes no backup; if it owns the bucket, restart it without tieredStoreReadOnly",
+    "对象存储：该 Broker 正在接收消息，但不做备份；若存储桶归它所有，请去掉 tieredStoreReadOnly 后重启"],
   ["brokerPermission allows no writes, as after {}", "brokerPermission 不允许写入，例如执行 {0} 之后"],
   ["{+} and {#} waiting message", "{0}和 {1} 条等待中的消息"],
   ["{+} and {#} waiting messages", "{0}和 {1} 条等待中的消息"],

@@ -129,6 +129,18 @@ async fn opens_whole(site: Site) {
 }
 
 #[tokio::test]
+async fn lo_10_a_read_only_master_that_takes_sends_says_that_it_makes_no_backup() {
+    let site = Site::with_folder();
+    let server = site.filled(&[]).await;
+    server.until("tier flush", |ran| ran.code == Some(0));
+    server.stop();
+    let server = site.start(&["tieredStoreReadOnly=true"]);
+    eventually_blocking(|| {
+        server.run("send Orders x").code == Some(0) && server.run("cluster health").says("without tieredStoreReadOnly")
+    });
+}
+
+#[tokio::test]
 async fn several_stores_need_a_choice_and_a_corrupt_object_leaves_no_store() {
     let site = Site::with_folder();
     let mut ids = Vec::new();

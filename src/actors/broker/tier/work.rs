@@ -308,7 +308,7 @@ impl Worker {
         backup.tables.extend([file(&offsets), file(&delays)]);
     }
 
-    fn notices(&self, is_copy_in_use: bool) -> (Vec<Shortening>, Vec<String>) {
+    fn notices(&self, has_news: bool) -> (Vec<Shortening>, Vec<String>) {
         let default_ms = i64::from(self.parts.node.settings().extra.tiered_store_file_reserved_time) * rules::HOUR_MS;
         let governance = self.tier.governance();
         let all = governance.known.iter().flat_map(|known| known.in_force.shortenings(default_ms));
@@ -324,10 +324,19 @@ impl Worker {
                 ),
             }
         };
-        let copy = "this restored copy takes sends, and makes no backup; if the old brokers are gone for good, run `metaq tier take-over`";
         let notices = shortenings.iter().take(NOTICES_MAX).map(notice).chain(governance.predecessor.clone());
-        let notices = notices.chain(is_copy_in_use.then(|| copy.to_owned())).collect();
+        let notices = notices.chain(self.why_no_backup().filter(|_| has_news).map(str::to_owned)).collect();
         (shortenings, notices)
+    }
+
+    /// The notice for a broker whose log has grown, if it only reads its bucket.
+    fn why_no_backup(&self) -> Option<&'static str> {
+        let node = &self.parts.node;
+        if node.settings().extra.tiered_store_read_only && node.role.takes_writes() {
+            return Some("this broker takes sends, and makes no backup; if it owns the bucket, restart it without tieredStoreReadOnly");
+        }
+        let is_copy = self.parts.log.store.tier.catalog(|catalog| catalog.is_read_only) == Some(true);
+        is_copy.then_some("this restored copy takes sends, and makes no backup; if the old brokers are gone for good, run `metaq tier take-over`")
     }
 
     /// Updates the status. Only a master that `writes` has a backup's age. A restored copy whose catalog is corrupt
@@ -343,9 +352,8 @@ impl Worker {
             None => Some(newest.filter(|backup| backup.end < log.payload_end).map_or(wall, |backup| backup.time)),
             known => known,
         };
-        let is_copy = tier.catalog(|catalog| catalog.is_read_only) == Some(true);
         let has_news = log.payload_end > *self.first_end.get_or_insert(log.payload_end);
-        let (shortenings, notices) = self.notices(is_copy && has_news);
+        let (shortenings, notices) = self.notices(has_news);
         let mut status = self.tier.report();
         status.shortenings = shortenings;
         status.notices = notices;
