@@ -212,6 +212,7 @@ pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<()> {
     config.attributes.extend(args.attributes);
     config.attributes.extend(args.message_type.map(MessageType::attribute));
     check_expiration(&config)?;
+    warn_of_unread_queues(&cluster, "each broker", &config);
     let ordered = if args.replace { OrderedArgs::default() } else { refuse_existing(&cluster, &config).await? };
     let abandoned = abandoned_by(&cluster, &config).await;
     let keys =

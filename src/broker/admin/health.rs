@@ -21,6 +21,8 @@ pub(crate) const TIER_BACKUP_AGE: &str = "tierBackupAgeMillis";
 pub(crate) const PAUSED_TOPICS: &str = "pausedTopics";
 /// The first topics that have more write queues than key queues here.
 pub(crate) const TOPICS_WITH_UNUSED_QUEUES: &str = "topicsWithUnusedQueues";
+/// The first topics that have more write queues than read queues here.
+pub(crate) const TOPICS_WITH_UNREAD_QUEUES: &str = "topicsWithUnreadQueues";
 
 /// The port at which this broker serves gRPC clients, if it does.
 pub(crate) const GRPC_PORT: &str = "grpcPort";

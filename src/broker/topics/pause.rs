@@ -1,7 +1,7 @@
 //! Keeps paused topics closed, and reports unfinished moves of keys.
 
 use super::TopicTable;
-use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNUSED_QUEUES};
+use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNREAD_QUEUES, TOPICS_WITH_UNUSED_QUEUES};
 use crate::broker::BrokerError;
 use crate::proto::body::permission::is_writable;
 use crate::proto::body::TopicConfig;
@@ -26,7 +26,7 @@ impl TopicTable {
         Err(BrokerError::TopicConfig { what })
     }
 
-    /// The entries of the runtime information about keys, for the broker of this name.
+    /// The entries of the runtime information about keys and queues, for the broker of this name.
     pub(crate) fn key_findings(&self, broker: &str) -> Vec<(String, String)> {
         let entry = |key: &str, applies: &dyn Fn(&TopicConfig) -> bool| {
             let topics = self.iter().map(|topic| topic.config()).filter(|topic| applies(topic));
@@ -35,12 +35,17 @@ impl TopicTable {
         };
         let paused = entry(PAUSED_TOPICS, &is_paused);
         let unused = entry(TOPICS_WITH_UNUSED_QUEUES, &|topic: &TopicConfig| has_unused_queues(topic, broker));
-        paused.into_iter().chain(unused).collect()
+        let unread = entry(TOPICS_WITH_UNREAD_QUEUES, &has_unread_queues);
+        paused.into_iter().chain(unused).chain(unread).collect()
     }
 }
 
 fn is_paused(topic: &TopicConfig) -> bool {
     topic.attributes.contains_key(key_pause::ATTRIBUTE)
+}
+
+fn has_unread_queues(topic: &TopicConfig) -> bool {
+    is_writable(topic.perm) && topic.write_queue_nums > topic.read_queue_nums
 }
 
 /// A broker that the list leaves out does not count: keys come to a further broker only when the operator asks.

@@ -23,6 +23,7 @@ export const FINDINGS = new Map([
   ["See the cause with {0}.", "请用 {0} 查看原因。"],
   ["The group's settings at {0} do not allow it to consume.", "该消费组在 {0} 上被设为禁止消费。"],
   ["Topic {0} is not readable at {1}.", "主题 {0} 在 {1} 上不可读。"],
+  ["Topic {0} has more write queues than read queues at {1}, so no consumer can read {2}.", "主题 {0} 在 {1} 上的写队列多于读队列，因此有 {2}无法被消费。"],
   ["The group is forbidden to read topic {0} at {1}.", "该消费组被禁止读取 {1} 上的主题 {0}。"],
   ["The permission of {0} allows no reads.", "{0} 的权限不允许读取。"],
   ["If that is not intended, change it with {0}.", "如非有意设置，请用 {0} 修改。"],

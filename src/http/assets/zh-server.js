@@ -161,6 +161,7 @@ export const SENTENCES = [
     "主题 {0} 已暂停并拒绝发送：若命令已不在运行，请重新执行它、用 {1} 完成，或用 {2} 撤销",
   ],
   ["at least {#} more topics are paused: the command that has paused them finishes them all", "另有至少 {0} 个主题已暂停：重新执行暂停它们的命令即可全部完成"],
+  ["topic {} has write queues that no consumer can read: raise its read queues with {}", "主题 {0} 的部分写队列无法被消费：请用 {1} 增加读队列"],
   ["topic {} has write queues that get no keys: spread the keys with {}, or remove those queues with {}",
     "主题 {0} 的部分写队列未分配到键：请用 {1} 重新分布，或用 {2} 移除这些队列"],
   ["object storage: this broker takes sends, and makes no backup; if it owns the bucket, restart it without tieredStoreReadOnly",

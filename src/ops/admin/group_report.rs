@@ -238,8 +238,16 @@ impl GroupReporter<'_> {
             bucket_failure: log.tier.get().filter(|_| needs_bucket).and_then(|tier| tier.read_failure()),
             deleted_unread: lost,
             without_subscriber: without_subscriber(tables, &log.store, group, topic.name()),
+            unreachable: self.unreachable(topic),
             queues,
         })
+    }
+
+    /// The messages in the topic's write queues that are no read queues.
+    fn unreachable(&self, topic: &TopicView) -> i64 {
+        let ids = topic.read_queues().max(0)..topic.write_queues();
+        let stored = ids.filter_map(|id| self.log.store.queue(topic.name(), id as u32));
+        stored.map(|queue| queue.max().0.saturating_sub(queue.min().0) as i64).sum()
     }
 
     fn barrier(&self, group: Option<&GroupView>, topic: &TopicView) -> Option<Barrier> {

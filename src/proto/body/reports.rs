@@ -145,6 +145,8 @@ pub(crate) struct TopicProgress {
     pub deleted_unread: i64,
     /// Of a lite group: unfinished messages that are no lag, because no member has subscribed to their names.
     pub without_subscriber: i64,
+    /// Messages in write queues that are no read queues. They are no lag.
+    pub unreachable: i64,
     pub queues: Vec<QueueProgress>,
 }
 

@@ -261,6 +261,21 @@ async fn dj_3_ev_14_trouble_without_a_lag_is_found_and_listed_for_scripts() {
     server.fails("group forget twins twins --yes", 1, &["would commit offsets again"]);
 }
 
+#[test]
+fn lo_3_messages_in_write_queues_that_are_no_read_queues_are_reported() {
+    let server = Server::start();
+    server.exits("topic create g -q 4 --read-queues 2", 0, "consumers miss messages");
+    server.done("group create g");
+    server.done("group reset g g --to begin --yes");
+    fill(&server, "g --queue 3", 5);
+    let what = finding(&server, "g", "30s", "switchedOff")["what"].clone();
+    assert!(what.as_str().unwrap().ends_with("no consumer can read 5 messages."), "{what}");
+    server.until("cluster health", |ran| ran.says("no consumer can read"));
+
+    server.done("topic update g --read-queues 8");
+    server.until("cluster health", |ran| !ran.says("no consumer can read"));
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn ev_6_9_what_a_filter_leaves_out_is_no_lag_and_a_misspelt_one_is_named() {
     let server = Server::with_http(&[]);

@@ -7,7 +7,7 @@ use super::HealthCheck;
 use crate::admin::brokers::Broker;
 use crate::admin::text::words;
 use crate::admin::Cluster;
-use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNUSED_QUEUES};
+use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNREAD_QUEUES, TOPICS_WITH_UNUSED_QUEUES};
 use crate::env::Canary;
 
 /// So many paused topics get a row each.
@@ -44,6 +44,12 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Ve
             "topic {topic} has write queues that get no keys: spread the keys with {}, or remove those queues with {lower}",
             update(topic)
         );
+        rows.push(HealthCheck::new("cluster", None, "-", (State::Warning, what)));
+    }
+    for topic in topics_under(TOPICS_WITH_UNREAD_QUEUES, all) {
+        let raise = words!("`metaq topic update {} --read-queues N`", topic);
+        let what =
+            format!("topic {topic} has write queues that no consumer can read: raise its read queues with {raise}");
         rows.push(HealthCheck::new("cluster", None, "-", (State::Warning, what)));
     }
     rows

@@ -104,6 +104,19 @@ impl Case<'_> {
         Some(Finding::new("switchedOff", what, waiting_in(&closed), next))
     }
 
+    pub(super) fn unreachable_queues(&self) -> Option<Finding> {
+        let (broker, TopicProgress { topic, unreachable, .. }) = self.topics().find(|(_, it)| it.unreachable > 0)?;
+        let what = sentence!(
+            "Topic {0} has more write queues than read queues at {1}, so no consumer can read {2}.",
+            topic,
+            broker,
+            Messages(*unreachable)
+        );
+        let command = self.command(&words!("topic update {} --read-queues N", topic));
+        let next = sentence!("If that is not intended, change it with {0}.", command);
+        Some(Finding::new("switchedOff", what, [], next).in_topic(topic))
+    }
+
     pub(super) fn no_member(&self, queues: &[Queue<'_>]) -> Finding {
         let what = sentence!("No consumer is connected, and the lag is {0}.", Messages(lag_of(queues)));
         let command = self.command(&words!("group delete {}", self.group));

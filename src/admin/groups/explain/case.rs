@@ -222,6 +222,7 @@ impl<'a> Case<'a> {
         } else if found.is_empty() && queues.is_empty() && self.silent.is_empty() {
             found.push(self.never_seen());
         }
+        found.extend(self.unreachable_queues());
         found.extend(self.deleted_unread());
         found.extend(self.dead_letters());
         found.extend(self.retries());
