@@ -262,6 +262,22 @@ async fn dj_3_ev_14_trouble_without_a_lag_is_found_and_listed_for_scripts() {
 }
 
 #[test]
+fn lo_11_health_compares_the_topics_behind_the_first_page() {
+    let server = Server::start_nameserver(&[]);
+    let _brokers = [("broker-a", 6), ("broker-b", 4)].map(|(name, last_perm)| {
+        let topics = (0..3_000).map(|number| {
+            let topic = format!("T{number:0100}");
+            let perm = if number == 2_999 { last_perm } else { 6 };
+            format!(r#""{topic}":{{"topicName":"{topic}","readQueueNums":1,"writeQueueNums":1,"perm":{perm}}}"#)
+        });
+        let table = format!(r#"{{"topicConfigTable":{{{}}}}}"#, Vec::from_iter(topics).join(","));
+        put(server.directory().join(name), "config/topics.json", table);
+        server.start_broker(name, &["--set", &format!("brokerName={name}")])
+    });
+    server.until("cluster health", |ran| ran.says("topics differ") && ran.says("02999`"));
+}
+
+#[test]
 fn lo_3_messages_in_write_queues_that_are_no_read_queues_are_reported() {
     let server = Server::start();
     server.exits("topic create g -q 4 --read-queues 2", 0, "consumers miss messages");

@@ -1,7 +1,8 @@
 //! Finds configuration drift: compares each slave with its master, and each master with the first of its cluster. This
 //! file fetches the data, and [`compare`] compares it.
 //!
-//! Tables are read only where their digests are not equal, and of consumer groups and topics only one page.
+//! Tables are read only where their digests are not equal, and of consumer groups only one page. Topics may vary
+//! between brokers, so they have no digest and are read in full.
 
 use std::collections::BTreeMap;
 
@@ -19,8 +20,9 @@ use crate::broker::admin::digests;
 use crate::broker::admin::health::FENCED;
 use crate::config::{promises, properties};
 use crate::proto::body::permission::is_writable;
+use crate::proto::body::BrokerData;
 
-/// Of a broker's consumer groups or topics, this much is read: about 1,200 groups, or 2,000 topics.
+/// Of a broker's consumer groups, this much is read: about 1,200 groups.
 const GROUPS_BYTES: usize = 512 << 10;
 
 /// A broker that has told its settings.
@@ -225,13 +227,18 @@ impl Subject {
         match self {
             Subject::Users => users_at(cluster, &of.broker.address).await,
             Subject::Topics => {
-                let (topics, read_to) = cluster.admin.first_topics_at(&of.broker.address, GROUPS_BYTES).await.ok()?;
+                let master = BrokerData {
+                    broker_name: of.broker.name.clone(),
+                    broker_addrs: [(0, of.broker.address.clone())].into(),
+                    ..BrokerData::default()
+                };
+                let topics = cluster.admin.topics_on(&master).await.ok()?;
                 let kinds = Kinds::of(cluster).await.ok()?;
                 let is_own =
                     |name: &String| of.settings.get("msgTraceTopicName") == Some(name) || kinds.kind(name) != "normal";
                 let topics = topics.into_values().filter(|topic| !is_own(&topic.topic_name));
                 let drained = of.is_drained().then_some(of.broker.name.as_str());
-                Some(Table::of_topics(topics, read_to, of.is_on("autoCreateTopicEnable"), drained))
+                Some(Table::of_topics(topics, None, of.is_on("autoCreateTopicEnable"), drained))
             }
             Subject::Groups => {
                 let (groups, read_to) = cluster.admin.first_groups_at(&of.broker.address, GROUPS_BYTES).await.ok()?;
