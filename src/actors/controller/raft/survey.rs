@@ -79,7 +79,9 @@ pub(super) fn judge(own: &Hello, responses: &Responses) -> Finding {
     if own.led {
         return Finding::Fine;
     }
-    if answered.iter().any(|(_, hello)| hello.led && !hello.roster.addresses.contains_key(&own.voter)) {
+    // A follower that lags may not list this controller yet, so all have to agree.
+    let mut informed = answered.iter().filter(|(_, hello)| is_informed(hello)).peekable();
+    if informed.peek().is_some() && informed.all(|(_, hello)| !hello.roster.addresses.contains_key(&own.voter)) {
         return Finding::Wrong(
             "this controller was removed from its cluster. Start it without --peers, or add it again with \
              `metaq cluster controllers --add HOST:PORT`"
@@ -87,6 +89,11 @@ pub(super) fn judge(own: &Hello, responses: &Responses) -> Finding {
         );
     }
     without_leader(own, responses, &silent)
+}
+
+/// Whether its list of controllers counts. A new controller hears from the leader before it has that list.
+fn is_informed(hello: &Hello) -> bool {
+    hello.led && hello.roster.addresses.contains_key(&hello.voter)
 }
 
 /// All that have answered are empty.
@@ -128,7 +135,7 @@ fn not_listed(own: &Hello) -> String {
 
 /// This controller is empty, and a peer is in a cluster.
 fn newcomer(own: &Hello, answered: &[(&String, &Hello)]) -> Finding {
-    let Some((_, led)) = answered.iter().find(|(_, hello)| hello.led) else {
+    let Some((_, led)) = answered.iter().find(|(_, hello)| is_informed(hello)) else {
         return Finding::Waiting("this controller is empty; waiting for the others to elect a leader".to_owned());
     };
     let mut own_addresses = answered.iter().filter(|(_, hello)| hello.run == own.run).map(|(address, _)| *address);
@@ -238,6 +245,21 @@ mod tests {
             (member(1), "10.0.0.2:1", foreign, false),
         ] {
             assert_eq!(is_unverified(&own, address, &hello), expected, "{address}: {hello:?}");
+        }
+    }
+
+    #[test]
+    fn a_follower_that_lacks_the_list_of_controllers_proves_no_removal() {
+        let new = Hello { led: true, roster: Roster::default(), ..member(2) };
+        let old_list = Roster { addresses: [(2, "b:1".to_owned())].into(), ..Roster::default() };
+        let lagging = Hello { led: true, roster: old_list, ..member(2) };
+        for hellos in [
+            [member(1), new.clone(), member(3)],
+            [empty(1), new, member(3)],
+            [member(1), lagging, Hello { led: true, ..member(3) }],
+        ] {
+            let finding = finding(hellos.map(Some));
+            assert!(finding.starts_with("Waiting"), "{finding}");
         }
     }
 
