@@ -89,6 +89,8 @@ pub(crate) struct Member {
     silence_ms_max: u64,
     /// When it last asked the NameServers for a master that runs without failover.
     looked_up: Option<Millis>,
+    /// The process was asked to stop.
+    is_stopping: bool,
     /// It outlasts the run: see [`Member::succession`].
     succession: Succession,
 }
@@ -112,6 +114,7 @@ impl Member {
             lost_before: start.lost_before(),
             silence_ms_max: start.settings.extra.controller_heart_beat_timeout_mills * 3 / 4,
             looked_up: None,
+            is_stopping: false,
             standing: start.standing,
             record: start.record,
             succession: start.succession,
@@ -139,7 +142,10 @@ impl Member {
                 }
             }
             Event::AlterEnded => self.mastership().into_iter().for_each(|it| it.is_altering = false),
-            Event::StopRequested => self.hand_over(None, out),
+            Event::StopRequested => {
+                self.is_stopping = true;
+                self.hand_over(None, out);
+            }
             Event::HandOverEnded => {
                 // If nobody was elected it goes on as the master. That is safe even if the election comes later.
                 if let State::HandingOver(mastership) = self.state {
@@ -235,6 +241,10 @@ impl Member {
         let is_deposed = self.mastership().is_some_and(|own| (group.master, group.epoch) != (Some(id), own.epoch));
         if matches!(self.state, State::Manual(_)) {
             self.resign("the controllers have adopted the replica group", out);
+        } else if is_deposed && self.is_stopping {
+            self.resign("it is stopping", out);
+        } else if is_deposed && matches!(self.state, State::HandingOver(_)) {
+            self.resign("it has asked for a switch-over", out);
         } else if is_deposed || !self.is_committed(&group, id) {
             self.resign("the controllers have deposed it, or no longer list this incarnation of it", out);
         }

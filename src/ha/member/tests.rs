@@ -212,6 +212,21 @@ fn a_master_that_cannot_save_is_still_deposed() {
 }
 
 #[test]
+fn a_master_that_stops_does_not_say_that_it_was_deposed() {
+    let says_deposed = |mut driver: Driver| {
+        let commands = driver.on(changed(group(3, 3, Some(2))));
+        commands.iter().any(|command| matches!(command, Command::Resign { why, .. } if why.contains("deposed")))
+    };
+    assert!(says_deposed(Driver::in_phase(Master)));
+    assert!(!says_deposed(Driver::in_phase(HandingOver)));
+
+    // The controllers' response can come before the new version of the group.
+    let mut driver = Driver::in_phase(HandingOver);
+    driver.on(Event::HandOverEnded);
+    assert!(!says_deposed(driver));
+}
+
+#[test]
 fn a_promotion_ends() {
     in_each_phase(Event::PromotionEnded { has_succeeded: true }, &[(&[Promoting], Some(Master), "")]);
     in_each_phase(Event::PromotionEnded { has_succeeded: false }, &[(&[Promoting], Some(Reopening), "")]);
