@@ -144,6 +144,7 @@ pub fn broker(
         settings.access.check().map_err(|reason| anyhow!("settings: {reason}"))?;
         settings.security = with_tls_file(&real::env(), &settings.security)?;
         if settings.extra.enable_failover {
+            settings.prepare_failover().map_err(|reason| anyhow!("settings: {reason}"))?;
             GroupSettings::load_into(&real::env(), &mut settings)?;
         }
         settings.to_properties().lines().for_each(|line| say!("{line}"));

@@ -36,6 +36,15 @@ fn the_flags_set_their_keys() {
 }
 
 #[test]
+fn doc_32_print_with_failover_shows_and_refuses_what_a_start_does() {
+    let print = |more: &[&str]| run(&[&["broker", "-p", "-n", "a:1", "--failover"][..], more].concat());
+    assert!(print(&[]).says("minInSyncReplicas=2"));
+    assert!(print(&["--set", "minInSyncReplicas=1"]).says("minInSyncReplicas=1"));
+    let refused = print(&["--set", "brokerHeartbeatInterval=5000"]);
+    assert!(refused.code == Some(1) && refused.says("at most half of"), "{refused:?}");
+}
+
+#[test]
 fn up_gives_its_nameserver_the_keys_that_it_has() {
     let server = Server::with(&["--set", "orderMessageEnable=true"]);
     let shown = server.run("cluster config nameserver");
