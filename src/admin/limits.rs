@@ -52,14 +52,25 @@ pub(super) fn rate(text: &str) -> Result<i64, &'static str> {
     }
     let size = text.strip_suffix("/s").unwrap_or(text);
     let (digits, unit) = size.split_at(size.find(|c: char| c.is_alphabetic() || c == ' ').unwrap_or(size.len()));
-    // `Mb` would be bits.
-    let factor = match unit.trim().replace("kB", "KB").as_str() {
-        "" => Some(1),
-        unit => UNITS.iter().find(|(name, _)| *name == unit).map(|(_, factor)| *factor),
-    };
-    let bytes = digits.parse::<f64>().ok().zip(factor).map(|(number, factor)| (number * factor as f64).round());
+    if text.ends_with("/s") && !unit.ends_with(['B', 'b']) {
+        return Err("it reads as messages a second, but the limit counts bytes; write a size such as `5MB`");
+    }
+    let bytes = digits
+        .parse::<f64>()
+        .ok()
+        .zip(unit_bytes(unit.trim()))
+        .map(|(number, factor)| (number * factor as f64).round());
     let bytes = bytes.filter(|bytes| (1e3..=1e15).contains(bytes));
     bytes.map(|bytes| bytes as i64).ok_or("it is neither `none` nor a size from 1KB, in KB, MB, GB, KiB, MiB or GiB")
+}
+
+/// The `B` is optional, and the case is free. `Mb` and a lone `b` are refused, because they mean bits.
+fn unit_bytes(unit: &str) -> Option<i64> {
+    if unit == "b" || unit.ends_with('b') && unit.starts_with(char::is_uppercase) {
+        return None;
+    }
+    let name = format!("{}B", unit.strip_suffix(['B', 'b']).unwrap_or(unit));
+    UNITS.iter().find(|(known, _)| known.eq_ignore_ascii_case(&name)).map(|(_, factor)| *factor)
 }
 
 /// What [`rate`] reads as the same number.
@@ -97,8 +108,16 @@ mod tests {
             assert_eq!((rate(text), rate_text(bytes).as_str()), (Ok(bytes), text));
         }
         assert_eq!(["1.5 MB/s", "2kB", "4096", "none"].map(|text| rate(text).unwrap()), [1_500_000, 2_000, 4_096, 0]);
-        for bad in ["", "0", "10", "-1MB", "10Mb", "10M", "NaN", "1e99", "fast"] {
+        for bad in ["", "0", "10", "-1MB", "10Mb", "NaN", "1e99", "fast"] {
             assert!(rate(bad).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn dp_11_a_rate_takes_short_units_and_no_count_of_messages() {
+        assert_eq!(["10M", "10mb", "10Mi"].map(|text| rate(text).unwrap()), [10_000_000, 10_000_000, 10 << 20]);
+        for messages in ["5000/s", "5k/s"] {
+            assert!(rate(messages).unwrap_err().contains("messages"), "{messages}");
         }
     }
 }

@@ -178,6 +178,7 @@ fn new_secret_in(bytes: &[u8]) -> Result<&str> {
         !is_heading || rest.trim().is_empty(),
         "its first line looks like a comment or a heading; leave only the secret in the file"
     );
+    anyhow::ensure!(first == first.trim(), "its first line begins or ends with white space; remove that");
     Ok(first)
 }
 
@@ -215,5 +216,13 @@ mod tests {
         for (file, secret) in [("#hunter2\n", "#hunter2"), ("\u{feff}hunter2\r\nnotes\r\n", "hunter2")] {
             assert_eq!(new_secret_in(file.as_bytes()).unwrap(), secret);
         }
+    }
+
+    #[test]
+    fn dp_11_white_space_around_a_new_secret_is_refused() {
+        for file in ["hunter2  \n", "\thunter2"] {
+            assert!(new_secret_in(file.as_bytes()).is_err(), "{file}");
+        }
+        assert_eq!(new_secret_in(b"two words\n").unwrap(), "two words");
     }
 }

@@ -85,7 +85,28 @@ fn read_up_to<T: DeserializeOwned>(
 /// Quotes each text that a reader of YAML 1.1 or 1.2 would take for something else.
 #[cfg(feature = "operations")]
 pub(crate) fn write(value: &serde_json::Value) -> Result<String, serde_saphyr::SerializeError> {
-    serde_saphyr::to_string_with_options(value, serde_saphyr::ser_options! { prefer_block_scalars: false })
+    serde_saphyr::to_string_with_options(&Quoting(value), serde_saphyr::ser_options! { prefer_block_scalars: false })
+}
+
+/// Puts double quotes around a text with signs beyond ASCII. Only there can an invisible one be replaced by its escape.
+#[cfg(feature = "operations")]
+struct Quoting<'a>(&'a serde_json::Value);
+
+#[cfg(feature = "operations")]
+impl serde::Serialize for Quoting<'_> {
+    fn serialize<S: serde::Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
+        use serde_json::Value;
+
+        let is_sign = |letter: char| !letter.is_ascii() && !letter.is_alphanumeric();
+        match self.0 {
+            Value::String(text) if text.contains(is_sign) => {
+                serde::Serialize::serialize(&serde_saphyr::DoubleQuoted(text.as_str()), out)
+            }
+            Value::Array(items) => out.collect_seq(items.iter().map(Quoting)),
+            Value::Object(fields) => out.collect_map(fields.iter().map(|(key, value)| (key, Quoting(value)))),
+            other => serde::Serialize::serialize(other, out),
+        }
+    }
 }
 
 /// The line of `key` in the mapping that begins at `mapping`, or in one inside it. With `item`, the line of that item of the key's

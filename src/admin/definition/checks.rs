@@ -3,7 +3,9 @@
 use anyhow::{anyhow, Result};
 
 use super::entries::Attributes;
+use crate::admin::text::duration_of;
 use crate::broker::attributes::{alter, Attribute};
+use crate::broker::lite::EXPIRATION;
 
 /// The context of an error that is about this key of an entry.
 #[derive(Debug)]
@@ -32,6 +34,15 @@ pub fn check_range(key: &str, value: impl Into<i64>, max: i64) -> Result<()> {
         ..0 => Err(wrong(key, "it must be at least 0")),
         value if value > max => Err(wrong(key, format!("it must be at most {max}"))),
         _ => Ok(()),
+    }
+}
+
+/// A topic attribute's value as brokers take it. An expiration such as `1h` becomes its whole minutes.
+pub(crate) fn stored_value(key: &str, value: &str) -> String {
+    const MINUTE_MS: i64 = 60_000;
+    match duration_of(value) {
+        Some(millis) if key == EXPIRATION && millis % MINUTE_MS == 0 => (millis / MINUTE_MS).to_string(),
+        _ => value.to_owned(),
     }
 }
 

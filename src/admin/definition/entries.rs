@@ -7,7 +7,7 @@ use anyhow::{bail, ensure, Context, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::{json, Map, Value};
 
-use super::checks::{check_attributes, check_range, refusal, wrong};
+use super::checks::{check_attributes, check_range, refusal, stored_value, wrong};
 use super::inventory::Group;
 use crate::admin::groups::change::{refuse_system_group, RETRY_QUEUES_MAX};
 use crate::admin::topics::change::Permission;
@@ -146,7 +146,9 @@ impl Entry for TopicEntry {
             return Err(wrong("keyQueues", "it must be a list such as `broker-a:8;broker-b:8`"));
         }
         let old_attributes = old.map(|old| &old.attributes);
-        check_attributes(&SETTABLE_TOPIC_ATTRIBUTES, old_attributes, &self.attributes)?;
+        let named: Attributes =
+            self.attributes.iter().map(|(key, value)| (key.clone(), stored_value(key, value))).collect();
+        check_attributes(&SETTABLE_TOPIC_ATTRIBUTES, old_attributes, &named)?;
         if let Some(kind) = &self.r#type {
             if let Some(reason) =
                 refusal(&SETTABLE_TOPIC_ATTRIBUTES, old_attributes, ATTRIBUTE_MESSAGE_TYPE, &kind.to_uppercase())
@@ -158,7 +160,7 @@ impl Entry for TopicEntry {
             Some(old) => old.clone(),
             None => validate_topic(&self.name).map(|()| TopicConfig::new(&self.name, queues, 0))?,
         };
-        let mut attributes = merged(old.attributes, &self.attributes, prunes);
+        let mut attributes = merged(old.attributes, &named, prunes);
         attributes.extend(self.r#type.iter().map(|kind| (ATTRIBUTE_MESSAGE_TYPE.to_owned(), kind.to_uppercase())));
         Ok(TopicConfig {
             attributes,

@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::file::written;
 use super::inventory::{is_applications, users_of, Inventory};
 use crate::admin::brokers::import::Kind;
+use crate::admin::text::data_line;
 use crate::admin::{note, Cluster, Failure, Needs};
 use crate::client::Error;
 use crate::config::yaml;
@@ -44,7 +45,7 @@ pub async fn export(cluster: Cluster, args: ExportArgs) -> Result<String> {
     all.iter_mut().filter(|_| !has_users).for_each(|(_, has)| has.users.clear());
     let all: Vec<_> = all.iter().map(|(broker, has)| (broker.as_str(), has)).collect();
     let each = || all.iter().map(|(_, has)| has);
-    match args.kind {
+    let text = match args.kind {
         Some(Kind::Topics) => {
             agreed("topic", each().flat_map(|has| &has.topics).filter(|(name, _)| is_applications(name)))
         }
@@ -53,7 +54,13 @@ pub async fn export(cluster: Cluster, args: ExportArgs) -> Result<String> {
         }
         None if args.json => Ok(serde_json::to_string_pretty(&written(&all))? + "\n"),
         None => Ok(yaml::write(&written(&all))?),
-    }
+    };
+    text.map(|text| with_escapes(&text))
+}
+
+/// Escapes the characters that would reorder or hide text for somebody who reviews the file.
+pub(super) fn with_escapes(text: &str) -> String {
+    text.lines().map(|line| data_line(line) + "\n").collect()
 }
 
 /// An array has no place for brokers that differ.

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use clap::builder::NonEmptyStringValueParser;
+use clap::builder::{NonEmptyStringValueParser, TypedValueParser};
 use clap::Args;
 use futures::future::join_all;
 
@@ -53,13 +53,21 @@ pub struct ApplyArgs {
     #[arg(long)]
     pub prune: bool,
     /// As --prune, but only for the names that begin with this text; repeatable
-    #[arg(long, value_name = "PREFIX", conflicts_with = "prune", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "PREFIX", conflicts_with = "prune", value_parser = NonEmptyStringValueParser::new().try_map(plain_prefix))]
     pub prune_prefix: Vec<String>,
     /// Remove the rights that a user has beyond its `rights` in the file
     #[arg(long)]
     pub prune_rights: bool,
     #[command(flatten)]
     pub keys: OrderedArgs,
+}
+
+/// Rights are written as `Ord*`. As a prefix, that would match nothing.
+fn plain_prefix(text: String) -> Result<String, &'static str> {
+    match text.contains('*') {
+        true => Err("a prefix is plain text; leave out the `*`"),
+        false => Ok(text),
+    }
 }
 
 struct Master {

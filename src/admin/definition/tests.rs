@@ -210,3 +210,27 @@ fn dj_1_the_parser_bounds_depth_and_what_aliases_add() {
     assert!(refusal(&in_merges).contains("nested"), "{}", refusal(&in_merges));
     assert!(refusal(&format!("topics: {}", "[ ']',".repeat(20_000))).starts_with("f: line 1"));
 }
+
+#[test]
+fn dp_11_an_export_escapes_what_reorders_text() {
+    let file = serde_json::json!({ "users": [{ "name": "a\u{202e}b" }] });
+    let text = super::export::with_escapes(&yaml::write(&file).unwrap());
+    assert!(text.is_ascii(), "{text}");
+    assert_eq!(yaml::read_all::<serde_json::Value>(&text, 100).ok(), Some(vec![file]));
+}
+
+#[test]
+fn dp_11_an_expiration_may_be_a_duration() {
+    let file = |time: &str| {
+        format!("topics: [{{name: Chat, queues: 1, type: lite, attributes: {{lite.topic.expiration: {time}}}}}]")
+    };
+    let has = applied(file("1h"), &Inventory::default(), false).unwrap();
+    assert_eq!(has.topics["Chat"].attributes["lite.topic.expiration"], "60");
+    assert!(applied(file("90s"), &Inventory::default(), false).is_err());
+}
+
+#[test]
+fn dp_11_a_prefix_with_a_star_is_refused() {
+    assert!(super::plain_prefix("Ord*".to_owned()).is_err());
+    assert!(super::plain_prefix("Ord".to_owned()).is_ok());
+}

@@ -15,7 +15,7 @@ use super::removal::Removal;
 use super::shrink::{warn_of_unread_queues, Backlog};
 use super::unfinished::refuse_existing;
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
-use crate::admin::definition::checks::refusal;
+use crate::admin::definition::checks::{refusal, stored_value};
 use crate::admin::each_broker::{only_master, ROUTE_CHANGES_AT_ONCE};
 use crate::admin::failure::{self, Kind};
 use crate::admin::groups::remove::members_of;
@@ -181,7 +181,7 @@ fn queue_count() -> clap::builder::RangedI64ValueParser<i32> {
 
 fn attribute(text: &str) -> Result<(String, String), String> {
     let pair = text.strip_prefix('+').unwrap_or(text).split_once('=').ok_or("expected KEY=VALUE")?;
-    Ok((pair.0.to_owned(), pair.1.to_owned()))
+    Ok((pair.0.to_owned(), stored_value(pair.0, pair.1)))
 }
 
 impl Permission {

@@ -154,3 +154,14 @@ fn op_16_every_line_of_a_json_log_is_json() {
     assert!(has("WARN", "METAQ_SET_no\nSuchKey: unknown setting") && has("INFO", "stopping"), "{log:?}");
     assert!(log.iter().all(|line| line["time"].as_str().unwrap().ends_with('Z')), "{log:?}");
 }
+
+#[test]
+fn dp_11_the_plan_of_an_import_refuses_an_illegal_name() {
+    let server = Server::start();
+    let directory = tempfile::TempDir::new().unwrap();
+    let path = directory.path().join("entries.json");
+    for (kind, entries) in [("topics", r#"[{"topicName":" Orders "}]"#), ("groups", r#"[{"groupName":" Orders "}]"#)] {
+        std::fs::write(&path, entries).unwrap();
+        server.fails(&["cluster", "import", kind, path.to_str().unwrap(), "--dry-run"], 2, &["` Orders `"]);
+    }
+}

@@ -8,11 +8,12 @@ use serde::Serialize;
 
 use crate::admin::groups::change::{check_ranges, refuse_system_group};
 use crate::admin::topics::shrink::{warn_of_unread_queues, Backlog};
-use crate::admin::{note, Cluster};
+use crate::admin::{note, Cluster, Failure};
 use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{
     to_vec, BrokerData, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicConfigList,
 };
+use crate::proto::message::names::{is_dlq_topic, is_retry_topic, validate_group, validate_topic};
 use crate::proto::{key_pause, key_queues};
 
 /// The attributes that name brokers and users of the cluster that a file is from.
@@ -67,6 +68,11 @@ impl Entry for TopicConfig {
     }
 
     async fn check(&mut self, cluster: &Cluster, broker: &str, old: Option<&Self>) -> Result<()> {
+        // Apache's brokers create these for a group whatever the length of its name.
+        let is_of_group = is_retry_topic(self.name()) || is_dlq_topic(self.name());
+        if old.is_none() && !is_of_group {
+            validate_topic(self.name()).map_err(|why| Failure::usage(format!("topic `{}`: {why}", self.name())))?;
+        }
         self.attributes.retain(|key, _| !OF_ONE_CLUSTER.contains(&key.trim_start_matches('+')));
         let kept = Backlog::keep(cluster, broker, old.map_or(0, |old| old.read_queue_nums), self).await?;
         warn_of_unread_queues(cluster, broker, self);
@@ -107,6 +113,9 @@ impl Entry for SubscriptionGroupConfig {
     }
 
     async fn check(&mut self, _: &Cluster, _: &str, old: Option<&Self>) -> Result<()> {
+        if old.is_none() {
+            validate_group(self.name()).map_err(|why| Failure::usage(format!("group `{}`: {why}", self.name())))?;
+        }
         // An export lists the system's groups too.
         if old.is_some_and(|old| !super::differences(old, self).is_empty()) {
             refuse_system_group(self.name())?;

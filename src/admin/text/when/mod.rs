@@ -146,9 +146,7 @@ mod tests {
             }
         }
         assert_eq!(at("1w"), "2025-11-17 17:00:00.000");
-        for wrong in
-            ["", "yesterday", "5x", "1M", "1h30", "2025-13-01", "2025-02-30", "25:00", "01/02/2025", "1:00+é1é"]
-        {
+        for wrong in ["", "soon", "5x", "1M", "1h30", "2025-13-01", "2025-02-30", "25:00", "01/02/2025", "1:00+é1é"] {
             assert!(wrong.parse::<When>().is_err(), "{wrong}");
         }
         for (wrong, hint) in [("20200101", "`2020-01-01`"), ("1577836800", "`@1577836800`"), ("202001010930", "09:30")]
@@ -163,5 +161,13 @@ mod tests {
         let zone = Zone(|instant| if instant.0 < DAY_MS { 0 } else { 3600 });
         let day = "1970-01-02".parse::<When>().unwrap();
         assert_eq!(day.resolve(Millis(0), zone).unwrap(), Millis(DAY_MS));
+    }
+
+    #[test]
+    fn dp_11_today_and_yesterday_begin_at_the_local_midnight() {
+        let zone = Zone(|_| 3600);
+        let now = Millis(1_764_000_000_000);
+        let at = |written: &str| text(written.parse::<When>().unwrap().resolve(now, zone).unwrap(), zone);
+        assert_eq!([at("today"), at("yesterday")], ["2025-11-24 00:00:00.000", "2025-11-23 00:00:00.000"]);
     }
 }

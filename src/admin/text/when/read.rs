@@ -69,10 +69,13 @@ fn dashed(digits: &str) -> String {
     format!("{}-{}-{}", &digits[..4], &digits[4..6], &digits[6..8])
 }
 
-/// `now`; `5m`, `-5m`, `5m ago`; `+5m`, `in 5m`.
+/// `now`, `today`, `yesterday`; `5m`, `-5m`, `5m ago`; `+5m`, `in 5m`.
 fn relative(text: &str) -> Option<When> {
-    if text == "now" {
-        return Some(When::Ago(0));
+    match text {
+        "now" => return Some(When::Ago(0)),
+        "today" => return Some(When::Today { since_midnight: 0, offset: None }),
+        "yesterday" => return Some(When::Today { since_midnight: -super::DAY_MS, offset: None }),
+        _ => {}
     }
     match text.strip_prefix('+').or_else(|| text.strip_prefix("in ")) {
         Some(ahead) => duration_of(ahead).map(|millis| When::Ago(-millis)),
