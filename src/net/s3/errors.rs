@@ -28,6 +28,23 @@ pub(crate) fn judge(response: Response<Bytes>) -> Result<Bytes, BucketError> {
     }
 }
 
+/// The error's code, if another key may cure it.
+pub(super) fn key_refusal(response: &Response<Bytes>) -> Option<String> {
+    const CODES: [&str; 7] = [
+        "ExpiredToken",
+        "InvalidToken",
+        "InvalidSecurityToken",
+        "SecurityTokenExpired",
+        "TokenRefreshRequired",
+        "InvalidAccessKeyId",
+        "SignatureDoesNotMatch",
+    ];
+    if !response.status().is_client_error() {
+        return None;
+    }
+    word_of(response.body(), "Code").filter(|code| CODES.contains(&code.as_str()))
+}
+
 /// A server or a proxy can report a failure after it has sent the status 200.
 pub(super) fn judge_written(body: &[u8]) -> Result<(), BucketError> {
     match word_of(body, "Code") {

@@ -24,7 +24,7 @@ const ISSUE_LIMIT: Duration = Duration::from_secs(8);
 const COMMAND_LIMIT: Duration = Duration::from_secs(7);
 /// A key is renewed after half of its lifetime, and after an hour at most.
 const RENEW_MS_MAX: u64 = 3_600_000;
-/// While a renewal fails and the old key is still valid.
+/// While a renewal fails and the old key is still valid, and while the bucket refuses the key.
 const RETRY_MS: i64 = 10_000;
 
 pub(crate) enum Source {
@@ -72,6 +72,8 @@ pub(super) struct Temporary {
 /// Its times are monotonic.
 struct Issued {
     credentials: Credentials,
+    /// When the source was last asked.
+    asked_at: Millis,
     renew_at: Millis,
     expires_at: Millis,
 }
@@ -114,6 +116,15 @@ impl Login {
             Login::Temporary(temporary) => temporary.credentials(env).await.map(Some),
         }
     }
+
+    /// The bucket has refused the key. Returns whether the source will be asked for another.
+    pub(super) fn renew_early(&self) -> bool {
+        let Login::Temporary(temporary) = self else { return false };
+        if let Some(issued) = temporary.issued().as_mut() {
+            issued.on_refused();
+        }
+        true
+    }
 }
 
 impl Temporary {
@@ -141,6 +152,7 @@ impl Temporary {
             (Ok(key), _) => Ok(issued.insert(Issued::of(key, env)).credentials.clone()),
             (Err(why), Some(old)) => {
                 tracing::warn!(why, "cannot renew the bucket's access key; the old one is still valid");
+                old.asked_at = now;
                 old.renew_at = now.plus(RETRY_MS).min(old.expires_at);
                 Ok(old.credentials.clone())
             }
@@ -155,16 +167,33 @@ impl Temporary {
 
 impl Issued {
     fn of(key: Key, env: &Env) -> Issued {
-        let expiration = key.expiration.and_then(|text| time::OffsetDateTime::parse(&text, &Rfc3339).ok());
+        let expiration = key.expiration.as_deref().and_then(parse_time);
+        if key.expiration.is_some() && expiration.is_none() {
+            tracing::warn!("the Expiration of the bucket's access key is no ISO 8601 time; renewing the key hourly");
+        }
         let lifetime_ms =
             expiration.map_or(2 * RENEW_MS_MAX, |at| Millis(at.unix_timestamp() * 1_000).since(env.clock.now()));
         let now = env.clock.monotonic_ms();
         Issued {
             credentials: Credentials::new(key.access_key_id, key.secret_access_key, key.session_token, None, "role"),
+            asked_at: now,
             renew_at: now.plus((lifetime_ms / 2).clamp(1_000, RENEW_MS_MAX) as i64),
             expires_at: now.plus(lifetime_ms as i64),
         }
     }
+
+    /// However many requests are refused, they make the source get one request in [`RETRY_MS`].
+    fn on_refused(&mut self) {
+        self.renew_at = self.renew_at.min(self.asked_at.plus(RETRY_MS));
+    }
+}
+
+/// RFC 3339, or the same with an offset such as `+0800` or `+08`. A time without an offset is in UTC.
+fn parse_time(text: &str) -> Option<time::OffsetDateTime> {
+    let text = text.trim();
+    let (front, minutes) = text.split_at_checked(text.len().checked_sub(2)?)?;
+    let forms = [text.to_owned(), format!("{text}Z"), format!("{front}:{minutes}"), format!("{text}:00")];
+    forms.iter().find_map(|form| time::OffsetDateTime::parse(form, &Rfc3339).ok())
 }
 
 impl Issuer {
@@ -242,4 +271,31 @@ fn from_xml(bytes: &[u8]) -> Option<Key> {
         session_token: part("SessionToken"),
         expiration: part("Expiration"),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn os_2_a_refused_key_is_renewed_at_a_bounded_rate() {
+        let mut issued = Issued {
+            credentials: Credentials::new("key", "secret", None, None, "role"),
+            asked_at: Millis(500),
+            renew_at: Millis(3_600_000),
+            expires_at: Millis(7_200_000),
+        };
+        issued.on_refused();
+        issued.on_refused();
+        assert_eq!(issued.renew_at, Millis(500 + RETRY_MS));
+    }
+
+    #[test]
+    fn os_2_an_expiration_is_read_in_the_forms_of_iso_8601() {
+        for clock in ["00:00:00Z", "00:00:00", "00:00:00.000+0000", "08:00:00+0800", "08:00:00+08", "08:00:00+08:00"] {
+            let read = parse_time(&format!("2020-01-01T{clock}"));
+            assert_eq!(read.map(|time| time.unix_timestamp()), Some(1_577_836_800), "{clock}");
+        }
+        assert_eq!(parse_time("tomorrow"), None);
+    }
 }

@@ -72,7 +72,14 @@ impl S3 {
             let signed = self.sign(&mut request, credentials);
             signed.ok_or_else(|| BucketError::Refused("the request cannot be signed".to_owned()))?;
         }
-        judge(self.endpoint.send(request, len_max).await?)
+        let response = self.endpoint.send(request, len_max).await?;
+        match errors::key_refusal(&response) {
+            Some(code) if self.login.renew_early() => Err(BucketError::Unavailable(format!(
+                "the server responded with {} {code}: asking tieredStoreCredentialsSource for another key",
+                response.status().as_u16()
+            ))),
+            _ => judge(response),
+        }
     }
 
     fn sign(&self, request: &mut Request<Full<Bytes>>, credentials: Credentials) -> Option<()> {

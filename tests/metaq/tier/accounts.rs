@@ -71,3 +71,14 @@ fn bk_5_a_key_that_could_not_restore_is_not_ok() {
         server.until("tier status --format {state}", |ran| ran.out == "ok\n");
     }
 }
+
+#[test]
+fn os_2_the_cure_of_a_refused_temporary_key_names_its_source() {
+    let (mut site, s3) = with_server();
+    let printed = put(&site.directory, "key.json", r#"{"AccessKeyId":"TOOLKEY","SecretAccessKey":"s"}"#);
+    site.bucket.truncate(1);
+    s3.state().failure = Some((400, "ExpiredToken"));
+    let command = format!("tieredStoreCredentialsCommand=cat {printed}");
+    let server = site.start(&["tieredStoreCredentialsSource=process", &command]);
+    server.until("tier status", |ran| ran.says("asking tieredStoreCredentialsSource for another key"));
+}
