@@ -19,7 +19,9 @@ pub(crate) fn judge(response: Response<Bytes>) -> Result<Bytes, BucketError> {
     match &*code {
         "NoSuchKey" => Err(BucketError::Missing),
         _ if status == StatusCode::RANGE_NOT_SATISFIABLE => Ok(Bytes::new()),
-        "RequestTimeout" | "BadDigest" | "IncompleteBody" => Err(BucketError::Unavailable(said)),
+        "RequestTimeout" | "BadDigest" | "IncompleteBody" | "KMS.ThrottlingException" => {
+            Err(BucketError::Unavailable(said))
+        }
         _ => Err(match cure(status, &code, region) {
             Some(cure) => BucketError::Refused(format!("{said}: {cure}")),
             None if status.is_server_error() || [408, 429].contains(&status.as_u16()) => BucketError::Unavailable(said),
@@ -69,6 +71,7 @@ fn cure(status: StatusCode, code: &str, region: Option<String>) -> Option<String
         ("InvalidObjectState", _) => "the object is archived; restore it, and remove the bucket's rule that archives",
         ("AccessDenied" | "InvalidAccessKeyId" | "SignatureDoesNotMatch", _) => KEY,
         _ if status.is_server_error() || [408, 429].contains(&status.as_u16()) => return None,
+        _ if code.starts_with("KMS.") => "check tieredStoreKmsKeyId, that this key is enabled, and the right to use it",
         (_, Some(region)) if status != StatusCode::FORBIDDEN => {
             return Some(format!("the bucket is in the region {region}; correct tieredStoreRegion and tieredStoreUrl"))
         }
@@ -82,7 +85,7 @@ fn cure(status: StatusCode, code: &str, region: Option<String>) -> Option<String
 }
 
 fn is_word(text: &&str) -> bool {
-    text.len() <= 40 && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
+    text.len() <= 40 && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '.')
 }
 
 /// A part of the `Error` element, which STS wraps in another.
@@ -119,5 +122,18 @@ mod tests {
     fn bk_4_an_error_behind_the_status_200_is_a_failure() {
         assert!(judge_written(b"<Error><Code>InternalError</Code></Error>").is_err());
         assert_eq!(judge_written(b""), Ok(()));
+    }
+
+    #[test]
+    fn os_3_an_error_of_kms_keeps_its_code_and_names_the_key() {
+        let judged = |code: &str| {
+            let body = Bytes::from(format!("<Error><Code>{code}</Code></Error>"));
+            judge(Response::builder().status(400).body(body).unwrap())
+        };
+        for code in ["KMS.NotFoundException", "KMS.DisabledException"] {
+            let Err(BucketError::Refused(said)) = judged(code) else { panic!("{code}") };
+            assert!(said.contains(code) && said.contains("tieredStoreKmsKeyId"), "{said}");
+        }
+        assert!(matches!(judged("KMS.ThrottlingException"), Err(BucketError::Unavailable(_))));
     }
 }
