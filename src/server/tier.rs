@@ -130,7 +130,7 @@ fn source_of(settings: &BrokerSettings) -> Result<crate::net::s3::Source> {
     Ok(match name {
         "webIdentity" => Source::WebIdentity {
             url: given(&extra.tiered_store_credentials_url)
-                .unwrap_or_else(|| format!("https://sts.{}.amazonaws.com/", extra.tiered_store_region.trim())),
+                .unwrap_or_else(|| sts_url(extra.tiered_store_region.trim())),
             role: needed("tieredStoreRoleArn", &extra.tiered_store_role_arn)?,
             token_file: needed("tieredStoreTokenFile", &extra.tiered_store_token_file)?.into(),
         },
@@ -141,6 +141,13 @@ fn source_of(settings: &BrokerSettings) -> Result<crate::net::s3::Source> {
         "process" => Source::Process(needed("tieredStoreCredentialsCommand", &extra.tiered_store_credentials_command)?),
         _ => given(&extra.tiered_store_credentials_file).map_or(Source::None, |file| Source::File(file.into())),
     })
+}
+
+/// AWS's regions in China have a domain of their own.
+#[cfg(feature = "tokio")]
+fn sts_url(region: &str) -> String {
+    let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
+    format!("https://sts.{region}.{domain}/")
 }
 
 #[cfg(not(feature = "tokio"))]
@@ -200,4 +207,16 @@ pub(super) async fn open_catalog(
     });
     writer.number_on(&lengths)?;
     Ok(Some(follower))
+}
+
+#[cfg(test)]
+#[cfg(feature = "tokio")]
+mod tests {
+    use super::sts_url;
+
+    #[test]
+    fn os_5_sts_is_asked_in_the_domain_of_its_region() {
+        assert_eq!(sts_url("cn-north-1"), "https://sts.cn-north-1.amazonaws.com.cn/");
+        assert_eq!(sts_url("eu-west-1"), "https://sts.eu-west-1.amazonaws.com/");
+    }
 }

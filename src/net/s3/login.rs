@@ -78,13 +78,18 @@ struct Issued {
     expires_at: Millis,
 }
 
+/// The aliases are the names at Alibaba and Tencent.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Key {
+    #[serde(alias = "TmpSecretId")]
     access_key_id: String,
+    #[serde(alias = "AccessKeySecret", alias = "TmpSecretKey")]
     secret_access_key: String,
     #[serde(alias = "Token")]
     session_token: Option<String>,
+    /// Alibaba's name of the session token. It is no alias, because a source may send both.
+    security_token: Option<String>,
     expiration: Option<String>,
 }
 
@@ -165,6 +170,13 @@ impl Temporary {
     }
 }
 
+impl Key {
+    fn credentials(self) -> Credentials {
+        let token = self.session_token.or(self.security_token);
+        Credentials::new(self.access_key_id, self.secret_access_key, token, None, "role")
+    }
+}
+
 impl Issued {
     fn of(key: Key, env: &Env) -> Issued {
         let expiration = key.expiration.as_deref().and_then(parse_time);
@@ -175,7 +187,7 @@ impl Issued {
             expiration.map_or(2 * RENEW_MS_MAX, |at| Millis(at.unix_timestamp() * 1_000).since(env.clock.now()));
         let now = env.clock.monotonic_ms();
         Issued {
-            credentials: Credentials::new(key.access_key_id, key.secret_access_key, key.session_token, None, "role"),
+            credentials: key.credentials(),
             asked_at: now,
             renew_at: now.plus((lifetime_ms / 2).clamp(1_000, RENEW_MS_MAX) as i64),
             expires_at: now.plus(lifetime_ms as i64),
@@ -269,6 +281,7 @@ fn from_xml(bytes: &[u8]) -> Option<Key> {
         access_key_id: part("AccessKeyId")?,
         secret_access_key: part("SecretAccessKey")?,
         session_token: part("SessionToken"),
+        security_token: None,
         expiration: part("Expiration"),
     })
 }
@@ -297,5 +310,20 @@ mod tests {
             assert_eq!(read.map(|time| time.unix_timestamp()), Some(1_577_836_800), "{clock}");
         }
         assert_eq!(parse_time("tomorrow"), None);
+    }
+
+    fn credentials_in(json: &str) -> Credentials {
+        serde_json::from_str::<Key>(json).unwrap().credentials()
+    }
+
+    #[test]
+    fn os_5_the_keys_of_alibaba_and_tencent_are_read() {
+        for json in [
+            r#"{"AccessKeyId":"k","AccessKeySecret":"s","SecurityToken":"t","Code":"Success"}"#,
+            r#"{"TmpSecretId":"k","TmpSecretKey":"s","Token":"t","ExpiredTime":1}"#,
+        ] {
+            let key = credentials_in(json);
+            assert_eq!((key.access_key_id(), key.secret_access_key(), key.session_token()), ("k", "s", Some("t")));
+        }
     }
 }
