@@ -14,7 +14,7 @@ use crate::admin::Cluster;
 use crate::cli::support::output::say;
 use crate::config::properties;
 use crate::env::Millis;
-use crate::proto::body::{permission, BrokerData, ConsumeType};
+use crate::proto::body::{permission, BrokerData, ConsumeType, GroupRetryPolicy, SimpleSubscriptionData};
 use crate::proto::remoting::version;
 
 /// A command that has such lines, with what they need of its options.
@@ -106,7 +106,7 @@ impl Lines {
             Kind::GroupProgress { group, topic, shows_clients } => {
                 group_progress(&cluster, group, topic.as_deref(), *shows_clients).await?
             }
-            Kind::TopicUpdated(topic) => topic_updated(&cluster, topic).await?,
+            Kind::TopicUpdated(topic) => topic_updated(&cluster, topic, self.broker.is_some()).await?,
             Kind::TopicDeleted(topic) => {
                 for name in admin.clusters().await?.cluster_addr_table.keys() {
                     say!("delete topic [{topic}] from cluster [{name}] success.");
@@ -265,7 +265,7 @@ async fn group_list(cluster: &Cluster) -> Result<()> {
         let version = oldest.map_or_else(|| "OFFLINE".to_owned(), version::name);
         let kind =
             members.map_or("", |it| if it.consume_type == ConsumeType::ConsumeActively { "PULL" } else { "PUSH" });
-        let model = group.model.unwrap_or_default().to_uppercase();
+        let model = group.model.filter(|_| kind != "PULL").unwrap_or_default().to_uppercase();
         say!(
             "{:<64}  {:<6}  {version:<24} {kind:<5}  {model:<14}  {:<7.0}  {}",
             group.group,
@@ -306,12 +306,21 @@ async fn group_progress(cluster: &Cluster, group: &str, topic: Option<&str>, sho
     Ok(())
 }
 
-async fn topic_updated(cluster: &Cluster, topic: &str) -> Result<()> {
+async fn topic_updated(cluster: &Cluster, topic: &str, names_broker: bool) -> Result<()> {
+    let mut configs = cluster.admin.topic_configs(topic).await.unwrap_or_default();
+    let ordered = configs.iter().filter(|(_, it)| it.order);
+    let order_conf = Vec::from_iter(ordered.map(|(broker, it)| format!("{broker}:{}", it.write_queue_nums))).join(";");
+    if names_broker && !order_conf.is_empty() {
+        say!("set broker orderConf. isOrder=true, orderConf=[{order_conf}]");
+    }
     masters(cluster).await?.iter().for_each(|master| say!("create topic to {master} success."));
-    if let Some((_, it)) = cluster.admin.topic_configs(topic).await.unwrap_or_default().pop_first() {
+    if !names_broker && !order_conf.is_empty() {
+        say!("set cluster orderConf. isOrder=true, orderConf=[{order_conf}]");
+    }
+    if let Some((_, it)) = configs.pop_first() {
         let letters = [(permission::READ, 'R'), (permission::WRITE, 'W'), (permission::INHERIT, 'X')];
         let perm = String::from_iter(letters.map(|(bit, letter)| if it.perm & bit != 0 { letter } else { '-' }));
-        let attributes = Vec::from_iter(it.attributes.iter().map(|(key, value)| format!("+{key}={value}"))).join(", ");
+        let attributes = attributes_text(&it.attributes);
         say!(
             "TopicConfig [topicName={topic}, readQueueNums={}, writeQueueNums={}, perm={perm}, topicFilterType=SINGLE_TAG, topicSysFlag={}, order={}, attributes={{{attributes}}}]",
             it.read_queue_nums, it.write_queue_nums, it.topic_sys_flag, it.order
@@ -330,6 +339,14 @@ async fn group_updated(cluster: &Cluster, group: &str) -> Result<()> {
             ("consumeMessageOrderly", it.consume_message_orderly.to_string()),
             ("retryQueueNums", it.retry_queue_nums.to_string()),
             ("retryMaxTimes", it.retry_max_times.to_string()),
+            ("groupRetryPolicy", policy_text(&it.group_retry_policy)),
+            ("brokerId", it.broker_id.to_string()),
+            ("whichBrokerWhenConsumeSlowly", it.which_broker_when_consume_slowly.to_string()),
+            ("notifyConsumerIdsChangedEnable", it.notify_consumer_ids_changed_enable.to_string()),
+            ("groupSysFlag", it.group_sys_flag.to_string()),
+            ("consumeTimeoutMinute", it.consume_timeout_minute.to_string()),
+            ("subscriptionDataSet", or_null(it.subscription_data_set.as_deref().map(subscriptions_text))),
+            ("attributes", format!("{{{}}}", attributes_text(&it.attributes))),
         ];
         say!(
             "SubscriptionGroupConfig{{groupName={group}{}}}",
@@ -337,4 +354,33 @@ async fn group_updated(cluster: &Cluster, group: &str) -> Result<()> {
         );
     }
     Ok(())
+}
+
+fn attributes_text(attributes: &BTreeMap<String, String>) -> String {
+    Vec::from_iter(attributes.iter().map(|(key, value)| format!("+{key}={value}"))).join(", ")
+}
+
+fn policy_text(policy: &GroupRetryPolicy) -> String {
+    let kind = format!("{:?}", policy.kind).to_uppercase();
+    let exponential = or_null(policy.exponential_retry_policy.as_ref().map(|it| {
+        format!("ExponentialRetryPolicy{{initial={}, max={}, multiplier={}}}", it.initial, it.max, it.multiplier)
+    }));
+    let customized = or_null(
+        policy.customized_retry_policy.as_ref().map(|it| format!("CustomizedRetryPolicy{{next={:?}}}", it.next)),
+    );
+    format!("GroupRetryPolicy{{type={kind}, exponentialRetryPolicy={exponential}, customizedRetryPolicy={customized}}}")
+}
+
+fn subscriptions_text(subscriptions: &[SimpleSubscriptionData]) -> String {
+    let each = subscriptions.iter().map(|it| {
+        format!(
+            "SimpleSubscriptionData{{topic={}, expressionType={}, expression={}, version={}}}",
+            it.topic, it.expression_type, it.expression, it.version
+        )
+    });
+    format!("[{}]", Vec::from_iter(each).join(", "))
+}
+
+fn or_null(text: Option<String>) -> String {
+    text.unwrap_or_else(|| "null".to_owned())
 }

@@ -183,7 +183,12 @@ impl Mqadmin {
                 ("-w", args.write.is_some()),
                 ("-o", args.order.is_some()),
                 ("-a", args.attributes.is_some()),
+                ("-u", args.unit.is_some()),
+                ("-s", args.has_unit_sub.is_some()),
             ],
+            Mqadmin::UpdateTopic(args) => {
+                vec![("-u", args.unit == Some(true)), ("-s", args.has_unit_sub == Some(true))]
+            }
             Mqadmin::ConsumerConnection(args) | Mqadmin::ConsumerStatus(args) | Mqadmin::GetConsumerConfig(args) => {
                 vec![("-i", args.client.is_some()), ("-s", args.stacks)]
             }

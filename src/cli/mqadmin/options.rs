@@ -66,6 +66,10 @@ pub struct UpdateTopic {
     pub order: Option<bool>,
     #[arg(short = 'a', long = "attributes")]
     pub attributes: Option<String>,
+    #[arg(short = 'u', long = "unit", hide = true)]
+    pub unit: Option<bool>,
+    #[arg(short = 's', long = "hasUnitSub", hide = true)]
+    pub has_unit_sub: Option<bool>,
 }
 
 #[derive(Debug, Args)]

@@ -159,7 +159,7 @@ settings! {
     tiered_store_encryption: String = String::new();
     /// The KMS key that encrypts uploads. metaq only.
     tiered_store_kms_key_id: String = String::new();
-    /// `HOST:PORT` of a forward proxy, which connects to the bucket and to STS by CONNECT. metaq only.
+    /// `HOST:PORT` of a forward proxy for the bucket and STS. It gets CONNECT for `https`, and plain requests for `http`. metaq only.
     tiered_store_proxy: String = String::new();
     /// Hours that messages stay in the bucket, unless their topic has the attribute `reserve.time`. Only a change by request
     /// shortens that time, a day later.

@@ -56,12 +56,12 @@ pub(crate) async fn on_blocking_thread<T: Send + 'static>(work: impl FnOnce() ->
 }
 
 /// Runs a program and returns its standard output, which must fit a pipe's buffer. Kills it after `limit`. `command` is
-/// split at white space, and no shell runs it.
+/// split at white space outside quotes, and no shell runs it.
 #[cfg(feature = "tokio")]
 pub(crate) async fn output_of(command: String, limit: Duration) -> io::Result<Vec<u8>> {
     const PAUSE: Duration = Duration::from_millis(10);
     let run = move || {
-        let mut words = command.split_whitespace();
+        let mut words = words_of(&command).ok_or_else(|| io::Error::other("a quote is not closed"))?.into_iter();
         let mut program = std::process::Command::new(words.next().unwrap_or_default());
         let mut child =
             program.args(words).stdin(std::process::Stdio::null()).stdout(std::process::Stdio::piped()).spawn()?;
@@ -76,6 +76,27 @@ pub(crate) async fn output_of(command: String, limit: Duration) -> io::Result<Ve
         Err(io::Error::other(format!("it did not end within {} s", limit.as_secs())))
     };
     on_blocking_thread(run).await.unwrap_or_else(|| Err(io::Error::other("it could not be started")))
+}
+
+/// Single or double quotes keep white space in a word. `None` if one is not closed.
+#[cfg(feature = "tokio")]
+fn words_of(command: &str) -> Option<Vec<String>> {
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut quote = None::<char>;
+    for letter in command.chars() {
+        match quote {
+            Some(open) if letter == open => quote = None,
+            None if letter == '"' || letter == '\'' => {
+                quote = Some(letter);
+                word.get_or_insert_default();
+            }
+            None if letter.is_whitespace() => words.extend(word.take()),
+            _ => word.get_or_insert_default().push(letter),
+        }
+    }
+    words.extend(word);
+    quote.is_none().then_some(words)
 }
 
 /// The number of file descriptors that a process has open.

@@ -71,9 +71,14 @@ impl Endpoint {
     /// The request may be sent twice. A successful response may have `len_max` bytes.
     pub(super) async fn send(
         &self,
-        request: Request<Full<Bytes>>,
+        mut request: Request<Full<Bytes>>,
         len_max: usize,
     ) -> Result<Response<Bytes>, BucketError> {
+        // Without a tunnel, the proxy needs the whole URL.
+        if self.proxy.is_some() && self.tls.is_none() {
+            let url = format!("http://{}{}", self.authority, request.uri());
+            *request.uri_mut() = url.parse::<http::Uri>().map_err(|error| BucketError::Refused(error.to_string()))?;
+        }
         // The server may have closed an idle one.
         if let Some(link) = self.take_idle() {
             if let Ok(response) = self.exchange(link, request.clone(), len_max).await {
@@ -100,7 +105,9 @@ impl Endpoint {
             return Err(BucketError::Refused(NO_CA.to_owned()));
         }
         let mut stream = match &self.proxy {
-            Some(proxy) => tunnel(&self.env, proxy, &address).await?,
+            Some(proxy) if tls.is_some() => tunnel(&self.env, proxy, &address).await?,
+            // Many proxies allow CONNECT only to port 443.
+            Some(proxy) => self.env.connect_plain(proxy).await.map_err(|error| proxy_failed(proxy, error))?,
             None => self.env.connect_plain(&address).await.map_err(failed)?,
         };
         if let Some(tls) = &self.tls {
@@ -146,7 +153,7 @@ impl Endpoint {
 
 /// A connection to `address` through the proxy.
 async fn tunnel(env: &Env, proxy: &str, address: &str) -> Result<Box<dyn Stream>, BucketError> {
-    let failed = |error| BucketError::Unavailable(format!("cannot use the proxy {proxy}: {error}"));
+    let failed = |error| proxy_failed(proxy, error);
     let mut stream = env.connect_plain(proxy).await.map_err(failed)?;
     let request = format!("CONNECT {address} HTTP/1.1\r\nHost: {address}\r\n\r\n");
     let mut unsent = request.as_bytes();
@@ -169,6 +176,10 @@ async fn tunnel(env: &Env, proxy: &str, address: &str) -> Result<Box<dyn Stream>
         Some(status) => Err(BucketError::Refused(format!("the proxy {proxy} refused {address} with {status}"))),
         None => Err(BucketError::Refused(format!("{proxy} is not an HTTP proxy; check tieredStoreProxy"))),
     }
+}
+
+fn proxy_failed(proxy: &str, error: io::Error) -> BucketError {
+    BucketError::Unavailable(format!("cannot use the proxy {proxy}: {error}"))
 }
 
 fn lost(error: impl std::fmt::Display) -> BucketError {

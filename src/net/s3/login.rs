@@ -172,7 +172,7 @@ impl Temporary {
 
 impl Key {
     fn credentials(self) -> Credentials {
-        let token = self.session_token.or(self.security_token);
+        let token = [self.session_token, self.security_token].into_iter().flatten().find(|token| !token.is_empty());
         Credentials::new(self.access_key_id, self.secret_access_key, token, None, "role")
     }
 }
@@ -325,5 +325,11 @@ mod tests {
             let key = credentials_in(json);
             assert_eq!((key.access_key_id(), key.secret_access_key(), key.session_token()), ("k", "s", Some("t")));
         }
+    }
+
+    #[test]
+    fn os_6_an_empty_session_token_is_none() {
+        let key = credentials_in(r#"{"AccessKeyId":"k","SecretAccessKey":"s","SessionToken":""}"#);
+        assert_eq!(key.session_token(), None);
     }
 }

@@ -6,6 +6,7 @@ mod key_file;
 mod login;
 
 use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime};
 
 use aws_credential_types::Credentials;
@@ -16,7 +17,7 @@ use aws_sigv4::http_request::{
 use aws_sigv4::sign::v4::SigningParams;
 use base64::prelude::{Engine, BASE64_STANDARD};
 use bytes::Bytes;
-use http::{Method, Request};
+use http::{Method, Request, Response};
 use http_body_util::Full;
 use md5::{Digest, Md5};
 use percent_encoding::{utf8_percent_encode, AsciiSet, NON_ALPHANUMERIC};
@@ -51,6 +52,8 @@ pub(crate) struct S3 {
     options: S3Options,
     endpoint: Endpoint,
     login: Login,
+    /// The log says already that the server does not confirm encryption.
+    has_warned: AtomicBool,
 }
 
 impl S3 {
@@ -58,7 +61,7 @@ impl S3 {
     pub(crate) fn open(env: &Env, options: S3Options, way: Way, source: Source) -> Result<S3, String> {
         let login = Login::open(env, source, &way)?;
         let endpoint = Endpoint::open(env, options.is_tls, options.authority.clone(), way)?;
-        Ok(S3 { env: env.clone(), options, endpoint, login })
+        Ok(S3 { env: env.clone(), options, endpoint, login, has_warned: AtomicBool::new(false) })
     }
 
     fn object(&self, method: Method, name: &str) -> http::request::Builder {
@@ -72,13 +75,25 @@ impl S3 {
             let signed = self.sign(&mut request, credentials);
             signed.ok_or_else(|| BucketError::Refused("the request cannot be signed".to_owned()))?;
         }
+        let is_upload = request.method() == Method::PUT;
         let response = self.endpoint.send(request, len_max).await?;
+        if is_upload && response.status().is_success() {
+            self.warn_if_unencrypted(&response);
+        }
         match errors::key_refusal(&response) {
             Some(code) if self.login.renew_early() => Err(BucketError::Unavailable(format!(
                 "the server responded with {} {code}: asking tieredStoreCredentialsSource for another key",
                 response.status().as_u16()
             ))),
             _ => judge(response),
+        }
+    }
+
+    /// A server that encrypts an upload repeats the request's headers. The values may differ: an alias becomes its key.
+    fn warn_if_unencrypted(&self, response: &Response<Bytes>) {
+        let is_confirmed = self.options.encryption.iter().all(|(name, _)| response.headers().contains_key(*name));
+        if !is_confirmed && !self.has_warned.swap(true, Ordering::Relaxed) {
+            tracing::warn!("the bucket's server does not confirm tieredStoreEncryption; objects may be unencrypted");
         }
     }
 

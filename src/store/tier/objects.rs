@@ -177,9 +177,20 @@ impl Objects {
         Ok(offload(&*self.env.disk, sorted).await)
     }
 
-    /// Some of the objects, with their whole names.
+    /// Some of the objects, with their whole names. It skips the empty pages that a server may send first.
     pub(crate) async fn first_page(&self) -> Result<Vec<Listed>, TierError> {
-        Ok(self.repeat(|| self.call("list", &self.prefix, 0, self.bucket.list(&self.prefix, None))).await?.0)
+        const EMPTY_PAGES_MAX: usize = 1_000;
+        let prefix: &str = &self.prefix;
+        let mut token = None::<String>;
+        for _ in 0..EMPTY_PAGES_MAX {
+            let (page, next) =
+                self.repeat(|| self.call("list", prefix, 0, self.bucket.list(prefix, token.clone()))).await?;
+            if !page.is_empty() || next.is_none() {
+                return Ok(page);
+            }
+            token = next;
+        }
+        Err(TierError::Other(format!("cannot list {prefix}: the listing does not end")))
     }
 
     fn key(&self, name: Name) -> String {

@@ -45,7 +45,7 @@ fn ev_10_12_13_mqadmin_takes_apaches_spellings_and_prints_its_lines() {
     assert!(lines(&server, "getBrokerConfig -c DefaultCluster").contains(&"brokerName = broker-a".to_owned()));
     assert!(lines(&server, &format!("brokerStatus -b localhost:{}", address.port()))
         .contains(&"brokerActive : true".to_owned()));
-    server.fails("mqadmin updateTopic -t T -u true", 2, &["metaq topic create --help"]);
+    server.fails("mqadmin updateTopic -t T -z true", 2, &["metaq topic create --help"]);
     assert_eq!(
         lines(&server, "deleteTopic -c DefaultCluster -t T")[0],
         "delete topic [T] from cluster [DefaultCluster] success."
@@ -134,4 +134,18 @@ fn mo_12_a_key_in_gbk_is_stored_with_replacement_characters() {
     peer.write(&frame.repeat(2));
     assert_eq!([(); 2].map(|()| peer.read().unwrap().code), [response::SUCCESS; 2]);
     assert_eq!(server.rows("tail T --from begin --max 1", "{key}:{tag}:{body}"), "\u{FFFD}\u{FFFD}-1:中:x");
+}
+
+#[test]
+fn os_6_mqadmin_prints_all_of_apaches_lines_for_a_change() {
+    let server = Server::start();
+    let apaches = include_str!("../../interop/mqadmin/updateSubGroup.txt").lines().nth(1).unwrap();
+    let (_, last_fields) = apaches.split_once("retryMaxTimes=").unwrap();
+    let group = lines(&server, "updateSubGroup -c DefaultCluster -g g");
+    assert!(group[1].ends_with(last_fields), "{group:?}");
+
+    let at_broker = lines(&server, &format!("updateTopic -b {} -t A -r 2 -w 2 -o true", server.broker()));
+    assert_eq!(at_broker[0], "set broker orderConf. isOrder=true, orderConf=[broker-a:2]");
+    let in_cluster = lines(&server, "updateTopic -c DefaultCluster -t B -o true -u false -s false");
+    assert_eq!(in_cluster[1], "set cluster orderConf. isOrder=true, orderConf=[broker-a:8]");
 }

@@ -51,11 +51,40 @@ fn bk_16_uploads_ask_for_encryption_and_go_through_a_proxy() {
     let server = site.start(&[&proxy, "tieredStoreEncryption=aws:kms", "tieredStoreKmsKeyId=key-1"]);
     server.until("tier flush", |ran| ran.code == Some(0));
     let heads = s3.state().heads.clone();
-    assert!(heads[0].starts_with("CONNECT bucket.invalid:80 "), "{heads:?}");
+    assert!(heads.iter().all(|head| head.contains(" http://bucket.invalid/bucket")), "{heads:?}");
     let upload = heads.iter().find(|head| head.starts_with("PUT")).unwrap();
     assert_eq!(header(upload, "x-amz-server-side-encryption"), Some("aws:kms"));
     assert_eq!(header(upload, "x-amz-server-side-encryption-aws-kms-key-id"), Some("key-1"));
     assert!(header(upload, "authorization").unwrap().contains("x-amz-server-side-encryption"));
+    assert!(server.stop().says("does not confirm tieredStoreEncryption"));
+}
+
+#[test]
+fn os_6_only_https_gets_a_tunnel_through_the_proxy() {
+    let (mut site, s3) = with_server();
+    site.bucket[0] = "tieredStoreUrl=https://bucket.invalid/bucket/prefix".to_owned();
+    let _server = site.start(&[&format!("tieredStoreProxy={}", s3.address)]);
+    eventually_blocking(|| s3.state().heads.iter().any(|head| head.starts_with("CONNECT bucket.invalid:443 ")));
+}
+
+#[test]
+fn os_6_an_earlier_store_is_found_behind_an_empty_page() {
+    let (site, s3) = with_server();
+    s3.state().has_empty_pages = true;
+    s3.state().objects.insert("prefix/DefaultCluster/broker-a/00000000000000aa/pack/0".to_owned(), vec![0]);
+    let server = site.start(&[]);
+    server.until("tier flush", |ran| ran.code == Some(0));
+    assert!(server.stop().says("the bucket has an earlier one"));
+}
+
+#[test]
+fn os_6_the_command_of_a_key_may_have_quotes() {
+    let (mut site, _s3) = with_server();
+    let printed = put(&site.directory, "my key.json", r#"{"AccessKeyId":"TOOLKEY","SecretAccessKey":"s"}"#);
+    site.bucket.truncate(1);
+    let command = format!("tieredStoreCredentialsCommand=cat \"{printed}\" -u");
+    let server = site.start(&["tieredStoreCredentialsSource=process", &command]);
+    server.until("tier flush", |ran| ran.code == Some(0));
 }
 
 #[test]

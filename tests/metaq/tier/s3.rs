@@ -15,12 +15,14 @@ pub struct S3 {
 
 #[derive(Default)]
 pub struct State {
-    objects: BTreeMap<String, Vec<u8>>,
+    pub objects: BTreeMap<String, Vec<u8>>,
     /// The head of each request so far.
     pub heads: Vec<String>,
     /// The status and the error code of all responses. With status 0 there is none.
     pub failure: Option<(u16, &'static str)>,
     pub is_full: bool,
+    /// Each listing begins with a page that is empty and truncated.
+    pub has_empty_pages: bool,
     /// Requests whose heads have this text are refused with this status and code.
     pub refuses: Option<(&'static str, u16, &'static str)>,
 }
@@ -80,6 +82,7 @@ impl State {
             return error((status, code));
         }
         let [method, target, ..] = head.split(' ').collect::<Vec<_>>()[..] else { panic!("{head}") };
+        let target = target.strip_prefix("http://bucket.invalid").unwrap_or(target);
         match (method, target) {
             // It is its own proxy, STS and container endpoint.
             ("CONNECT", _) => return (200, Vec::new()),
@@ -118,6 +121,10 @@ impl State {
     fn list(&self, query: &str) -> String {
         let value =
             |name| query.split('&').find_map(|pair: &str| pair.strip_prefix(name)).map(|it| it.replace("%2F", "/"));
+        if self.has_empty_pages && !query.contains("continuation-token=") {
+            let page = "<IsTruncated>true</IsTruncated><NextContinuationToken>0</NextContinuationToken>";
+            return format!("<ListBucketResult>{page}</ListBucketResult>");
+        }
         let prefix = value("prefix=").unwrap();
         let from = value("continuation-token=").map_or(0, |it| it.parse().unwrap());
         let all: Vec<_> = self.objects.iter().rev().filter(|(key, _)| key.starts_with(&prefix)).collect();
