@@ -97,7 +97,6 @@ impl Objects {
         Objects { prefix: format!("{}{id:016x}/", self.prefix).into(), ..self.clone() }
     }
 
-    #[cfg(feature = "operations")]
     pub(crate) fn with_patience(self, patience: Duration) -> Objects {
         Objects { patience, ..self }
     }

@@ -305,3 +305,19 @@ async fn bk_9_many_readers_download_less_than_three_times_what_they_read() {
     let ratio = (downloaded() - before) / read as f64;
     assert!((0.5..3.0).contains(&ratio), "{ratio}");
 }
+
+#[tokio::test]
+async fn lo_9_a_check_outlasts_a_short_fault() {
+    let (site, s3) = with_server();
+    let server = site.filled(&[]).await;
+    flush(&server);
+    s3.state().heads.clear();
+    s3.state().refuses = Some(("/pack/", 503, "SlowDown"));
+    let fault = std::thread::spawn(move || {
+        eventually_blocking(|| s3.state().heads.iter().any(|head| head.starts_with("GET") && head.contains("/pack/")));
+        std::thread::sleep(std::time::Duration::from_millis(1_500));
+        s3.state().refuses = None;
+    });
+    server.done("tier check --deep");
+    fault.join().unwrap();
+}

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::{stream, StreamExt};
@@ -18,6 +19,8 @@ use crate::store::tier::{verify, Follower, Objects, TierError};
 
 const FINDINGS_MAX: usize = 100;
 const READS_MAX: usize = 4;
+/// How long each call outlasts a bucket that is unavailable.
+const PATIENCE: Duration = Duration::from_secs(30);
 /// A younger object may belong to an upload that is not in the catalog yet.
 const ORPHAN_AGE_MS: u64 = 24 * HOUR_MS as u64;
 
@@ -70,7 +73,7 @@ impl Check {
             self.rebuild().await?;
         }
         let (id, wanted) = self.catalog(|catalog| (catalog.id, needed(catalog).collect::<Vec<_>>())).await?;
-        let objects = self.tier.objects.of(id);
+        let objects = self.tier.objects.of(id).with_patience(PATIENCE);
         self.report(|report| report.objects = wanted.len() as u64);
         let listed = objects.list("").await?;
         let by_name =
@@ -178,7 +181,8 @@ impl Check {
         let id = id
             .ok_or_else(|| TierError::Other("no record of the catalog can be read, so its id is unknown".to_owned()))?;
         let progress = |checked, objects| self.report(|report| (report.checked, report.objects) = (checked, objects));
-        let catalog = rebuild(&self.parts.log.store, &self.tier.objects.of(id), id, progress).await?;
+        let objects = self.tier.objects.of(id).with_patience(PATIENCE);
+        let catalog = rebuild(&self.parts.log.store, &objects, id, progress).await?;
         self.actor.adopt(catalog).await?;
         self.report(|report| (report.is_rebuilt, report.checked) = (true, 0));
         Ok(())
