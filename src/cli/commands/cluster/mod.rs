@@ -25,7 +25,7 @@ use crate::admin::changes::{self, ChangesArgs};
 use crate::admin::definition::export::{export, ExportArgs};
 use crate::admin::definition::{self, ApplyArgs, Definition, Planned, Secrets, FILE_BYTES_MAX};
 use crate::admin::record::Listing;
-use crate::admin::{Cluster, NoArgs};
+use crate::admin::{Cluster, Failure, NoArgs};
 use crate::cli::support::command::{Change, Confirm, List};
 use crate::cli::support::output::{tell, write_data};
 use crate::cli::support::show::ListArgs;
@@ -165,7 +165,7 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
         }),
         ClusterCommand::Apply(it) => {
             it.run_with(async |cluster, ApplyFile { files, check, args, secrets }, confirm| {
-                let files = files.iter().map(|file| read_definition(&cluster, file)).collect::<Result<Vec<_>>>()?;
+                let files = parse_definitions(files.iter().map(|file| read_definition(&cluster, file)))?;
                 let Planned { plan, has_drifted } =
                     definition::apply(cluster, Definition::join(files)?, args, secrets).await?;
                 confirm.apply_and_list(plan).await?;
@@ -178,13 +178,34 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
     }
 }
 
-fn read_definition(cluster: &Cluster, file: &Path) -> Result<Definition> {
+/// Parses the files, unless they are too large together. That is known before any is parsed.
+fn parse_definitions(files: impl Iterator<Item = Result<(String, Vec<u8>)>>) -> Result<Vec<Definition>> {
+    const TOTAL_BYTES_MAX: usize = 4 * FILE_BYTES_MAX;
+    let mut texts = Vec::new();
+    let mut total = 0;
+    for file in files {
+        let (name, bytes) = file?;
+        total += bytes.len();
+        if total > TOTAL_BYTES_MAX {
+            let failure = Failure::usage(format!("the files have more than {} MiB together", TOTAL_BYTES_MAX >> 20));
+            return Err(failure.hint("apply fewer at a time; to prune, give each run its `--prune-prefix`").into());
+        }
+        texts.push((name, bytes));
+    }
+    texts.into_iter().map(|(name, bytes)| Definition::parse(&name, &bytes)).collect()
+}
+
+/// What errors call the file, and its content.
+fn read_definition(cluster: &Cluster, file: &Path) -> Result<(String, Vec<u8>)> {
     if file != Path::new("-") {
-        return Definition::read(&*cluster.env.disk, file);
+        let name = file.display().to_string();
+        let bytes = cluster.env.disk.read_to_end(file, FILE_BYTES_MAX + 1);
+        let bytes = bytes.with_context(|| format!("cannot read {name}"))?;
+        return Ok((name, bytes));
     }
     let mut bytes = Vec::new();
     io::stdin().take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).context("standard input cannot be read")?;
-    Definition::parse("standard input", &bytes)
+    Ok(("standard input".to_owned(), bytes))
 }
 
 async fn list_brokers(cluster: Cluster, args: NoArgs, list: ListArgs) -> Result<()> {
@@ -212,4 +233,16 @@ async fn show_settings(cluster: Cluster, args: ShowSettings, list: ListArgs) -> 
     let is_of_broker = settings.first().is_some_and(|setting| setting.address.is_none());
     let table = Listing::from(settings);
     list.print(if is_of_broker { table.without("address") } else { table })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::parse_definitions;
+
+    #[test]
+    fn lo_12_all_definitions_together_have_a_bound() {
+        let files = (0..12).map(|number| anyhow::Ok((format!("{number}.yaml"), vec![0_u8; 14_000_000])));
+        let error = parse_definitions(files).unwrap_err();
+        assert!(error.to_string().contains("64 MiB together"), "{error}");
+    }
 }
