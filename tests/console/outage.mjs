@@ -18,10 +18,19 @@ describe("with a dead broker", () => {
   inTab("the overview lists it as down, and no list passes for complete", () => metaq, async (tab) => {
     await tab.open("/");
     await tab.hasTile("Brokers up", "2 of 2");
+    const health = tab.page.locator(".card").first();
+    await health.getByText(/^Checks passed: \d+$/).waitFor();
+    const passed = health.getByText("ok", { exact: true }).first();
+    assert.equal(await passed.isVisible(), false);
+    await health.locator("summary").click();
+    await passed.waitFor();
+
     await second.stop();
     await tab.page.reload();
     await tab.hasTile("Brokers up", "1 of 2");
     await tab.sees("Not healthy", /^down$/, "Replica groups");
+    assert.match(await health.getByRole("alert").textContent(), /broker-b 127\.0\.0\.1:\d+\n/);
+    await tab.look("outage");
     const groups = tab.page.getByRole("table").filter({ hasText: "Missed changes" });
     assert.match(await groups.textContent(), /broker-aup127\.0\.0\.1.*broker-bdown/);
     for (const page of ["Topics", "Groups", "Messages", "Dead letters", "Transactions", "Settings", "Users"]) {

@@ -138,23 +138,44 @@ function verdictOf(checks) {
   return checks.some(({ state }) => state === "warning") ? badge("Warnings", "warn") : badge("Healthy", "good");
 }
 
-/** @param {View} view @param {HTMLElement} verdict @param {(checks: Check[]) => void} report */
-function healthPanel(view, verdict, report) {
+/** @returns {Table<Check>} */
+function checksTable() {
   const tone = (/** @type {string} */ state) => (state === "ok" ? "good" : state === "warning" ? "warn" : "bad");
-  /** @type {Table<Check>} */
-  const table = new Table([
+  return new Table([
     { title: "State", key: "state", cell: (row) => (isDenied(row) ? badge(NO_ACCESS) : badge(row.state.toLowerCase(), tone(row.state))) },
     { title: "Server", key: "name", cell: (row) => row.name ?? t(row.kind) },
     { title: "Address", key: "address", kind: "wide", cell: (row) => mono(row.address) },
     { title: "Details", key: "what", kind: "wrap", cell: (row) => !isDenied(row) && h("span", "", ...prose(row.what)) },
   ], { empty: "" });
-  return view.panel([table.element], async (get) => {
+}
+
+/** Failures are alerts, and warnings a table below them. The other checks fold away.
+ * @param {View} view @param {HTMLElement} verdict @param {(checks: Check[]) => void} report */
+function healthPanel(view, verdict, report) {
+  const [failures, warnings, others, count] = [h("div", "failures"), checksTable(), checksTable(), h("summary")];
+  const folded = h("details", "", count, others.element);
+  let shown = "";
+  return view.panel([failures, warnings.element, folded], async (get) => {
     const checks = /** @type {Check[]} */ (await get("/health").catch((error) => {
       fill(verdict, badge("Health unknown", "bad"));
       throw error;
     }));
     fill(verdict, verdictOf(checks));
-    table.show(checks);
+
+    const failed = checks.filter(isOutage);
+    const alert = h("div", { className: "notice bad", role: "alert" }, h("div", "findings", ...failed.map((row) =>
+      h("p", "", h("b", "", row.name ?? t(row.kind)), " ", mono(row.address), "\n", ...prose(row.what)))));
+    // An unchanged alert stays in place, or screen readers would announce it at every poll.
+    if (alert.textContent !== shown) fill(failures, failed.length > 0 && alert);
+    shown = alert.textContent ?? "";
+
+    const warned = checks.filter(({ state }) => state === "warning");
+    warnings.show(warned).hidden = warned.length === 0;
+
+    const [passed, denied] = [checks.filter(({ state }) => state === "ok"), checks.filter(isDenied)];
+    fill(count, t("Checks passed: {0}", passed.length), denied.length > 0 && ` · ${t("No access: {0}", denied.length)}`);
+    others.show([...denied, ...passed]);
+    folded.hidden = passed.length + denied.length === 0;
     report(checks);
   }, SLOW_POLL_MS);
 }
@@ -188,7 +209,7 @@ function summary(rows) {
   const isCounted = rows.length > 0 && rows.every(({ state }) => state !== NO_ACCESS);
   const known = (/** @type {string} */ text) => (up.length ? text : "–");
   return [
-    tile("Brokers up", isCounted ? t("{0} of {1}", up.length, rows.length) : "–"),
+    tile("Brokers up", isCounted ? h("b", up.length < rows.length ? "bad" : "", t("{0} of {1}", up.length, rows.length)) : "–"),
     tile("Messages in today", known(number(sum(masters, (row) => row.inToday ?? 0)))),
     tile("Messages out today", known(number(sum(up, (row) => row.outToday ?? 0)))),
     tile("Commit logs", known(bytes(sum(masters, (row) => row.logBytes ?? 0)))),
@@ -222,13 +243,13 @@ export function overviewPage(view) {
   return [
     heading(t("Overview"), null, verdict),
     tiles,
-    h("div", "columns", card("Messages per second", ratesPanel(view)), card("Consumer lag", lagPanel(view))),
-    troubleCard(view),
-    replicaGroupsCard(view),
-    card("Brokers", brokersPanel),
     card("Health", healthPanel(view, verdict, (latest) => {
       checks = latest;
       showBrokers();
     })),
+    h("div", "columns", card("Messages per second", ratesPanel(view)), card("Consumer lag", lagPanel(view))),
+    troubleCard(view),
+    replicaGroupsCard(view),
+    card("Brokers", brokersPanel),
   ];
 }
