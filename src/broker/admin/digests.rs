@@ -8,14 +8,19 @@ use ring::hmac;
 use serde::Serialize;
 
 use crate::access::Table;
+use crate::broker::attributes::CREATOR;
 use crate::broker::groups::GroupView;
 use crate::env::Credentials;
+use crate::proto::body::TopicConfig;
+use crate::proto::message::names::{group_of_marks_topic, is_dlq_topic, is_retry_topic, REPLY_SUFFIX};
+use crate::proto::message::system::is_system_topic;
 
 /// The key of GET_BROKER_RUNTIME_INFO for [`of_users`].
 pub(crate) const USERS: &str = "usersDigest";
 /// The key for [`of_groups`].
 pub(crate) const GROUPS: &str = "groupsDigest";
-
+/// The key for [`of_topics`].
+pub(crate) const TOPICS: &str = "topicsDigest";
 /// The key for [`of_secrets`].
 pub(crate) const SECRETS: &str = "secretsDigests";
 
@@ -40,6 +45,19 @@ pub(crate) fn of_secrets(table: &Table, inner: &[Arc<Credentials>]) -> String {
 
 pub(crate) fn of_groups(declared: &BTreeMap<Arc<str>, Arc<GroupView>>) -> String {
     digest(declared.values().map(|group| group.config()))
+}
+
+/// Covers what health compares of the users' topics. `own` are the names of the broker, its cluster and its trace topic.
+pub(crate) fn of_topics<'a>(topics: impl Iterator<Item = &'a TopicConfig>, own: [&str; 3]) -> String {
+    let is_compared = |name: &str| {
+        let is_own = own.contains(&name.strip_suffix(REPLY_SUFFIX).unwrap_or(name));
+        let is_of_group = is_retry_topic(name) || is_dlq_topic(name) || group_of_marks_topic(name).is_some();
+        !(is_own || is_of_group || is_system_topic(name))
+    };
+    digest(topics.filter(|topic| is_compared(&topic.topic_name)).map(|topic| {
+        let attributes = Vec::from_iter(topic.attributes.iter().filter(|(key, _)| key.as_str() != CREATOR));
+        (&topic.topic_name, topic.perm, topic.order, topic.write_queue_nums, attributes)
+    }))
 }
 
 fn digest(entries: impl Iterator<Item = impl Serialize>) -> String {
@@ -67,5 +85,23 @@ mod tests {
         assert_eq!(of("shop", "Normal", "one"), of("shop", "Normal", "other"));
         assert_ne!(of("shop", "Normal", "one"), of("shop", "Super", "one"));
         assert_ne!(of("shop", "Normal", "one"), of("billing", "Normal", "one"));
+    }
+
+    #[test]
+    fn lo_11_the_digest_of_topics_covers_only_what_health_compares() {
+        let of = |topics: &[TopicConfig]| of_topics(topics.iter(), ["broker-a", "Shop", "Traces"]);
+        let topic = |name: &str| TopicConfig { topic_name: name.to_owned(), ..TopicConfig::default() };
+        let with = |key: &str| TopicConfig { attributes: [(key.to_owned(), "1".to_owned())].into(), ..topic("Orders") };
+        let plain = of(&[topic("Orders")]);
+
+        for name in ["broker-a", "Shop", "Shop_REPLY_TOPIC", "Traces", "TBW102", "%RETRY%billing", "%DLQ%billing"] {
+            assert_eq!(of(&[topic("Orders"), topic(name)]), plain, "{name}");
+        }
+        assert_eq!(of(&[with(CREATOR)]), plain);
+
+        assert_ne!(of(&[topic("Refunds")]), plain);
+        assert_ne!(of(&[with("reserve.time")]), plain);
+        assert_ne!(of(&[TopicConfig { perm: 4, ..topic("Orders") }]), plain);
+        assert_ne!(of(&[TopicConfig { write_queue_nums: 3, ..topic("Orders") }]), plain);
     }
 }

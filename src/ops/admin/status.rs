@@ -64,13 +64,20 @@ impl Status<'_> {
     }
 
     /// More keys of the runtime information. They take a pass over the tables, which probes and metrics do without.
-    pub(crate) fn digests(&self) -> [(String, String); 3] {
+    pub(crate) fn digests(&self) -> [(String, String); 4] {
+        let settings = self.node.settings();
+        let config = &settings.config;
+        let own =
+            [config.broker_name.as_str(), config.broker_cluster_name.as_str(), config.msg_trace_topic_name.as_str()];
+        // Hashed outside of the table's lock.
+        let topics = Vec::from_iter(self.tables.topics().iter().cloned());
         let groups = self.tables.groups().declared();
         let rules = self.node.access.snapshot().rules;
         [
             (digests::USERS.to_owned(), digests::of_users(&rules.table)),
             (digests::SECRETS.to_owned(), digests::of_secrets(&rules.table, &rules.members)),
             (digests::GROUPS.to_owned(), digests::of_groups(&groups)),
+            (digests::TOPICS.to_owned(), digests::of_topics(topics.iter().map(|topic| topic.config()), own)),
         ]
     }
 

@@ -1,8 +1,7 @@
 //! Finds configuration drift: compares each slave with its master, and each master with the first of its cluster. This
 //! file fetches the data, and [`compare`] compares it.
 //!
-//! Tables are read only where their digests are not equal, and of consumer groups only one page. Topics may vary
-//! between brokers, so they have no digest and are read in full.
+//! Tables are read only where their digests are not equal, and of consumer groups only one page.
 
 use std::collections::BTreeMap;
 
@@ -206,9 +205,14 @@ impl Subject {
                 true => ["the master", "this slave"],
                 false => [first.broker.name.as_str(), other.broker.name.as_str()],
             };
+            // Topics may vary between brokers, so their digests alone show no fault.
+            let evidence = match self {
+                Subject::Users | Subject::Groups => [digest, self.digest(other)],
+                Subject::Topics => [None, None],
+            };
             let sides = [
-                Side { label: labels[0], digest, table: ours.as_ref() },
-                Side { label: labels[1], digest: self.digest(other), table: theirs.as_ref() },
+                Side { label: labels[0], digest: evidence[0], table: ours.as_ref() },
+                Side { label: labels[1], digest: evidence[1], table: theirs.as_ref() },
             ];
             found.push(Compared { at, differing: compare::tables(sides), varying: compare::variations(sides) });
         }
@@ -219,7 +223,7 @@ impl Subject {
         match self {
             Subject::Users => of.broker.text(digests::USERS),
             Subject::Groups => of.broker.text(digests::GROUPS),
-            Subject::Topics => None,
+            Subject::Topics => of.broker.text(digests::TOPICS),
         }
     }
 
