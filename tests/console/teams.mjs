@@ -1,4 +1,4 @@
-// The pages of usage and of changes.
+// The pages of usage and of changes, and a user's limits.
 
 import assert from "node:assert/strict";
 import { after, before, describe } from "node:test";
@@ -44,7 +44,26 @@ describe("teams", () => {
     assert.equal((await metaq.json("group", "show", "billing")).lag, 2);
   });
 
-  test("both pages are in Chinese", async (tab) => {
+  test("a user's page shows its limits, and sets and removes them", async (tab) => {
+    await metaq.run("user", "create", "shop", "--send-rate", "10MB", "--topics", "5");
+    await tab.open("/users/shop");
+    await tab.sees("10MB/s", "No limit");
+    await tab.click("Set limits");
+    await tab.submit({ "Send rate": "fast" }, "Save");
+    await tab.top.getByRole("alert").waitFor();
+    await tab.submit({ "Send rate": "512KiB", Connections: "20", "Topics it may create": "" }, "Save");
+    await tab.sees("512KiB/s");
+    await tab.look("limits");
+    const [{ sendRate, connections, topics }] = await metaq.json("user", "list", "shop");
+    assert.deepEqual([sendRate, connections, topics], [524_288, 20, null]);
+  }, { refused: /^400 PATCH / });
+
+  test("the pages are in Chinese", async (tab) => {
+    await tab.open(`/users/${encodeURIComponent(hostile("user"))}`);
+    await tab.click("设置限额");
+    await tab.sees("发送速率");
+    await tab.look("limits in Chinese");
+    await tab.page.keyboard.press("Escape");
     await tab.open("/usage");
     await tab.sees("用户或地址", "127.0.0.1");
     await tab.open("/changes");

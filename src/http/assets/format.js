@@ -18,6 +18,16 @@ export function bytes(size) {
   return `${number(size / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }
 
+/** In the order in which the command line tries them. @type {[string, number][]} */
+const RATE_UNITS = [["GB", 1e9], ["MB", 1e6], ["GiB", 2 ** 30], ["MiB", 2 ** 20], ["KB", 1e3], ["KiB", 2 ** 10]];
+
+/** A limit of bytes a second, exactly, as `--send-rate` takes it.
+ * @param {number} size */
+export function rate(size) {
+  const [unit, factor] = RATE_UNITS.find(([, each]) => size % each === 0) ?? ["B", 1];
+  return `${size / factor}${unit}`;
+}
+
 /** The value of a `datetime-local` input.
  * @param {number} millis */
 export const localTime = (millis) =>

@@ -1,7 +1,7 @@
 // Who uses what.
 
 import { card } from "./dom.js";
-import { bytes, number } from "./format.js";
+import { bytes, number, rate } from "./format.js";
 import { t } from "./language.js";
 import { Table } from "./table.js";
 import { heading, SLOW_POLL_MS } from "./view.js";
@@ -26,7 +26,7 @@ import { heading, SLOW_POLL_MS } from "./view.js";
 const ROWS_MAX = 1000;
 
 /** @param {number} used @param {number | null} limit @param {(value: number) => string} show */
-const within = (used, limit, show = number) => (limit === null ? show(used) : `${show(used)} / ${show(limit)}`);
+const within = (used, limit, show = number, showLimit = show) => (limit === null ? show(used) : `${show(used)} / ${showLimit(limit)}`);
 
 /** @param {View} view */
 export function usagePage(view) {
@@ -35,7 +35,7 @@ export function usagePage(view) {
     { title: "User or address", key: "user", kind: "wrap" },
     { title: "Broker", key: "broker", kind: "wide" },
     { title: "Sent per second", key: "bytesPerSecond", kind: "number",
-      cell: ({ bytesPerSecond, sendRateLimit }) => within(Math.round(bytesPerSecond), sendRateLimit, bytes) },
+      cell: ({ bytesPerSecond, sendRateLimit }) => within(Math.round(bytesPerSecond), sendRateLimit, bytes, rate) },
     { title: "Sends per second", key: "sendsPerSecond", kind: "number wide" },
     { title: "Connections", key: "connections", kind: "number", cell: (row) => within(row.connections, row.connectionLimit) },
     { title: "Topics created", key: "topics", kind: "number wide", cell: (row) => within(row.topics, row.topicLimit) },

@@ -2,13 +2,15 @@
 
 import { path, session } from "./api.js";
 import { ask, change, confirmPlan, modal } from "./dialog.js";
-import { action, badge, card, field, h, input, link, mono, warning } from "./dom.js";
+import { action, badge, card, facts, field, fill, h, input, link, mono, warning } from "./dom.js";
+import { number, rate } from "./format.js";
 import { t } from "./language.js";
 import { Table } from "./table.js";
 import { go, heading } from "./view.js";
 
 /** @import {View} from "./view.js" */
-/** @typedef {{user: string, type: string, enabled: boolean, rotating: boolean, brokers: string[]}} User */
+/** @typedef {{user: string, type: string, enabled: boolean, rotating: boolean, brokers: string[],
+ *   sendRate: number | null, connections: number | null, topics: number | null}} User */
 /** @typedef {{resource: string, decision: string, actions: string[], from: string[], brokers: string[]}} Right */
 
 const ACTIONS = ["Pub", "Sub", "Create", "Update", "Delete", "Get", "List", "All"];
@@ -51,6 +53,49 @@ function revoke(user, { resource, decision, actions }, done) {
   ask(t("{0}?", t("Revoke")), [h("p", "", effect)], "Revoke", run, true);
 }
 
+/** The limits as `user update` takes them. One that is not set is empty.
+ * @param {User} user */
+const limitsOf = ({ sendRate, connections, topics }) =>
+  ({ sendRate: sendRate ? rate(sendRate) : "", connections: String(connections ?? ""), topics: String(topics ?? "") });
+
+/** @param {string} user @param {User[]} rows one for each set of brokers that agree @param {() => void} done */
+function setLimits(user, rows, done) {
+  const now = limitsOf(rows[0]);
+  const placeholder = t("No limit");
+  const count = (/** @type {string} */ value) => input({ type: "number", min: "1", value, placeholder });
+  const inputs = { sendRate: input({ value: now.sendRate, placeholder }), connections: count(now.connections), topics: count(now.topics) };
+  ask(t("Limits of {0}", user), [
+    field("Send rate", inputs.sendRate, "Bytes a second, such as 10MB or 512KiB"),
+    h("div", "row", field("Connections", inputs.connections), field("Topics it may create", inputs.topics)),
+    h("p", "muted", t("Each limit counts at each replica group. An empty field sets no limit.")),
+  ], "Save", async () => {
+    // A limit that all brokers have already is left out, so somebody else's change of it stays.
+    const changed = /** @type {(keyof typeof inputs)[]} */ (Object.keys(inputs))
+      .filter((key) => rows.some((row) => limitsOf(row)[key] !== inputs[key].value.trim()))
+      .map((key) => [key, inputs[key].value.trim() || "none"]);
+    if (changed.length) await change("PATCH", path`/users/${user}`, Object.fromEntries(changed));
+    done();
+  });
+}
+
+/** @param {View} view @param {string} user */
+function limitsCard(view, user) {
+  const [content, buttons] = [h("div"), h("div", "foot")];
+  const limit = (/** @type {number | null} */ value, show = number) => (value ? show(value) : t("No limit"));
+  return card("Limits", view.panel([content, buttons], async (get) => {
+    const rows = /** @type {User[]} */ (await get("/users", { name: user }));
+    buttons.hidden = rows.every(({ type }) => type === "super");
+    if (buttons.hidden) return fill(content, h("p", "empty", t("A super user has no limits.")));
+    fill(content, ...rows.map(({ sendRate, connections, topics, brokers }) => facts([
+      ["Send rate", limit(sendRate, (bytes) => `${rate(bytes ?? 0)}/s`)],
+      ["Connections", limit(connections)],
+      ["Topics it may create", limit(topics)],
+      ["At each of", brokers.join(", ")],
+    ])));
+    fill(buttons, action("Set limits", () => setLimits(user, rows, view.refresh)));
+  }));
+}
+
 /** @param {View} view */
 export function usersPage(view) {
   /** @type {Table<User>} */
@@ -87,5 +132,6 @@ export function userPage(view, _, user) {
   return [
     heading(user, ["/users", t("Users")], action("Delete", remove, "danger"), action("Grant", () => grant(user, view.refresh), "primary")),
     card("Rights", view.panel([table.element], async (get) => table.show(await get(path`/users/${user}/rights`)))),
+    limitsCard(view, user),
   ];
 }
