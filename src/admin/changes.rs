@@ -1,5 +1,7 @@
 //! `metaq cluster changes`: lists the recorded administrative changes, and who made each.
 
+mod commands;
+
 use std::collections::BTreeSet;
 
 use anyhow::Result;
@@ -13,6 +15,8 @@ use crate::proto::body::changes::{ChangeQuery, RecordedChange, Values, GROUP, OF
 
 /// Fields that a row shows.
 const SHOWN_MAX: usize = 4;
+/// Further requests to read from each broker if they are merged: a reset can take one for each queue.
+const SPARE_REQUESTS: usize = 1000;
 
 #[derive(Debug, Args)]
 pub struct ChangesArgs {
@@ -30,10 +34,13 @@ pub struct ChangesArgs {
     /// So many of the newest
     #[arg(long, value_name = "N", default_value_t = 100)]
     last: usize,
+    /// One row for a command, as in the table, and not for each of its requests; for `--json` and `--format`
+    #[arg(long)]
+    pub(crate) per_command: bool,
 }
 
 record! {
-    /// What one request has done to one row at one replica group.
+    /// What one request has done to one row at one replica group, or with `perCommand` one command at all of them.
     Change, "no changes are recorded";
     time: Millis, "TIME";
     broker: String, "BROKER";
@@ -60,24 +67,32 @@ record! {
 /// Oldest first.
 pub async fn list(cluster: Cluster, args: ChangesArgs) -> Result<Vec<Change>> {
     let since = args.since.map(|since| cluster.start_time(since)).transpose()?;
-    let query =
-        ChangeQuery { kind: args.kind, name: args.name, user: args.by, since, limit: args.last.saturating_add(1) };
+    let limit = args.last.saturating_add(if args.per_command { SPARE_REQUESTS } else { 1 });
+    let query = ChangeQuery { kind: args.kind, name: args.name, user: args.by, since, limit };
     let brokers = cluster.admin.brokers().await?;
     let lists = cluster.ask_each(&brokers, |broker| cluster.admin.changes(broker, &query)).await?;
     cluster.hint_if_partial(lists.iter().any(|(_, list)| list.is_partial), "changes");
-    let mut rows = Vec::new();
+    let is_cut = lists.iter().any(|(_, list)| list.changes.len() >= limit);
+    let mut requests: Vec<(String, RecordedChange)> = Vec::new();
     for (broker, list) in lists {
-        rows.extend(list.changes.into_iter().map(|change| row(&broker, change)));
+        requests.extend(list.changes.into_iter().map(|change| (broker.clone(), change)));
     }
-    rows.sort_by_key(|row| row.time);
-    if rows.len() > args.last {
+    requests.sort_by_key(|(_, change)| change.time);
+
+    let of_request = |(broker, change): (String, RecordedChange)| {
+        let what = summary(&change, fields_as_recorded);
+        row(&broker, change, what)
+    };
+    let mut rows: Vec<Change> =
+        if args.per_command { commands::rows(requests) } else { requests.into_iter().map(of_request).collect() };
+    if is_cut || rows.len() > args.last {
         cluster.closing_note("hint: there are older changes; raise `--last`".to_owned());
     }
     Ok(rows.split_off(rows.len().saturating_sub(args.last)))
 }
 
-fn row(broker: &str, change: RecordedChange) -> Change {
-    let what = match (&change.error, summary(&change)) {
+fn row(broker: &str, change: RecordedChange, summary: Option<String>) -> Change {
+    let what = match (&change.error, summary) {
         (None, None) => "nothing".to_owned(),
         (None, Some(summary)) => summary,
         (Some(error), None) => format!("failed: {error}"),
@@ -103,11 +118,23 @@ fn row(broker: &str, change: RecordedChange) -> Change {
     }
 }
 
-/// `None` if nothing has changed.
-fn summary(RecordedChange { kind, old, new, lacks_values, .. }: &RecordedChange) -> Option<String> {
+/// `None` if nothing has changed. `describe` gives a text for each field that differs.
+fn summary(change: &RecordedChange, describe: fn(&RecordedChange) -> Vec<String>) -> Option<String> {
     // Each row of these kinds has one such field.
     let exists =
         |values: &Values| ["topicSysFlag", "groupSysFlag", "userType"].iter().any(|key| values.contains_key(*key));
+    let fields = describe(change);
+    let more = (fields.len() > SHOWN_MAX).then(|| format!("and {} more", fields.len() - SHOWN_MAX));
+    match (exists(&change.old), exists(&change.new)) {
+        _ if change.lacks_values => Some("too much to record".to_owned()),
+        (false, true) => Some("created".to_owned()),
+        (true, false) => Some("deleted".to_owned()),
+        _ if fields.is_empty() => None,
+        _ => Some(Vec::from_iter(fields.into_iter().take(SHOWN_MAX).chain(more)).join(", ")),
+    }
+}
+
+fn fields_as_recorded(RecordedChange { kind, old, new, .. }: &RecordedChange) -> Vec<String> {
     let keys = BTreeSet::from_iter(old.keys().chain(new.keys()));
     let prefix = if kind == OFFSETS { "queue " } else { "" };
     let one = |key: &&String| {
@@ -118,12 +145,5 @@ fn summary(RecordedChange { kind, old, new, lacks_values, .. }: &RecordedChange)
             format!("{prefix}{key}: {old} -> {new}")
         }
     };
-    let more = (keys.len() > SHOWN_MAX).then(|| format!("and {} more", keys.len() - SHOWN_MAX));
-    match (exists(old), exists(new)) {
-        _ if *lacks_values => Some("too much to record".to_owned()),
-        (false, true) => Some("created".to_owned()),
-        (true, false) => Some("deleted".to_owned()),
-        _ if keys.is_empty() => None,
-        _ => Some(Vec::from_iter(keys.iter().take(SHOWN_MAX).map(one).chain(more)).join(", ")),
-    }
+    keys.iter().map(one).collect()
 }

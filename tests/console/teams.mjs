@@ -29,7 +29,7 @@ describe("teams", () => {
   test("a reset is listed with its offsets, and undone", async (tab) => {
     await metaq.run("group", "reset", "billing", "Orders", "--to", "end", "--yes");
     await tab.open("/changes");
-    await tab.rows("billing · Orders", "queue 0: 0 -> 2").waitFor();
+    await tab.rows("billing · Orders", "reset 1 queue, skips 2").waitFor();
     await tab.look("changes");
     await tab.click(hostile("user"));
     await tab.sees("AUTH_CREATE_USER", "changed");
@@ -67,10 +67,29 @@ describe("teams", () => {
     await tab.open("/usage");
     await tab.sees("用户或地址", "127.0.0.1");
     await tab.open("/changes");
+    await tab.sees("重置 1 个队列");
     await tab.click("Orders");
     await tab.sees("变更前");
     await tab.look("change in Chinese");
     const untranslated = await tab.page.evaluate(async () => [...(await import("/assets/language.js")).untranslated]);
     assert.deepEqual(untranslated, []);
   }, { locale: "zh-CN" });
+});
+
+describe("three replica groups", () => {
+  let metaq;
+
+  before(async () => (metaq = await up({ flags: ["--groups", "3"] })));
+  after(() => metaq.stop());
+
+  inTab("dp_10: a command is one row, in its own words", () => metaq, async (tab) => {
+    await metaq.run("user", "create", "shop");
+    await metaq.run("user", "update", "shop", "--send-rate", "10MB");
+    await metaq.run("broker", "drain", "broker-b");
+    await tab.open("/changes");
+    await tab.rows("broker-a, broker-b, broker-c", "send-rate: none -> 10MB").waitFor();
+    await tab.rows("broker-b", "drained").waitFor();
+    assert.equal(await tab.rows("shop").count(), 2);
+    await tab.look("commands");
+  });
 });

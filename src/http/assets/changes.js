@@ -25,6 +25,9 @@ import { heading, SLOW_POLL_MS } from "./view.js";
  */
 
 const ROWS_MAX = 1000;
+/** The outcomes that have a translation. Flags and their values have none. */
+const WORDS = ["created", "deleted", "nothing", "drained", "undrained", "paused", "pause ended", "a new secret", "too much to record"];
+const MOVE = /^((?:reset|forgot|replays|skips) )(\d+)( queues?)?$/;
 
 /** @param {Change} change */
 const subject = ({ name, topic }) => (topic ? `${name} · ${topic}` : name);
@@ -43,15 +46,21 @@ function open(change) {
     ["Time", time(change.time)],
     ["User", change.user ?? "–"],
     ["Address", change.address],
+    ["Brokers", change.broker],
     ["Request", mono(change.request)],
     ["Outcome", change.error ?? t("succeeded")],
   ]), table.element), "plan");
 }
 
 /** @param {Change} change */
-function summary({ what, error }) {
+function summary({ kind, what, error }) {
   if (error !== null) return badge("failed", "bad");
-  return ["created", "deleted", "nothing"].includes(what) ? t(what) : what;
+  // Only the outcome of offsets has no user's text after its first part.
+  return what.split(", ").map((part, at) => {
+    const move = kind === "offsets" && MOVE.exec(part);
+    if (move) return t(`${move[1]}{0}${move[3] ?? ""}`, move[2]);
+    return at === 0 && WORDS.includes(part) ? t(part) : part;
+  }).join(", ");
 }
 
 /** @param {View} view */
@@ -61,11 +70,12 @@ export function changesPage(view) {
     { title: "Time", key: "time", kind: "time" },
     { title: "User", key: "user", kind: "wrap" },
     { title: "Address", key: "address", kind: "wide" },
-    { title: "Broker", key: "broker", kind: "wide" },
+    { title: "Brokers", key: "broker", kind: "wrap wide" },
     { title: "Type", key: "kind", kind: "wide", cell: ({ kind }) => badge(kind) },
     { title: "Name", key: "name", kind: "wrap", cell: (change) => opener(subject(change), () => open(change)) },
     { title: "Outcome", key: "what", kind: "wrap", cell: summary },
   ], { empty: "No changes are recorded.", search: "Search changes" });
-  const load = async (/** @type {import("./view.js").Get} */ get) => table.show((await get("/changes", { last: ROWS_MAX })).reverse());
+  const load = async (/** @type {import("./view.js").Get} */ get) =>
+    table.show((await get("/changes", { last: ROWS_MAX, perCommand: true })).reverse());
   return [heading(t("Changes")), card("", view.panel([table.element], load, SLOW_POLL_MS))];
 }

@@ -49,6 +49,18 @@ fn gr_13_each_change_is_recorded_with_its_values_and_no_secret() {
     assert!(own.lines().count() == 5 && own.lines().all(|name| name.starts_with("shop-")), "{own}");
 }
 
+#[test]
+fn dp_10_the_table_has_a_row_for_each_command_and_json_for_each_request() {
+    let server = Server::with(&["--groups", "3"]);
+    server.done("user create shop");
+    server.done("user update shop --send-rate 10MB");
+
+    let table = server.done("cluster changes shop");
+    assert_eq!(table.matches("broker-a, broker-b, broker-c").count(), 2, "{table}");
+    assert_eq!(server.rows("cluster changes shop --per-command", "{what}"), "created|send-rate: none -> 10MB");
+    assert_eq!(server.json("cluster changes shop").as_array().unwrap().len(), 6);
+}
+
 #[tokio::test]
 async fn gr_13_a_reset_and_a_deletion_of_offsets_are_undone() {
     let server = Server::start();

@@ -151,7 +151,10 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
         ClusterCommand::Stats(it) => it.run_with(async |cluster, args, list| {
             print_brokers(&cluster, stats(cluster.clone(), args).await?.into(), &list)
         }),
-        ClusterCommand::Changes(it) => it.run(changes::list),
+        ClusterCommand::Changes(it) => it.run_with(async |cluster, mut args: ChangesArgs, list| {
+            args.per_command |= list.is_table();
+            list.print(changes::list(cluster, args).await?)
+        }),
         ClusterCommand::Forget(it) => it.run(forget),
         ClusterCommand::Import(it) => it.run_with(async |cluster, args, confirm| {
             let replaced = confirm.apply(import(cluster, args).await?, Listing::from).await?;
