@@ -26,6 +26,12 @@ describe("teams", () => {
     await tab.look("usage");
   });
 
+  test("a topic has its size, marked as an estimate", async (tab) => {
+    await tab.open("/topics");
+    await tab.rows("Orders", /≈ \d+ B/).waitFor();
+    await tab.look("topic sizes");
+  });
+
   test("a reset is listed with its offsets, and undone", async (tab) => {
     await metaq.run("group", "reset", "billing", "Orders", "--to", "end", "--yes");
     await tab.open("/changes");

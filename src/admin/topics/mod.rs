@@ -230,6 +230,8 @@ record! {
     TopicStats, "no topics";
     topic: String, "TOPIC";
     messages: i64, "MESSAGES";
+    /// Of one replica, estimated from the newest messages of each queue. Null if a broker cannot tell.
+    estimated_bytes: Option<i64>, "";
     in_per_second: f64, "IN/S";
     out_per_second: f64, "OUT/S";
     /// In the last 24 hours, as far as the present masters have run.
@@ -257,12 +259,18 @@ pub async fn stats(cluster: Cluster, args: StatsTopic) -> Result<Vec<TopicStats>
     };
     let mut rows = BTreeMap::<String, TopicStats>::new();
     for TopicReport { config: TopicConfig { topic_name: topic, .. }, figures } in reports {
+        let bytes = figures.as_ref().and_then(|it| it.estimated_bytes);
         let Some(TopicFigures { messages, newest, in_per_second, out_per_second, in_day, out_day, .. }) = figures
         else {
             continue;
         };
-        let row = rows.entry(topic.clone()).or_insert_with(|| TopicStats { topic, ..TopicStats::default() });
+        let row = rows.entry(topic.clone()).or_insert_with(|| TopicStats {
+            topic,
+            estimated_bytes: Some(0),
+            ..TopicStats::default()
+        });
         row.messages += messages;
+        row.estimated_bytes = row.estimated_bytes.zip(bytes).map(|(sum, bytes)| sum.saturating_add(bytes));
         row.in_per_second += in_per_second;
         row.out_per_second += out_per_second;
         row.in_today += in_day;

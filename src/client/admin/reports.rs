@@ -211,6 +211,7 @@ impl Admin {
         let traffic = self.traffic_on(broker, topic, &groups).await?;
         Ok(TopicFigures {
             messages: queues.iter().map(|queue| queue.max_offset - queue.min_offset).sum(),
+            estimated_bytes: None,
             newest: queues.iter().map(|queue| queue.last_update_timestamp).max().unwrap_or(0),
             in_per_second: traffic.in_per_second,
             out_per_second: traffic.out_per_second,

@@ -3,6 +3,7 @@
 import { path } from "./api.js";
 import { ask, change } from "./dialog.js";
 import { action, badge, card, field, h, input, link } from "./dom.js";
+import { bytes } from "./format.js";
 import { t } from "./language.js";
 import { Table } from "./table.js";
 import { permission, topicFields, typeName } from "./topic.js";
@@ -10,7 +11,7 @@ import { go, heading } from "./view.js";
 
 /** @import {View} from "./view.js" */
 /** @typedef {{topic: string, kind: string, type: string | null, brokers: number, queues: number, perm: string}} Topic */
-/** @typedef {{topic: string, messages: number, inPerSecond: number, newest: number | null}} Traffic */
+/** @typedef {{topic: string, messages: number, estimatedBytes: number | null, inPerSecond: number, newest: number | null}} Traffic */
 
 function create() {
   const name = input({ required: true });
@@ -33,6 +34,8 @@ export function topicsPage(view) {
     { title: "Brokers", key: "brokers", kind: "number wide" },
     { title: "Queues", key: "queues", kind: "number" },
     { title: "Messages", key: "messages", kind: "number counted" },
+    { title: "Size (estimate)", key: "estimatedBytes", kind: "number wide counted", cell: ({ estimatedBytes: size }) =>
+      typeof size === "number" && `${size > 0 ? "≈ " : ""}${bytes(size)}` },
     { title: "In/s", key: "inPerSecond", kind: "number wide counted" },
     { title: "Newest", key: "newest", kind: "time wide counted" },
   ], { empty: "No topics yet. Create one to send messages to it.", search: "Search topics", tools: [field("System topics", all)] });

@@ -235,6 +235,7 @@ export const TEXTS = new Map([
   ["Role", "角色"],
   ["Roll back", "回滚"],
   ["SQL filter", "SQL 过滤"],
+  ["Size (estimate)", "大小（估算）"],
   ["Save", "保存"],
   ["Search", "搜索"],
   ["Search groups", "搜索消费组"],

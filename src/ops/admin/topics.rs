@@ -12,10 +12,14 @@ use crate::proto::body::reports::TopicFigures;
 use crate::proto::body::stats::TopicOffset;
 use crate::proto::body::{GroupList, TopicList, TopicStatsTable};
 use crate::proto::message::names;
+use crate::proto::QueueOffset;
 use crate::store::Store;
 
 use super::progress::{message_queue, stored_at};
 use crate::broker::admin::statistics::Statistics;
+
+/// The newest entries of a queue, whose sizes stand for all of it.
+const SIZE_SAMPLE: usize = 32;
 
 /// Every queue of the topic, those never written included.
 pub(crate) fn topic_stats(
@@ -41,16 +45,39 @@ pub(crate) fn topic_figures(
 ) -> Result<TopicFigures, BrokerError> {
     let name = topic.name();
     let mut figures = node.statistics.traffic(topic.name());
+    let mut sampled_messages = 0_i64;
+    let mut sampled_bytes = 0.0_f64;
     for id in 0..topic.queues() {
         let offsets = queue_offsets(&log.store, name, id)?;
-        figures.messages += offsets.max_offset - offsets.min_offset;
+        let messages = offsets.max_offset - offsets.min_offset;
+        figures.messages += messages;
+        if let Some(size) = mean_record_size(&log.store, name, id) {
+            sampled_messages += messages;
+            sampled_bytes += size * messages as f64;
+        }
         figures.newest = figures.newest.max(offsets.last_update_timestamp);
         figures.queues.extend((in_detail || names::is_dlq_topic(name)).then_some(offsets));
     }
+    // A queue that is only in the bucket has no entries here, and counts with the mean of the others.
+    figures.estimated_bytes = match (figures.messages, sampled_messages) {
+        (0, _) => Some(0),
+        (_, 0) => None,
+        (all, sampled) => Some((sampled_bytes / sampled as f64 * all as f64).round() as i64),
+    };
     if in_detail {
         figures.groups = all_groups_of_topic(tables, name).group_list.into_iter().collect();
     }
     Ok(figures)
+}
+
+/// `None` if the queue has no entries on this disk, or they cannot be read. It reads no record.
+fn mean_record_size(store: &Store, topic: &str, id: i32) -> Option<f64> {
+    let queue = store.queue(topic, id as u32)?;
+    let from = QueueOffset(queue.max().0.saturating_sub(SIZE_SAMPLE as u64));
+    let mut entries = Vec::new();
+    store.entries(&queue, from, SIZE_SAMPLE, &mut entries).ok()?;
+    let bytes: f64 = entries.iter().map(|(_, entry)| f64::from(entry.size)).sum();
+    (!entries.is_empty()).then(|| bytes / entries.len() as f64)
 }
 
 fn queue_offsets(store: &Store, topic: &str, id: i32) -> Result<TopicOffset, BrokerError> {

@@ -45,6 +45,9 @@ pub(crate) struct TopicReport {
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct TopicFigures {
     pub messages: i64,
+    /// Of their records. Absent if the broker cannot estimate it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub estimated_bytes: Option<i64>,
     /// When the newest message was stored; 0 if there is none.
     pub newest: i64,
     pub in_per_second: f64,

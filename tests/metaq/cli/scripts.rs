@@ -78,6 +78,20 @@ async fn ap_2_6_a_static_topic_without_moves_is_an_ordinary_one_and_lists_are_de
     assert!(compacted.remark.unwrap().contains("reserve.time"));
 }
 
+#[test]
+fn dp_10_topic_stats_estimate_the_bytes_of_a_topic() {
+    let server = Server::start();
+    let bytes = || server.json("topic stats Orders")[0]["estimatedBytes"].as_i64().unwrap();
+    server.done("topic create Orders --queues 2");
+    assert_eq!(bytes(), 0);
+
+    // More than the sample of each queue. A record has a header and properties too.
+    let send = format!("send Orders {}", vec!["x".repeat(1000); 80].join(" "));
+    server.done(&*send);
+    let estimate = bytes();
+    assert!((80_000..150_000).contains(&estimate), "{estimate}");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn ap_3_a_batch_queue_is_created_through_a_slave() {
     let server = Server::with(&["--slaves", "1"]);
