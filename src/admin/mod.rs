@@ -18,6 +18,7 @@ pub mod each_broker;
 pub mod failure;
 mod every_group;
 pub mod groups;
+pub(crate) mod last_hour;
 pub mod limits;
 pub mod messages;
 pub mod moving;

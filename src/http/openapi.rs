@@ -10,7 +10,7 @@ use serde_json::{json, Map, Value};
 
 use super::api::SessionState;
 use super::operation::Operation;
-use super::operations::OPERATIONS;
+use super::operations::{LAST_HOUR, OPERATIONS};
 use super::reply::Problem;
 
 pub(super) fn document() -> Value {
@@ -53,10 +53,14 @@ fn describe(operation: &Operation, responses: Value) -> Value {
         Some(first) if first.path != operation.path => "_all",
         _ => "",
     };
+    let description = match operation.command {
+        LAST_HOUR => "The masters keep these samples in memory. A restart or an election starts them anew.".to_owned(),
+        command => format!("The same as `metaq {command}`."),
+    };
     let mut described = json!({
         "operationId": operation.command.replace(' ', "_") + suffix,
         "summary": operation.summary,
-        "description": format!("The same as `metaq {}`.", operation.command),
+        "description": description,
         "responses": responses,
     });
     let arguments = operation.parameters();

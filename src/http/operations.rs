@@ -20,17 +20,21 @@ use crate::admin::messages::send::{SendMessages, SentMessage};
 use crate::admin::messages::{self, read, send, trace};
 use crate::admin::users::{self, CreateUser, Secret};
 use crate::admin::{
-    changes, dead_letters, groups, moving, rights, topics, transactions, usage, Cluster, Failure, Partial,
+    changes, dead_letters, groups, last_hour, moving, rights, topics, transactions, usage, Cluster, Failure, Partial,
 };
 
 /// Messages that a read of a topic returns at most, unless it says how many.
 const MESSAGES_DEFAULT: u64 = 100;
+
+/// Names the one operation that no command has. Only the console's charts need it.
+pub(super) const LAST_HOUR: &str = "last hour";
 
 #[rustfmt::skip]
 pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::new("GET /health", "cluster health", "Check the health of NameServers and brokers", async |cluster, args| Ok(health::check(&cluster, &args).await)),
     Operation::new("GET /stats", "cluster stats", "Show each broker's throughput, log size and disk usage", stats::stats),
     Operation::new("GET /stats/topics", "topic stats", "Show message counts and throughput per topic", topics::stats),
+    Operation::new("GET /stats/last-hour", LAST_HOUR, "Show the throughput and the lag in each minute of the last hour", last_hour::samples),
     Operation::new("GET /brokers", "cluster list", "List brokers with their role, address and replication state", list::list),
     Operation::new("GET /brokers/{name}/settings", "cluster config", "Show the settings of a broker or NameServer", settings::show),
     Operation::new("PATCH /brokers/{name}/settings", "cluster config set", "Change settings of running servers", settings::set::set),

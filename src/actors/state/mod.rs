@@ -13,6 +13,7 @@
 mod change_record;
 mod cold_reads;
 mod flusher;
+mod last_hour;
 mod ledgers;
 pub(crate) mod lite;
 mod lite_losses;

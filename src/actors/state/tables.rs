@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 
 use super::{lock, FlusherHandle, Ledgers, Neighbours, Node, NotApplied};
+use crate::broker::admin::last_hour::LastHour;
 use crate::broker::clients::Clients;
 use crate::broker::delay::DelayScheduler;
 use crate::broker::directory::Directory;
@@ -48,6 +49,8 @@ pub(crate) struct Tables {
     resets: AtomicU64,
     /// Locked before `offsets`.
     pub(super) losses: Mutex<Losses>,
+    /// The samples for the console's charts.
+    pub(super) last_hour: Mutex<LastHour>,
     pub(super) node: Arc<Node>,
 }
 
@@ -74,6 +77,7 @@ impl Tables {
             has_unconfirmed_topics: topics.unconfirmed_flag(),
             resets: AtomicU64::new(0),
             losses: Mutex::default(),
+            last_hour: Mutex::default(),
             topic_directory: Arc::clone(topics.directory()),
             group_directory: Arc::clone(groups.directory()),
             topics: Mutex::new(topics),

@@ -3,6 +3,7 @@
 pub(crate) mod digests;
 pub(crate) mod facts;
 pub(crate) mod health;
+pub(crate) mod last_hour;
 pub mod statistics;
 pub mod timers;
 

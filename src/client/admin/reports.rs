@@ -9,7 +9,8 @@ use super::{Admin, RunningInfo};
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::proto::body::reports::{
-    GroupReport, GroupSummary, QueueProgress, Rows, TopicFigures, TopicProgress, TopicReport,
+    GroupReport, GroupSummary, MinuteSample, MinuteSamples, QueueProgress, Rows, TopicFigures, TopicProgress,
+    TopicReport,
 };
 use crate::proto::body::{
     from_slice, BrokerData, ConsumeStats, ConsumerConnection, GroupList, MessageModel, QueryConsumeTimeSpanBody,
@@ -17,8 +18,8 @@ use crate::proto::body::{
 };
 use crate::proto::message::names::is_retry_topic;
 use crate::proto::remoting::requests::{
-    GetConsumeStats, GetConsumerConnectionList, GetGroupReport, GetTopicReports, QueryConsumeTimeSpan,
-    QueryTopicConsumeByWho, QueryTopicsByConsumer,
+    GetConsumeStats, GetConsumerConnectionList, GetGroupReport, GetGroupSummaries, GetTopicReports,
+    QueryConsumeTimeSpan, QueryTopicConsumeByWho, QueryTopicsByConsumer, TablePage,
 };
 use crate::proto::remoting::{own_request, request, response, Command};
 
@@ -60,6 +61,19 @@ impl Admin {
         };
         let groups = stream::iter(self.groups_on(broker).await?.into_keys());
         Ok(Rows { rows: groups.map(summary).buffered(IN_FLIGHT).try_collect::<Vec<_>>().await?, is_partial: false })
+    }
+
+    /// The samples of the last hour, of one group or of all that the caller may see. Other kinds of broker have none.
+    pub(crate) async fn last_hour(&self, broker: &BrokerData, group: Option<&str>) -> Result<Vec<MinuteSample>, Error> {
+        let header = GetGroupSummaries { last_hour: Some(true), group: group.map(Into::into) };
+        // Release 0.4.0 ignores that header. The smallest page spares it a summary of every group.
+        let page = TablePage { page_bytes: Some(1), after: None };
+        let request = Command::request(own_request::GET_GROUP_SUMMARIES).with_ext(&header).with_ext(&page);
+        let own = self.read(broker, &request).await;
+        if is_unknown(&own) {
+            return Ok(Vec::new());
+        }
+        Ok(read_body::<MinuteSamples>(&own?)?.samples)
     }
 
     /// A report with only the settings, the topics with offsets, and the last refusal.

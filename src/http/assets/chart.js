@@ -1,11 +1,14 @@
-// A live line chart of the values that the page has polled.
+// A live line chart: the masters' samples of the last hour, then the values that the page has polled.
 
+import { call } from "./api.js";
 import { fill, h } from "./dom.js";
 import { number, short, time } from "./format.js";
 import { t } from "./language.js";
 
+/** @typedef {{at: number, inPerSecond: number | null, outPerSecond: number | null, lag: number}} Minute */
+
 const [WIDTH, HEIGHT] = [600, 100];
-const [SPAN_MIN_MS, SPAN_MAX_MS] = [30_000, 600_000];
+const [SPAN_MIN_MS, SPAN_MAX_MS] = [30_000, 3_600_000];
 
 /** @param {string} tag @param {Record<string, string>} attributes */
 function svg(tag, attributes) {
@@ -26,6 +29,7 @@ export class Chart {
   #samples = [];
   /** Where the pointer is, from 0 at the left to 1 at the right. @type {number | null} */
   #pointer = null;
+  #hasAskedForPast = false;
   #names;
   #plot = svg("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", role: "img" });
   #legend = h("div", "legend");
@@ -42,6 +46,19 @@ export class Chart {
       this.#draw();
     };
     this.element = h("div", "chart", this.#legend, this.#yAxis, this.#plot, this.#xAxis);
+  }
+
+  /** Puts the last hour before the polled values. It asks once, and without a response the chart has only those.
+   * @param {(minute: Minute) => (number | null)[]} pick a value for each line @param {string} [group] */
+  async addPast(pick, group) {
+    if (this.#hasAskedForPast) return;
+    this.#hasAskedForPast = true;
+    const answer = await call("GET", "/stats/last-hour", { group }).catch(() => null);
+    const minutes = /** @type {Minute[]} */ (answer?.data ?? []);
+    const firstPoll = this.#samples[0]?.at ?? Date.now();
+    const past = minutes.filter(({ at }) => at < firstPoll && at >= firstPoll - SPAN_MAX_MS);
+    this.#samples.unshift(...past.map((minute) => ({ at: minute.at, values: pick(minute).map((value) => value ?? 0) })));
+    this.#draw();
   }
 
   /** @param {number[]} values one for each line */

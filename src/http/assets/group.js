@@ -139,6 +139,7 @@ export function groupPage(view, _, group) {
         ["Failed deliveries", number(details.failures)],
       ]));
       chart.add(lag);
+      chart.addPast((minute) => [minute.lag], group);
       members.show(details.members);
       queues.show(lags);
     }, POLL_MS),

@@ -46,6 +46,7 @@ function ratesPanel(view) {
   const note = h("p", "muted foot", t("Of the topics that you have a right to, over the last minute."));
   return view.panel([chart.element, note], async (get) => {
     const [stats, at] = [/** @type {Stats[]} */ (await get("/stats")), performance.now()];
+    chart.addPast((minute) => [minute.inPerSecond, minute.outPerSecond]);
     note.hidden = stats.some((each) => each.inToday !== null);
     if (!note.hidden) {
       const own = /** @type {{inPerSecond: number, outPerSecond: number}[]} */ (await get("/stats/topics"));
@@ -63,6 +64,7 @@ function lagPanel(view) {
   return view.panel([chart.element, lagging], async (get) => {
     const groups = /** @type {Group[]} */ (await get("/groups"));
     chart.add(sum(groups, (group) => group.lag));
+    chart.addPast((minute) => [minute.lag]);
     const worst = groups.filter((group) => group.lag > 0).sort((a, b) => b.lag - a.lag).slice(0, LAGGING_MAX);
     fill(lagging, ...worst.map(({ group, lag }) => link(path`/groups/${group}`, `${group} · ${number(lag)}`)));
   }, SLOW_POLL_MS);

@@ -8,6 +8,7 @@ pub(crate) mod clients;
 pub(crate) mod closing;
 mod filtered;
 pub(crate) mod group_report;
+pub(crate) mod last_hour;
 pub(crate) mod lite;
 pub(crate) mod offsets;
 pub(crate) mod progress;

@@ -32,6 +32,28 @@ pub(crate) struct GroupSummary {
     pub finished_per_second: Option<f64>,
 }
 
+/// The response to GET_GROUP_SUMMARIES with `lastHour`. Release 0.4.0 responds with rows, which read as no samples.
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct MinuteSamples {
+    /// Oldest first, and at most one in each minute of the wall clock.
+    pub samples: Vec<MinuteSample>,
+}
+
+pub(crate) const MINUTE_MS: i64 = 60_000;
+
+/// A master's sums over groups and topics.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct MinuteSample {
+    /// When it was taken.
+    pub at: i64,
+    pub lag: i64,
+    /// Messages stored, and messages delivered, in the minute before.
+    pub messages_in: i64,
+    pub messages_out: i64,
+}
+
 /// One topic in GET_TOPIC_REPORTS.
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]

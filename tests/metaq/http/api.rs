@@ -59,7 +59,18 @@ fn every_described_list_responds() {
     let lists = paths
         .iter()
         .filter(|(path, _)| !path.contains('{') && !["/session", "/messages", "/definition"].contains(&&***path));
-    assert_eq!(lists.map(|(path, _)| assert!(up.http().data("GET", path, "").is_array(), "{path}")).count(), 15);
+    assert_eq!(lists.map(|(path, _)| assert!(up.http().data("GET", path, "").is_array(), "{path}")).count(), 16);
+}
+
+#[test]
+fn the_last_hour_begins_at_the_start() {
+    let up = Server::with_http(&[]);
+    let port = up.http();
+    let first = eventually_blocking(|| port.data("GET", "/stats/last-hour", "").get(0).cloned());
+    let at = first["at"].as_i64().unwrap();
+    assert_eq!(first, json!({ "at": at, "inPerSecond": 0.0, "outPerSecond": 0.0, "lag": 0 }));
+    let of_group = port.data("GET", "/stats/last-hour?group=billing", "");
+    assert_eq!(of_group[0], json!({ "at": at, "inPerSecond": null, "outPerSecond": null, "lag": 0 }));
 }
 
 #[test]

@@ -7,8 +7,8 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::support::{
-    create_topic, delete_topic, encoded, eventually, put, send_command, serve, set_flags, under_ulimit, Ended, Peer,
-    Server,
+    create_topic, delete_topic, encoded, eventually, eventually_blocking, put, send_command, serve, set_flags,
+    under_ulimit, Ended, Peer, Server,
 };
 
 /// `metaq up` with access control, and the files of its users' secrets.
@@ -259,4 +259,38 @@ fn version_7_opens_with_its_limits_and_changes() {
     site.admin("group reset team-g team-a --undo --yes");
     assert_eq!(site.admin("group lag team-g --format {lag}"), "2\n");
     assert_eq!(site.admin("cluster changes --by team --format {name}:{error}").lines().next(), Some("team-a:"));
+}
+
+#[test]
+fn the_last_hour_has_only_the_groups_that_a_user_may_see() {
+    let site = Site::start(&[]);
+    site.add_team("red", "");
+    site.admin("topic create Orders -q 1");
+    site.admin("send Orders one two three");
+    for group in ["red-billing", "blue-billing"] {
+        site.admin(&format!("group create {group}"));
+        site.admin(&format!("group reset {group} Orders --to begin --yes"));
+    }
+
+    // A master takes its first sample a second after its start, and the next in the following minute.
+    let Site { server, folder } = site;
+    drop(server);
+    let site = Site::under(None, &[], folder);
+    let lag = |user: &str, group: Option<&str>| {
+        let mut command = Command::request(own_request::GET_GROUP_SUMMARIES).with("lastHour", "true");
+        if let Some(group) = group {
+            command = command.with("group", group);
+        }
+        let signed = command.signed(&Credentials::new(user, format!("secret of {user}")));
+        let answer = Peer::connect(site.server.broker()).ask(&signed).unwrap();
+        assert_eq!(answer.code, response::SUCCESS, "{answer:?}");
+        serde_json::from_slice::<Value>(&answer.body).unwrap()["samples"][0]["lag"].as_i64()
+    };
+    assert_eq!(eventually_blocking(|| lag("admin", None)), 6);
+    assert_eq!(lag("red", None), Some(3));
+    assert_eq!(lag("red", Some("red-billing")), Some(3));
+    assert_eq!(lag("red", Some("blue-billing")), None);
+
+    site.admin("group delete blue-billing --yes");
+    assert_eq!(lag("admin", Some("blue-billing")), Some(0));
 }

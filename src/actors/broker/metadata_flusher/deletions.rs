@@ -41,6 +41,7 @@ async fn forget_topics(
     let ended = tables.end_ledgers(|ledger| deleted.contains(&*ledger.queue.topic)).await;
     tables.offsets().remove_topics(&deleted);
     node.statistics.forget_topics(&deleted);
+    tables.last_hour().forget_topics(&deleted);
     topics.iter().for_each(|topic| tables.topics().on_deleted(topic));
     ended.map_err(|error| error.to_string())
 }
@@ -53,5 +54,6 @@ async fn forget_groups(
     tables.ledgers.subscriptions().end_groups(deleted);
     tables.offsets().remove_groups(deleted);
     node.statistics.forget_groups(deleted);
+    tables.last_hour().forget_groups(deleted);
     ended.map_err(|error| error.to_string())
 }

@@ -19,6 +19,7 @@ use super::registration::RegistrarHandle;
 use crate::actors::log_maintenance::MaintenanceHandle;
 use crate::actors::settings_file::SettingsFile;
 use crate::actors::state::{Done, FlusherMessage, Log, Node, Peers, Replication, Saved, Tables};
+use crate::broker::admin::last_hour::LastHour;
 use crate::broker::admin::statistics::local_day;
 use crate::broker::clients::{Notices, TELL_EVERY_MS};
 use crate::broker::Effect;
@@ -154,6 +155,7 @@ impl Actor for MetadataFlusher {
             }
             FlusherMessage::Sample => {
                 state.sample().await;
+                state.sample_minute().await;
                 for (group, members) in state.notices.on_second() {
                     state.notify(&group, &members);
                 }
@@ -285,6 +287,24 @@ impl State {
         let Some(rows) = node.statistics.sample_broker(now, day) else { return };
         let sampled = Arc::clone(node);
         offload_if_many(&*node.env.disk, rows, move || sampled.statistics.sample_rows(now)).await;
+    }
+
+    /// Once a minute, a master adds a sample for the console's charts.
+    async fn sample_minute(&mut self) {
+        let FlusherArguments { node, log, tables, .. } = &self.arguments;
+        if !tables.is_master() {
+            *tables.last_hour() = LastHour::default();
+            return;
+        }
+        let wall = node.wall();
+        if !tables.last_hour().is_due(wall) {
+            return;
+        }
+        let offset_rows = tables.offsets().len();
+        let rows = offset_rows + node.statistics.rows();
+        let log = Arc::clone(log);
+        let tables = Arc::clone(tables);
+        offload_if_many(&*node.env.disk, rows, move || tables.sample_minute(&log.store, wall)).await;
     }
 
     async fn scan(&mut self) {

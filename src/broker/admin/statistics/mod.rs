@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use super::last_hour::Values;
 use crate::env::Millis;
 use crate::proto::body::BrokerStatsData;
 use crate::proto::message::system;
@@ -306,27 +307,62 @@ impl Statistics {
     pub(crate) fn sample_rows(&self, now: Millis) {
         self.in_steps(
             |tables| &mut tables.topics,
-            |TrackedTopic { counters, series, .. }| {
+            |_, TrackedTopic { counters, series, .. }| {
                 series.iter_mut().zip(counters.all()).for_each(|(series, counter)| series.on_tick(now, counter));
             },
         );
         self.in_steps(
             |tables| &mut tables.groups,
-            |TrackedGroup { counters, series, .. }| {
+            |_, TrackedGroup { counters, series, .. }| {
                 series.iter_mut().zip(counters.all()).for_each(|(series, counter)| series.on_tick(now, counter));
             },
         );
     }
 
+    /// The number of topics, and of pairs of topic and group.
+    pub(crate) fn rows(&self) -> usize {
+        let tables = self.tables();
+        tables.topics.len() + tables.groups.len()
+    }
+
+    /// Messages stored, and messages read, in the last minute by topic. System topics and the reads of tools do not count.
+    pub(crate) fn last_minute(&self) -> (Values, Values) {
+        let in_a_minute = |series: &Series| (series.rate() * 60.0).round() as u64;
+        let mut stored = Values::new();
+        self.in_steps(
+            |tables| &mut tables.topics,
+            |topic: &Arc<str>, tracked: &mut TrackedTopic| {
+                if !tracked.is_system {
+                    stored.insert(Arc::clone(topic), in_a_minute(&tracked.series[0]));
+                }
+            },
+        );
+        let mut read = Values::new();
+        self.in_steps(
+            |tables| &mut tables.groups,
+            |key: &(Arc<str>, Arc<str>), tracked: &mut TrackedGroup| {
+                let (topic, group) = key;
+                if !tracked.is_system && &**group != system::TOOLS_GROUP {
+                    *read.entry(Arc::clone(topic)).or_default() += in_a_minute(&tracked.series[0]);
+                }
+            },
+        );
+        (stored, read)
+    }
+
     /// Visits all rows of a table, and frees the lock after every few.
-    fn in_steps<K: Ord + Clone, V>(&self, table: impl Fn(&mut Tables) -> &mut BTreeMap<K, V>, visit: impl Fn(&mut V)) {
+    fn in_steps<K: Ord + Clone, V>(
+        &self,
+        table: impl Fn(&mut Tables) -> &mut BTreeMap<K, V>,
+        mut visit: impl FnMut(&K, &mut V),
+    ) {
         const ROWS_IN_A_STEP: usize = 128;
         let mut from = Unbounded;
         loop {
             let mut tables = self.tables();
             let mut last = None;
             for (key, row) in table(&mut tables).range_mut((from, Unbounded)).take(ROWS_IN_A_STEP) {
-                visit(row);
+                visit(key, row);
                 last = Some(key);
             }
             let Some(last) = last else { return };
@@ -466,6 +502,8 @@ mod tests {
             assert_eq!(sum(name, key), None, "{name} {key}");
         }
         assert_eq!((statistics.put_rate("T"), statistics.get_rate("T", "g")), (3.0, 2.0));
+        let (stored, read) = statistics.last_minute();
+        assert_eq!((stored["T"], read["T"]), (180, 120));
         statistics.forget_group("g");
         assert_eq!((statistics.put_rate("T"), statistics.get_rate("T", "g")), (3.0, 0.0));
         statistics.forget_topic("T");

@@ -6,10 +6,10 @@ use super::exports::{asked, page};
 use super::{json, Call, Refused};
 use crate::access::{Actions, Kind, Need};
 use crate::ops::admin::topics::topic_figures;
-use crate::ops::admin::usage;
-use crate::proto::body::reports::{Rows, TopicReport};
+use crate::ops::admin::{last_hour, usage};
+use crate::proto::body::reports::{MinuteSample, MinuteSamples, Rows, TopicReport};
 use crate::proto::body::usage::USAGE_ROWS_MAX;
-use crate::proto::remoting::requests::{GetGroupReport, GetTopicReports};
+use crate::proto::remoting::requests::{GetGroupReport, GetGroupSummaries, GetTopicReports};
 use crate::proto::remoting::Response;
 
 /// About what a row takes, for the size of a page.
@@ -40,9 +40,27 @@ fn rows<T: serde::Serialize>(
 
 /// 70033
 pub fn group_summaries(call: &Call) -> Result<Response, Refused> {
+    let ext = call.ext()?;
+    let header = GetGroupSummaries::decode(&ext)?;
+    if header.last_hour == Some(true) {
+        return Ok(json(&MinuteSamples { samples: visible_samples(call, header.group.as_deref()) }));
+    }
     let names: Vec<_> = call.backend.tables.groups().iter().map(|group| Arc::clone(group.name())).collect();
     let reporter = call.backend.group_reporter();
     rows(call, &names, |group| Ok(call.may(&Need::group(group, Actions::WATCH)).then(|| reporter.summary(group))))
+}
+
+/// `Get` on the cluster shows the broker's rates, and so the traffic of all topics.
+fn visible_samples(call: &Call, only: Option<&str>) -> Vec<MinuteSample> {
+    let backend = &call.backend;
+    let sees_all_traffic = call.may(&Need::cluster(Actions::GET));
+    let sees_group = |group: &str| call.may(&Need::group(group, Actions::WATCH));
+    let sees_topic = |topic: &str| sees_all_traffic || call.may(&Need::topic(topic, Actions::WATCH | Actions::PUB));
+    match only {
+        None => last_hour::of_all(&backend.node, &backend.tables, sees_group, sees_topic),
+        Some(group) if sees_group(group) => last_hour::of_group(&backend.node, &backend.tables, group),
+        Some(_) => Vec::new(),
+    }
 }
 
 /// 70034

@@ -5,6 +5,16 @@ use std::borrow::Cow;
 use super::fields::ext_fields;
 
 ext_fields! {
+    /// 70033.
+    pub struct GetGroupSummaries<'a> {
+        /// Asks for the samples of the last hour, in place of the rows.
+        last_hour: Option<bool> = "lastHour",
+        /// With `lastHour`: only this group's lag.
+        group: Option<Cow<'a, str>> = "group",
+    }
+}
+
+ext_fields! {
     /// 70034.
     pub struct GetGroupReport<'a> {
         group: Cow<'a, str> = "group",

@@ -1,0 +1,30 @@
+//! Adds up a master's samples of the last hour.
+
+use std::sync::Arc;
+
+use crate::actors::state::{Node, Tables};
+use crate::broker::lite::LiteGroup;
+use crate::proto::body::reports::MinuteSample;
+use crate::proto::message::system::is_system_group;
+
+/// Over the groups and topics that the caller sees. The samples are not locked while its rights are checked.
+pub(crate) fn of_all(
+    node: &Node,
+    tables: &Tables,
+    sees_group: impl Fn(&str) -> bool,
+    sees_topic: impl Fn(&str) -> bool,
+) -> Vec<MinuteSample> {
+    let mut groups = tables.last_hour().groups();
+    let mut topics = tables.last_hour().topics();
+    groups.retain(|group| !is_system_group(group) && tables.group_directory.get(group).is_some() && sees_group(group));
+    topics.retain(|topic| sees_topic(topic));
+    tables.last_hour().samples(node.wall(), &groups, &topics)
+}
+
+/// A lite group has no samples, because its lag is not in the offsets of queues.
+pub(crate) fn of_group(node: &Node, tables: &Tables, group: &str) -> Vec<MinuteSample> {
+    if tables.group_directory.get(group).is_some_and(|view| LiteGroup::of(view.config()).is_some()) {
+        return Vec::new();
+    }
+    tables.last_hour().samples(node.wall(), &[Arc::<str>::from(group)], &[])
+}
