@@ -6,6 +6,7 @@ use base64::prelude::{Engine, BASE64_STANDARD};
 use schemars::{json_schema, JsonSchema, Schema, SchemaGenerator};
 use serde::{Serialize, Serializer};
 
+use super::text::Sentence;
 use crate::env::Millis;
 
 /// Declares a result. After its name comes what stands for an empty table of it, and after each field its column's title.
@@ -56,6 +57,7 @@ pub enum Cell {
     Time(Millis),
     Flag(bool),
     Texts(Vec<String>),
+    Sentences(Vec<Sentence>),
     Body(Body),
     Pairs(Pairs),
     List(Box<Listing>),
@@ -82,6 +84,7 @@ cells! {
     Millis => Cell::Time,
     bool => Cell::Flag,
     Vec<String> => Cell::Texts,
+    Vec<Sentence> => Cell::Sentences,
     Body => Cell::Body,
     Pairs => Cell::Pairs,
 }

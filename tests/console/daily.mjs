@@ -168,10 +168,13 @@ groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
     }
   }, { locale: "zh-CN", refused: NO_TRACE });
 
-  test("each sentence of an explanation has its Chinese pattern", async (tab) => {
-    const folder = "src/admin/groups/explain";
-    const files = [...readdirSync(folder).map((file) => join(folder, file)), "src/admin/messages/explain.rs"];
-    const patterns = files.flatMap((file) => [...readFileSync(file, "utf8").matchAll(/sentence!\(\s*"([^"]*)"/g)].map(([, text]) => text));
+  test("each sentence of an explanation or of health has its Chinese pattern", async (tab) => {
+    const inFolder = (folder) => readdirSync(folder).map((file) => join(folder, file));
+    const files = [...["src/admin/groups/explain", "src/admin/brokers/health"].flatMap(inFolder),
+      "src/admin/messages/explain.rs", "src/admin/brokers/health.rs", "src/admin/brokers/controllers.rs"];
+    // A backslash at the end of a line continues a literal.
+    const source = (file) => readFileSync(file, "utf8").replace(/\\\n\s*/g, "");
+    const patterns = files.flatMap((file) => [...source(file).matchAll(/sentence!\(\s*"([^"]*)"/g)].map(([, text]) => text));
     await tab.open("/");
     const chinese = new Map(await tab.page.evaluate(async () => [...(await import("/assets/zh-findings.js")).FINDINGS]));
     assert.deepEqual([...chinese.keys()].sort(), [...new Set(patterns)].sort());

@@ -4,6 +4,7 @@ use anyhow::Result;
 use clap::Args;
 
 use crate::admin::persist::ask_again;
+use crate::admin::text::{sentence, Sentence, Value};
 use crate::admin::{note, record, Cluster, Failure, Plan};
 use crate::client::Controllers;
 use crate::config::controller::check_peer;
@@ -35,7 +36,9 @@ record! {
 
 pub async fn list(cluster: Cluster) -> Result<Vec<Controller>> {
     let Some(all) = cluster.admin.controllers().await? else { return Ok(Vec::new()) };
-    if let Some(trouble) = if all.have_majority() { all.overview.trouble.clone() } else { Some(no_majority(&all)) } {
+    if let Some(trouble) =
+        if all.have_majority() { all.overview.trouble.clone() } else { Some(no_majority(&all).to_string()) }
+    {
         cluster.closing_note(format!("warning: {trouble}"));
     }
     let controllers = all.overview.controllers.iter().map(|controller| Controller {
@@ -88,14 +91,14 @@ pub(super) fn role(all: &Controllers, controller: &ControllerReport) -> &'static
 }
 
 /// Why nothing can be elected, and what helps.
-pub(super) fn no_majority(all: &Controllers) -> String {
+pub(super) fn no_majority(all: &Controllers) -> Sentence {
     let listed: Vec<&str> = all.overview.controllers.iter().map(|controller| controller.address.as_str()).collect();
     let why = match (&all.overview.trouble, all.voters().count()) {
-        (Some(trouble), _) => format!("{} reports: {trouble}", all.asked),
-        (None, 0) => format!("the first start needs all of {}", listed.join(", ")),
-        (None, voters) => format!("{} of {} have to run", voters / 2 + 1, listed.join(", ")),
+        (Some(trouble), _) => sentence!("{0} reports: {1}", &all.asked, Value::reported(trouble)),
+        (None, 0) => sentence!("the first start needs all of {0}", listed.join(", ")),
+        (None, voters) => sentence!("{0} of {1} have to run", (voters / 2 + 1) as i64, listed.join(", ")),
     };
-    format!("no controller leads a majority, so no master can be elected; {why}")
+    sentence!("no controller leads a majority, so no master can be elected; {0}", why)
 }
 
 pub(super) fn no_controller() -> Failure {
@@ -110,7 +113,7 @@ pub(super) fn leader<'a>(cluster: &Cluster, all: &'a Controllers) -> Result<&'a 
     }
     let hint =
         format!("an election takes up to 3 s; {} shows which NameServers respond", cluster.command("cluster health"));
-    Err(Failure::unreachable(no_majority(all)).hint(hint))
+    Err(Failure::unreachable(no_majority(all).to_string()).hint(hint))
 }
 
 /// Gives an order to whichever controller leads, until it is judged. `is_done` recognizes a try whose response was lost.

@@ -13,6 +13,7 @@ mod modes;
 mod nameserver_settings;
 mod own_secret;
 mod peers;
+mod phrases;
 mod reach;
 mod probe;
 mod roster;
@@ -32,12 +33,13 @@ use futures::future::{join, join3, join_all};
 pub(super) use self::differences::differing_users;
 use self::findings::Finding;
 pub use self::findings::State;
+use self::phrases::reported;
 pub use self::probe::probe;
 use self::reach::Reach;
 use super::{survey_of, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
-use crate::admin::text::count;
+use crate::admin::text::{english, sentence, Sentence};
 use crate::admin::{record, Cluster};
-use crate::broker::admin::health::{skew_text, CLOCK};
+use crate::broker::admin::health::CLOCK;
 use crate::client::{Controllers, Error};
 use crate::env::{Millis, SKEW_MS_MAX};
 use crate::proto::body::unrouted::UnroutedBroker;
@@ -58,8 +60,8 @@ pub struct HealthArgs {
 pub fn own_failure(runtime: BTreeMap<String, String>) -> Option<String> {
     // Without the others, a slave would be found to have no master.
     let broker = Broker { state: Ok(runtime), ..Broker::unasked("", "", 0, "") };
-    let (state, what) = findings::of_registered(&broker, &[], None);
-    (state == State::Failed).then_some(what)
+    let (state, sentences) = findings::of_registered(&broker, &[], None);
+    (state == State::Failed).then(|| english(&sentences))
 }
 
 record! {
@@ -74,11 +76,31 @@ record! {
     what: String, "DETAILS";
     /// The check failed only because the user may not ask this broker.
     denied: bool, "";
+    /// The parts of `what`, for translation.
+    sentences: Vec<Sentence>, "";
 }
 
 impl HealthCheck {
     fn new(kind: &'static str, name: Option<&str>, address: &str, (state, what): Finding) -> HealthCheck {
-        HealthCheck { state, kind, name: name.map(str::to_owned), address: address.to_owned(), what, denied: false }
+        HealthCheck::joining(kind, name, address, (state, vec![what]))
+    }
+
+    /// One row for several findings.
+    fn joining(
+        kind: &'static str,
+        name: Option<&str>,
+        address: &str,
+        (state, sentences): (State, Vec<Sentence>),
+    ) -> HealthCheck {
+        let name = name.map(str::to_owned);
+        let what = english(&sentences);
+        HealthCheck { state, kind, name, address: address.to_owned(), what, denied: false, sentences }
+    }
+
+    fn add(&mut self, (state, what): Finding) {
+        self.state = self.state.max(state);
+        self.sentences.push(what);
+        self.what = english(&self.sentences);
     }
 }
 
@@ -137,12 +159,11 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     let mut rows = nameserver_rows(&answers, best, survey.controllers.as_ref());
     for (row, warning) in rows.iter_mut().filter(|row| responding.contains(&&*row.address)).zip(warnings) {
         if let Ok(Some(warning)) = warning {
-            row.state = row.state.max(State::Warning);
-            row.what = format!("{}; {warning}", row.what);
+            row.add((State::Warning, reported(warning)));
         }
     }
     if let Some(Err(Error::Invalid(two_clusters))) = &known {
-        rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, two_clusters.clone())));
+        rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, reported(two_clusters))));
         reach.peers.clear();
     }
     rows.extend(surveyed_rows(&survey, &reach));
@@ -166,7 +187,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     rows.extend(clocks);
     rows.extend(own_secret::row(cluster, &survey.all));
     if let Some(expected) = args.expect_brokers.filter(|expected| survey.all.len() < *expected) {
-        let what = format!("{} of {expected} expected brokers are registered", survey.all.len());
+        let what = sentence!("{0} of {1} expected brokers are registered", survey.all.len() as i64, expected as i64);
         rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));
     }
     rows
@@ -177,7 +198,11 @@ fn clock_rows(all: &[Broker], asked: Range<Millis>) -> Vec<HealthCheck> {
     let row = |broker: &Broker| {
         let time = broker.text(CLOCK)?.parse::<i64>().ok()?;
         let skew = time.saturating_sub(time.max(asked.start.0).min(asked.end.0));
-        let what = format!("its clock is {} that of this command: correct one of the clocks", skew_text(skew));
+        let seconds = (skew.unsigned_abs() / 1_000) as i64;
+        let what = match skew > 0 {
+            true => sentence!("its clock is {0} s ahead of that of this command: correct one of the clocks", seconds),
+            false => sentence!("its clock is {0} s behind that of this command: correct one of the clocks", seconds),
+        };
         (skew.unsigned_abs() > SKEW_MS_MAX)
             .then(|| HealthCheck::new("broker", Some(&broker.name), &broker.address, (State::Warning, what)))
     };
@@ -210,13 +235,16 @@ fn nameserver_rows(
     // A cluster with failover is made to run without one of its nodes.
     let if_one_fails = if controllers.is_some_and(Controllers::have_majority) { State::Warning } else { State::Failed };
     let finding = |answer: &Result<ClusterInfo, Error>| match answer {
-        Err(error) => (if_one_fails, error.to_string()),
-        Ok(info) if processes(info) == 0 => (State::Failed, "no broker is registered".to_owned()),
+        Err(error) => (if_one_fails, reported(error)),
+        Ok(info) if processes(info) == 0 => (State::Failed, sentence!("no broker is registered")),
         Ok(info) => {
-            let registered = format!("{} registered", count(processes(info) as i64, "broker"));
+            let registered = match processes(info) {
+                1 => sentence!("1 broker registered"),
+                brokers => sentence!("{0} brokers registered", brokers as i64),
+            };
             match best == Some(info) {
                 true => (State::Ok, registered),
-                false => (State::Warning, format!("{registered}; differs from other NameServers")),
+                false => (State::Warning, sentence!("{0}; differs from other NameServers", registered)),
             }
         }
     };
@@ -243,7 +271,10 @@ fn surveyed_rows(Survey { all, unlisted, controllers }: &Survey, reach: &Reach) 
     for broker in all {
         let finding = findings::of_registered(broker, all, controller);
         let denied = broker.state.as_ref().is_err_and(|error| error.code() == Some(response::NO_PERMISSION));
-        rows.push(HealthCheck { denied, ..HealthCheck::new("broker", Some(&broker.name), &broker.address, finding) });
+        rows.push(HealthCheck {
+            denied,
+            ..HealthCheck::joining("broker", Some(&broker.name), &broker.address, finding)
+        });
     }
     for member in unlisted {
         rows.push(HealthCheck::new(

@@ -8,7 +8,7 @@ mod when;
 pub use self::escape::{bounded_line, data_line, escaped, quoted};
 pub use self::json::append_json;
 pub(crate) use self::sentence::sentence;
-pub use self::sentence::{Sentence, Value};
+pub use self::sentence::{english, Sentence, Value};
 pub use self::when::{
     duration_of, seconds, seconds_f64, span, text as time_text, time_meant_by, zoned_text, When, Zone, TIME_DIGITS_MIN,
 };

@@ -25,6 +25,11 @@ pub struct Sentence {
     pub values: Vec<Value>,
 }
 
+/// Several sentences on one line.
+pub fn english(sentences: &[Sentence]) -> String {
+    sentences.iter().map(Sentence::to_string).collect::<Vec<String>>().join("; ")
+}
+
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(rename = "SentenceValue")]
@@ -39,12 +44,26 @@ pub enum Value {
     Messages(i64),
     Queues(i64),
     Members(i64),
+    /// A part that has a pattern of its own.
+    Phrase(Sentence),
+    /// English text of a server or of an error.
+    Reported(String),
 }
 
 impl Value {
     /// Of a command in backticks, as hints have it.
     pub fn command(quoted: &str) -> Value {
         Value::Command(quoted.strip_prefix('`').and_then(|rest| rest.strip_suffix('`')).unwrap_or(quoted).to_owned())
+    }
+
+    pub fn reported(text: impl fmt::Display) -> Value {
+        Value::Reported(text.to_string())
+    }
+}
+
+impl From<Sentence> for Value {
+    fn from(phrase: Sentence) -> Value {
+        Value::Phrase(phrase)
     }
 }
 
@@ -81,7 +100,8 @@ impl From<Sentence> for Cell {
 impl fmt::Display for Value {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Value::Name(name) => out.write_str(name),
+            Value::Name(text) | Value::Reported(text) => out.write_str(text),
+            Value::Phrase(phrase) => write!(out, "{phrase}"),
             Value::Command(command) => write!(out, "`{command}`"),
             Value::Number(number) => write!(out, "{number}"),
             Value::Rate(rate) => write!(out, "{rate:.1}"),

@@ -3,17 +3,19 @@
 import { path } from "./api.js";
 import { Chart } from "./chart.js";
 import { confirmPlan } from "./dialog.js";
-import { action, badge, card, fill, h, link, mono, prose, tile } from "./dom.js";
+import { action, badge, card, fill, h, link, mono, tile } from "./dom.js";
 import { troubleCard } from "./explanation.js";
 import { bytes, number, sum, version } from "./format.js";
 import { sentence, t } from "./language.js";
 import { isDenied, isOutage } from "./outage.js";
+import { allWritten } from "./sentence.js";
 import { Table } from "./table.js";
 import { heading, POLL_MS, SLOW_POLL_MS } from "./view.js";
 
 /** @import {Group} from "./groups.js" */
 /** @import {View} from "./view.js" */
-/** @typedef {{state: string, kind: string, name: string | null, address: string, what: string, denied: boolean}} Check */
+/** @typedef {{state: string, kind: string, name: string | null, address: string, what: string, denied: boolean,
+ *   sentences: import("./sentence.js").Sentence[]}} Check */
 /** @typedef {{cluster: string, broker: string, id: number | null, role: string | null, address: string,
  *   memberId: number | null, epoch: number | null, inSync: string | null, isInSync: boolean | null, slaves: number | null,
  *   lag: string | null, version: string | null, state: string}} Broker */
@@ -147,7 +149,7 @@ function checksTable() {
     { title: "State", key: "state", cell: (row) => (isDenied(row) ? badge(NO_ACCESS) : badge(row.state.toLowerCase(), tone(row.state))) },
     { title: "Server", key: "name", cell: (row) => row.name ?? t(row.kind) },
     { title: "Address", key: "address", kind: "wide", cell: (row) => mono(row.address) },
-    { title: "Details", key: "what", kind: "wrap", cell: (row) => !isDenied(row) && h("span", "", ...prose(row.what)) },
+    { title: "Details", key: "what", kind: "wrap", cell: (row) => !isDenied(row) && h("span", "", ...allWritten(row.sentences)) },
   ], { empty: "" });
 }
 
@@ -166,7 +168,7 @@ function healthPanel(view, verdict, report) {
 
     const failed = checks.filter(isOutage);
     const alert = h("div", { className: "notice bad", role: "alert" }, h("div", "findings", ...failed.map((row) =>
-      h("p", "", h("b", "", row.name ?? t(row.kind)), " ", mono(row.address), "\n", ...prose(row.what)))));
+      h("p", "", h("b", "", row.name ?? t(row.kind)), " ", mono(row.address), "\n", ...allWritten(row.sentences)))));
     // An unchanged alert stays in place, or screen readers would announce it at every poll.
     if (alert.textContent !== shown) fill(failures, failed.length > 0 && alert);
     shown = alert.textContent ?? "";

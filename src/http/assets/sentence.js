@@ -1,14 +1,15 @@
 // A sentence that the server sends as data. Each value is an element of its own, so no name can pass for advice, or turn the
 // text around it.
 
-import { h, mono } from "./dom.js";
+import { h, mono, prose } from "./dom.js";
 import { number } from "./format.js";
 import { isChinese, sentence } from "./language.js";
 import { FINDINGS } from "./zh-findings.js";
 
 /** @typedef {{name?: string, command?: string, number?: number, rate?: number, millis?: number, messages?: number,
- *   queues?: number, members?: number}} Value */
+ *   queues?: number, members?: number, phrase?: Sentence, reported?: string}} Value */
 /** @typedef {{pattern: string, values: Value[]}} Sentence */
+/** @typedef {string | Node | null} Part */
 
 /** As the command line writes a duration.
  * @param {number} millis */
@@ -21,8 +22,10 @@ function span(millis) {
   return seconds > 0 ? `${seconds}s` : `${Math.max(millis, 0)} ms`;
 }
 
-/** @param {Value} value */
-function shown({ name, command, millis, rate, ...counts }) {
+/** @param {Value} value @returns {Part | Part[]} */
+function shown({ name, command, millis, rate, phrase, reported, ...counts }) {
+  if (phrase !== undefined) return written(phrase);
+  if (reported !== undefined) return prose(reported);
   if (name !== undefined) return h("bdi", "", name.replace(/\p{Bidi_Control}/gu, "\ufffd"));
   if (command !== undefined) return mono(command);
   if (millis !== undefined) return sentence(span(millis));
@@ -31,8 +34,16 @@ function shown({ name, command, millis, rate, ...counts }) {
   return what === "number" ? String(count) : sentence(`${count} ${count === 1 ? what.slice(0, -1) : what}`);
 }
 
-/** @param {Sentence} data */
+/** A pattern's own text, which has commands in backticks.
+ * @param {string} text */
+const literal = (text) => text.split("`").map((part, at) => (at % 2 ? mono(part) : part));
+
+/** @param {Sentence} data @returns {Part[]} */
 export function written({ pattern, values }) {
   const parts = ((isChinese && FINDINGS.get(pattern)) || pattern).split(/\{(\d)\}/);
-  return parts.map((part, at) => (at % 2 ? shown(values[Number(part)]) : part));
+  return parts.flatMap((part, at) => (at % 2 ? shown(values[Number(part)]) : literal(part)));
 }
+
+/** Several sentences on one line.
+ * @param {Sentence[]} sentences */
+export const allWritten = (sentences) => sentences.flatMap((data, at) => [at === 0 ? "" : isChinese ? "；" : "; ", ...written(data)]);

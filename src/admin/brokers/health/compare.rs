@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::phrases::listed;
+use crate::admin::text::{sentence, Value};
 use crate::proto::body::access::{AclInfo, UserInfo};
 use crate::proto::body::permission::WRITE;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
@@ -39,12 +41,12 @@ pub fn is_group_key(key: &str) -> bool {
 }
 
 /// The shared keys that differ, in words. A key that only one side has is one that the other's release lacks.
-pub fn settings([one, other]: [&Settings; 2], is_shared: fn(&str) -> bool) -> Option<String> {
+pub fn settings([one, other]: [&Settings; 2], is_shared: fn(&str) -> bool) -> Option<Value> {
     let differing = one.iter().filter_map(|(key, value)| {
         let theirs = other.get(key).filter(|theirs| *theirs != value && is_shared(key))?;
-        Some(format!("{key} (`{value}`, `{theirs}`)"))
+        Some(sentence!("{0} ({1}, {2})", key, Value::Command(value.clone()), Value::Command(theirs.clone())))
     });
-    named(differing.collect())
+    named(differing.map(Value::Phrase).collect())
 }
 
 /// Users, topics or consumer groups, each with a text that is equal where they are.
@@ -134,7 +136,7 @@ impl Table {
 /// One broker's part in a comparison of tables.
 #[derive(Clone, Copy)]
 pub struct Side<'a> {
-    pub label: &'a str,
+    pub label: &'a Value,
     /// Older releases report none.
     pub digest: Option<&'a str>,
     /// `None` if it could not be read, as without the right to list it.
@@ -142,10 +144,10 @@ pub struct Side<'a> {
 }
 
 /// The names that differ, in words.
-pub fn tables([one, other]: [Side<'_>; 2]) -> Option<String> {
+pub fn tables([one, other]: [Side<'_>; 2]) -> Option<Value> {
     let digests_differ = one.digest.zip(other.digest).is_some_and(|(one, other)| one != other);
     let Some((ours, theirs)) = one.table.zip(other.table) else {
-        return digests_differ.then(|| "their lists cannot be read".to_owned());
+        return digests_differ.then(|| Value::Phrase(sentence!("their lists cannot be read")));
     };
     let read_to = ours.read_to.iter().chain(&theirs.read_to).min();
     let names: BTreeSet<&String> = ours.entries.keys().chain(theirs.entries.keys()).collect();
@@ -153,19 +155,22 @@ pub fn tables([one, other]: [Side<'_>; 2]) -> Option<String> {
     let is_optional = |name: &String| ours.optional.contains(name) || theirs.optional.contains(name);
     let differing = read.filter_map(|name| match (ours.get(name), theirs.get(name)) {
         (None, _) | (_, None) if is_optional(name) => None,
-        (Some(_), None) => Some(format!("`{name}` (only at {})", one.label)),
-        (None, Some(_)) => Some(format!("`{name}` (only at {})", other.label)),
+        (Some(_), None) => Some(only_at(name, one.label)),
+        (None, Some(_)) => Some(only_at(name, other.label)),
         (Some(text), _) if theirs.alternatives.get(name) == Some(text) => None,
         (_, Some(text)) if ours.alternatives.get(name) == Some(text) => None,
-        (ours, theirs) => (ours != theirs).then(|| format!("`{name}`")),
+        (ours, theirs) => (ours != theirs).then(|| Value::Command(name.clone())),
     });
-    named(differing.collect())
-        .or_else(|| read_to.filter(|_| digests_differ).map(|last| format!("names after `{last}`")))
+    named(differing.collect()).or_else(|| {
+        read_to
+            .filter(|_| digests_differ)
+            .map(|last| Value::Phrase(sentence!("names after {0}", Value::Command(last.clone()))))
+    })
 }
 
 /// What [`tables`] accepts, but an interrupted command leaves too: other numbers of queues, and a name that only one side
 /// has and a first use would create.
-pub fn variations([one, other]: [Side<'_>; 2]) -> Option<String> {
+pub fn variations([one, other]: [Side<'_>; 2]) -> Option<Value> {
     let (ours, theirs) = one.table.zip(other.table)?;
     let read_to = ours.read_to.iter().chain(&theirs.read_to).min();
     let mut found = Vec::new();
@@ -173,18 +178,30 @@ pub fn variations([one, other]: [Side<'_>; 2]) -> Option<String> {
         let read = has.entries.keys().take_while(|name| read_to.is_none_or(|last| *name <= last));
         let alone = read.filter(|name| !lacks.entries.contains_key(*name));
         let accepted = alone.filter(|name| has.optional.contains(*name) || has.get(name) == lacks.get(name));
-        found.extend(accepted.map(|name| format!("`{name}` (only at {label})")));
+        found.extend(accepted.map(|name| only_at(name, label)));
     }
     for (name, queues) in &ours.queues {
         let others = theirs.queues.get(name).filter(|others| *others != queues);
-        found.extend(others.map(|others| format!("`{name}` ({queues} and {others} queues)")));
+        if let Some(others) = others {
+            let name = Value::Command(name.clone());
+            found.push(Value::Phrase(sentence!(
+                "{0} ({1} and {2} queues)",
+                name,
+                i64::from(*queues),
+                i64::from(*others)
+            )));
+        }
     }
     named(found)
 }
 
-fn named(mut all: Vec<String>) -> Option<String> {
-    let more = all.len().saturating_sub(NAMED_MAX);
+fn only_at(name: &str, label: &Value) -> Value {
+    Value::Phrase(sentence!("{0} (only at {1})", Value::Command(name.to_owned()), label.clone()))
+}
+
+fn named(mut all: Vec<Value>) -> Option<Value> {
+    let more = all.len().saturating_sub(NAMED_MAX) as i64;
     all.truncate(NAMED_MAX);
-    all.extend((more > 0).then(|| format!("and {more} more")));
-    (!all.is_empty()).then(|| all.join(", "))
+    all.extend((more > 0).then(|| Value::Phrase(sentence!("and {0} more", more))));
+    (!all.is_empty()).then(|| listed(all))
 }

@@ -12,7 +12,7 @@ use super::compare::{self, Settings, Side, Table, INNER_CREDENTIALS};
 use super::findings::State;
 use super::{HealthCheck, PROBES_MAX};
 use crate::admin::brokers::Broker;
-use crate::admin::text::words;
+use crate::admin::text::{sentence, words, Sentence, Value};
 use crate::admin::topics::Kinds;
 use crate::admin::Cluster;
 use crate::broker::admin::digests;
@@ -42,9 +42,9 @@ enum Subject {
 struct Compared {
     /// Its index among the others.
     at: usize,
-    differing: Option<String>,
+    differing: Option<Value>,
     /// See [`compare::variations`].
-    varying: Option<String>,
+    varying: Option<Value>,
 }
 
 /// One warning for each broker and subject that differs.
@@ -76,79 +76,114 @@ pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
 /// The users that differ between the two brokers at these addresses, in words.
 pub async fn differing_users(cluster: &Cluster, [one, other]: [&str; 2]) -> Option<String> {
     let (ours, theirs) = join(users_at(cluster, one), users_at(cluster, other)).await;
-    compare::tables([
-        Side { label: one, digest: None, table: ours.as_ref() },
-        Side { label: other, digest: None, table: theirs.as_ref() },
-    ])
+    let found = compare::tables([
+        Side { label: &Value::from(one), digest: None, table: ours.as_ref() },
+        Side { label: &Value::from(other), digest: None, table: theirs.as_ref() },
+    ]);
+    found.map(|users| users.to_string())
 }
 
 async fn of_slaves(cluster: &Cluster, master: &Known<'_>, slaves: &[&Known<'_>]) -> Vec<HealthCheck> {
     let name = &master.broker.name;
-    let row = |slave: &Known<'_>, what| {
+    let row = |slave: &Known<'_>, what: Sentence| {
         HealthCheck::new("replicas", Some(name), &slave.broker.address, (State::Warning, what))
     };
     let mut rows = Vec::new();
     for slave in slaves {
         if let Some(keys) = compare::settings([&master.settings, &slave.settings], compare::is_group_key) {
             let set = words!("`metaq cluster config set {} --slaves KEY=VALUE`", name);
-            let step = format!("run {set}, or edit their settings files");
-            rows.push(row(slave, format!("settings differ between the master and this slave: {keys}; {step}")));
+            let step = sentence!("run {0}, or edit their settings files", Value::command(&set));
+            rows.push(row(slave, sentence!("settings differ between the master and this slave: {0}; {1}", keys, step)));
         }
     }
     for (at, users) in Subject::Users.differences(cluster, master, slaves).await {
         let slave = slaves[at];
         let step = if slave.is_on("aclEnable") {
-            "give both the same plain_acl.yml"
+            sentence!("give both the same plain_acl.yml")
         } else if slave.has_inner_credentials() {
-            "the slave's log says why it does not copy them"
+            sentence!("the slave's log says why it does not copy them")
         } else {
-            "without inner credentials a slave does not catch up: stop the member that is behind, and give it the other's \
-             config/access.json"
+            sentence!(
+                "without inner credentials a slave does not catch up: stop the member that is behind, and \
+                 give it the other's config/access.json"
+            )
         };
-        rows.push(row(slave, format!("users or rights differ between the master and this slave: {users}; {step}")));
+        rows.push(row(
+            slave,
+            sentence!("users or rights differ between the master and this slave: {0}; {1}", users, step),
+        ));
     }
     rows
 }
 
 async fn of_masters(cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>]) -> Vec<HealthCheck> {
-    let row = |other: &Known<'_>, subject: &str, found: &str, step: &str| {
-        let what = format!("{subject} differ between {} and {}: {found}; {step}", first.broker.name, other.broker.name);
+    let row = |other: &Known<'_>, subject: Sentence, found: Value, step: Sentence| {
+        let what = sentence!(
+            "{0} differ between {1} and {2}: {3}; {4}",
+            subject,
+            &first.broker.name,
+            &other.broker.name,
+            found,
+            step
+        );
         HealthCheck::new("cluster", None, "-", (State::Warning, what))
     };
     let mut rows = Vec::new();
     for other in others {
         let keys = compare::settings([&first.settings, &other.settings], promises::is_promised);
-        let step = "run `metaq cluster config set all --slaves KEY=VALUE`, or edit their settings files";
-        rows.extend(keys.map(|keys| row(other, "settings", &keys, step)));
+        let set = Value::command("`metaq cluster config set all --slaves KEY=VALUE`");
+        let step = sentence!("run {0}, or edit their settings files", set);
+        rows.extend(keys.map(|keys| row(other, sentence!("settings"), keys, step)));
     }
     for (subject, plural, noun, repair) in [
-        (Subject::Groups, "consumer groups", "group", "`metaq group create NAME --replace` and its options"),
-        (Subject::Topics, "topics", "topic", "`metaq cluster apply`"),
+        (
+            Subject::Groups,
+            sentence!("consumer groups"),
+            "group",
+            sentence!("`metaq group create NAME --replace` and its options"),
+        ),
+        (Subject::Topics, sentence!("topics"), "topic", sentence!("`metaq cluster apply`")),
     ] {
-        let repeat =
-            format!("if `metaq {noun} create`, `update`, `delete` or `cluster apply` was interrupted, repeat it");
-        let step = format!(
-            "{repeat}; else fill a new broker with `metaq broker init NEW --from OLD`, or make all alike with {repair}"
+        let create = Value::Command(format!("metaq {noun} create"));
+        let repeat = sentence!("if {0}, `update`, `delete` or `cluster apply` was interrupted, repeat it", create);
+        let step = sentence!(
+            "{0}; else fill a new broker with `metaq broker init NEW --from OLD`, or \
+             make all alike with {1}",
+            repeat.clone(),
+            repair
         );
         for Compared { at, differing, varying } in subject.compare(cluster, first, others).await {
-            rows.extend(differing.map(|names| row(others[at], plural, &names, &step)));
-            let both = format!("{} and {}", first.broker.name, others[at].broker.name);
-            let what =
-                varying.map(|names| format!("{plural} vary between {both}, which is allowed: {names}; {repeat}"));
+            rows.extend(differing.map(|names| row(others[at], plural.clone(), names, step.clone())));
+            let both = sentence!("{0} and {1}", &first.broker.name, &others[at].broker.name);
+            let what = varying.map(|names| {
+                sentence!(
+                    "{0} vary between {1}, which is allowed: {2}; {3}",
+                    plural.clone(),
+                    both,
+                    names,
+                    repeat.clone()
+                )
+            });
             rows.extend(what.map(|what| HealthCheck::new("cluster", None, "-", (State::Ok, what))));
         }
     }
     let other_users = Subject::Users.differences(cluster, first, others).await;
     let has_same_users = |at: &usize| other_users.iter().all(|(differing, _)| differing != at);
     for at in (0..others.len()).filter(has_same_users).filter(|at| first.has_other_secrets(others[*at])) {
-        let step = "repeat an interrupted `metaq user` command, or give the user whose secret was last changed a new \
-                    one with `metaq user update NAME --reset-secret`";
-        rows.push(row(others[at], "secrets", "a revoked one may still be valid", step));
+        let step = sentence!(
+            "repeat an interrupted `metaq user` command, or give the user whose secret was last changed \
+             a new one with `metaq user update NAME --reset-secret`"
+        );
+        let risk = Value::Phrase(sentence!("a revoked one may still be valid"));
+        rows.push(row(others[at], sentence!("secrets"), risk, step));
     }
     for (at, users) in other_users {
-        let step = "repeat an interrupted `metaq user`, `metaq acl` or `metaq cluster apply`; else `metaq acl list` \
-                    shows who has which rights; copy them with `metaq broker init NEW --from OLD --only-users`";
-        rows.push(row(others[at], "users or rights", &users, step));
+        let step = sentence!(
+            "repeat an interrupted `metaq user`, `metaq acl` or `metaq cluster apply`; else `metaq acl \
+             list` shows who has which rights; copy them with `metaq broker init NEW \
+             --from OLD --only-users`"
+        );
+        rows.push(row(others[at], sentence!("users or rights"), users, step));
     }
     rows
 }
@@ -184,7 +219,7 @@ impl<'a> Known<'a> {
 
 impl Subject {
     /// The index of each of `others` that differs from `first`, and in what.
-    async fn differences(self, cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>]) -> Vec<(usize, String)> {
+    async fn differences(self, cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>]) -> Vec<(usize, Value)> {
         let compared = self.compare(cluster, first, others).await;
         compared.into_iter().filter_map(|it| Some((it.at, it.differing?))).collect()
     }
@@ -202,8 +237,8 @@ impl Subject {
             let other = others[at];
             let theirs = self.read(cluster, others[at]).await;
             let labels = match first.broker.name == other.broker.name {
-                true => ["the master", "this slave"],
-                false => [first.broker.name.as_str(), other.broker.name.as_str()],
+                true => [sentence!("the master"), sentence!("this slave")].map(Value::Phrase),
+                false => [Value::from(&first.broker.name), Value::from(&other.broker.name)],
             };
             // Topics may vary between brokers, so their digests alone show no fault.
             let evidence = match self {
@@ -211,8 +246,8 @@ impl Subject {
                 Subject::Topics => [None, None],
             };
             let sides = [
-                Side { label: labels[0], digest: evidence[0], table: ours.as_ref() },
-                Side { label: labels[1], digest: evidence[1], table: theirs.as_ref() },
+                Side { label: &labels[0], digest: evidence[0], table: ours.as_ref() },
+                Side { label: &labels[1], digest: evidence[1], table: theirs.as_ref() },
             ];
             found.push(Compared { at, differing: compare::tables(sides), varying: compare::variations(sides) });
         }

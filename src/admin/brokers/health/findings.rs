@@ -5,9 +5,10 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::failover;
+use super::phrases::reported;
 use crate::admin::brokers::Broker;
 use crate::admin::record::Cell;
-use crate::admin::text::words;
+use crate::admin::text::{sentence, words, Sentence, Value};
 use crate::broker::admin::health::{ERROR_PREFIX, FENCED, FREE_OF_ENOUGH, WARNING_PREFIX};
 use crate::client::Error;
 
@@ -40,35 +41,36 @@ impl From<State> for Cell {
 }
 
 /// A state and its reason.
-pub type Finding = (State, String);
+pub type Finding = (State, Sentence);
 
 /// The worst state of a registered broker, and all reasons, the worst first. `controller` is the one that was asked.
-pub fn of_registered(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Finding {
+pub fn of_registered(broker: &Broker, all: &[Broker], controller: Option<&str>) -> (State, Vec<Sentence>) {
     let table = match &broker.state {
         Ok(table) => table,
-        Err(error) if is_spare(broker) => return (State::Warning, error.to_string()),
-        Err(error) => return (State::Failed, error.to_string()),
+        Err(error) if is_spare(broker) => return (State::Warning, vec![reported(error)]),
+        Err(error) => return (State::Failed, vec![reported(error)]),
     };
-    let reported = |prefix: &'static str, state: State| {
-        table.iter().filter(move |(key, _)| key.starts_with(prefix)).map(move |(_, what)| (state, what.clone()))
+    let under = |prefix: &'static str, state: State| {
+        table.iter().filter(move |(key, _)| key.starts_with(prefix)).map(move |(_, what)| (state, reported(what)))
     };
     let mut findings: Vec<Finding> =
-        reported(ERROR_PREFIX, State::Failed).chain(reported(WARNING_PREFIX, State::Warning)).collect();
+        under(ERROR_PREFIX, State::Failed).chain(under(WARNING_PREFIX, State::Warning)).collect();
     if broker.text("brokerActive") == Some("false") {
-        findings.push((State::Failed, "does not accept messages".to_owned()));
+        findings.push((State::Failed, sentence!("does not accept messages")));
     }
     let disk = broker.number("commitLogDiskRatio").unwrap_or(0.0);
-    let percent = format!("disk {:.0}% full", disk * 100.0);
+    let percent = sentence!("disk {0}% full", format!("{:.0}", disk * 100.0));
     let free = broker.number(FREE_OF_ENOUGH).unwrap_or(0.0);
     if disk >= DISK_FAILS && free < FREE_FAILS {
-        findings.push((State::Failed, format!("{percent}: writes stop soon, or have stopped")));
+        findings.push((State::Failed, sentence!("{0}: writes stop soon, or have stopped", percent.clone())));
     } else if disk >= DISK_WARNS && free < 1.0 {
-        findings.push((State::Warning, format!("{percent}: old messages are deleted early")));
+        findings.push((State::Warning, sentence!("{0}: old messages are deleted early", percent.clone())));
     } else if disk >= DISK_WARNS && free < FREE_WARNS {
-        findings.push((State::Warning, format!("{percent}: little more than diskSpaceEnoughBytes is free")));
+        findings
+            .push((State::Warning, sentence!("{0}: little more than diskSpaceEnoughBytes is free", percent.clone())));
     }
     if let Some(behind) = broker.number("dispatchBehindBytes").filter(|behind| *behind >= BEHIND_WARNS) {
-        findings.push((State::Warning, format!("the index is {behind:.0} bytes behind")));
+        findings.push((State::Warning, sentence!("the index is {0} bytes behind", behind as i64)));
     }
     findings.extend(replication(broker, all, controller));
     if broker.membership.is_none() {
@@ -76,8 +78,8 @@ pub fn of_registered(broker: &Broker, all: &[Broker], controller: Option<&str>) 
     }
     findings.extend(parked(broker));
     findings.sort_by_key(|(state, _)| std::cmp::Reverse(*state));
-    let Some((worst, _)) = findings.first() else { return (State::Ok, percent) };
-    (*worst, findings.iter().map(|(_, what)| what.as_str()).collect::<Vec<_>>().join("; "))
+    let Some(&(worst, _)) = findings.first() else { return (State::Ok, vec![percent]) };
+    (worst, findings.into_iter().map(|(_, what)| what).collect())
 }
 
 /// Whether it is a slave whose loss the controllers deal with, and whose silence is not a lack of rights.
@@ -90,27 +92,35 @@ fn is_spare(broker: &Broker) -> bool {
 /// without unregistering.
 pub fn of_unrouted(broker: &Broker, lost: bool, all: &[Broker]) -> Option<Finding> {
     let holder = all.iter().find(|other| other.name == broker.name && other.id == broker.id);
-    let role = if broker.id == 0 { "master".to_owned() } else { format!("slave {}", broker.id) };
+    let role = if broker.id == 0 { sentence!("master") } else { sentence!("slave {0}", broker.id) };
     // Without a slave every message is still served; without a master nothing is stored.
     let if_missing = if broker.id == 0 { State::Failed } else { State::Warning };
     let is_fenced = broker.text(FENCED) == Some("true");
     Some(match (&broker.state, holder) {
         (Err(_), None) if lost => {
             let forget = words!("`metaq cluster forget {}`", broker.address);
-            (if_missing, format!("{role} is down and did not unregister: start it, or retire it with {forget}"))
+            (
+                if_missing,
+                sentence!(
+                    "{0} is down and did not unregister: start it, or retire it with {1}",
+                    role,
+                    Value::command(&forget)
+                ),
+            )
         }
         (Err(_), _) => return None,
         (Ok(_), Some(holder)) if is_fenced => {
-            (State::Warning, format!("fenced: {} is the master now; restart this one as a slave", holder.address))
+            (State::Warning, sentence!("fenced: {0} is the master now; restart this one as a slave", &holder.address))
         }
         (Ok(_), None) if is_fenced => {
-            (State::Failed, "fenced, and no other master is registered: see its log".to_owned())
+            (State::Failed, sentence!("fenced, and no other master is registered: see its log"))
         }
         (Ok(_), Some(holder)) => {
-            let what = format!("second {role} of this name: {} has the same brokerName and brokerId", holder.address);
+            let what =
+                sentence!("second {0} of this name: {1} has the same brokerName and brokerId", role, &holder.address);
             (State::Failed, what)
         }
-        (Ok(_), None) => (if_missing, format!("{role} runs but is not registered: clients cannot find it")),
+        (Ok(_), None) => (if_missing, sentence!("{0} runs but is not registered: clients cannot find it", role)),
     })
 }
 
@@ -119,24 +129,24 @@ fn replication(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Opt
     if broker.id == 0 {
         let needed = broker.number("haNodesNeeded")?;
         let in_sync = broker.number("haNodesInSync")?;
-        let what = format!("sends need {needed:.0} replicas, but only {in_sync:.0} in sync");
+        let what = sentence!("sends need {0} replicas, but only {1} in sync", needed as i64, in_sync as i64);
         return (needed > in_sync).then_some((State::Failed, what));
     }
     if let Some(why) = broker.replication.as_ref().and_then(|state| state.ha_client_runtime_info.refusal.clone()) {
-        return Some((State::Failed, why));
+        return Some((State::Failed, reported(why)));
     }
     if let Some(membership) = &broker.membership {
         return failover::of_slave(membership, controller);
     }
     let Some(master) = all.iter().find(|other| other.id == 0 && other.name == broker.name) else {
         let promote = words!("`metaq broker promote {}`", broker.name);
-        return Some((State::Failed, format!("has no master: start it, or run {promote}")));
+        return Some((State::Failed, sentence!("has no master: start it, or run {0}", Value::command(&promote))));
     };
     // What an Apache master tells of its slaves names none.
     master.number("haNodesInSync")?;
     match broker.at_master(all) {
-        None => Some((State::Failed, "is not replicating from its master".to_owned())),
-        Some(slave) if !slave.in_sync => Some((State::Warning, format!("{} bytes behind its master", slave.diff))),
+        None => Some((State::Failed, sentence!("is not replicating from its master"))),
+        Some(slave) if !slave.in_sync => Some((State::Warning, sentence!("{0} bytes behind its master", slave.diff))),
         Some(_) => None,
     }
 }
@@ -145,10 +155,10 @@ fn replication(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Opt
 fn missing_slaves(master: &Broker, all: &[Broker]) -> Vec<Finding> {
     let is_missing = |id: &i64| !all.iter().any(|other| other.name == master.name && other.id == *id);
     let missing = master.slave_ids(all).into_iter().filter(is_missing);
-    missing.map(|id| (State::Warning, format!("slave {id} is missing"))).collect()
+    missing.map(|id| (State::Warning, sentence!("slave {0} is missing", id))).collect()
 }
 
 fn parked(broker: &Broker) -> Option<Finding> {
     broker.replication.as_ref()?.parked_files.filter(|files| *files > 0)?;
-    Some((State::Warning, "has quarantined messages truncated from its log: see `metaq store parked`".to_owned()))
+    Some((State::Warning, sentence!("has quarantined messages truncated from its log: see `metaq store parked`")))
 }

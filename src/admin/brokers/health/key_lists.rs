@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::future::{join_all, try_join_all};
 
 use super::{HealthCheck, State};
-use crate::admin::text::words;
+use crate::admin::text::{sentence, words, Sentence, Value};
 use crate::admin::Cluster;
 use crate::proto::key_queues::{parse, KeyQueues};
 use crate::proto::message::system::ORDER_TOPIC_CONFIG;
@@ -45,15 +45,23 @@ fn finding(
     topic: &str,
     shown: &BTreeSet<Option<String>>,
     entry: Option<KeyQueues>,
-) -> Option<String> {
+) -> Option<Sentence> {
     let fix = cluster.command(&words!("topic order {} --fix BROKER:N", topic));
     if shown.len() > 1 {
         let free = cluster.command(&words!("topic order {} --free", topic));
-        return Some(format!(
-            "the NameServers differ in the key queues of {topic}: set them with {fix}, or clear them with {free}"
+        return Some(sentence!(
+            "the NameServers differ in the key queues of {0}: set them with {1}, or clear them with {2}",
+            topic,
+            Value::command(&fix),
+            Value::command(&free)
         ));
     }
     let in_force = parse(shown.first()?.as_deref()?);
-    (entry? != in_force)
-        .then(|| format!("the key queues of {topic} override its entry in ORDER_TOPIC_CONFIG: set both with {fix}"))
+    (entry? != in_force).then(|| {
+        sentence!(
+            "the key queues of {0} override its entry in ORDER_TOPIC_CONFIG: set both with {1}",
+            topic,
+            Value::command(&fix)
+        )
+    })
 }

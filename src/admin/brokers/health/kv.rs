@@ -6,7 +6,7 @@ use futures::future::{join_all, try_join_all};
 
 use super::findings::State;
 use super::HealthCheck;
-use crate::admin::text::words;
+use crate::admin::text::{sentence, words, Value};
 use crate::admin::Cluster;
 use crate::proto::message::system::ORDER_TOPIC_CONFIG;
 
@@ -42,7 +42,10 @@ fn differing_keys(tables: &[BTreeMap<String, String>]) -> impl Iterator<Item = &
 fn row(namespace: &str, key: &str) -> HealthCheck {
     let put = words!("`metaq cluster kv put {} {} VALUE`", namespace, key);
     let delete = words!("`metaq cluster kv delete {} {}`", namespace, key);
-    let what =
-        format!("the NameServers differ in a key of their KV config: set it with {put}, or remove it with {delete}");
+    let what = sentence!(
+        "the NameServers differ in a key of their KV config: set it with {0}, or remove it with {1}",
+        Value::command(&put),
+        Value::command(&delete)
+    );
     HealthCheck::new("cluster", None, "-", (State::Warning, what))
 }

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::findings::State;
+use super::phrases::named;
 use super::HealthCheck;
 use crate::admin::brokers::retire::key_lists;
-use crate::admin::moving::named;
-use crate::admin::text::words;
+use crate::admin::text::{sentence, words, Value};
 use crate::admin::Cluster;
 use crate::client::{Controllers, KnownGroups};
 
@@ -28,11 +28,16 @@ async fn of_retired(cluster: &Cluster, retired: &BTreeSet<String>) -> Vec<Health
         let keyed =
             BTreeSet::from_iter(lists.iter().filter(|(_, list)| list.contains_key(name)).map(|(topic, _)| topic));
         let finding = if registered.contains_key(name) {
-            (State::Warning, format!("is retired, but still registered: run {retire}, and stop its brokers"))
-        } else if !keyed.is_empty() {
-            (State::Failed, format!("is retired, but still has keys of {}: run {retire}", named(keyed)))
+            (
+                State::Warning,
+                sentence!("is retired, but still registered: run {0}, and stop its brokers", Value::command(&retire)),
+            )
         } else {
-            return None;
+            let topics = named(keyed)?;
+            (
+                State::Failed,
+                sentence!("is retired, but still has keys of {0}: run {1}", topics, Value::command(&retire)),
+            )
         };
         Some(HealthCheck::new("replicas", Some(name), "-", finding))
     };
@@ -52,7 +57,11 @@ fn of_vacated(all: &Controllers) -> Vec<HealthCheck> {
     let row = |host: &str| {
         let vacate = words!("`metaq cluster vacate {}`", host);
         let undo = words!("`metaq cluster vacate {} --undo`", host);
-        let what = format!("is vacated for only some of its members: run {vacate}, or {undo}");
+        let what = sentence!(
+            "is vacated for only some of its members: run {0}, or {1}",
+            Value::command(&vacate),
+            Value::command(&undo)
+        );
         HealthCheck::new("cluster", None, host, (State::Warning, what))
     };
     states.into_keys().map(row).collect()

@@ -2,44 +2,59 @@
 
 use std::collections::BTreeMap;
 
+use super::phrases::any_of;
 use crate::admin::brokers::{host, Broker};
-use crate::admin::text::{count, words};
+use crate::admin::text::{sentence, words, Sentence, Value};
 use crate::client::Controllers;
 use crate::config::values;
 use crate::proto::controller::{Group, GroupReport};
 
 /// Of controllers that have a majority.
-pub fn of_voters(all: &Controllers) -> Option<String> {
+pub fn of_voters(all: &Controllers) -> Option<Sentence> {
     let (reached, missed): (Vec<_>, Vec<_>) = all.voters().partition(|voter| all.reaches(voter) == Some(true));
     let [reached, missed] = [reached, missed].map(|voters| Vec::from_iter(voters.iter().map(|it| it.address.as_str())));
     let needed = all.voters().count() / 2 + 1;
     if reached.len() > needed {
         let (host, voters) = vital_host(&reached, needed)?;
-        return Some(format!("{voters} voters run on {host}, and no master can be elected without it: move one away"));
+        return Some(sentence!(
+            "{0} voters run on {1}, and no master can be elected without it: move one away",
+            voters as i64,
+            host
+        ));
     }
     let step = match missed.is_empty() {
-        true => "start another NameServer with --peers, and run `metaq cluster controllers --add HOST:PORT`".to_owned(),
-        false => format!("bring back {}", missed.join(" or ")),
+        true => sentence!("start another NameServer with --peers, and run `metaq cluster controllers --add HOST:PORT`"),
+        false => sentence!("bring back {0}", any_of(missed)),
     };
-    let voters = count(reached.len() as i64, "voter");
-    Some(format!(
-        "{voters} in reach, and an election needs {needed}: after one more loss no master can be elected; {step}"
+    let voters = match reached.len() {
+        1 => sentence!("1 voter"),
+        voters => sentence!("{0} voters", voters as i64),
+    };
+    Some(sentence!(
+        "{0} in reach, and an election needs {1}: after one more loss no master can be elected; {2}",
+        voters,
+        needed as i64,
+        step
     ))
 }
 
 /// The addresses in `--peers` lists that are no controllers. `peers` has each with a NameServer that lists it.
-pub fn of_peers<'a>(all: &Controllers, peers: &'a BTreeMap<String, String>) -> Vec<(&'a str, String)> {
+pub fn of_peers<'a>(all: &Controllers, peers: &'a BTreeMap<String, String>) -> Vec<(&'a str, Sentence)> {
     let strangers = peers.iter().filter(|(peer, _)| all.overview.controllers.iter().all(|it| it.address != **peer));
     let warnings = strangers.map(|(peer, lister)| {
         let add = words!("`metaq cluster controllers --add {}`", peer);
-        let what = format!("is in the --peers of {lister}, but does not vote: run {add}, or take it off that list");
+        let what = sentence!(
+            "is in the --peers of {0}, but does not vote: run {1}, or take it off that list",
+            lister,
+            Value::command(&add)
+        );
         (peer.as_str(), what)
     });
     warnings.collect()
 }
 
 /// Of a group with automatic failover that has a master.
-pub fn of_set(group: &Group, report: &GroupReport) -> Option<String> {
+pub fn of_set(group: &Group, report: &GroupReport) -> Option<Sentence> {
     let candidates = group.members.iter().filter(|(_, member)| !member.learner);
     let (ready, others): (Vec<_>, Vec<_>) =
         candidates.partition(|(id, _)| group.trusts(**id) && report.living.contains_key(*id));
@@ -47,26 +62,32 @@ pub fn of_set(group: &Group, report: &GroupReport) -> Option<String> {
     if ready.len() > needed {
         let addresses: Vec<&str> = ready.iter().map(|(_, member)| member.address.as_str()).collect();
         let (host, members) = vital_host(&addresses, needed)?;
-        return Some(format!("{members} members run on {host}, and sends stop without it: move one away"));
+        return Some(sentence!(
+            "{0} members run on {1}, and sends stop without it: move one away",
+            members as i64,
+            host
+        ));
     }
     let why = match ready.len() {
-        0 | 1 => "no slave can take over".to_owned(),
-        _ => format!("one more loss stops sends, as minInSyncReplicas is {needed}"),
+        0 | 1 => sentence!("no slave can take over"),
+        _ => sentence!("one more loss stops sends, as minInSyncReplicas is {0}", needed as i64),
     };
     Some(match others.first() {
-        Some((id, _)) => format!("{why}: bring member {id} back in sync"),
-        None => format!("{why}: start another broker of this name with --failover"),
+        Some((id, _)) => sentence!("{0}: bring member {1} back in sync", why, **id as i64),
+        None => sentence!("{0}: start another broker of this name with --failover", why),
     })
 }
 
 /// Of a master without failover whose sends wait for slaves.
-pub fn of_sync_master(master: &Broker) -> Option<String> {
+pub fn of_sync_master(master: &Broker) -> Option<Sentence> {
     let needed = master.number("haNodesNeeded")?;
     let in_sync = master.number("haNodesInSync")?;
     (master.membership.is_none() && needed > 1.0 && in_sync == needed).then(|| {
-        format!(
-            "sends need {needed:.0} replicas, and {in_sync:.0} are in sync: after one more loss they get no SEND_OK; \
-             start another slave"
+        sentence!(
+            "sends need {0} replicas, and {1} are in sync: after one more loss they get no \
+             SEND_OK; start another slave",
+            needed as i64,
+            in_sync as i64
         )
     })
 }

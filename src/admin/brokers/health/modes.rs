@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::stream::{self, StreamExt};
 
 use super::findings::State;
+use super::phrases::named;
 use super::{HealthCheck, PROBES_MAX};
 use crate::admin::brokers::Broker;
-use crate::admin::moving::named;
-use crate::admin::text::words;
+use crate::admin::text::{sentence, words, Value};
 use crate::admin::Cluster;
 use crate::broker::admin::health::FENCED;
 use crate::proto::body::{BrokerData, MessageRequestMode, SetMessageRequestModeRequestBody};
@@ -55,18 +55,19 @@ async fn row(cluster: &Cluster, masters: &[Modes<'_>], key: &(String, String)) -
     let has_topic = |master: &&Modes<'_>| route.broker_datas.iter().any(|it| it.broker_name == master.broker.name);
     let masters = Vec::from_iter(masters.iter().filter(has_topic));
     let (first, set) = masters.iter().find_map(|master| Some((&master.broker.name, master.set.get(key)?)))?;
-    let others = named(masters.iter().filter(|it| it.set.get(key) != Some(set)).map(|it| &it.broker.name));
-    if others.is_empty() {
-        return None;
-    }
+    let others = named(masters.iter().filter(|it| it.set.get(key) != Some(set)).map(|it| &it.broker.name))?;
     let mode = match set.mode {
         MessageRequestMode::Pull => "pull".to_owned(),
         MessageRequestMode::Pop if set.pop_share_queue_num > 0 => format!("pop --share {}", set.pop_share_queue_num),
         MessageRequestMode::Pop => "pop".to_owned(),
     };
-    let command = words!("metaq group mode {} {}", group, topic);
-    let what = format!(
-        "consume modes differ between {first} and {others}; `{command} {mode}` sets the first one's everywhere"
+    let words = words!("metaq group mode {} {}", group, topic);
+    let command = Value::Command(format!("{words} {mode}"));
+    let what = sentence!(
+        "consume modes differ between {0} and {1}; {2} sets the first one's everywhere",
+        first,
+        others,
+        command
     );
     Some(HealthCheck::new("cluster", None, "-", (State::Warning, what)))
 }

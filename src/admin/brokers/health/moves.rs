@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::findings::State;
 use super::HealthCheck;
 use crate::admin::brokers::Broker;
-use crate::admin::text::words;
+use crate::admin::text::{sentence, words, Value};
 use crate::admin::Cluster;
 use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNREAD_QUEUES, TOPICS_WITH_UNUSED_QUEUES};
 use crate::env::Canary;
@@ -18,7 +18,10 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Ve
     let mut rows = Vec::new();
     for (broker, line) in cluster.admin.unfinished_replacements(nameservers).await {
         if all.iter().any(|it| it.name == broker) {
-            let what = format!("its replacement is unfinished: unless it is running, finish it with `metaq {line}`");
+            let what = sentence!(
+                "its replacement is unfinished: unless it is running, finish it with {0}",
+                Value::Command(format!("metaq {line}"))
+            );
             rows.push(HealthCheck::new("replicas", Some(&broker), "-", (State::Warning, what)));
         }
     }
@@ -26,30 +29,39 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Ve
     let paused = topics_under(PAUSED_TOPICS, all);
     let mut reported = paused.iter().filter(|_| !cluster.env.canary(Canary::HealthIgnoresPause));
     for topic in reported.by_ref().take(PAUSES_MAX) {
-        let what = format!(
-            "topic {topic} is paused, and refuses sends: unless its command is running, repeat that, finish with {}, \
-             or go back with `--ordered cancel`",
-            update(topic)
+        let what = sentence!(
+            "topic {0} is paused, and refuses sends: unless its command is running, repeat that, finish \
+             with {1}, or go back with `--ordered cancel`",
+            *topic,
+            Value::command(&update(topic))
         );
         rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));
     }
     if let more @ 1.. = reported.count() {
-        let what =
-            format!("at least {more} more topics are paused: the command that has paused them finishes them all");
+        let what = sentence!(
+            "at least {0} more topics are paused: the command that has paused them finishes them all",
+            more as i64
+        );
         rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));
     }
     for topic in topics_under(TOPICS_WITH_UNUSED_QUEUES, all).difference(&paused) {
         let lower = words!("`metaq topic update {} --queues N`", topic);
-        let what = format!(
-            "topic {topic} has write queues that get no keys: spread the keys with {}, or remove those queues with {lower}",
-            update(topic)
+        let what = sentence!(
+            "topic {0} has write queues that get no keys: spread the keys with {1}, or remove \
+             those queues with {2}",
+            *topic,
+            Value::command(&update(topic)),
+            Value::command(&lower)
         );
         rows.push(HealthCheck::new("cluster", None, "-", (State::Warning, what)));
     }
     for topic in topics_under(TOPICS_WITH_UNREAD_QUEUES, all) {
         let raise = words!("`metaq topic update {} --read-queues N`", topic);
-        let what =
-            format!("topic {topic} has write queues that no consumer can read: raise its read queues with {raise}");
+        let what = sentence!(
+            "topic {0} has write queues that no consumer can read: raise its read queues with {1}",
+            topic,
+            Value::command(&raise)
+        );
         rows.push(HealthCheck::new("cluster", None, "-", (State::Warning, what)));
     }
     rows

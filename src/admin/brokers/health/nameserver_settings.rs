@@ -5,6 +5,7 @@ use futures::future::join_all;
 use super::compare::{self, Settings};
 use super::findings::State;
 use super::HealthCheck;
+use crate::admin::text::{sentence, Value};
 use crate::admin::Cluster;
 use crate::config::properties;
 
@@ -18,8 +19,9 @@ pub async fn find(cluster: &Cluster, responding: &[&str]) -> Vec<HealthCheck> {
     let Some((first, of_first)) = known.next() else { return Vec::new() };
     let row = |(other, of_other): (&str, Settings)| {
         let keys = compare::settings([&of_first, &of_other], is_shared)?;
-        let step = "run `metaq cluster config set nameserver KEY=VALUE`, or edit their settings files";
-        let what = format!("settings differ between the NameServers {first} and {other}: {keys}; {step}");
+        let set = Value::command("`metaq cluster config set nameserver KEY=VALUE`");
+        let step = sentence!("run {0}, or edit their settings files", set);
+        let what = sentence!("settings differ between the NameServers {0} and {1}: {2}; {3}", first, other, keys, step);
         Some(HealthCheck::new("cluster", None, "-", (State::Warning, what)))
     };
     known.filter_map(row).collect()

@@ -1,10 +1,10 @@
 //! Finds a change of the caller's own user that only some replica groups have. The masters that refuse the caller do not
 //! show their users, so no comparison of tables finds it.
 
+use super::phrases::named;
 use super::{HealthCheck, State};
 use crate::admin::brokers::Broker;
-use crate::admin::moving::named;
-use crate::admin::text::words;
+use crate::admin::text::{sentence, words, Value};
 use crate::admin::Cluster;
 use crate::proto::remoting::Reason;
 
@@ -15,11 +15,14 @@ pub(super) fn row(cluster: &Cluster, all: &[Broker]) -> Option<HealthCheck> {
         master.state.as_ref().is_err_and(|error| error.reason() == Some(Reason::Unauthenticated))
             && masters().any(|other| other.cluster == master.cluster && other.state.is_ok())
     };
-    let refusing = named(masters().filter(refuses).map(|master| &master.name));
+    let refusing = named(masters().filter(refuses).map(|master| &master.name))?;
     let reset = words!("`metaq user update {} --reset-secret`", user);
-    let what = format!(
-        "a change of user `{user}` is unfinished: these credentials are refused only at {refusing}; repeat that \
-         command, such as {reset}"
+    let what = sentence!(
+        "a change of user {0} is unfinished: these credentials are refused only at {1}; repeat that \
+         command, such as {2}",
+        Value::Command(user.to_owned()),
+        refusing,
+        Value::command(&reset)
     );
-    (!refusing.is_empty()).then(|| HealthCheck::new("cluster", None, "-", (State::Warning, what)))
+    Some(HealthCheck::new("cluster", None, "-", (State::Warning, what)))
 }

@@ -4,6 +4,7 @@ use futures::future::join_all;
 
 use super::findings::{Finding, State};
 use super::HealthCheck;
+use crate::admin::text::{sentence, Sentence, Value};
 use crate::admin::Cluster;
 use crate::client::Error;
 
@@ -16,7 +17,7 @@ pub async fn probe(cluster: &Cluster) -> Vec<HealthCheck> {
 async fn row(cluster: &Cluster, broker: &str) -> HealthCheck {
     match cluster.admin.address_for_clients(broker).await {
         Ok(address) => HealthCheck::new("probe", Some(broker), &address, round_trip(cluster, broker, &address).await),
-        Err(error) => HealthCheck::new("probe", Some(broker), "-", failure("clients get no route", &error)),
+        Err(error) => HealthCheck::new("probe", Some(broker), "-", failure(sentence!("clients get no route"), &error)),
     }
 }
 
@@ -27,19 +28,19 @@ async fn round_trip(cluster: &Cluster, topic: &str, address: &str) -> Finding {
     let began = clock.monotonic();
     let offset = match cluster.admin.send_at(address, topic, body.as_bytes()).await {
         Ok(offset) => offset,
-        Err(error) => return failure("a send fails", &error),
+        Err(error) => return failure(sentence!("a send fails"), &error),
     };
     let sent = clock.monotonic();
     match cluster.admin.pull_at(address, topic, offset).await {
         Ok(read) if read == body.as_bytes() => {
             let [send_ms, read_ms] = [sent - began, clock.monotonic() - sent].map(|time| time.as_secs_f64() * 1e3);
-            (State::Ok, format!("sent in {send_ms:.1} ms, read in {read_ms:.1} ms"))
+            (State::Ok, sentence!("sent in {0} ms, read in {1} ms", Value::Rate(send_ms), Value::Rate(read_ms)))
         }
-        Ok(_) => (State::Failed, format!("another message is at offset {offset} than the one that was sent")),
-        Err(error) => failure("the message was sent, but cannot be read", &error),
+        Ok(_) => (State::Failed, sentence!("another message is at offset {0} than the one that was sent", offset)),
+        Err(error) => failure(sentence!("the message was sent, but cannot be read"), &error),
     }
 }
 
-fn failure(what: &str, error: &Error) -> Finding {
-    (State::Failed, format!("{what}: {error}"))
+fn failure(what: Sentence, error: &Error) -> Finding {
+    (State::Failed, sentence!("{0}: {1}", what, Value::reported(error)))
 }

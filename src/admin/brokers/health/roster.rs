@@ -1,9 +1,9 @@
 //! Health findings about replica groups that are missing from the cluster, or have missed changes.
 
 use super::findings::State;
+use super::phrases::{any_of, named};
 use super::HealthCheck;
-use crate::admin::moving::named;
-use crate::admin::text::words;
+use crate::admin::text::{sentence, words, Value};
 use crate::client::KnownGroups;
 
 /// `reported` are the other rows. A group whose loss one of them tells of gets no second one.
@@ -14,14 +14,17 @@ pub fn rows(known: &KnownGroups, reported: &[HealthCheck]) -> Vec<HealthCheck> {
         let mut add = |state, what| rows.push(HealthCheck::new("replicas", Some(name), "-", (state, what)));
         if listed.routed.is_none() && !has_failed {
             let retire = words!("`metaq broker retire {}`", name);
-            add(State::Failed, format!("no member is registered: start them, or remove the group with {retire}"));
+            add(
+                State::Failed,
+                sentence!("no member is registered: start them, or remove the group with {0}", Value::command(&retire)),
+            );
         }
-        if let Some(first) = listed.pending_changes().first() {
-            let rows = named(listed.pending_changes().iter().map(|pending| pending.row.to_string()));
-            let holders = Vec::from_iter(first.holders.iter().map(String::as_str)).join(" or ");
+        let missed = named(listed.pending_changes().iter().map(|pending| Value::Reported(pending.row.to_string())));
+        if let (Some(first), Some(rows)) = (listed.pending_changes().first(), missed) {
+            let holders = any_of(first.holders.iter().map(String::as_str));
             add(
                 State::Warning,
-                format!("has missed changes of {rows}; it catches up once it and {holders} have a master"),
+                sentence!("has missed changes of {0}; it catches up once it and {1} have a master", rows, holders),
             );
         }
     }

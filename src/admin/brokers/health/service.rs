@@ -10,6 +10,7 @@ use futures::future::{join3, join_all};
 use super::findings::{Finding, State};
 use super::HealthCheck;
 use crate::admin::brokers::{host, within, Broker};
+use crate::admin::text::{sentence, Sentence, Value};
 use crate::admin::Cluster;
 use crate::broker::admin::health::GRPC_PORT;
 use crate::client::grpc::{Channel, GrpcError};
@@ -20,7 +21,6 @@ use crate::proto::grpc::{code, QueryRouteRequest, Resource};
 use crate::proto::remoting::response;
 
 const GRPC_LIMIT: Duration = Duration::from_secs(3);
-const CURE: &str = "check the balancer, and the names in the nodes' certificates";
 
 /// A replica group whose routes have another address than its master's.
 struct Service<'a> {
@@ -69,22 +69,25 @@ impl<'a> Service<'a> {
         let finding = match cluster.admin.broker_settings(&self.address).await {
             Ok(settings) => self.judge(&settings),
             Err(error) if error.code() == Some(response::NO_PERMISSION) => {
-                (State::Ok, "a broker responds to remoting clients; this user may not ask which".to_owned())
+                (State::Ok, sentence!("a broker responds to remoting clients; this user may not ask which"))
             }
-            Err(error) => (State::Warning, format!("remoting clients cannot reach the replica group: {error}; {CURE}")),
+            Err(error) => (
+                State::Warning,
+                sentence!("remoting clients cannot reach the replica group: {0}; {1}", Value::reported(error), cure()),
+            ),
         };
         HealthCheck::new("service", Some(self.name), &self.address, finding)
     }
 
     fn judge(&self, settings: &str) -> Finding {
         match properties::parse(settings).into_iter().find(|(key, _)| key == "brokerName") {
-            Some((_, name)) if name == self.name => (State::Ok, "responds to remoting clients".to_owned()),
+            Some((_, name)) if name == self.name => (State::Ok, sentence!("responds to remoting clients")),
             Some((_, name)) => {
-                (State::Failed, format!("leads to {name}: correct the balancer's backend for this port"))
+                (State::Failed, sentence!("leads to {0}: correct the balancer's backend for this port", name))
             }
             None => (
                 State::Failed,
-                "leads to a server that is no broker: correct the balancer's backend for this port".to_owned(),
+                sentence!("leads to a server that is no broker: correct the balancer's backend for this port"),
             ),
         }
     }
@@ -92,12 +95,18 @@ impl<'a> Service<'a> {
 
 async fn grpc_row(cluster: &Cluster, address: &str, services: &[Service<'_>]) -> HealthCheck {
     let asked = async { Ok(unknown_group(cluster, address, services).await) };
-    let cure = format!("{CURE}, or start the nodes with `--grpc off`");
+    let step = sentence!("{0}, or start the nodes with `--grpc off`", cure());
     let finding = match within(cluster, GRPC_LIMIT, address, asked).await {
-        Ok(Ok(None)) => (State::Ok, "responds to gRPC clients".to_owned()),
-        Ok(Ok(Some(refusal))) => (State::Warning, format!("gives gRPC clients no route to {refusal}")),
-        Ok(Err(error)) => (State::Warning, format!("gRPC clients cannot connect: {error}; {cure}")),
-        Err(error) => (State::Warning, format!("gRPC clients cannot connect: {error}; {cure}")),
+        Ok(Ok(None)) => (State::Ok, sentence!("responds to gRPC clients")),
+        Ok(Ok(Some(refusal))) => {
+            (State::Warning, sentence!("gives gRPC clients no route to {0}", Value::Reported(refusal)))
+        }
+        Ok(Err(error)) => {
+            (State::Warning, sentence!("gRPC clients cannot connect: {0}; {1}", Value::reported(error), step))
+        }
+        Err(error) => {
+            (State::Warning, sentence!("gRPC clients cannot connect: {0}; {1}", Value::reported(error), step))
+        }
     };
     HealthCheck::new("service", None, address, finding)
 }
@@ -121,9 +130,13 @@ async fn unknown_group(
 /// `None` if the balancer takes no connection at this port: clients may be meant to use the NameServers' own addresses.
 async fn nameserver_row(cluster: &Cluster, address: &str) -> Option<HealthCheck> {
     let finding = match cluster.admin.nameserver_warning(address).await {
-        Ok(_) | Err(Error::Refused { .. }) => (State::Ok, "responds as a NameServer".to_owned()),
+        Ok(_) | Err(Error::Refused { .. }) => (State::Ok, sentence!("responds as a NameServer")),
         Err(error @ Error::Unreachable { .. }) if error.connection_failure().is_none() => return None,
-        Err(error) => (State::Warning, format!("clients get no routes: {error}; {CURE}")),
+        Err(error) => (State::Warning, sentence!("clients get no routes: {0}; {1}", Value::reported(error), cure())),
     };
     Some(HealthCheck::new("service", None, address, finding))
+}
+
+fn cure() -> Sentence {
+    sentence!("check the balancer, and the names in the nodes' certificates")
 }

@@ -3,6 +3,7 @@
 use super::compare::{self, Settings, Side, Table};
 use super::*;
 use crate::admin::brokers::memberships;
+use crate::admin::text::Value;
 use crate::config::broker::BrokerSettings;
 use crate::config::properties;
 use crate::proto::body::access::{AclInfo, EntryInfo, PolicyInfo, UserInfo};
@@ -185,16 +186,17 @@ fn settings_differ_unless_they_are_each_members_own() {
     slave.remove("traceOn");
     assert_eq!(compare::settings([&master, &slave], compare::is_group_key), None);
     let slave = settings("fileReservedTime=48\nslaveReadEnable=true");
-    let found = |is_shared| compare::settings([&master, &slave], is_shared).unwrap();
+    let found = |is_shared| compare::settings([&master, &slave], is_shared).unwrap().to_string();
     assert_eq!(found(compare::is_group_key), "fileReservedTime (`72`, `48`), slaveReadEnable (`false`, `true`)");
     assert_eq!(found(crate::config::promises::is_promised), "fileReservedTime (`72`, `48`)");
 }
 
 fn differing(digests: [Option<&str>; 2], [one, other]: [Option<&Table>; 2]) -> Option<String> {
-    compare::tables([
-        Side { label: "a", digest: digests[0], table: one },
-        Side { label: "b", digest: digests[1], table: other },
-    ])
+    let found = compare::tables([
+        Side { label: &Value::from("a"), digest: digests[0], table: one },
+        Side { label: &Value::from("b"), digest: digests[1], table: other },
+    ]);
+    found.map(|names| names.to_string())
 }
 
 /// Groups by name and `retryMaxTimes`, whose default is 16.
@@ -241,4 +243,17 @@ fn users_differ_by_their_rights_in_any_order() {
     assert_eq!(against(shop(&["Topic:B", "Topic:A"])), None);
     assert_eq!(against(shop(&["Topic:A"])).unwrap(), "`shop`");
     assert_eq!(against(Table::default()).unwrap(), "`shop` (only at a)");
+}
+
+#[test]
+fn a_row_has_each_of_its_findings_as_data() {
+    let all = vec![broker(0, "a:1", &[("healthWarning_0", "as it says"), ("brokerActive", "false")])];
+    let rows = surveyed_rows(&Survey { all, unlisted: Vec::new(), controllers: None }, &Reach::default());
+    assert_eq!(rows[0].what, "does not accept messages; as it says");
+    let sentences = serde_json::json!([
+        { "pattern": "does not accept messages", "values": [] },
+        { "pattern": "{0}", "values": [{ "reported": "as it says" }] },
+    ]);
+    assert_eq!(serde_json::json!(rows)[0]["sentences"], sentences);
+    assert_eq!(serde_json::json!(crate::admin::record::Listing::from(rows))[0]["sentences"], sentences);
 }

@@ -2,7 +2,7 @@
 
 use super::findings::State;
 use super::HealthCheck;
-use crate::admin::text::words;
+use crate::admin::text::{sentence, words, Value};
 use crate::admin::unfinished::StoredNote;
 use crate::admin::Cluster;
 use crate::client::UNFINISHED_COMMANDS;
@@ -13,8 +13,10 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str]) -> Vec<HealthCheck> {
     let row = |(subject, value): (String, String)| {
         let line = StoredNote::parse(&value).line;
         let drop = words!("`metaq cluster kv delete {} {}`", UNFINISHED_COMMANDS, subject);
-        let what = format!(
-            "a command is unfinished: unless it is running, finish it with `metaq {line}`, or leave it so with {drop}"
+        let what = sentence!(
+            "a command is unfinished: unless it is running, finish it with {0}, or leave it so with {1}",
+            Value::Command(format!("metaq {line}")),
+            Value::command(&drop)
         );
         HealthCheck::new("cluster", None, "-", (State::Warning, what))
     };

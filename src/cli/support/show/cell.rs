@@ -21,6 +21,7 @@ impl Cell {
             Cell::Flag(flag) => if *flag { "yes" } else { "no" }.to_owned(),
             Cell::Texts(texts) if texts.is_empty() => "-".to_owned(),
             Cell::Texts(texts) => escaped(texts.join(" ").as_bytes()),
+            Cell::Sentences(sentences) => escaped(text::english(sentences).as_bytes()),
             Cell::Body(Body(body)) => escaped(body),
             Cell::List(listing) => listing.rows.len().to_string(),
             Cell::Pairs(Pairs(pairs)) => {
