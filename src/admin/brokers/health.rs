@@ -24,6 +24,7 @@ mod unfinished;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::future::{ready, Future};
 use std::ops::Range;
 
 use anyhow::Result;
@@ -36,7 +37,7 @@ pub use self::findings::State;
 use self::phrases::reported;
 pub use self::probe::probe;
 use self::reach::Reach;
-use super::{survey_of, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
+use super::{controllers_if_known, survey_of, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
 use crate::admin::text::{english, sentence, Sentence};
 use crate::admin::{record, Cluster};
 use crate::broker::admin::health::CLOCK;
@@ -115,7 +116,11 @@ struct Surveyed {
 }
 
 impl Surveyed {
-    async fn ask(cluster: &Cluster, table: BTreeMap<String, BrokerData>, controllers: Option<Controllers>) -> Surveyed {
+    async fn ask(
+        cluster: &Cluster,
+        table: BTreeMap<String, BrokerData>,
+        controllers: impl Future<Output = Option<Controllers>>,
+    ) -> Surveyed {
         let began = cluster.now();
         let survey = survey_of(cluster, &table, controllers).await;
         Surveyed { table, survey, asked: began..cluster.now() }
@@ -123,8 +128,8 @@ impl Surveyed {
 
     /// By the first NameServer that responds.
     async fn ask_at_once(cluster: &Cluster) -> Surveyed {
-        let (routes, controllers) = join(cluster.admin.clusters(), cluster.admin.controllers()).await;
-        Surveyed::ask(cluster, routes.unwrap_or_default().broker_addr_table, controllers.ok().flatten()).await
+        let table = cluster.admin.clusters().await.unwrap_or_default().broker_addr_table;
+        Surveyed::ask(cluster, table, controllers_if_known(cluster)).await
     }
 }
 
@@ -137,7 +142,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     let responding: Vec<&str> = answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(at, _)| &**at).collect();
     let best = best_informed(&answers, surveyed.survey.controllers.as_ref());
     if let Some(better) = best.map(|info| &info.broker_addr_table).filter(|table| **table != surveyed.table) {
-        surveyed = Surveyed::ask(cluster, better.clone(), surveyed.survey.controllers).await;
+        surveyed = Surveyed::ask(cluster, better.clone(), ready(surveyed.survey.controllers)).await;
     }
     let Surveyed { survey, asked, .. } = surveyed;
     let clocks = clock_rows(&survey.all, asked);

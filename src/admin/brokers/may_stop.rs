@@ -1,6 +1,7 @@
 //! `metaq cluster may-stop`: says whether sends and elections go on without a host, and waits until they would.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::future::ready;
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -68,7 +69,7 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
         None => cluster.admin.nameservers().to_vec(),
     };
     let probes = nameservers.iter().map(|address| responds(cluster, cluster.admin.nameserver_settings(address)));
-    let (survey, responses) = join(survey_of(cluster, &table, controllers), join_all(probes)).await;
+    let (survey, responses) = join(survey_of(cluster, &table, ready(controllers)), join_all(probes)).await;
     let responding = BTreeSet::from_iter(nameservers.iter().zip(responses).filter(|(_, it)| *it).map(|(it, _)| it));
     if let Some(Err(denied @ Error::Refused { .. })) = survey.all.iter().map(|it| &it.state).find(is_refusal) {
         return Err(denied.clone().into());

@@ -176,23 +176,33 @@ async fn survey(cluster: &Cluster) -> Result<Survey> {
     let table = cluster.admin.clusters().await?.broker_addr_table;
     cluster.name_lost_brokers().await;
     // Whether the NameServers respond is known from the request for the table.
-    Ok(survey_of(cluster, &table, cluster.admin.controllers().await.ok().flatten()).await)
+    Ok(survey_of(cluster, &table, controllers_if_known(cluster)).await)
 }
 
-/// Asks all brokers side by side, so that a silent host costs one time-out however many it has.
+async fn controllers_if_known(cluster: &Cluster) -> Option<Controllers> {
+    cluster.admin.controllers().await.ok().flatten()
+}
+
+/// Asks the controllers and all brokers side by side, so that a silent host costs one time-out however many it has.
 async fn survey_of(
     cluster: &Cluster,
     table: &BTreeMap<String, BrokerData>,
-    controllers: Option<Controllers>,
+    controllers: impl Future<Output = Option<Controllers>>,
 ) -> Survey {
     let mut all = Vec::new();
     for (name, data) in table {
         all.extend(data.broker_addrs.iter().map(|(id, address)| Broker::unasked(&data.cluster, name, *id, address)));
     }
-    let mut unlisted = controllers.as_ref().map_or_else(Vec::new, |known| memberships::assign(known, &mut all));
     let routed = Vec::from_iter(all.iter().map(|broker| broker.address.clone()));
-    let asked = join_all(all.iter_mut().map(|broker| broker.ask(cluster)));
-    join(asked, memberships::find_cut_off(cluster, &routed, &mut unlisted)).await;
+    let mut placed = Vec::from_iter(all.iter().map(|it| Broker::unasked(&it.cluster, &it.name, it.id, &it.address)));
+    let members = async {
+        let controllers = controllers.await;
+        let mut unlisted = controllers.as_ref().map_or_else(Vec::new, |known| memberships::assign(known, &mut placed));
+        memberships::find_cut_off(cluster, &routed, &mut unlisted).await;
+        (controllers, unlisted)
+    };
+    let (_, (controllers, unlisted)) = join(join_all(all.iter_mut().map(|broker| broker.ask(cluster))), members).await;
+    all.iter_mut().zip(placed).for_each(|(broker, placed)| broker.membership = placed.membership);
     Survey { all, unlisted, controllers }
 }
 

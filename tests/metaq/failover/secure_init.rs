@@ -152,6 +152,7 @@ fn dp_3_a_node_warns_if_its_certificate_lacks_the_service_host() {
     let port = free_port();
     // A single node with failover would get no master.
     line.truncate(line.iter().position(|word| word == "--peers").unwrap());
+    line.extend(["--set", "brokerIP1=localhost"].map(str::to_owned));
     line.extend(["--service-address".to_owned(), format!("127.0.0.1:{port}")]);
     let _node = start(directory.path(), &line, port);
     let [secret, ca] = ["admin.secret", "ca.pem"].map(|file| directory.path().join("made").join(file));
