@@ -1,4 +1,4 @@
-// One of two masters dies. The NameServer drops it, and the other answers every request.
+// A master dies, and the NameServer drops it. Or it falls silent, and stays in the routes.
 
 import assert from "node:assert/strict";
 import { after, before, describe } from "node:test";
@@ -39,4 +39,29 @@ describe("with a dead broker", () => {
       assert.match(await tab.top.getByRole("alert").first().textContent(), /may be incomplete.*broker-b: master is down/, page);
     }
   }, { refused: /^50[24] GET / });
+});
+
+describe("with a silent broker", () => {
+  let metaq, others;
+
+  before(async () => {
+    metaq = await up();
+    others = await Promise.all(["broker-b", "broker-c"].map((name) => master(name, metaq.nameserver)));
+    await metaq.run("topic", "create", "Orders");
+    others[1].pause();
+  });
+  after(() => Promise.all([metaq, ...(others ?? [])].map((server) => server?.stop())));
+
+  for (const [locale, brokersUp] of [["en-US", "Brokers up"], ["zh-CN", "在线 Broker"]]) {
+    inTab(`dp_5: the overview names it, and the other pages load, in ${locale}`, () => metaq, async (tab) => {
+      await tab.open("/");
+      await tab.page.locator(".tile").filter({ hasText: brokersUp }).filter({ hasText: /2.*3/ }).waitFor();
+      await tab.page.locator(".card").first().getByRole("alert").filter({ hasText: `broker-c ${others[1].broker}` }).waitFor();
+      await tab.look(`silent-${locale}`);
+      await tab.open("/topics");
+      await tab.rows("Orders").waitFor();
+      await tab.page.getByRole("alert").filter({ hasText: "broker-c" }).first().waitFor();
+      await tab.look(`silent-topics-${locale}`);
+    }, { locale, refused: /^50[24] GET / });
+  }
 });

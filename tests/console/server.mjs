@@ -45,7 +45,8 @@ export async function serve(...args) {
     exited.then(() => reject(new Error(`metaq ${args[0]} did not become ready:\n${output}${log}`)), reject);
   }).finally(() => clearTimeout(timer));
   const announced = (name) => new RegExp(`^${name} +([^\\s,;]+)`, "m").exec(output)?.[1];
-  return { url: announced("console"), nameserver: announced("nameserver"), broker: announced("broker"), stop };
+  const pause = () => child.kill("SIGSTOP");
+  return { url: announced("console"), nameserver: announced("nameserver"), broker: announced("broker"), stop, pause };
 }
 
 /** Starts a master of its own.
