@@ -4,7 +4,7 @@
 use std::future::Future;
 
 use anyhow::{Context, Result};
-use futures::future::join_all;
+use futures::future::{join, join_all};
 
 use super::{note, Cluster};
 use crate::client::Error;
@@ -33,8 +33,7 @@ impl Cluster {
     where
         F: Future<Output = Result<T, Error>>,
     {
-        let answers = self.ask(brokers, ask).await;
-        self.name_lost_brokers().await;
+        let (answers, ()) = join(self.ask(brokers, ask), self.name_lost_brokers()).await;
         if answers.iter().all(|(_, answer)| answer.is_err()) {
             return named(answers);
         }

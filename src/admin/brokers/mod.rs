@@ -174,9 +174,10 @@ impl Survey {
 
 async fn survey(cluster: &Cluster) -> Result<Survey> {
     let table = cluster.admin.clusters().await?.broker_addr_table;
-    cluster.name_lost_brokers().await;
     // Whether the NameServers respond is known from the request for the table.
-    Ok(survey_of(cluster, &table, controllers_if_known(cluster)).await)
+    let (survey, ()) =
+        join(survey_of(cluster, &table, controllers_if_known(cluster)), cluster.name_lost_brokers()).await;
+    Ok(survey)
 }
 
 async fn controllers_if_known(cluster: &Cluster) -> Option<Controllers> {
