@@ -100,6 +100,8 @@ export const SENTENCES = [
   ["the data of {} is missing: {+}", "缺少 {0} 的数据：{1}"],
   ["{} gets the change when it returns", "{0} 恢复后会补上此变更"],
   ["it is down", "它已宕机"],
+  ["{} did not respond within {#} ms", "{0} 在 {1} 毫秒内没有响应"],
+  ["cannot connect to {}: {}", "无法连接 {0}：{1}"],
   ["{} does not respond: {}", "{0} 没有响应：{1}"],
   ["the master of {} is down; this data comes from a slave and may be a few seconds old", "{0} 的主节点已宕机；数据来自从节点，可能滞后几秒"],
   ["the members of this group have inconsistent subscriptions; some messages may never be delivered", "该消费组成员的订阅关系不一致，部分消息可能永远不会被投递"],
