@@ -62,7 +62,7 @@ pub(super) fn is_bounded(snapshot: &PopSnapshot, segment_bytes: u64, is_ordered:
     let PopSnapshot { ledgers, open, replayed_records, size, .. } = *snapshot;
     let states = (ledgers * 64 + open * 20) as u64;
     let records_max = ((segment_bytes / 4).max(2 * states) + states) / RECORD_BYTES_MIN + 2;
-    let size_max = 535 + ledgers * if is_ordered { 5_000 } else { 600 } + open * 200;
+    let size_max = size_max(ledgers, open, is_ordered);
     if replayed_records <= records_max && size <= size_max {
         return Ok(());
     }
@@ -73,9 +73,21 @@ pub(super) fn is_bounded(snapshot: &PopSnapshot, segment_bytes: u64, is_ordered:
     Err(Violation::new(BOUNDED, finding))
 }
 
+/// In characters of the book's `Debug` text.
+fn size_max(ledgers: usize, open: usize, is_ordered: bool) -> usize {
+    535 + ledgers * if is_ordered { 5_060 } else { 660 } + open * 200
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn ledgers_that_remember_thirty_finished_messages_are_too_large() {
+        const FOUR_IDLE_LEDGERS: usize = 2_936;
+        let remembered = 30 * "(Millis(60000), 17), ".len();
+        assert!((FOUR_IDLE_LEDGERS..FOUR_IDLE_LEDGERS + remembered).contains(&size_max(4, 0, false)));
+    }
 
     #[test]
     fn a_replay_may_have_neither_more_nor_less() {
