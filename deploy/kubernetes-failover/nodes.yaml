@@ -31,6 +31,7 @@ spec:
     - {name: remoting, port: 10911}
     - {name: vip-channel, port: 10909}
     - {name: grpc, port: 8081}
+    - {name: nameserver, port: 9876}
     # For GROUPS=2 and 3. Each further group has two ports that are 100 higher.
     - {name: remoting-b, port: 11011}
     - {name: vip-channel-b, port: 11009}

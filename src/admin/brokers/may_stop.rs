@@ -10,13 +10,15 @@ use clap::Args;
 use futures::future::{join, join_all};
 
 use super::{host, responds, survey_of, Broker, Survey};
-use crate::admin::failure::{self, story, Kind};
+use crate::admin::failure::{self, story};
 use crate::admin::text::{count, seconds, words};
 use crate::admin::{note, Cluster, Failure};
-use crate::client::{Controllers, Error};
+use crate::client::Controllers;
 use crate::config::{properties, values};
 use crate::env::{Canary, Retry};
 use crate::proto::body::permission::is_writable;
+use crate::proto::body::BrokerData;
+use crate::proto::remoting::response;
 
 #[derive(Debug, Args)]
 pub struct MayStopArgs {
@@ -38,7 +40,7 @@ pub async fn may_stop(cluster: Cluster, args: MayStopArgs) -> Result<()> {
         let why = match objections(&cluster, &name).await {
             Ok(objections) if objections.is_empty() => break,
             Ok(objections) => objections.join("; "),
-            Err(error) if args.wait.is_some() && failure::kind(&error) == Kind::Unreachable => story(&error),
+            Err(error) if args.wait.is_some() && failure::is_passing(&error) => story(&error),
             Err(error) => return Err(error),
         };
         if args.wait.is_none() {
@@ -62,8 +64,13 @@ pub async fn may_stop(cluster: Cluster, args: MayStopArgs) -> Result<()> {
 ///
 /// The controllers hear of a lost server only after a time-out. So a server counts only if it also responds to this command.
 pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<String>> {
-    let table = cluster.admin.clusters().await?.broker_addr_table;
+    let mut table = cluster.admin.clusters().await?.broker_addr_table;
     let controllers = cluster.admin.controllers().await?;
+    let mut lacking = Vec::new();
+    if controllers.is_none() {
+        let answers = cluster.admin.each_nameserver().await.into_iter();
+        lacking = complete(&mut table, answers.filter_map(|(at, it)| Some((at, it.ok()?.broker_addr_table))).collect());
+    }
     let nameservers: Vec<String> = match &controllers {
         Some(all) => all.voters().map(|voter| voter.address.clone()).collect(),
         None => cluster.admin.nameservers().to_vec(),
@@ -71,7 +78,8 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
     let probes = nameservers.iter().map(|address| responds(cluster, cluster.admin.nameserver_settings(address)));
     let (survey, responses) = join(survey_of(cluster, &table, ready(controllers)), join_all(probes)).await;
     let responding = BTreeSet::from_iter(nameservers.iter().zip(responses).filter(|(_, it)| *it).map(|(it, _)| it));
-    if let Some(Err(denied @ Error::Refused { .. })) = survey.all.iter().map(|it| &it.state).find(is_refusal) {
+    let mut errors = survey.all.iter().filter_map(|it| it.state.as_ref().err());
+    if let Some(denied) = errors.find(|error| error.code() == Some(response::NO_PERMISSION)) {
         return Err(denied.clone().into());
     }
 
@@ -79,7 +87,7 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
     let host = Host::find(cluster, name, brokers.chain(&nameservers)).await?;
     let mut objections = Vec::from_iter(match &survey.controllers {
         Some(all) => of_controllers(all, &responding, &host),
-        None => of_nameservers(&responding, &host),
+        None => of_nameservers(&responding, &lacking, &host),
     });
     let mut groups = BTreeMap::<&str, Vec<&Broker>>::new();
     survey.all.iter().for_each(|broker| groups.entry(&broker.name).or_default().push(broker));
@@ -94,8 +102,14 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
     Ok(objections)
 }
 
-fn is_refusal<T>(outcome: &&Result<T, Error>) -> bool {
-    matches!(outcome, Err(Error::Refused { .. }))
+type Table = BTreeMap<String, BrokerData>;
+
+/// Adds the brokers that any NameServer knows, because one that has just started lacks some. Returns those that lack a name.
+fn complete(table: &mut Table, of_each: Vec<(String, Table)>) -> Vec<String> {
+    for (name, data) in of_each.iter().flat_map(|(_, known)| known) {
+        table.entry(name.clone()).or_insert_with(|| data.clone()).broker_addrs.extend(data.broker_addrs.clone());
+    }
+    of_each.into_iter().filter(|(_, known)| known.len() < table.len()).map(|(address, _)| address).collect()
 }
 
 /// The spellings of one host in the servers' addresses.
@@ -111,14 +125,23 @@ impl Host {
         };
         let known = BTreeSet::from_iter(addresses.map(|address| host(address)));
         let (own, resolved) = join(resolve(name), join_all(known.iter().map(|it| resolve(it)))).await;
-        let is_it = |(spelling, ips): &(&str, Vec<IpAddr>)| *spelling == name || ips.iter().any(|ip| own.contains(ip));
-        let spellings = known.iter().copied().zip(resolved).filter(is_it).map(|(spelling, _)| spelling.to_owned());
-        let spellings = BTreeSet::from_iter(spellings);
-        if spellings.is_empty() {
+        let found = Host::among((name, own), known.into_iter().zip(resolved).collect(), cluster.env.net.own_address());
+        if found.0.is_empty() {
             let failure = Failure::not_found(format!("no server of the cluster is on `{name}`"));
             return Err(failure.hint(format!("{} shows the hosts", cluster.command("cluster groups"))));
         }
-        Ok(Host(spellings))
+        Ok(found)
+    }
+
+    /// Beside addresses of a network, a loopback address means this machine: Debian resolves its own name to 127.0.1.1.
+    fn among((name, its_ips): (&str, Vec<IpAddr>), known: Vec<(&str, Vec<IpAddr>)>, this_machine: IpAddr) -> Host {
+        let has_network = known.iter().flat_map(|(_, ips)| ips).any(|ip| !ip.is_loopback());
+        let machine = |ip: &IpAddr| if has_network && ip.is_loopback() { this_machine } else { *ip };
+        let its = BTreeSet::from_iter(its_ips.iter().map(machine));
+        let is_it = |(spelling, ips): &(&str, Vec<IpAddr>)| {
+            *spelling == name || ips.iter().any(|ip| its.contains(&machine(ip)))
+        };
+        Host(known.into_iter().filter(is_it).map(|(spelling, _)| spelling.to_owned()).collect())
     }
 
     fn has(&self, address: &str) -> bool {
@@ -136,8 +159,11 @@ fn of_controllers(all: &Controllers, responding: &BTreeSet<&String>, host: &Host
         .then(|| "the controllers have no majority without it, and elect no master".to_owned())
 }
 
-fn of_nameservers(responding: &BTreeSet<&String>, host: &Host) -> Option<String> {
-    responding.iter().all(|address| host.has(address)).then(|| "no other NameServer responds".to_owned())
+fn of_nameservers(responding: &BTreeSet<&String>, lacking: &[String], host: &Host) -> Option<String> {
+    let others = Vec::from_iter(responding.iter().filter(|address| !host.has(address)));
+    let why =
+        if others.is_empty() { "no other NameServer responds" } else { "the other NameServers still lack routes" };
+    others.iter().all(|address| lacking.contains(address)).then(|| why.to_owned())
 }
 
 /// Of a replica group with failover, whose sends need `needed` members.
@@ -160,7 +186,13 @@ fn of_set(name: &str, needed: usize, brokers: &[&Broker], survey: &Survey, host:
 
 /// Of a replica group without failover. One that is drained takes no sends anyway.
 async fn of_manual(cluster: &Cluster, brokers: &[&Broker], all: &[Broker], host: &Host) -> Result<Option<String>> {
-    let Some(master) = brokers.iter().find(|it| it.id == 0 && it.state.is_ok()) else { return Ok(None) };
+    let Some(master) = brokers.iter().find(|it| it.id == 0) else { return Ok(None) };
+    if master.state.is_err() {
+        let has_member = brokers.iter().any(|it| host.has(&it.address));
+        return Ok(
+            has_member.then(|| format!("the master of {} does not say whether its sends need that host", master.name))
+        );
+    }
     let is_lost = |slave: &&&Broker| host.has(&slave.address) && slave.at_master(all).is_some_and(|it| it.in_sync);
     let lost = brokers.iter().filter(is_lost).count() as f64;
     let figures = master.number("haNodesNeeded").zip(master.number("haNodesInSync"));
@@ -178,4 +210,38 @@ async fn of_manual(cluster: &Cluster, brokers: &[&Broker], all: &[Broker], host:
     let drain = words!("`metaq broker drain {}`", master.name);
     Ok((!settings.iter().any(is_drained))
         .then(|| format!("sends to {} would fail: {why} (first run {drain})", master.name)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at<'a>(name: &'a str, ip: &str) -> (&'a str, Vec<IpAddr>) {
+        (name, vec![ip.parse().unwrap()])
+    }
+
+    #[test]
+    fn dp_8_a_name_that_resolves_to_loopback_is_this_machine_unless_all_hosts_are_loopback() {
+        let here = "10.0.0.2".parse().unwrap();
+        let known = vec![at("a", "10.0.0.1"), at("b", "127.0.1.1"), at("10.0.0.2", "10.0.0.2")];
+        for name in [at("b", "127.0.1.1"), at("10.0.0.2", "10.0.0.2")] {
+            assert_eq!(Vec::from_iter(Host::among(name, known.clone(), here).0), ["10.0.0.2", "b"]);
+        }
+        let local = vec![at("one", "127.0.0.1"), at("two", "127.0.0.2")];
+        assert_eq!(Vec::from_iter(Host::among(at("two", "127.0.0.2"), local, here).0), ["two"]);
+    }
+
+    #[test]
+    fn dp_8_a_nameserver_that_has_just_started_hides_no_broker_and_replaces_no_other() {
+        let full = Table::from([("broker-a".to_owned(), BrokerData::default())]);
+        let [new, old] = ["a:9876", "b:9876"].map(str::to_owned);
+        let mut table = Table::new();
+        let lacking = complete(&mut table, vec![(new.clone(), Table::new()), (old.clone(), full.clone())]);
+        assert_eq!(table, full);
+        let objection = |name: &str| of_nameservers(&[&new, &old].into(), &lacking, &Host([name.to_owned()].into()));
+        assert_eq!(
+            (objection("a"), objection("b").as_deref()),
+            (None, Some("the other NameServers still lack routes"))
+        );
+    }
 }
