@@ -41,15 +41,15 @@ pub async fn vacate(cluster: Cluster, VacateArgs { host: typed, undo }: VacateAr
         let failure = Failure::not_found(format!("no replica group with failover has a member on `{vacated}`"));
         return Err(failure.hint(format!("{} shows the hosts", cluster.command("cluster groups"))).into());
     }
+    if !undo {
+        warn_of_outage(&cluster, &vacated).await;
+    }
     for name in &names {
         give_order(&cluster, &Order::Vacate { name: (*name).clone(), host: vacated.clone(), undo }, |_| false).await?;
     }
     if undo {
         note!(cluster, "{vacated} can have masters again");
         return Ok(());
-    }
-    for objection in objections(&cluster, &vacated).await.unwrap_or_default() {
-        note!(cluster, "warning: {vacated} may not stop now: {objection}");
     }
     let mut left = masters_on(&known.roster, &vacated);
     let limit = MOVE_LIMIT * left.len() as u32;
@@ -67,6 +67,17 @@ pub async fn vacate(cluster: Cluster, VacateArgs { host: typed, undo }: VacateAr
     note!(cluster, "{vacated} has no master, and gets none until it has restarted");
     cluster.hint("undo it with", &words!("cluster vacate {} --undo", vacated));
     Ok(())
+}
+
+/// Asks before any master moves, and twice: for a moment after a switch-over, no slave is in sync.
+async fn warn_of_outage(cluster: &Cluster, host: &str) {
+    if objections(cluster, host).await.unwrap_or_default().is_empty() {
+        return;
+    }
+    cluster.env.clock.sleep(Duration::from_secs(1)).await;
+    for objection in objections(cluster, host).await.unwrap_or_default() {
+        note!(cluster, "warning: {host} may not stop now: {objection}");
+    }
 }
 
 /// The host as the members' addresses spell it. Only the name of a controller is looked up.
