@@ -12,7 +12,12 @@ use crate::store::tier::Origin;
 
 /// 70037
 pub fn status(call: &Call) -> Response {
-    json(&call.backend.log.tier.get().map(|tier| tier.status()).unwrap_or_default())
+    let mut status = call.backend.log.tier.get().map(|tier| tier.status()).unwrap_or_default();
+    // The report is as old as the last round, and a request may have changed the setting since.
+    if let Some(hours) = &mut status.default_hours {
+        *hours = call.backend.node.settings().extra.tiered_store_file_reserved_time.into();
+    }
+    json(&status)
 }
 
 /// 70038
