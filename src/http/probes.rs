@@ -48,7 +48,7 @@ pub(super) async fn mastership(site: &Site, query: Option<&str>) -> Reply {
     let is_meant = |it: &Arc<Backend>| takes_any || name == Some(&it.node.settings().config.broker_name);
     let brokers: Vec<_> = brokers(site).filter(is_meant).collect();
     let asked = site.runtime.spawn(async move {
-        let mut failure = "no broker runs here".to_owned();
+        let mut failure = "the broker that was asked for does not run here".to_owned();
         for broker in brokers {
             failure = check_master(&broker.node, &broker.tables, &broker.replication).await.err()?.to_string();
         }
