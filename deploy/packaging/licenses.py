@@ -1,8 +1,12 @@
-"""Prints the licenses and notices of the crates that are linked into metaq. A text that crates share appears once."""
+"""Prints the licenses and notices of the crates that are linked into metaq. A text that crates share appears once.
+
+Usage: licenses.py [RUST-TARGET]
+"""
 
 import json
 import re
 import subprocess
+import sys
 import textwrap
 from collections import defaultdict
 from pathlib import Path
@@ -13,9 +17,10 @@ NOTICE_FILE = re.compile(r"licen[cs]e|copying|copyright|notice", re.IGNORECASE)
 
 
 def main() -> None:
+    target = sys.argv[1] if len(sys.argv) > 1 else host()
     crates_by_text: dict[str, list[str]] = defaultdict(list)
     print("metaq's binary contains these Rust crates. Their licenses and notices follow the list.\n")
-    for crate in linked_crates():
+    for crate in linked_crates(target):
         name = f"{crate['name']}-{crate['version']}"
         print(f"{name}: {crate['license']}")
         for text in notices(crate):
@@ -26,11 +31,11 @@ def main() -> None:
         print(f"\n{'=' * 79}\n{heading}\n\n{text}")
 
 
-def linked_crates() -> list[dict[str, Any]]:
+def linked_crates(target: str) -> list[dict[str, Any]]:
     # `cargo metadata` knows each crate's folder, but mixes in the simulator's features and dependencies.
-    tree = cargo("tree", "-p", "metaq", "--edges", "normal,no-proc-macro", "--prefix", "none")
+    tree = cargo("tree", "-p", "metaq", "--target", target, "--edges", "normal,no-proc-macro", "--prefix", "none")
     linked = {tuple(line.split()[:2]) for line in tree.splitlines()}
-    packages = json.loads(cargo("metadata", "--format-version", "1", "--filter-platform", host()))["packages"]
+    packages = json.loads(cargo("metadata", "--format-version", "1", "--filter-platform", target))["packages"]
     crates = [it for it in packages if it["source"] and (it["name"], f"v{it['version']}") in linked]
     return sorted(crates, key=lambda it: (it["name"], it["version"]))
 
