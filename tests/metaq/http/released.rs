@@ -4,14 +4,15 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use serde_json::Value;
+use metaq::proto::remoting::{request, Command};
+use serde_json::{json, Value};
 use tempfile::TempDir;
 
 use super::openapi::Description;
 use crate::forms::short_or_long;
 use crate::released::{unpack, SETTINGS};
 use crate::support::trio::Trio;
-use crate::support::{eventually_blocking, set_flags, Ended, HttpPort, Process, Server, Tools, ANY};
+use crate::support::{eventually_blocking, set_flags, Ended, HttpPort, Peer, Process, Server, Tools, ANY};
 
 /// The folders in tests/released.
 const VERSION_0_2: &str = "5";
@@ -52,9 +53,17 @@ fn tour_one_node(release: &str) {
     let folder = unpack("2/stopped.tar.gz");
     let flags = ["--slaves", "1", "--http", ANY, "--set", "traceTopicEnable=true"];
     let server = Server::in_directory(folder.path(), &[&flags[..], &set_flags(&SETTINGS)].concat());
+    release_stored_lock(&server);
     let tour = Tour::new(server.http(), &server);
     keeps(release, "parameters.txt", parameters(&tour.description.0));
     tour.take(release, "keys.txt");
+}
+
+/// The store has a queue lock of `billing`, which would keep its dead letters from being redriven for 31 s.
+fn release_stored_lock(server: &Server) {
+    let queue = json!({ "topic": "Orders", "brokerName": "broker-a", "queueId": 1 });
+    let body = json!({ "clientId": "holder", "consumerGroup": "billing", "mqSet": [queue] });
+    Peer::connect(server.broker()).get(&Command::request(request::UNLOCK_BATCH_MQ).with_body(body.to_string()));
 }
 
 fn released(release: &str, file: &str) -> String {
