@@ -17,6 +17,7 @@ use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
 use crate::scenarios::commands;
 use crate::scenarios::failover::{consumers, lite, owed, teams};
+use crate::scenarios::nameserver::shared_name;
 use crate::scenarios::pop::inside;
 use crate::scenarios::production::replica_groups;
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
@@ -328,6 +329,8 @@ pub const ALL: &[Planted] = &[
     row(Canary::HealthIgnoresPause, "interrupted", &[commands::REPORTED]),
     row(Canary::HealthSkipsServiceAddress, "failover_balancer_stops", &[model::HEALTH_IS_TRUE]),
     row(Canary::MayStopIgnoresSet, "may_stop", &[commands::SAFE_TO_STOP]),
+    row(Canary::SlaveKeepsSegmentSize, "failover_segment_size", &[failover::LIVELY]),
+    row(Canary::SharedNameIsOneServer, "shared_name", &[shared_name::REACHES_ALL]),
     row(Canary::RetireChecksOnlyBefore, "interrupted", &[commands::NOT_STRANDED]),
     row(Canary::ReplaceDropsKeyQueues, "interrupted", &[commands::KEYS_STAY]),
     row(Canary::UnpackedSegmentsDeleted, "tier", &[tier::KEPT]),

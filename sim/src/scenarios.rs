@@ -30,7 +30,7 @@ mod groups;
 #[path = "../scenarios/library/mod.rs"]
 mod library;
 #[path = "../scenarios/nameserver/mod.rs"]
-mod nameserver;
+pub(crate) mod nameserver;
 #[path = "../scenarios/pop/mod.rs"]
 pub(crate) mod pop;
 #[path = "../scenarios/production/mod.rs"]

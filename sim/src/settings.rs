@@ -44,6 +44,7 @@ const FIXED: &[&str] = &[
     "bindAddress",
     "advertisedPort",
     "serviceAddress",
+    "outsideAddress",
     "metricsExporterType",
     "metricsPromExporterHost",
     "metricsPromExporterPort",

@@ -166,7 +166,9 @@ impl Session {
     fn run_boxed(self, work: Work<'_>) -> Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let outcome = runtime.block_on(async {
-            let cluster = self.open(crate::env::real::env())?.with_registered_address().await?;
+            let cluster = self.open(crate::env::real::env())?;
+            cluster.admin.look_up_nameservers().await;
+            let cluster = cluster.with_registered_address().await?;
             let limit =
                 cluster.limits.time.map_or_else(|| Box::pin(pending()) as _, |time| cluster.env.clock.sleep(time));
             let operation = async {

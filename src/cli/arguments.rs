@@ -53,6 +53,8 @@ const OTHER_WORDS: &[(&str, &str, &str)] = &[
     ("", "mqproxy", NO_PROXY),
     ("", "controller", NO_CONTROLLER),
     ("", "mqcontroller", NO_CONTROLLER),
+    ("nameserver", "-n", LISTEN),
+    ("namesrv", "-n", LISTEN),
     ("broker", "-m", "print the settings with `-p`"),
     ("broker", "--printImportantConfig", "print the settings with `-p`"),
     ("broker", "--proxyMode", NO_PROXY),
@@ -60,6 +62,7 @@ const OTHER_WORDS: &[(&str, &str, &str)] = &[
     ("broker", "--brokerConfigPath", "name the settings file with `-c FILE`"),
 ];
 
+const LISTEN: &str = "Apache's NameServer ignores `-n`: leave it out, or choose the address with `--listen HOST:PORT`";
 const NO_PROXY: &str =
     "a broker serves gRPC clients itself: give it `--grpc HOST:PORT`, and its settings with `-c FILE`";
 const NO_CONTROLLER: &str = "controllers run in the NameServers: start three with `metaq nameserver --peers`";

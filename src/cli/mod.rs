@@ -12,16 +12,17 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use self::commands::{
-    acl, audit, broker, cluster, context, dlq, generate, group, message, offset, send, store, tail, tier, topic, txn,
-    user,
+    acl, audit, broker, cluster, context, dlq, generate, group, message, offset, ready, send, store, tail, tier, topic,
+    txn, user,
 };
-use self::serve::addresses::AddressArgs;
+use self::serve::addresses::{AddressArgs, OutsidePortArgs};
 use self::serve::apply::ApplyAtStart;
 pub use self::serve::args::{BrokerArgs, NameserverArgs, UpArgs};
 use self::serve::groups::GroupsArgs;
 use self::serve::grpc::GrpcArgs;
 use self::serve::peers::PeersArgs;
 use self::serve::settings::Given;
+use self::serve::temporary::TemporaryArgs;
 use self::serve::up::{up, MoreUpArgs};
 use self::serve::{console, secure};
 use self::support::output::{self, tell};
@@ -78,6 +79,8 @@ enum Command {
         #[command(flatten)]
         args: Given<UpArgs>,
         #[command(flatten)]
+        temporary: TemporaryArgs,
+        #[command(flatten)]
         peers: PeersArgs,
         #[command(flatten)]
         groups: GroupsArgs,
@@ -88,6 +91,8 @@ enum Command {
         #[command(flatten)]
         addresses: AddressArgs,
         #[command(flatten)]
+        outside: OutsidePortArgs,
+        #[command(flatten)]
         grpc: GrpcArgs,
         #[command(flatten)]
         http: HttpArgs,
@@ -97,6 +102,8 @@ enum Command {
     Nameserver {
         #[command(flatten)]
         args: Given<NameserverArgs>,
+        #[command(flatten)]
+        outside: OutsidePortArgs,
         #[command(flatten)]
         peers: PeersArgs,
         #[command(flatten)]
@@ -124,6 +131,7 @@ enum Command {
         http: HttpArgs,
     },
     Console(console::ConsoleArgs),
+    Ready(ready::ReadyArgs),
     Send(send::SendArgs),
     Tail(tail::TailArgs),
     /// Topics: list, show, create, update, delete, order, stats, brokers, lite
@@ -173,17 +181,22 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
-        Command::Up { mut args, peers, groups, secure, apply, addresses, grpc, http } => {
+        Command::Up { mut args, temporary, peers, groups, secure, apply, addresses, outside, grpc, http } => {
+            outside.add_to(&mut args.set);
             addresses.add_to(&mut args.set);
-            up(args, MoreUpArgs { peers, groups, secure, apply, grpc, http })
+            up(args, MoreUpArgs { temporary, peers, groups, secure, apply, grpc, http })
         }
-        Command::Nameserver { args, peers, http } => serve::nameserver(args, &peers, http),
+        Command::Nameserver { mut args, outside, peers, http } => {
+            outside.add_to(&mut args.set);
+            serve::nameserver(args, &peers, http)
+        }
         Command::Broker { args: BrokerArgs { command: Some(command), .. }, .. } => broker::run(command),
         Command::Broker { mut args, failover, enable_proxy, secure_dir, addresses, grpc, http } => {
             addresses.add_to(&mut args.set);
             serve::broker(args, failover, secure_dir.as_deref(), grpc.on_by_default(enable_proxy), http)
         }
         Command::Console(args) => console::run(args),
+        Command::Ready(args) => ready::run(&args),
         Command::Send(args) => send::run(args),
         Command::Tail(args) => tail::run(args),
         Command::Topic(args) => topic::run(args),

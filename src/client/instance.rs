@@ -293,7 +293,7 @@ impl Shared {
         let askers = self.members().askers.clone();
         let routes = self.routes();
         let brokers = routes.brokers().values().flat_map(|addresses| addresses.values().cloned());
-        brokers.chain(askers).chain(self.nameservers.addresses().iter().cloned()).collect()
+        brokers.chain(askers).chain(self.all_nameservers()).collect()
     }
 }
 

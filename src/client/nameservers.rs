@@ -50,11 +50,17 @@ impl NameServers {
 }
 
 impl Shared {
+    /// The address of each NameServer, also if one name stands for all.
+    pub fn all_nameservers(&self) -> Vec<String> {
+        self.env.servers_of(self.nameservers.addresses.iter().map(String::as_str))
+    }
+
     /// Asks one NameServer after the other until one answers with success, the next one already when the last is slow. A
     /// refusal counts only if none does better soon, as one that has just started may not know yet what the others do.
     /// The same holds for an answer that says it may be stale. Such a route does not count if most NameServers lack its topic.
     pub async fn ask_nameservers(&self, command: Command) -> Result<Command, Error> {
-        let NameServers { addresses, current } = &self.nameservers;
+        let addresses = self.all_nameservers();
+        let current = &self.nameservers.current;
         let first = current.load(Ordering::Relaxed);
         let in_turn = (0..addresses.len()).map(|step| (first + step) % addresses.len());
         let in_turn: Vec<usize> = in_turn.filter(|index| !self.is_passed_over(&addresses[*index])).collect();
@@ -122,7 +128,8 @@ impl Shared {
     /// that is cut off together with a deposed master still names that one, and the topics that were deleted since.
     async fn ask_for_newest(&self, command: Command) -> Result<Command, Error> {
         let clock = &*self.env.clock;
-        let NameServers { addresses, current } = &self.nameservers;
+        let addresses = self.all_nameservers();
+        let current = &self.nameservers.current;
         let ask = |index: usize| {
             self.ask(&addresses[index], command.clone(), ANSWER_LIMIT).map(move |answer| (index, answer))
         };

@@ -43,7 +43,7 @@ impl Shared {
         let state = self.silence.state();
         let is_silent =
             |address: &str| state.silent_until.get(address).is_some_and(|until| self.env.clock.monotonic() < *until);
-        is_silent(nameserver) && !self.nameservers.addresses().iter().all(|address| is_silent(address))
+        is_silent(nameserver) && !self.all_nameservers().iter().all(|address| is_silent(address))
     }
 
     /// Asks a NameServer for its brokers, and notes whether it is silent.

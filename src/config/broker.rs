@@ -40,6 +40,8 @@ pub enum FlushDiskType {
     SyncFlush,
 }
 
+pub(crate) const SEGMENT_SIZE_KEY: &str = "mappedFileSizeCommitLog";
+
 settings! {
     /// Settings of a broker, with RocketMQ's keys and defaults. Times are in milliseconds, sizes in bytes, unless a key's
     /// comment says otherwise. [`BrokerSettings`] holds these and the remaining keys.
@@ -208,7 +210,8 @@ settings! {
     store_path_root_dir: String = "store".to_owned(), path, store;
     /// Commit log directory. If empty, `commitlog` in the store.
     store_path_commit_log: String = String::new(), path, store;
-    /// Size of a commit log segment, in bytes.
+    /// Size of a commit log segment, in bytes. If it is not set, a store keeps the size that it has, an empty slave takes its
+    /// master's, and a new store takes less than the default on a small disk.
     mapped_file_size_commit_log: u64 = 1 << 30, store, max(i32::MAX as u64, "below 2 GiB");
     /// Size of a consume queue file, in bytes; a multiple of 20.
     mapped_file_size_consume_queue: u64 = 6_000_000, store, max(i32::MAX as u64, "below 2 GiB");

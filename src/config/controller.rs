@@ -1,4 +1,4 @@
-//! A NameServer's settings for automatic failover. Users build `NameServerSettings` by its fields, so it cannot grow.
+//! A NameServer's settings for automatic failover and its outside port. Users build `NameServerSettings` by its fields, so it cannot grow.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +10,7 @@ use super::values;
 pub(crate) const CONTROLLERS_MAX: usize = 7;
 
 settings! {
-    /// What a NameServer does for automatic failover. No request can change it.
+    /// What a NameServer does for automatic failover, and for clients outside. No request can change it.
     #[non_exhaustive]
     ControllerConfig;
 
@@ -28,6 +28,8 @@ settings! {
     /// Move masters, one at a time, until no host has two more than another. Each move holds the sends of one replica group for
     /// a moment. metaq only.
     spread_masters: bool = true;
+    /// A second port, whose routes give each broker's `outsideAddress`. 0: none. `--outside-port` sets it. metaq only.
+    outside_port: u16 = 0;
 }
 
 impl ControllerConfig {

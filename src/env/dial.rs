@@ -6,9 +6,12 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::time::Duration;
 
-use futures::future::{select, Either, FutureExt};
+use futures::future::{select, select_all, Either, FutureExt};
 
-use super::{name_and_port, BoxFuture, Env, Stream};
+use super::{name_and_port, BoxFuture, Env, Pinned, Stream};
+
+/// How long an address of a name may be silent before the next one is tried as well.
+const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
 
 /// Completes when an attempt has taken too long.
 type Deadline = BoxFuture<'static, ()>;
@@ -31,6 +34,8 @@ impl Env {
 
     async fn open(&self, address: &str, deadline: &mut Deadline) -> io::Result<Box<dyn Stream>> {
         let stream = self.open_plain(address, deadline).await?;
+        let shared = Pinned::parse(address).map(|pinned| pinned.shared_address());
+        let address = shared.as_deref().unwrap_or(address);
         match &self.identity {
             Some(identity) => before(deadline, "the TLS handshake", identity.secure(stream, address)).await,
             None => Ok(stream),
@@ -39,6 +44,9 @@ impl Env {
 
     /// Tries the addresses of a name in turn, until one accepts or the time is up.
     async fn open_plain(&self, address: &str, deadline: &mut Deadline) -> io::Result<Box<dyn Stream>> {
+        if let Some(at) = Pinned::parse(address).map(|pinned| pinned.at).or_else(|| self.own_servers.locate(address)) {
+            return before(deadline, "connecting", self.net.connect(&at.to_string())).await;
+        }
         let Some((name, port)) = name_and_port(address) else {
             return before(deadline, "connecting", self.net.connect(address)).await;
         };
@@ -51,12 +59,23 @@ impl Env {
         let mut at = String::new();
         let each = async {
             let mut failure = io::Error::from(ErrorKind::NotFound);
-            for ip in found {
-                at = SocketAddr::new(ip, port).to_string();
-                match self.net.connect(&at).await {
-                    Ok(stream) => return Ok(stream),
-                    Err(error) => failure = error,
+            let mut attempts = Vec::new();
+            let mut untried = found.into_iter();
+            while untried.len() > 0 || !attempts.is_empty() {
+                if let Some(ip) = untried.next() {
+                    at = SocketAddr::new(ip, port).to_string();
+                    let at = at.clone();
+                    attempts.push(async move { self.net.connect(&at).await }.boxed());
                 }
+                let next = if untried.len() > 0 { self.clock.sleep(NEXT_ADDRESS_AFTER) } else { pending().boxed() };
+                attempts = match select(select_all(attempts), next).await {
+                    Either::Left(((Ok(stream), ..), _)) => return Ok(stream),
+                    Either::Left(((Err(error), _, running), _)) => {
+                        failure = error;
+                        running
+                    }
+                    Either::Right((_, running)) => running.into_inner(),
+                };
             }
             Err(failure)
         };

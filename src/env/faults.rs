@@ -479,6 +479,10 @@ pub enum Canary {
     SettingsNotCopied,
     /// Receives take messages from a queue that a member of their group pulls.
     ReceiversIgnorePullers,
+    /// An empty slave keeps the segment size that it chose, whatever its master has.
+    SlaveKeepsSegmentSize,
+    /// Brokers and commands use one of the NameServers behind a shared name.
+    SharedNameIsOneServer,
 }
 
 /// Tells which planted bugs are on, for state machines that have no [`Env`](super::Env). None is on in the shipped

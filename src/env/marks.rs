@@ -29,6 +29,8 @@ pub const MARKS: &[&str] = &[
     "a start parked what a promotion left behind",
     "a member opened its store again",
     "a lost segment was put back",
+    "an empty slave took its master's segment size",
+    "a NameServer's name came to stand for several",
     "a send waited for its sync too long",
     "a send waited for slaves too long",
     "a waiting pull was woken",

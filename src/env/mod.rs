@@ -22,12 +22,14 @@ mod log_limit;
 mod marks;
 mod names;
 mod net;
+mod own_servers;
 mod points;
 mod published;
 #[cfg(feature = "client")]
 pub mod real;
 mod retry;
 mod rng;
+mod shared_name;
 mod connection_slots;
 mod supervision;
 mod task;
@@ -66,6 +68,7 @@ pub(crate) use points::Point;
 pub(crate) use published::{Changes, Published, Subscriber};
 pub(crate) use retry::Retry;
 pub use rng::Rng;
+pub(crate) use shared_name::{only_name, Pinned};
 pub(crate) use supervision::{catch_panic, isolate_connection, spawn_actor, TaskScope};
 pub(crate) use task::spawn;
 
@@ -89,6 +92,7 @@ pub struct Env {
     pub(crate) checked_clock: Option<Arc<CheckedClock>>,
     descriptors: Arc<Descriptors>,
     names: Arc<names::Names>,
+    pub(crate) own_servers: Arc<own_servers::OwnServers>,
     /// TLS and credentials for outgoing connections. With `None`, they are plaintext and requests are unsigned.
     pub(crate) identity: Option<Arc<dyn Identity>>,
 }
@@ -107,6 +111,7 @@ impl Env {
             checked_clock: None,
             descriptors: Descriptors::new(|| usize::MAX),
             names: Arc::default(),
+            own_servers: Arc::default(),
             identity: None,
         }
     }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use futures::future::{select, Either, FutureExt, Shared};
 
+use super::shared_name::servers_among;
 use super::{spawn, BoxFuture, Canary, Clock, Env, Net};
 
 /// How long a look-up may take. glibc tries up to three servers twice, for 5 s each.
@@ -36,6 +37,19 @@ struct Name {
     began: Duration,
     /// The result of the last successful lookup before this one.
     kept: Option<Vec<IpAddr>>,
+    /// An earlier lookup has found several servers.
+    was_shared: bool,
+}
+
+impl Name {
+    fn last_found(&self) -> Option<&Vec<IpAddr>> {
+        self.look_up.peek().and_then(|outcome| outcome.as_ref().ok()).or(self.kept.as_ref())
+    }
+
+    /// It stays so, or the last running server would change its spelling and lose its connections.
+    fn is_shared(&self) -> bool {
+        self.was_shared || self.last_found().is_some_and(|found| servers_among(found).len() > 1)
+    }
 }
 
 impl Names {
@@ -48,7 +62,8 @@ impl Names {
             Some((name, _)) => return (name.clone(), false),
             None => None,
         };
-        let name = Name { look_up: begin().shared(), began: now, kept };
+        let was_shared = names.get(host).is_some_and(Name::is_shared);
+        let name = Name { look_up: begin().shared(), began: now, kept, was_shared };
         names.insert(host.to_owned(), name.clone());
         if names.len() > NAMES_MAX {
             let oldest = names.iter().min_by_key(|(_, name)| name.began).map(|(host, _)| host.clone());
@@ -67,7 +82,7 @@ impl Env {
         if self.canary(Canary::LookUpEndsWithAttempt) {
             return begin().await.map_err(failed);
         }
-        let (Name { look_up, began, kept }, is_new) = self.names.ask(host, now, begin);
+        let (Name { look_up, began, kept, .. }, is_new) = self.names.ask(host, now, begin);
         let outcome = match look_up.clone().now_or_never() {
             Some(outcome) => outcome,
             None => {
@@ -86,6 +101,16 @@ impl Env {
             }
         };
         outcome.or_else(|failure| kept.ok_or_else(|| failed(failure)))
+    }
+
+    /// The last known addresses of a name that stands for several servers. Starts a lookup if the last one is old.
+    pub(super) fn addresses_if_shared(&self, host: &str) -> Option<Vec<IpAddr>> {
+        let begin = || look_up(Arc::clone(&self.net), Arc::clone(&self.clock), host.to_owned()).boxed();
+        let (name, is_new) = self.names.ask(host, self.clock.monotonic(), begin);
+        if is_new && name.look_up.clone().now_or_never().is_none() {
+            spawn(name.look_up.clone().map(drop));
+        }
+        name.last_found().filter(|_| name.is_shared()).cloned()
     }
 }
 
@@ -109,7 +134,7 @@ fn failed((kind, reason): (ErrorKind, String)) -> io::Error {
 /// The parts of `host:port`, if the host is a name and no IP address.
 pub(crate) fn name_and_port(address: &str) -> Option<(&str, u16)> {
     let (host, port) = address.rsplit_once(':')?;
-    let is_name = !host.is_empty() && !host.contains(':') && host.parse::<IpAddr>().is_err();
+    let is_name = !host.is_empty() && !host.contains([':', '/']) && host.parse::<IpAddr>().is_err();
     is_name.then_some((host, port.parse().ok()?))
 }
 

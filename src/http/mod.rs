@@ -17,6 +17,7 @@ mod routes;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context, Result};
@@ -125,6 +126,8 @@ struct Site {
     voucher: Env,
     logins: login::Logins,
     servers: OnceLock<Servers>,
+    /// The file of `up --apply` is not applied yet.
+    is_applying: AtomicBool,
     /// The runtime of the servers.
     runtime: Handle,
     started: Millis,
@@ -172,6 +175,13 @@ impl Http {
         }));
         let (site, lines) = outcome.await??;
         Ok(Http { running: Some((thread, site)), lines })
+    }
+
+    /// While this is set, `/readyz` fails.
+    pub(crate) fn set_applying(&self, is_applying: bool) {
+        if let Some((_, site)) = &self.running {
+            site.is_applying.store(is_applying, Ordering::Relaxed);
+        }
     }
 
     /// Serves these servers from now on.
@@ -228,6 +238,7 @@ async fn open(
         voucher: if protection.is_strict() { member } else { env.clone() },
         logins: login::Logins::new(protection),
         servers: OnceLock::new(),
+        is_applying: AtomicBool::new(false),
         started: env.clock.now(),
         operations: Arc::new(Semaphore::new(api::OPERATIONS_MAX)),
         surveys: Arc::new(Semaphore::new(api::SURVEYS_MAX)),

@@ -1,6 +1,7 @@
 //! `/metrics`, `/healthz`, `/readyz` and `/masterz`: the state of this process's own servers. They need no login.
 
 use std::net::SocketAddr;
+use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -105,6 +106,9 @@ fn brokers(site: &Site) -> impl Iterator<Item = Arc<Backend>> + use<'_> {
 
 fn failure(site: &Site) -> Option<String> {
     let Some(servers) = site.servers.get() else { return Some("starting".to_owned()) };
+    if site.is_applying.load(Ordering::Relaxed) {
+        return Some("applying the definition file".to_owned());
+    }
     let of_controller = servers.controller.as_ref().and_then(|controller| controller_failure(&controller.status()));
     of_controller.or_else(|| {
         servers.brokers.iter().find_map(|broker| {

@@ -21,6 +21,10 @@ async fn route(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<
             (Purpose::Exporter { .. }, "/healthz") if only_reads => Ok(status_only(probes::liveness(site).await)),
             (Purpose::Exporter { .. }, "/readyz") if only_reads => probes::readiness(site).await.map(status_only),
             (Purpose::Exporter { is_plain: true }, "/metrics") if only_reads => probes::metrics(site).await,
+            // For `metaq ready`, which has no certificates.
+            (Purpose::Console, "/readyz") if only_reads && !peer.meets_tls_mode => {
+                probes::readiness(site).await.map(status_only)
+            }
             (Purpose::Console, _) if !peer.meets_tls_mode => Ok(reply(
                 StatusCode::BAD_REQUEST,
                 "text/plain; charset=utf-8",

@@ -35,6 +35,8 @@ pub(super) struct Member {
     pub ha_address: String,
     /// `host:port` that clients are to dial for its whole group.
     pub service_address: Option<String>,
+    /// `host:port` at which clients of the outside port reach it.
+    pub outside_address: Option<String>,
     /// The cluster it registered under.
     pub cluster: String,
     /// The connection it was heard on last.

@@ -12,6 +12,7 @@ mod failover;
 mod key_lists;
 mod kv;
 mod names;
+mod outside;
 mod registration;
 mod requests;
 mod routes;
@@ -27,11 +28,12 @@ use crate::env::ConnectionId;
 
 pub use brokers::{MinBrokerChange, MASTER_ID};
 pub use kv::{KvConfig, KvError, KvTable, KV_TEXT_BYTES_MAX, ORDER_TOPIC_CONFIG};
+pub(crate) use outside::Side;
 pub use registration::{
     Master, RegisterError, Registered, Registration, BROKER_TIMEOUT_MS, FILTER_SERVERS_MAX, NAME_BYTES_MAX,
 };
 pub use requests::{body_checksum, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY};
-pub(crate) use requests::{GROUP_ID, HAS_FAILOVER, HAS_TOPIC_TABLE, REMOVED_TOPICS, SERVICE_ADDRESS};
+pub(crate) use requests::{GROUP_ID, HAS_FAILOVER, HAS_TOPIC_TABLE, OUTSIDE_ADDRESS, REMOVED_TOPICS, SERVICE_ADDRESS};
 pub use routes::RouteTable;
 pub use server::NameServer;
 pub(crate) use shedding::{Freshness, Shedding};

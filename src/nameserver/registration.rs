@@ -57,6 +57,8 @@ pub(super) struct Traits<'a> {
     pub has_failover: bool,
     /// Its `serviceAddress`.
     pub service_address: Option<&'a str>,
+    /// Its `outsideAddress`.
+    pub outside_address: Option<&'a str>,
     /// The attribute `key.queues` of those topics that have it.
     pub key_queues: Option<&'a BTreeMap<&'a str, &'a str>>,
     /// If it tells only what has changed: the topics that it no longer has.
@@ -198,7 +200,7 @@ impl RouteTable {
             true => member.connection,
             false => member.connection.max(connection),
         });
-        let fresh = group.members.insert(new.broker_id, member_of(now, connection, new, service_address)).is_none();
+        let fresh = group.members.insert(new.broker_id, member_of(now, connection, new, traits)).is_none();
         if fresh {
             tracing::info!(broker = new.broker, id = new.broker_id, address = new.address, "broker registered");
         }
@@ -231,6 +233,9 @@ impl RouteTable {
         check_names(new)?;
         if traits.service_address.is_some_and(|address| !legal_name(address)) {
             return Err(RegisterError::IllegalName("serviceAddress"));
+        }
+        if traits.outside_address.is_some_and(|address| !legal_name(address)) {
+            return Err(RegisterError::IllegalName("outsideAddress"));
         }
         let known = self.brokers.get(new.broker).is_some_and(|group| group.members.contains_key(&new.broker_id));
         // An elected master says whether its table is whole. With a part, the route would show it with read-only queues.
@@ -344,11 +349,12 @@ fn master_for(broker_id: i64, group: &Group) -> Option<Master> {
     Some(Master { address: master.address.clone(), ha_address: master.ha_address.clone() })
 }
 
-fn member_of(now: Millis, connection: ConnectionId, new: &Registration<'_>, service_address: Option<&str>) -> Member {
+fn member_of(now: Millis, connection: ConnectionId, new: &Registration<'_>, traits: Traits<'_>) -> Member {
     Member {
         address: new.address.to_owned(),
         ha_address: new.ha_address.to_owned(),
-        service_address: service_address.map(str::to_owned),
+        service_address: traits.service_address.map(str::to_owned),
+        outside_address: traits.outside_address.map(str::to_owned),
         cluster: new.cluster.to_owned(),
         connection,
         last_seen: now,

@@ -32,6 +32,9 @@ pub(crate) const HAS_FAILOVER: &str = "failover";
 /// Ext field of REGISTER_BROKER, unknown to RocketMQ: the `host:port` that clients are to use for this broker name.
 pub(crate) const SERVICE_ADDRESS: &str = "serviceAddress";
 
+/// Ext field of REGISTER_BROKER, unknown to RocketMQ: the `host:port` at which clients of the outside port reach the registrant.
+pub(crate) const OUTSIDE_ADDRESS: &str = "outsideAddress";
+
 /// Ext field of REGISTER_BROKER, unknown to RocketMQ: the id that the controllers gave this broker's group.
 pub(crate) const GROUP_ID: &str = "groupId";
 
@@ -89,6 +92,7 @@ impl NameServer {
         });
         let lists = lists.collect();
         let service_address = ext.str(SERVICE_ADDRESS);
+        let outside_address = ext.str(OUTSIDE_ADDRESS);
         let removed = ext.str(REMOVED_TOPICS).map(|names| serde_json::from_str::<Vec<String>>(&names));
         let Ok(removed) = removed.transpose() else {
             return refused(format!("{REMOVED_TOPICS} must be a JSON array of names"));
@@ -96,6 +100,7 @@ impl NameServer {
         let traits = Traits {
             has_failover,
             service_address: service_address.as_deref(),
+            outside_address: outside_address.as_deref(),
             key_queues: Some(&lists),
             removed: removed.as_deref(),
         };

@@ -16,7 +16,7 @@ use super::kv::KvConfig;
 use super::names::UnsavedNames;
 use super::registration::legal_name;
 use super::views::UnitList;
-use super::{Effect, ManagedGroup, RouteTable};
+use super::{Effect, ManagedGroup, RouteTable, Side};
 
 /// What RocketMQ adds to remarks that users search for.
 const FAQ: &str = "\nSee https://rocketmq.apache.org/docs/bestPractice/06FAQ for further details.";
@@ -101,7 +101,7 @@ impl NameServer {
     ) -> Response {
         let ext = &head.ext;
         let answer = match head.code {
-            request::GET_ROUTEINFO_BY_TOPIC => self.route(now, ext),
+            request::GET_ROUTEINFO_BY_TOPIC => self.route(now, ext, Side::Inside),
             request::REGISTER_BROKER => self.register_broker(now, connection, ext, body, effects),
             request::UNREGISTER_BROKER => self.unregister_broker(now, connection, ext, effects),
             request::BROKER_HEARTBEAT => self.broker_heartbeat(now, connection, ext),
@@ -131,7 +131,23 @@ impl NameServer {
         answer.unwrap_or_else(Response::from)
     }
 
-    fn route(&self, now: Millis, ext: &ExtFields<'_>) -> Result<Response, FieldError> {
+    /// Answers a request at the outside port, if its response names brokers. All others go to [`NameServer::handle`].
+    pub(crate) fn handle_outside(&self, now: Millis, head: &Head<'_>) -> Option<Response> {
+        match head.code {
+            request::GET_ROUTEINFO_BY_TOPIC => {
+                Some(self.route(now, &head.ext, Side::Outside).unwrap_or_else(Response::from))
+            }
+            request::GET_BROKER_CLUSTER_INFO => Some(json(&self.routes.outside_cluster_info())),
+            request::GET_SYSTEM_TOPIC_LIST_FROM_NS => {
+                let list = self.routes.system_topics();
+                let outside = self.routes.outside_address_of(list.broker_addr.as_deref()?)?;
+                Some(json(&TopicList { broker_addr: Some(outside.to_owned()), ..list }))
+            }
+            _ => None,
+        }
+    }
+
+    fn route(&self, now: Millis, ext: &ExtFields<'_>, side: Side) -> Result<Response, FieldError> {
         let topic = GetRouteInfoByTopic::decode(ext)?.topic;
         // A NameServer that has just started knows only some of the brokers: better no answer than one that makes
         // clients forget good routes.
@@ -150,7 +166,10 @@ impl NameServer {
             }
         }
         route.order_topic_conf = self.key_queues(&topic).map(str::to_owned);
-        if ext.bool(body::route::MEMBER_ADDRESSES) != Some(true) {
+        if side == Side::Outside {
+            self.routes.bridge_switch_overs(now, &topic, &mut route);
+            self.routes.show_outside_route(&topic, &mut route);
+        } else if ext.bool(body::route::MEMBER_ADDRESSES) != Some(true) {
             self.routes.bridge_switch_overs(now, &topic, &mut route);
             self.routes.show_service_addresses(&mut route);
         }

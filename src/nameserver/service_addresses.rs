@@ -70,19 +70,29 @@ impl RouteTable {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::super::registration::Traits;
     use super::super::{Queues, RegisterError};
     use super::*;
     use crate::env::{ConnectionId, Millis};
 
-    const ELECTED: Traits<'_> =
-        Traits { has_failover: true, service_address: Some("lb"), key_queues: None, removed: None };
+    const ELECTED: Traits<'_> = Traits {
+        has_failover: true,
+        service_address: Some("lb"),
+        outside_address: None,
+        key_queues: None,
+        removed: None,
+    };
     const BY_HAND: Traits<'_> = Traits { has_failover: false, ..ELECTED };
     const UNSET: Traits<'_> = Traits { service_address: None, ..ELECTED };
 
     /// Process `n` has the address `hN` and the connection `n`.
-    fn register(table: &mut RouteTable, n: u64, place: (&str, i64), traits: Traits<'_>) -> Result<(), RegisterError> {
+    pub(in crate::nameserver) fn register(
+        table: &mut RouteTable,
+        n: u64,
+        place: (&str, i64),
+        traits: Traits<'_>,
+    ) -> Result<(), RegisterError> {
         register_part(table, n, place, traits, true)
     }
 
@@ -112,7 +122,7 @@ mod tests {
     }
 
     /// Group `a`, whose master is process 0.
-    fn group(members: &[Traits<'_>]) -> RouteTable {
+    pub(in crate::nameserver) fn group(members: &[Traits<'_>]) -> RouteTable {
         let mut table = RouteTable::new(Default::default());
         for (n, traits) in (0..).zip(members) {
             register(&mut table, n, ("a", n as i64), *traits).unwrap();
@@ -120,7 +130,7 @@ mod tests {
         table
     }
 
-    fn lose(table: &mut RouteTable, n: u64) {
+    pub(in crate::nameserver) fn lose(table: &mut RouteTable, n: u64) {
         table.connection_closed(ConnectionId(n), &mut Vec::new());
     }
 
@@ -129,6 +139,10 @@ mod tests {
         let mut route = table.route("T", None).unwrap();
         table.show_service_addresses(&mut route);
         table.add_standbys("T", &mut route);
+        in_words(&route)
+    }
+
+    pub(in crate::nameserver) fn in_words(route: &TopicRouteData) -> String {
         let groups = route.broker_datas.iter().zip(&route.queue_datas);
         let groups = groups.map(|(it, queues)| format!("{} {} {:?}", it.broker_name, queues.perm, it.broker_addrs));
         groups.collect::<Vec<_>>().join(", ").replace('"', "")

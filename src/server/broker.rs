@@ -73,11 +73,13 @@ impl BrokerHandle {
         if settings.extra.enable_failover {
             settings.prepare_failover().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         }
+        let is_segment_size_open = settings.leaves_segment_size_open();
         let (env, protection, authentication) = security::open(env, &settings).await?;
         let env = &env;
         let BrokerSettings { config, extra, .. } = &mut settings;
         let address = extra.bind(address).map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         let hosts = OwnHosts::resolve(env, config).await?;
+        env.look_up_servers(config.name_servers().collect()).await;
         if config.broker_name.is_empty() {
             config.broker_name = match env.net.own_name() {
                 name if name.is_empty() => "broker-a".to_owned(),
@@ -106,8 +108,17 @@ impl BrokerHandle {
             None
         };
         let authentication = Arc::new(authentication);
-        let setup =
-            Setup { env: env.clone(), hosts, address, advertised, protection, authentication, failover, failure };
+        let setup = Setup {
+            env: env.clone(),
+            hosts,
+            address,
+            advertised,
+            protection,
+            authentication,
+            failover,
+            is_segment_size_open,
+            failure,
+        };
         let end_heartbeats = |_: &anyhow::Error| setup.failover.iter().for_each(Failover::stop);
         let (run, file) = Run::start(&setup, settings, None).await.inspect_err(end_heartbeats)?;
         let front = Front::open(env, &run.backend, listener, grpc).await.inspect_err(end_heartbeats)?;

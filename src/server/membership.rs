@@ -125,7 +125,7 @@ async fn comes_late(env: &Env, settings: &BrokerSettings, file: Option<&MemberFi
 
 async fn adopted_group(env: &Env, settings: &BrokerSettings) -> Option<Group> {
     let request = || Command::request(own_request::GET_CONTROLLERS);
-    let controllers = settings.controllers();
+    let controllers = env.servers_of(settings.controllers().iter().map(String::as_str));
     let answers = join_all(controllers.iter().map(|address| ask(env, address, request(), ASK_LIMIT))).await;
     let overviews = answers.into_iter().flatten().filter_map(|it| serde_json::from_slice::<Overview>(&it.body).ok());
     let groups = overviews.filter_map(|mut it| it.groups.remove(&settings.config.broker_name)?.group);

@@ -23,6 +23,8 @@ pub use embedded::Embedded;
 pub(crate) use identity::OwnHosts;
 #[cfg(feature = "tokio")]
 pub(crate) use membership::check_history;
+#[cfg(feature = "tokio")]
+pub(crate) use opening::find_segment_size;
 pub use probe::PopProbe;
 #[cfg(feature = "tokio")]
 pub(crate) use runs::Watched;

@@ -27,7 +27,7 @@ use crate::store::deduplication::Windows;
 use crate::store::epoch::EpochFile;
 use crate::store::recovery::{self, LogOwner};
 use crate::store::tier::Origin;
-use crate::store::{paths, Opened};
+use crate::store::{paths, segment_size, Opened};
 
 /// The config files, each with what it holds.
 pub(super) struct ConfigFiles {
@@ -54,7 +54,8 @@ pub(super) enum Start {
 /// Such a store lacks a part of its log or its tables.
 pub(super) fn refuse_unfinished_restore(env: &Env, config: &BrokerConfig) -> Result<()> {
     let root = Path::new(&config.store_path_root_dir);
-    let is_unfinished = env.disk.exists(&paths::restoring(root));
+    let is_unfinished =
+        [paths::restoring(root), root.join(paths::RESTORING_GROUPS)].iter().any(|it| env.disk.exists(it));
     anyhow::ensure!(
         !is_unfinished,
         "the restore into {} was not finished: run the same `metaq store restore` again",
@@ -75,16 +76,29 @@ pub(super) fn refuse_open_copy(env: &Env, settings: &BrokerSettings) -> Result<(
     Ok(())
 }
 
+/// Fills in the segment size of a store that decides it. Reads only.
+pub(crate) fn find_segment_size(env: &Env, settings: &mut BrokerSettings) -> Result<()> {
+    let options = store_options(&settings.config, env);
+    let found = segment_size::find(&env.disk, &options, settings.other_stores.0 + 1);
+    settings.config.mapped_file_size_commit_log = found.context("cannot find the store's segment size")?;
+    Ok(())
+}
+
 /// Reads the tables and recovers the store of the broker that clients reach at `advertised`.
 pub(super) async fn open(
     env: &Env,
     config: &BrokerConfig,
     advertised: SocketAddr,
     start: Start,
+    is_segment_size_open: bool,
 ) -> Result<(ConfigFiles, Opened)> {
     let owner = if is_slave(config) { LogOwner::Slave } else { LogOwner::Master };
     let admitted = recovery::admit(env, store_options(config, env), owner).await?;
     let mut tables = ConfigFiles::load(env, config)?;
+    let root = Path::new(&config.store_path_root_dir);
+    if is_segment_size_open || env.disk.exists(&segment_size::record_path(root)) {
+        segment_size::record(&env.disk, root, config.mapped_file_size_commit_log).await?;
+    }
     let mut opened = admitted.clone().open(env).await?;
     let mended = repair_at_start(env, config, advertised, &opened).await;
     if is_slave(config) {
@@ -98,6 +112,9 @@ pub(super) async fn open(
         opened = admitted.open(env).await?;
     }
     let Opened { store, writer, report, .. } = &mut opened;
+    if is_segment_size_open {
+        store.leave_segment_size_open();
+    }
     for repair in &report.repairs {
         tracing::warn!("{repair}");
     }

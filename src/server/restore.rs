@@ -164,7 +164,10 @@ impl Backups {
         let env = &self.env;
         let objects = self.objects.of(found.id).with_patience(PATIENCE);
         let backup = read(&objects, found.object).await?;
-        let options = store_options(&self.settings.config, env);
+        let mut options = store_options(&self.settings.config, env);
+        if self.settings.leaves_segment_size_open() {
+            options.segment_size = backup.segment_size;
+        }
         ensure!(
             backup.segment_size == options.segment_size,
             "the backup needs mappedFileSizeCommitLog={}, and the settings have {}",

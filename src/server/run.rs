@@ -51,6 +51,8 @@ pub(super) struct Setup {
     pub protection: Protection,
     pub authentication: Arc<SlaveAuthentication>,
     pub failover: Option<Failover>,
+    /// See [`BrokerSettings::leaves_segment_size_open`].
+    pub is_segment_size_open: bool,
     /// Why a member with failover cannot go on, such as a refusal by the controllers.
     pub failure: Published<Option<String>>,
 }
@@ -78,6 +80,10 @@ impl Run {
         let protection = setup.protection.clone();
         opening::refuse_unfinished_restore(env, &settings.config)?;
         opening::refuse_open_copy(env, &settings)?;
+        let is_size_open = setup.is_segment_size_open;
+        if is_size_open {
+            opening::find_segment_size(env, &mut settings)?;
+        }
         let objects = tier::open_objects(env, &settings)?;
         let (file, stage) = membership::settle(env, &mut settings).await?;
         let is_member = membership::is_member(stage);
@@ -111,9 +117,10 @@ impl Run {
                 failover.announce_opening(advertised.to_string(), env.rng.next_u64() >> 11);
                 let own = env.clone();
                 let config = config.clone();
-                offload(&*env.disk, async move { opening::open(&own, &config, advertised, start).await }).await?
+                offload(&*env.disk, async move { opening::open(&own, &config, advertised, start, is_size_open).await })
+                    .await?
             }
-            _ => opening::open(env, config, advertised, start).await?,
+            _ => opening::open(env, config, advertised, start, is_size_open).await?,
         };
         let (mut files, Opened { store, mut writer, dispatcher, .. }) = opened;
         let follower = tier::open_catalog(env, &settings, &mut writer, !role.is_slave()).await?;

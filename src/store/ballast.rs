@@ -27,7 +27,7 @@ impl Store {
     /// length of one that an earlier process made does not say that it has its blocks.
     pub(super) async fn keep_ballast(&self, space: Space) -> io::Result<()> {
         let bytes = self.ballast_bytes();
-        let is_wanted = (2 * bytes..SEGMENTS_LEFT * self.options.segment_size).contains(&space.available);
+        let is_wanted = (2 * bytes..SEGMENTS_LEFT * self.segment_size()).contains(&space.available);
         if !is_wanted || self.env.canary(Canary::NoBallast) || self.has_ballast.load(Ordering::Acquire) {
             return Ok(());
         }
@@ -59,6 +59,6 @@ impl Store {
     }
 
     fn ballast_bytes(&self) -> u64 {
-        BYTES_MAX.min(2 * self.options.segment_size)
+        BYTES_MAX.min(2 * self.segment_size())
     }
 }

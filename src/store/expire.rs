@@ -73,7 +73,7 @@ impl Store {
 
     /// Whether the oldest segment has to stay until the catalog changes.
     pub(super) fn waits_for_bucket(&self) -> bool {
-        self.tier.has_bucket() && self.tier.hold() < self.log.min() + self.options.segment_size
+        self.tier.has_bucket() && self.tier.hold() < self.log.min() + self.segment_size()
     }
 
     /// The segments, oldest first, up to the one that is being written.

@@ -19,7 +19,7 @@ impl Store {
             return Fitness::Refusing;
         }
         let (log, queues) = self.spaces();
-        let of_disk = policy.fitness([log, queues], self.options.segment_size);
+        let of_disk = policy.fitness([log, queues], self.segment_size());
         // The ages of segments come from the machine's clock, whatever the controllers say.
         match self.env.checked_clock.as_ref().and_then(|clock| clock.skew_ms()) {
             Some(_) => of_disk.max(Fitness::WrongClock),

@@ -58,6 +58,10 @@ pub struct Store {
     pub(crate) lite: Lite,
     /// The disk refused the space for a segment; for the next pass of retention.
     pub(crate) no_space: AtomicBool,
+    /// See [`Store::segment_size`].
+    pub(super) segment_size: AtomicU64,
+    /// See [`Store::may_change_segment_size`].
+    pub(super) is_segment_size_open: AtomicBool,
     /// See [`Store::await_successor`].
     pub(crate) successor: Mutex<Option<Fitness>>,
     /// This process has made the [`ballast`](super::ballast), and has shed none of it since.

@@ -49,6 +49,7 @@ mod records;
 pub mod recovery;
 pub mod retention;
 mod segment;
+pub(crate) mod segment_size;
 mod seldom;
 pub mod snapshot;
 mod state;

@@ -52,7 +52,7 @@ impl StoreOptions {
         StoreOptions {
             commit_log_dir: root.join("commitlog"),
             root,
-            segment_size: 1 << 30,
+            segment_size: super::segment_size::DEFAULT,
             queue_file_size: 6_000_000,
             index_slots: 5_000_000,
             index_entries: 20_000_000,

@@ -15,6 +15,9 @@ pub fn file_base(name: &str) -> Option<u64> {
     (name.len() == NAME_DIGITS && name.bytes().all(|b| b.is_ascii_digit())).then(|| name.parse().ok()).flatten()
 }
 
+/// Is in the first replica group's store until `metaq store restore --groups` has restored all of them.
+pub(crate) const RESTORING_GROUPS: &str = "restoringGroups";
+
 /// The consume queues' directory.
 pub fn consume_queue_dir(root: &Path) -> PathBuf {
     root.join("consumequeue")

@@ -9,6 +9,7 @@ use crate::support::{bodies, metaq, run, serve, set_flags, text, under_ulimit, P
 
 mod apache;
 mod bench;
+mod containers;
 mod defining;
 mod drifting;
 mod explaining;
@@ -29,6 +30,7 @@ mod retiring;
 mod rolling;
 mod saving;
 mod scripts;
+mod segments;
 mod sending;
 mod serving;
 mod transactions;

@@ -247,7 +247,7 @@ read_only: [
   acl check, acl list, broker lag, broker producers, broker remaining, cluster changes, cluster config, cluster export,
   cluster groups, cluster health, cluster kv list, cluster list, cluster may-stop, cluster stats, dlq export, dlq list, dlq show,
   group explain, group lag, group list, group producers, group show, message explain, message find, message search,
-  message show, message trace, message waiting, offset entries, offset search, tier check, tier status, topic brokers,
+  message show, message trace, message waiting, offset entries, offset search, ready, tier check, tier status, topic brokers,
   topic list, topic lite, topic show, topic stats, txn list, txn show, user list, user top]
 
 excused:

@@ -1,5 +1,8 @@
 //! Members lose what they had.
 
+use std::sync::Arc;
+
+use futures::FutureExt;
 use metaq::proto::remoting::own_request;
 
 use super::drafts::{after, at, cluster, frames, kill, load, power_cut};
@@ -7,8 +10,11 @@ use super::steps;
 use crate::draft::Draft;
 use crate::faults::role::{LAST_SLAVE, MASTER, SLAVE};
 use crate::faults::{Fault, GroupFault, WireFault};
-use crate::scenarios::Scenario;
+use crate::plan::Plan;
+use crate::scenarios::{Scenario, Verdict};
+use crate::stage::Stage;
 use crate::triggers::Moment;
+use crate::world::World;
 
 const LOST: &str = "a member lost synced data";
 
@@ -87,4 +93,36 @@ fn damaged(draft: &mut Draft) {
             at(draft, when, Fault::Group(GroupFault::DiskEmptied { machine: master, down_us }));
         }
     }
+}
+
+const SIZE_TAKEN: &str = "an empty slave took its master's segment size";
+
+pub const SEGMENT_SIZE: Scenario = Scenario {
+    play: |world, plan| without_segment_size(world, plan).boxed_local(),
+    ..Scenario::new(
+        "failover_segment_size",
+        "a member on a new disk has to learn the segment size, and loses power meanwhile",
+        new_disk,
+    )
+}
+.reaches(SIZE_TAKEN);
+
+fn new_disk(draft: &mut Draft) {
+    let mut random = load(cluster(draft), 5).random("story");
+    draft.set("mappedFileSizeCommitLog", 16_384).sizes(300..=1_500);
+    let member = draft.plan().members_of(0).remove(0);
+    let when = random.between(0, 1_000);
+    at(draft, when, Fault::Group(GroupFault::DiskEmptied { machine: member.clone(), down_us: 10_000 }));
+    let cut = power_cut(&member, random.between(1, 100));
+    after(draft, (when, 5_000), Moment::Mark(SIZE_TAKEN.to_owned()), 1, random.below(5_000), cut);
+    at(draft, when + random.between(4_000, 5_000), kill(MASTER, random.between(10, 1_000)));
+}
+
+/// The first member lacks the setting from its second start on, which is that on the new disk.
+async fn without_segment_size(world: World, plan: Arc<Plan>) -> Verdict {
+    let stage = Stage::start(&world, &plan).await?;
+    stage.machines().without_segment_size.insert(stage.members[0][0]);
+    let workload = stage.begin();
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }

@@ -1,4 +1,4 @@
-//! Clients behind a load balancer, which their routes name as the group's service address.
+//! Clients behind a load balancer, which their routes name as the group's service address or outside address.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,6 +30,7 @@ const FAULT_MS: u64 = 11_000;
 const PROBE_EVERY: Duration = Duration::from_millis(500);
 const PROBE_LIMIT: Duration = Duration::from_secs(1);
 const FAILURES_MAX: u32 = 2;
+const OUTSIDE_PORT: u16 = 9877;
 
 pub const FOLLOWING: Scenario = Scenario {
     play: |world, plan| play(world, plan, true).boxed_local(),
@@ -40,6 +41,16 @@ pub const FOLLOWING: Scenario = Scenario {
 pub const BALANCED: Scenario = Scenario {
     play: |world, plan| play(world, plan, false).boxed_local(),
     ..Scenario::new("failover_balanced", "a balancer without checks uses all members, also a silent master", silent)
+}
+.reaches("another master was elected");
+
+pub const OUTSIDE: Scenario = Scenario {
+    play: |world, plan| play_outside(world, plan).boxed_local(),
+    ..Scenario::new(
+        "failover_outside",
+        "one client uses the outside port and a balancer, and the others neither",
+        silent,
+    )
 }
 .reaches("another master was elected");
 
@@ -69,15 +80,35 @@ async fn play(world: World, plan: Arc<Plan>, follows_master: bool) -> Verdict {
         world.spawn(node, watch_routes(world.clone(), node, nameserver, address.clone()));
     }
     let workload = stage.begin();
-    goes_on(&stage).await?;
+    goes_on(&stage, &stage.nameservers()).await?;
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
+}
+
+async fn play_outside(world: World, plan: Arc<Plan>) -> Verdict {
+    let node = world.add_node("balancer");
+    let mut plan = (*plan).clone();
+    let address = format!("{}:{BROKER_PORT}", world.ip(node));
+    let layout = plan.failover.get_or_insert_default();
+    layout.members.insert("outsideAddress".to_owned(), address.clone());
+    layout.controllers.insert("outsidePort".to_owned(), OUTSIDE_PORT.to_string());
+    let stage = Stage::start(&world, &Arc::new(plan)).await?;
+    Balancer::start(&stage, node);
+    let outside =
+        Vec::from_iter(stage.clients.nameservers.iter().map(|it| format!("{}:{OUTSIDE_PORT}", world.ip(*it))));
+    for nameserver in &outside {
+        world.spawn(node, watch_routes(world.clone(), node, nameserver.clone(), address.clone()));
+    }
+    let workload = stage.begin();
+    goes_on(&stage, &outside).await?;
     stage.heal(&workload).await?;
     stage.judge(&workload).await
 }
 
 /// Sends until the faults end. Like Java's client, it leaves a connection only if that closes or a request times out.
-async fn goes_on(stage: &Stage) -> Verdict {
+async fn goes_on(stage: &Stage, nameservers: &[String]) -> Verdict {
     let world = &stage.world;
-    let mut producer = Producer::new(world.clone(), stage.clients.admin, &stage.nameservers(), TOPIC);
+    let mut producer = Producer::new(world.clone(), stage.clients.admin, nameservers, TOPIC);
     let mut acknowledged = world.now();
     while world.now() < world.began() + stage.plan.faults_end() {
         let is_stored = producer.send(&Send { message: world.next_message(), bytes: 20, ..Send::default() }).await;

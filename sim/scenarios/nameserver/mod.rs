@@ -7,6 +7,7 @@ pub(crate) mod nameservers;
 mod pretender;
 mod route_changes;
 mod route_model;
+pub(crate) mod shared_name;
 pub(crate) mod silences;
 mod whole_routes;
 
@@ -22,6 +23,7 @@ pub const SUBJECT: Subject = Subject {
         (lockstep::MODEL, 6),
         (route_changes::CHANGES, 6),
         (goodbyes::GOODBYES, 2),
+        (shared_name::SHARED_NAME, 1),
     ],
 };
 

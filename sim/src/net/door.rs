@@ -212,8 +212,7 @@ impl Net for SimNet {
                 self.network.agenda.sleep(delay).await;
             }
             self.life.check()?;
-            let (ip, _) = self.network.lock().look_up(self.node, host)?;
-            Ok(vec![ip])
+            self.network.lock().addresses_of(self.node, host)
         })
     }
 

@@ -8,13 +8,15 @@ use std::time::Duration;
 use super::network::{Inner, Network};
 use crate::world::NodeId;
 
-/// What is wrong with the name service.
+/// What is wrong with the name service, or unusual.
 #[derive(Default)]
 pub(super) struct NameFaults {
     /// How long `Net::resolve` takes.
     pub(super) delay: Duration,
     /// The name of the first machine leads to the second.
     misled: BTreeMap<NodeId, NodeId>,
+    /// Names that lead to several machines.
+    shared: BTreeMap<String, Vec<NodeId>>,
 }
 
 impl Network {
@@ -22,6 +24,12 @@ impl Network {
     pub fn slow_names(&self, delay: Duration) {
         self.trace.note(NodeId::WORLD, "names slow", &[delay.as_millis() as u64], "");
         self.lock().names.delay = delay;
+    }
+
+    /// `name` leads to all these machines, until [`Network::heal`].
+    pub fn share_name(&self, name: &str, nodes: &[NodeId]) {
+        self.trace.note(NodeId::WORLD, "name shared", &[nodes.len() as u64], name);
+        self.lock().names.shared.insert(name.to_owned(), nodes.to_vec());
     }
 
     /// The name of `node` leads to the machine `to`, until [`Network::heal`].
@@ -32,6 +40,14 @@ impl Network {
 }
 
 impl Inner {
+    /// All addresses that `name` means on `node`.
+    pub(super) fn addresses_of(&self, node: NodeId, name: &str) -> io::Result<Vec<IpAddr>> {
+        match self.names.shared.get(name) {
+            Some(owners) => Ok(owners.iter().map(|owner| self.hosts[owner].ip.into()).collect()),
+            None => Ok(vec![self.look_up(node, name)?.0]),
+        }
+    }
+
     /// The address that `name` means on `node`, and the machine that has it.
     pub(super) fn look_up(&self, node: NodeId, name: &str) -> io::Result<(IpAddr, NodeId)> {
         let not_found = |reason: &str| io::Error::new(io::ErrorKind::NotFound, format!("{reason} for {name}"));

@@ -7,12 +7,15 @@ use super::replica::{End, Following};
 use crate::proto::ha::switch::MasterHandshake;
 use crate::store::epoch::Epochs;
 use crate::store::fetched::Fetched;
+use crate::store::StoreOptions;
 
 impl Following {
     /// Fetches the lost segments over `link`, after the two logs were reconciled. Only a failure of the connection
     /// leads to another attempt at the same master.
     pub(super) async fn fetch_lost(&self, link: MasterLink<'_>) -> Result<(), End> {
-        let fetched = Fetched::of(&self.ha.env().disk, self.ha.store().options());
+        let options =
+            StoreOptions { segment_size: self.ha.store().segment_size(), ..self.ha.store().options().clone() };
+        let fetched = Fetched::of(&self.ha.env().disk, &options);
         match link.fetch_before(self.lost_before.load(Ordering::Relaxed), &fetched).await {
             Ok(0) => {}
             Ok(bytes) => {

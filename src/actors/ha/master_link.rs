@@ -102,7 +102,7 @@ impl<'a> MasterLink<'a> {
         }
         let task = self.task;
         let began = self.task.now();
-        self.follower.begin(at, None, task.ha.store().options().segment_size, began, &mut self.out);
+        self.follower.begin(at, None, task.ha.store().segment_size(), began, &mut self.out);
         while !own.is_empty() {
             let taken = self.follower.take(&mut self.log)?;
             if taken.begins_at.is_some() {
@@ -127,7 +127,7 @@ impl<'a> MasterLink<'a> {
     /// Downloads the master's log below `end` into `fetched`, and returns the number of bytes. Nothing is appended.
     pub(super) async fn fetch_before(mut self, end: u64, fetched: &Fetched) -> Result<u64, End> {
         let task = self.task;
-        self.follower.begin(0, None, task.ha.store().options().segment_size, task.now(), &mut self.out);
+        self.follower.begin(0, None, task.ha.store().segment_size(), task.now(), &mut self.out);
         let mut at = 0;
         let mut written = 0;
         loop {
@@ -179,7 +179,7 @@ impl<'a> MasterLink<'a> {
             self.log.extend(&[0]);
             end = 1;
         }
-        let segment_size = store.options().segment_size;
+        let segment_size = store.segment_size();
         self.follower.begin(end, task.ha.epochs().last(), segment_size, now, &mut self.out);
         task.tell(FollowState::Following);
         let mut reported = end;
@@ -275,7 +275,7 @@ impl<'a> MasterLink<'a> {
 
     /// Appends the master's corrupt bytes from `at` up to the next valid record. Does nothing until that has arrived.
     async fn take_damaged(&mut self, at: PhysicalOffset) -> Result<(), End> {
-        let segment_size = self.task.ha.store().options().segment_size;
+        let segment_size = self.task.ha.store().segment_size();
         let in_file = segment_size - at.0 % segment_size;
         let Some(len) = next_record(self.log.bytes(), at.0, in_file) else { return Ok(()) };
         tracing::error!(

@@ -1,10 +1,14 @@
 //! Reconciles the log of a slave with that of its master, before anything is copied.
 
+use std::io;
 use std::sync::Arc;
 
 use super::master_link::{Compared, MasterLink};
 use super::replica::{End, Following, CONNECT_LIMIT};
 use crate::actors::log_writer::Change;
+use crate::config::broker::SEGMENT_SIZE_KEY;
+use crate::config::properties;
+use crate::env::Canary;
 use crate::ha::follower::Protocol;
 use crate::net::{connect, NoRequests, OwnedConnection};
 use crate::proto::body::{from_slice, KvTable};
@@ -12,7 +16,7 @@ use crate::proto::ha::switch::{Epoch, MasterHandshake};
 use crate::proto::remoting::{request, response, Command};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::{Epochs, Parting};
-use crate::store::StoreError;
+use crate::store::{segment_size, StoreError};
 
 /// Bytes at the end of a log without epochs that are compared with the master's.
 const COMPARED_BYTES: u64 = 64 << 10;
@@ -97,10 +101,11 @@ impl Following {
         if end == 0 {
             // Drop any saved epoch: none describes what an Apache master sends.
             self.truncate_to(PhysicalOffset(0), &[]).await?;
+            self.take_segment_size().await?;
         }
         let Some((oldest, newest)) = self.extent().await else {
             // At a segment's end, the master may have deleted all that could be compared and still have what comes next.
-            if !end.is_multiple_of(store.options().segment_size) {
+            if !end.is_multiple_of(store.segment_size()) {
                 self.compare_tails(Protocol::Plain).await?;
             }
             return Ok(begin < end);
@@ -115,7 +120,7 @@ impl Following {
                 "this log ends at {end}, and the master has nothing before {oldest}: {anew}"
             )));
         }
-        if end < oldest && oldest.is_multiple_of(store.options().segment_size) {
+        if end < oldest && oldest.is_multiple_of(store.segment_size()) {
             self.operate(Change::BeginAnew(PhysicalOffset(oldest))).await?;
         }
         if end > oldest {
@@ -129,7 +134,7 @@ impl Following {
     async fn compare_tails(&self, protocol: Protocol) -> Result<(), End> {
         let store = self.ha.store();
         let end = store.end().0;
-        let last_file = end.saturating_sub(1) / store.options().segment_size * store.options().segment_size;
+        let last_file = end.saturating_sub(1) / store.segment_size() * store.segment_size();
         // Asked for position 0, an Apache master would start at its newest segment.
         let from = end.saturating_sub(COMPARED_BYTES).max(last_file).max(1);
         let mut own = Vec::new();
@@ -148,15 +153,46 @@ impl Following {
 
     /// Asks the master where its log begins and ends. `None` if the request fails.
     async fn extent(&self) -> Option<(u64, u64)> {
-        let env = self.ha.env();
-        let address = self.master.address.as_ref()?;
-        let connection = OwnedConnection(connect(env, address, Arc::new(NoRequests), CONNECT_LIMIT).await.ok()?);
-        let question = Command::request(request::GET_BROKER_RUNTIME_INFO);
-        let answer = connection.call(&*env.clock, question, CONNECT_LIMIT).await;
-        let answer = answer.ok().filter(|answer| answer.code == response::SUCCESS)?;
-        let table = from_slice::<KvTable>(&answer.body).ok()?.table;
+        let answer = self.ask_master(request::GET_BROKER_RUNTIME_INFO).await.ok()??;
+        let table = from_slice::<KvTable>(&answer).ok()?.table;
         let number = |key: &str| table.get(key)?.parse().ok();
         Some((number("commitLogMinOffset")?, number("commitLogMaxOffset")?))
+    }
+
+    /// Gives an empty log its master's segment size, unless a setting has fixed the size.
+    pub(super) async fn take_segment_size(&self) -> Result<(), End> {
+        let store = self.ha.store();
+        if !store.may_change_segment_size() || self.ha.env().canary(Canary::SlaveKeepsSegmentSize) {
+            return Ok(());
+        }
+        let settings = self.ask_master(request::GET_BROKER_CONFIG).await?.unwrap_or_default();
+        let mut settings = properties::parse(&String::from_utf8_lossy(&settings)).into_iter();
+        let told = settings.find(|(key, _)| key == SEGMENT_SIZE_KEY).and_then(|(_, size)| size.parse().ok());
+        let size = told.filter(|size| segment_size::is_valid(*size)).unwrap_or(segment_size::DEFAULT);
+        if size != store.segment_size() {
+            // It may have created a segment while it was a master.
+            self.operate(Change::BeginAnew(PhysicalOffset(0))).await?;
+            store.set_segment_size(size).await.map_err(End::SegmentSize)?;
+            crate::sometimes!("an empty slave took its master's segment size");
+            tracing::info!(size, "this empty store takes its master's mappedFileSizeCommitLog");
+        }
+        Ok(())
+    }
+
+    /// The body of the master's response. `None` if it cannot be asked: its address is unknown, or it denies this slave the right.
+    async fn ask_master(&self, code: i32) -> io::Result<Option<Vec<u8>>> {
+        let env = self.ha.env();
+        let Some(address) = &self.master.address else { return Ok(None) };
+        let connection = OwnedConnection(connect(env, address, Arc::new(NoRequests), CONNECT_LIMIT).await?);
+        let answer =
+            connection.call(&*env.clock, Command::request(code), CONNECT_LIMIT).await.map_err(io::Error::other)?;
+        match answer.code {
+            response::SUCCESS => Ok(Some(answer.body)),
+            response::NO_PERMISSION | response::REQUEST_CODE_NOT_SUPPORTED => Ok(None),
+            // Apache's ACL 1.0 denies with this code. A member gives it while it reopens its store.
+            response::SYSTEM_ERROR if self.followed.is_none() => Ok(None),
+            refusal => Err(io::Error::other(format!("it refuses request {code} with code {refusal}"))),
+        }
     }
 
     /// Truncates the log at `at`, and drops the epochs from there on.

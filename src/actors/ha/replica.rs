@@ -220,6 +220,8 @@ pub(super) enum End {
     Epochs(#[from] ConfigSaveError),
     #[error("cannot write a lost segment: {0}")]
     Fetched(io::Error),
+    #[error("cannot record the master's segment size: {0}")]
+    SegmentSize(io::Error),
     #[error("a record has more than {RECORD_BYTES_MAX} bytes")]
     TooLarge,
     #[error("the log writer has stopped")]
@@ -336,6 +338,7 @@ impl Following {
             Protocol::Switch => {
                 let handshake = link.handshake().await?;
                 self.reconcile(&handshake).await?;
+                self.take_segment_size().await?;
                 self.complete_epochs(&handshake).await?;
                 if self.lost_before.load(Ordering::Relaxed) > 0 {
                     self.fetch_lost(link).await?;

@@ -294,7 +294,7 @@ impl LogView for HaState {
     }
 
     fn segment_size(&self) -> u64 {
-        self.0.store.options().segment_size
+        self.0.store.segment_size()
     }
 }
 

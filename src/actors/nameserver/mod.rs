@@ -6,6 +6,7 @@
 
 mod files;
 mod guard;
+mod ports;
 mod service;
 mod shedder;
 
@@ -20,6 +21,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
 use self::files::{Files, Lock};
+use self::ports::Ports;
 use self::service::NameServerService;
 use self::shedder::Shedder;
 use super::controller::{ControllerHandle, Observer, Options, Setup};
@@ -29,22 +31,20 @@ use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
 use crate::config::security::SecurityConfig;
 use crate::env::{spawn, spawn_actor, Canary, ConnectionId, Env, Millis, TaskScope};
-use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer};
+use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer, Side};
 use crate::net::tls::Expiry;
-use crate::net::{Charge, ConnectionHandle, Gauge, ListenerHandle, ListenerOptions};
+use crate::net::{Charge, ConnectionHandle, Gauge, ListenerHandle};
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
 use crate::proto::remoting::{request, response, Command, Head, Response, Serialization};
 
 /// While the budget for unwritten responses is exhausted, a response above this size is replaced by SYSTEM_BUSY.
 const SHORT_RESPONSE_BYTES: usize = 1024;
-/// How long a shutdown waits for connections to write their last responses.
-const DRAIN_LIMIT: Duration = Duration::from_secs(2);
 
 /// A running NameServer.
 pub struct NameServerHandle {
     actor: ActorRef<NameServerMessage>,
-    listener: ListenerHandle,
+    ports: Ports<ListenerHandle>,
     controller: Option<ControllerHandle>,
     pub(crate) security: Security,
     tasks: TaskScope,
@@ -121,9 +121,9 @@ impl NameServerHandle {
         let (files, kv, _lock) = Files::open(env, &settings, data).await?;
         let site = Site { folder: files.folder(), names: vec![address.ip().to_string()], member_cas: "" };
         let security = Security::open(env, security, site).await?;
-        let listener = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
+        let ports = Ports::bind(env, address, config.outside_port).await?;
         // GET_NAMESRV_CONFIG reports the address in use.
-        let bound = listener.local_addr()?;
+        let bound = ports.inside.local_addr()?;
         let settings =
             NameServerSettings { bind_address: bound.ip().to_string(), listen_port: bound.port(), ..settings };
         let scan_every = Duration::from_millis(settings.scan_not_active_broker_interval.max(100));
@@ -156,13 +156,14 @@ impl NameServerHandle {
             scan_every,
             more_settings,
             expiry,
+            has_outside_port: ports.outside.is_some(),
             controller: controller.clone(),
         };
         let actor = spawn_actor(NameServerActor, arguments, None).await?;
         let shedder = Shedder::start(env, controller.clone(), config.close_clients_beside_master);
-        let service = Arc::new(NameServerService::new(actor.clone(), controller.clone(), shedder, &security));
-        let listener = match ListenerHandle::serve(env, listener, service, ListenerOptions::default()).await {
-            Ok(listener) => listener,
+        let service = NameServerService::new(actor.clone(), controller.clone(), shedder, &security);
+        let ports = match ports.serve(env, service).await {
+            Ok(ports) => ports,
             Err(error) => {
                 actor.stop(None);
                 if let Some(controller) = controller {
@@ -171,12 +172,17 @@ impl NameServerHandle {
                 return Err(error);
             }
         };
-        Ok(NameServerHandle { actor, listener, controller, security, tasks: TaskScope::current(), _lock })
+        Ok(NameServerHandle { actor, ports, controller, security, tasks: TaskScope::current(), _lock })
     }
 
     /// The address on which the NameServer listens.
     pub fn address(&self) -> SocketAddr {
-        self.listener.address()
+        self.ports.inside.address()
+    }
+
+    /// Where clients get routes with the brokers' outside addresses; `None` without `outsidePort`.
+    pub fn outside_address(&self) -> Option<SocketAddr> {
+        self.ports.outside.as_ref().map(ListenerHandle::address)
     }
 
     /// The controller that runs in this NameServer; `None` if no peers are configured.
@@ -196,7 +202,7 @@ impl NameServerHandle {
             // The error is the failure of a task, which is logged already.
             let _ = self.tasks.run(&*self.security.env.clock, Box::pin(controller.stop())).await;
         }
-        self.listener.drain(DRAIN_LIMIT).await;
+        self.ports.drain().await;
         self.actor.stop(None);
     }
 }
@@ -229,6 +235,7 @@ pub enum NameServerMessage {
 /// A remoting request, copied out of its connection's read buffer.
 pub struct Request {
     connection: ConnectionId,
+    side: Side,
     code: i32,
     serialization: Serialization,
     header: Vec<u8>,
@@ -279,6 +286,7 @@ struct Arguments {
     scan_every: Duration,
     more_settings: String,
     expiry: Arc<Expiry>,
+    has_outside_port: bool,
     controller: Option<ControllerHandle>,
 }
 
@@ -293,6 +301,7 @@ struct State {
     /// The [`ControllerConfig`] as a properties text, unless it is the default.
     more_settings: String,
     expiry: Arc<Expiry>,
+    has_outside_port: bool,
     controller: Option<ControllerHandle>,
 }
 
@@ -306,7 +315,8 @@ impl Actor for NameServerActor {
         myself: ActorRef<Self::Msg>,
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        let Arguments { env, rules, files, scan_every, more_settings, expiry, controller } = arguments;
+        let Arguments { env, rules, files, scan_every, more_settings, expiry, has_outside_port, controller } =
+            arguments;
         myself.send_interval(scan_every, || NameServerMessage::Scan);
         Ok(State {
             env,
@@ -316,6 +326,7 @@ impl Actor for NameServerActor {
             connections: BTreeMap::new(),
             more_settings,
             expiry,
+            has_outside_port,
             controller,
         })
     }
@@ -360,7 +371,7 @@ impl State {
         match Head::parse(request.serialization, &request.header) {
             Ok(head) if head.code == request::GET_NAMESRV_CONFIG => {
                 let mut response = Response::success();
-                let warnings = self.expiry.warnings();
+                let warnings = self.warnings(request.side);
                 if !warnings.is_empty() {
                     response.remark = Some(warnings.join("; "));
                 }
@@ -371,10 +382,26 @@ impl State {
                 if let Some(controller) = self.controller.as_ref().filter(|_| names_template()) {
                     self.rules.set_managed_groups(controller.managed_groups());
                 }
-                self.rules.handle(now(&self.env), request.connection, &head, &request.body, effects)
+                let now = now(&self.env);
+                let for_outside =
+                    (request.side == Side::Outside).then(|| self.rules.handle_outside(now, &head)).flatten();
+                for_outside.unwrap_or_else(|| self.rules.handle(now, request.connection, &head, &request.body, effects))
             }
             Err(error) => Response::error(response::SYSTEM_ERROR, error.to_string()),
         }
+    }
+
+    /// What `metaq cluster health` shows in this NameServer's row.
+    fn warnings(&self, side: Side) -> Vec<String> {
+        let mut warnings = self.expiry.warnings();
+        if self.has_outside_port {
+            warnings.extend(self.rules.routes().outside_warnings());
+        }
+        if side == Side::Outside && self.controller.is_some() {
+            warnings
+                .push("this is its outside port, so findings about members may be wrong: check from inside".to_owned());
+        }
+        warnings
     }
 
     /// Applies the effects on connections: closes them, or notifies brokers of their group's new lowest broker id.

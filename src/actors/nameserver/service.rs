@@ -18,7 +18,7 @@ use crate::actors::controller::{service as controller_service, ControllerHandle}
 use crate::actors::security::Security;
 use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
 use crate::env::{BoxFuture, ConnectionId, ConnectionSlot, Party, Stream};
-use crate::nameserver::{Freshness, GROUP_ID};
+use crate::nameserver::{Freshness, Side, GROUP_ID};
 use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
 use crate::proto::remoting::{
     encode_response, own_request, request, response, Head, RawFrame, Response, Serialization,
@@ -34,7 +34,9 @@ const REQUEST_BYTES: usize = 256;
 /// The limit on response bytes that wait for peers to read them.
 const UNWRITTEN_BYTES_MAX: usize = 64 << 20;
 
+#[derive(Clone)]
 pub(super) struct NameServerService {
+    side: Side,
     actor: ActorRef<NameServerMessage>,
     controller: Option<ControllerHandle>,
     shedder: Option<Arc<Shedder>>,
@@ -89,6 +91,7 @@ impl NameServerService {
     ) -> NameServerService {
         let bounds = BudgetOptions { unwritten_bytes_max: UNWRITTEN_BYTES_MAX, ..BudgetOptions::default() };
         NameServerService {
+            side: Side::Inside,
             actor,
             flow: ByteBudget::new(REQUEST_BYTES_MAX),
             budget: Budget::new(&security.env.clock, bounds),
@@ -97,6 +100,20 @@ impl NameServerService {
             controller,
             shedder,
         }
+    }
+
+    /// The front end of the outside port. Both ports share their budgets.
+    pub(super) fn outside(&self) -> NameServerService {
+        NameServerService { side: Side::Outside, ..self.clone() }
+    }
+
+    /// A broker that used the outside port would look for the others at their outside addresses.
+    fn refuse_server_outside(&self, head: &Head<'_>) -> Result<(), Response> {
+        if self.side == Side::Outside && is_between_servers(head) {
+            let remark = "this is the NameServer's outside port, which serves only clients; servers use its listenPort";
+            return Err(Response::error(response::NO_PERMISSION, remark));
+        }
+        Ok(())
     }
 
     /// Refuses the registration of a broker whose replica group id differs from the controller's for that broker name.
@@ -121,7 +138,7 @@ impl NameServerService {
         let is_new = std::mem::take(&mut connection.is_new);
         let may_be_server = is_new || matches!(head.code, request::REGISTER_BROKER | own_request::CONTROLLER_HEARTBEAT);
         let is_server = || self.guard.as_ref().map_or_else(|| is_between_servers(head), |it| it.is_member(head, body));
-        if may_be_server && is_server() {
+        if self.side == Side::Inside && may_be_server && is_server() {
             slot.claim(Party::Cluster, true);
             connection.slot = None;
         } else if is_new {
@@ -133,6 +150,7 @@ impl NameServerService {
     fn prepare(
         &self,
         connection: ConnectionId,
+        side: Side,
         code: i32,
         frame: &RawFrame<'_>,
         permit: Permit,
@@ -142,7 +160,7 @@ impl NameServerService {
         let serialization = frame.serialization;
         let header = frame.header.to_vec();
         let body = frame.body.to_vec();
-        let request = Request { connection, code, serialization, header, body, reply, _permit: permit };
+        let request = Request { connection, side, code, serialization, header, body, reply, _permit: permit };
         (NameServerMessage::Request(request), async { answered.await.ok() })
     }
 }
@@ -201,6 +219,7 @@ impl Service for NameServerService {
             if let Some(refusal) = self.controller.as_ref().and_then(|_| apache::refusal(head.code)) {
                 return Err(refusal);
             }
+            self.refuse_server_outside(head)?;
             self.refuse_foreign_group(head)?;
             let verdict = self.guard.as_ref().map(|guard| (guard, guard.judge(connection.peer, head, frame)));
             let check = match verdict {
@@ -214,7 +233,7 @@ impl Service for NameServerService {
                     Some((
                         Arc::clone(guard),
                         access_check,
-                        self.prepare(connection.id, code, &lookup, acquire(frame.len)?),
+                        self.prepare(connection.id, Side::Inside, code, &lookup, acquire(frame.len)?),
                     ))
                 }
             };
@@ -228,7 +247,7 @@ impl Service for NameServerService {
                 return Ok((check, Job::Controller(response.boxed())));
             }
             if !controller_service::handles(head.code) {
-                let (request, response) = self.prepare(connection.id, head.code, frame, permit);
+                let (request, response) = self.prepare(connection.id, self.side, head.code, frame, permit);
                 return Ok((check, Job::Routes(request, response)));
             }
             let controller = self.controller.clone().ok_or_else(controller_service::absent)?;

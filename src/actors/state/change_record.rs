@@ -112,7 +112,7 @@ impl Log {
                     Ok(None) | Err(_) => history.has_dropped = true,
                 }
                 *next = QueueOffset(offset.0 + 1);
-                history.trim(since, bytes_max(self.store.options().segment_size));
+                history.trim(since, bytes_max(self.store.segment_size()));
             }
             history.trim(since, usize::MAX);
         }
@@ -127,7 +127,7 @@ impl Log {
         let topic = SystemTopic::open(&self.store, CHANGES_TOPIC, queue_id, self.node.advertised)?;
         let mut batch = AppendBatch { makes_room: queue_id == ADMINISTRATORS, ..AppendBatch::default() };
         for change in changes {
-            let body = encode(change, bytes_max(self.store.options().segment_size) / 4);
+            let body = encode(change, bytes_max(self.store.segment_size()) / 4);
             topic.append_to(&mut batch, change.time, &body, "")?;
         }
         Ok(batch)

@@ -59,7 +59,7 @@ pub(crate) fn expire(log: &Log, tables: &Tables) -> Result<(), StoreError> {
     }
     let ended = over(log, tables);
     let record_incarnations =
-        RECORD_INCARNATIONS_MAX.min(log.store.options().segment_size as usize / 4 / Ends::INCARNATION_BYTES);
+        RECORD_INCARNATIONS_MAX.min(log.store.segment_size() as usize / 4 / Ends::INCARNATION_BYTES);
     for incarnations in ended.chunks(record_incarnations) {
         // If it is not stored, the next pass finds the same incarnations.
         drop(log.writer.append(record_of(log, &Ends(incarnations.to_vec()))?, false));

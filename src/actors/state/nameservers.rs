@@ -33,13 +33,14 @@ impl NameServers {
 
     /// The NameServers that `config` names, in its order. Connections to any others are closed.
     pub(crate) fn all(&self, config: &BrokerConfig) -> Vec<Arc<Remote>> {
+        let addresses = self.env.servers_of(config.name_servers());
         let mut remotes = lock(&self.remotes);
-        remotes.retain(|known, _| config.name_servers().any(|address| address == known));
+        remotes.retain(|known, _| addresses.contains(known));
         let remote = |address: &str| {
             let new = || Arc::new(Remote::new(&self.env, address, RemoteLimits::connect_within(Self::LIMIT)));
             Arc::clone(remotes.entry(address.to_owned()).or_insert_with(new))
         };
-        config.name_servers().map(remote).collect()
+        addresses.iter().map(String::as_str).map(remote).collect()
     }
 
     /// Tries one NameServer after the other, beginning with the one that succeeded last. The error is the last one's.

@@ -73,7 +73,7 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
     }
     let nameservers: Vec<String> = match &controllers {
         Some(all) => all.voters().map(|voter| voter.address.clone()).collect(),
-        None => cluster.admin.nameservers().to_vec(),
+        None => cluster.admin.nameservers(),
     };
     let probes = nameservers.iter().map(|address| responds(cluster, cluster.admin.nameserver_settings(address)));
     let (survey, responses) = join(survey_of(cluster, &table, ready(controllers)), join_all(probes)).await;

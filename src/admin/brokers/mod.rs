@@ -244,7 +244,8 @@ pub async fn master(cluster: &Cluster, broker: &str) -> Result<(String, String)>
 }
 
 fn host(address: &str) -> &str {
-    address.trim_start_matches('/').rsplit_once(':').map_or(address, |(host, _)| host)
+    let without_name = address.rsplit_once('/').map_or(address, |(_, at)| at);
+    without_name.rsplit_once(':').map_or(address, |(host, _)| host)
 }
 
 /// `0 B`, or `1.5 KiB, 2 s`; REP-7: what is not known is said so.

@@ -10,6 +10,7 @@ pub mod generate;
 pub mod group;
 pub mod message;
 pub mod offset;
+pub mod ready;
 pub mod send;
 pub mod store;
 pub mod tail;

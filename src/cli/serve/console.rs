@@ -54,7 +54,7 @@ pub fn run(ConsoleArgs { http_cert, http_key, mut http, login }: ConsoleArgs) ->
         let http = Http::start(&real::env(), http, false, host, write_talk).await?;
         http.serve(login.nameservers().to_owned(), None, Vec::new());
         http.lines.iter().for_each(|line| say!("{line}"));
-        say!("ready");
+        super::announce_ready(None);
         stop.await?;
         Ok(ExitCode::SUCCESS)
     })

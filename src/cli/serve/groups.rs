@@ -2,7 +2,7 @@
 //! and has the gRPC port. Each of the others has a thread of its own.
 
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,18 +13,19 @@ use futures::channel::oneshot;
 use futures::future::{join_all, select, Either};
 use futures::lock::{Mutex, OwnedMutexGuard};
 
+use super::addresses::with_port;
 use super::failure::BrokerFailure;
 use super::retired::LateNews;
-use super::STOP_LIMIT;
+use super::{own_brokers, STOP_LIMIT};
 use crate::actors::state::Node;
 use crate::admin::failure::UsageError;
+use crate::cli::support::group_layout::{folder, name, GROUPS_MAX};
 use crate::cli::support::output::tell;
 use crate::config::broker::BrokerSettings;
 use crate::config::properties;
 use crate::env::{Env, Executor, Retry};
 use crate::server::{BrokerHandle, Watched};
 
-const GROUPS_MAX: u16 = 64;
 /// From the ports of one group to those of the next.
 const PORTS_BETWEEN: u16 = 100;
 /// The smallest share of a byte budget. It holds the largest frame four times.
@@ -37,19 +38,6 @@ pub struct GroupsArgs {
     #[arg(long, value_name = "N", default_value_t = 1, conflicts_with = "slaves")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(GROUPS_MAX)))]
     pub groups: u16,
-}
-
-/// `broker-a` is followed by `broker-b`, and `orders` by `orders-2`. Groups are counted from 1.
-pub fn name(first: &str, group: u16) -> String {
-    match first.strip_suffix("-a") {
-        _ if group == 1 => first.to_owned(),
-        Some(stem) if group <= 26 => format!("{stem}-{}", char::from(b'a' + (group - 1) as u8)),
-        stem => format!("{}-{group}", stem.unwrap_or(first)),
-    }
-}
-
-pub fn folder(data: &Path, group: u16) -> PathBuf {
-    data.join(format!("group-{group}"))
 }
 
 /// What a further group does not take from `--set`, as `key=value`.
@@ -81,8 +69,13 @@ pub fn place(settings: &mut BrokerSettings, first: &BrokerSettings, group: u16) 
     settings.config.listen_port = shifted(first.config.listen_port)?;
     settings.extra.advertised_port = shifted(first.extra.advertised_port)?;
     settings.extra.grpc_server_port = 0;
-    if let Some((host, port)) = first.extra.service_address.rsplit_once(':') {
-        settings.extra.service_address = format!("{host}:{}", shifted(port.parse()?)?);
+    for (own, of_first) in [
+        (&mut settings.extra.service_address, &first.extra.service_address),
+        (&mut settings.extra.outside_address, &first.extra.outside_address),
+    ] {
+        if !of_first.is_empty() {
+            *own = with_port(of_first, |port| Ok(shifted(port)?))?;
+        }
     }
     Ok(())
 }
@@ -164,6 +157,7 @@ impl GroupThread {
                 Ok(broker) => broker,
                 Err(error) => return drop(start.send(Err(error))),
             };
+            own_brokers::add(&own_env, &broker);
             if registers {
                 broker.registered().await;
             }
@@ -214,19 +208,5 @@ impl GroupThread {
         let GroupThread { stop, stopped, thread: _thread, .. } = self;
         drop(stop);
         stopped.await.unwrap_or(Ok(()))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn further_groups_are_named_after_the_first() {
-        let names = [("broker-a", 1), ("broker-a", 2), ("broker-a", 26), ("broker-a", 27), ("orders", 2)];
-        assert_eq!(
-            names.map(|(first, group)| name(first, group)),
-            ["broker-a", "broker-b", "broker-z", "broker-27", "orders-2"]
-        );
     }
 }

@@ -8,6 +8,7 @@ mod enforced;
 mod failure;
 pub mod groups;
 pub mod grpc;
+mod own_brokers;
 mod own_name;
 pub mod peers;
 mod retired;
@@ -15,6 +16,7 @@ pub mod secure;
 pub mod settings;
 mod slaves;
 mod supervision;
+pub mod temporary;
 pub mod up;
 
 use std::future::Future;
@@ -45,12 +47,13 @@ use crate::admin::failure::UsageError;
 use crate::admin::text::words;
 use crate::admin::Cluster;
 use crate::cli::support::connect::StandardError;
+use crate::cli::support::environment;
 use crate::cli::support::output::{say, start_logging, tell, write_talk};
 use crate::client::ClientOptions;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{real, spawn, Credentials, Env};
 use crate::http::{Host, Http, HttpArgs, Protection};
-use crate::server::{BrokerHandle, OwnHosts};
+use crate::server::{find_segment_size, BrokerHandle, OwnHosts};
 
 /// How long a stop may take before the process ends anyway; what is not flushed by then is recovered at the next start.
 const STOP_LIMIT: Duration = Duration::from_secs(30);
@@ -100,7 +103,7 @@ pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs
         let names = vec![address.ip().to_string()];
         let host = Host { security, folder, names, protection: Protection::Unknown(None), exporter: None };
         let http = Http::start(&env, http, false, host, write_talk).await?;
-        say!("nameserver  {}", nameserver.address());
+        print_nameserver(&nameserver);
         peers::announce(&controller);
         say!("data        {}", kv_config.parent().unwrap_or(&data).display());
         http.serve(reachable(nameserver.address()).to_string(), Some(&nameserver), Vec::new());
@@ -108,9 +111,9 @@ pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs
         let nameservers = peers::nameservers(&controller, reachable(nameserver.address()));
         enforced::announce(&enforced, None);
         if controller.peers().is_empty() {
-            say!("ready       try: metaq broker -n {nameservers}");
+            announce_ready(Some(format!("metaq broker -n {nameservers}")));
         } else {
-            say!("ready       try: {}", words!("metaq broker -n {} --set brokerName=broker-a --failover", nameservers));
+            announce_ready(Some(words!("metaq broker -n {} --set brokerName=broker-a --failover", nameservers)));
         }
         stop.await?;
         nameserver.stop().await;
@@ -147,6 +150,9 @@ pub fn broker(
             settings.prepare_failover().map_err(|reason| anyhow!("settings: {reason}"))?;
             GroupSettings::load_into(&real::env(), &mut settings)?;
         }
+        if settings.leaves_segment_size_open() {
+            find_segment_size(&real::env(), &mut settings)?;
+        }
         settings.to_properties().lines().for_each(|line| say!("{line}"));
         return Ok(ExitCode::SUCCESS);
     }
@@ -176,6 +182,7 @@ pub fn broker(
         let http = Http::start(&env, http, false, Host::of_broker(&settings, address)?, write_talk).await?;
         let grpc = grpc.listen(&env, &mut settings.extra, None).await?;
         let broker = BrokerHandle::start_with_grpc(&env, settings, address, grpc).await?;
+        own_brokers::add(&env, &broker);
         if let Some(secrets) = &secrets {
             secrets.remember(&env).await?;
         }
@@ -187,9 +194,9 @@ pub fn broker(
         enforced::announce(&security, Some(&access));
         if nameservers.is_empty() {
             tell!("warning: no NameServer is configured: clients will not find this broker; use -n HOST:PORT");
-            say!("ready");
+            announce_ready(None);
         } else {
-            say!("ready       try: NAMESRV_ADDR='{nameservers}' metaq bench produce");
+            announce_ready(Some(format!("NAMESRV_ADDR='{nameservers}' metaq bench produce")));
         }
         let members = [broker];
         let code = exit_code(stop, first_failure(&members)).await?;
@@ -237,6 +244,24 @@ fn own_cluster(env: &Env, settings: &BrokerSettings, credentials: Option<Credent
     Ok(session.open(env.clone())?)
 }
 
+/// Prints the `ready` line, and ends the start of a systemd unit of `Type=notify`.
+fn announce_ready(to_try: Option<String>) {
+    match to_try {
+        Some(line) => say!("ready       try: {line}"),
+        None => say!("ready"),
+    }
+    if let Err(error) = real::process::notify_ready() {
+        tell!("warning: cannot tell systemd that the server is ready: {error}");
+    }
+}
+
+fn print_nameserver(nameserver: &NameServerHandle) {
+    say!("nameserver  {}", nameserver.address());
+    if let Some(address) = nameserver.outside_address() {
+        say!("outside     {address}, the NameServer's port for clients outside");
+    }
+}
+
 fn print_broker(broker: &BrokerHandle) {
     let old_clients = match broker.old_clients_address() {
         Some(address) => format!(" (old clients: {address})"),
@@ -246,6 +271,10 @@ fn print_broker(broker: &BrokerHandle) {
     let service_address = &broker.node().settings().extra.service_address;
     if !service_address.is_empty() {
         say!("service     {service_address}, which clients' routes give for the whole group");
+    }
+    let outside_address = &broker.node().settings().extra.outside_address;
+    if !outside_address.is_empty() {
+        say!("note        clients outside are told {outside_address}");
     }
 }
 
@@ -257,6 +286,7 @@ pub fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> 
     if cfg!(debug_assertions) {
         tracing::info!("this is a debug build, about ten times slower than one with `--release`");
     }
+    environment::warn_of_missing_prefixes();
     real::process::give_back_large_buffers();
     if let Err(error) = real::process::raise_open_files() {
         tracing::warn!(%error, "cannot raise the open file limit");

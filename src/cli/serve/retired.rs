@@ -11,10 +11,11 @@ use anyhow::Result;
 use futures::future::{LocalBoxFuture, Shared};
 use futures::FutureExt;
 
-use super::groups::{folder, left_out, name};
+use super::groups::left_out;
 use super::{own_cluster, store_of};
 use crate::admin::text::words;
 use crate::admin::{Cluster, Failure};
+use crate::cli::support::group_layout::{folder, name};
 use crate::cli::support::output::tell;
 use crate::config::broker::BrokerSettings;
 use crate::env::{Env, Retry};

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use anyhow::Result;
 
+use super::addresses::with_port;
 use super::args::UpArgs;
-use super::settings;
+use super::{own_brokers, settings};
 use crate::actors::state::KnownGroup;
 use crate::admin::failure::UsageError;
 use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
@@ -67,6 +68,7 @@ pub fn member_config(
     let config = &mut settings.config;
     config.listen_port = member_port(address.port(), id)?;
     settings.extra.advertised_port = member_port(settings.extra.advertised_port, id)?;
+    settings.extra.outside_address = with_port(&settings.extra.outside_address, |port| member_port(port, id))?;
     if !is_master {
         config.broker_id = if id == 0 { FIRST_MASTER_AS_SLAVE } else { u64::from(id) };
         config.broker_role = BrokerRole::Slave;
@@ -101,6 +103,7 @@ pub async fn start_members(
     for settings in configs {
         let address = SocketAddr::new(address.ip(), settings.config.listen_port);
         let member = BrokerHandle::start_with_grpc(env, settings, address, grpc.take()).await?;
+        own_brokers::add(env, &member);
         // The next one asks for its master at once, and who is told that all is ready for a route. Peers may not run yet.
         if !has_peers {
             member.registered().await;

@@ -23,10 +23,14 @@ use super::secure::{Secrets, SecureArgs};
 use super::settings::{self, Given, OfNameServer};
 use super::slaves::{master_member, member_config, start_members, until_in_sync};
 use super::supervision::stop_needed;
-use super::{enforced, exit_code, first_failure, print_broker, run, stop_members, store_of};
+use super::temporary::TemporaryArgs;
+use super::{
+    announce_ready, enforced, exit_code, first_failure, print_broker, print_nameserver, run, stop_members, store_of,
+};
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::with_tls_file;
 use crate::admin::address::{reachable, resolve};
+use crate::admin::failure::UsageError;
 use crate::admin::text::words;
 use crate::cli::support::output::{say, tell, write_talk};
 use crate::config::broker::BrokerSettings;
@@ -36,6 +40,7 @@ use crate::server::{check_history, share_with_nameserver, BrokerHandle};
 
 /// The options of `up` beside its released [`UpArgs`].
 pub struct MoreUpArgs {
+    pub temporary: TemporaryArgs,
     pub peers: PeersArgs,
     pub groups: GroupsArgs,
     pub secure: SecureArgs,
@@ -46,15 +51,17 @@ pub struct MoreUpArgs {
 
 /// `metaq up`
 pub fn up(
-    args: Given<UpArgs>,
-    MoreUpArgs { peers, groups, secure, apply, grpc, http }: MoreUpArgs,
+    mut args: Given<UpArgs>,
+    MoreUpArgs { temporary, peers, groups, secure, apply, grpc, http }: MoreUpArgs,
 ) -> Result<ExitCode> {
     for (key, flag) in [("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
         if args.set.iter().any(|pair| pair.split_once('=').is_some_and(|(set, _)| set.trim() == key)) {
             tell!("warning: `up` takes `{key}` from {flag}, not from --set");
         }
     }
-    let OfNameServer { settings, controller, .. } =
+    // It outlives the servers and their threads.
+    let temporary = &temporary.apply(&mut args)?;
+    let OfNameServer { settings, mut controller, .. } =
         settings::nameserver_in(&args.data, peers.peers.as_deref(), &args.set)?;
     peers::check_flags(&args, secure.secure, &controller)?;
     let has_peers = !controller.peers().is_empty();
@@ -93,6 +100,7 @@ pub fn up(
         for settings in &mut configs {
             settings.security = security.clone();
             groups::share_budgets(settings, groups.groups);
+            settings.other_stores.0 = groups.groups - 1 + args.slaves;
             if let Some(secrets) = &secrets {
                 secrets.add_administrator(&env, settings).await?;
             }
@@ -111,6 +119,9 @@ pub fn up(
         let http = Http::start(&env, http, broker_address.port() != 0, host, write_talk).await?;
         let default_for = Some(broker_address).filter(|address| address.port() != 0);
         let grpc = grpc.listen(&env, &mut configs[0].extra, default_for).await?;
+        if controller.outside_port == 0 && !configs[0].extra.outside_address.is_empty() {
+            controller.outside_port = default_outside_port(nameserver_address)?;
+        }
         let nameserver = NameServerHandle::start_with_controller(
             &env,
             settings,
@@ -139,7 +150,7 @@ pub fn up(
                 return Err(error);
             }
         };
-        say!("nameserver  {}", nameserver.address());
+        print_nameserver(&nameserver);
         peers::announce(&controller);
         let broker = &brokers.first[0];
         let slaves = &brokers.first[1..];
@@ -147,7 +158,10 @@ pub fn up(
             tell!("warning: the slaves are not in sync yet; `metaq cluster list` shows their lag");
         }
         print_broker(broker);
-        settings::announce_store(&root, is_new);
+        match temporary {
+            Some(folder) => folder.announce(),
+            None => settings::announce_store(&root, is_new),
+        }
         for slave in slaves {
             say!("slave {}     {}", slave.node().role.broker_id(), slave.address());
         }
@@ -155,6 +169,8 @@ pub fn up(
         grpc::announce(broker);
         let watched =
             brokers.first.iter().map(BrokerHandle::watched).chain(brokers.others.iter().map(|it| it.watched.clone()));
+        // With peers, the file may wait for the next node of a rolling update, which waits for this one to be ready.
+        http.set_applying(definition.is_some() && !has_peers);
         http.serve(nameservers.clone(), Some(&nameserver), watched.collect());
         http.lines.iter().for_each(|line| say!("{line}"));
         enforced::announce(&security, Some(&broker.node().settings().stored.access));
@@ -171,7 +187,8 @@ pub fn up(
         };
         let code = match applied {
             Some(Ok(())) => {
-                say!("ready       try: metaq send Orders 'a book'{flags}");
+                http.set_applying(false);
+                announce_ready(Some(format!("metaq send Orders 'a book'{flags}")));
                 brokers.serve_until_stopped(stop, news).await
             }
             Some(Err(error)) => Err(error.context("the file was not applied")),
@@ -271,6 +288,13 @@ fn up_nameserver_address(args: &Given<UpArgs>, broker: SocketAddr) -> Result<Soc
         address.set_ip([127, 0, 0, 1].into());
     }
     Ok(address)
+}
+
+fn default_outside_port(nameserver: SocketAddr) -> Result<u16, UsageError> {
+    let above = nameserver.port().checked_add(1).filter(|_| nameserver.port() != 0);
+    above.ok_or_else(|| {
+        UsageError(format!("with the NameServer at {nameserver}, an outside address needs --outside-port"))
+    })
 }
 
 /// ` -n …`, where tools would look elsewhere for the NameServer.

@@ -1,8 +1,10 @@
 //! Settings from environment variables: `METAQ_SET_flushDiskType`, or `METAQ_SET_FLUSH_DISK_TYPE`.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 
 use super::layers::Layers;
+use super::output::tell;
 use crate::admin::failure::UsageError;
 use crate::config::broker::BrokerSettings;
 use crate::config::controller::ControllerConfig;
@@ -28,6 +30,14 @@ pub(crate) fn of_nameserver() -> Result<Layers, UsageError> {
 /// A NameServer's keys and defaults, without those of security.
 pub(crate) fn nameserver_keys() -> Vec<(String, String)> {
     [keys::list(&NameServerSettings::default()), keys::list(&ControllerConfig::default())].concat()
+}
+
+/// Warns of each variable that is named like a key, as a line of broker.conf in node.env would be.
+pub(crate) fn warn_of_missing_prefixes() {
+    let keys = keys::list(&BrokerSettings::default()).into_iter().chain(nameserver_keys()).map(|(key, _)| key);
+    for key in BTreeSet::from_iter(keys.filter(|key| std::env::var_os(key).is_some())) {
+        tell!("warning: the environment variable `{key}` sets nothing; for that setting, name it {PREFIX}{key}");
+    }
 }
 
 fn broker_key(name: &str) -> String {

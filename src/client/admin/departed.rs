@@ -13,14 +13,14 @@ impl Admin {
     /// broker before the topic was created.
     pub(crate) async fn left_without(&self, brokers: &BTreeSet<String>, topic: &str) -> bool {
         let command = Command::request(own_request::GET_UNROUTED_BROKERS).with(ASKED_TOPIC, topic);
-        let mut asked: FuturesUnordered<_> =
-            self.nameservers().iter().map(|at| self.ask(at, command.clone())).collect();
+        let nameservers = self.nameservers();
+        let mut asked: FuturesUnordered<_> = nameservers.iter().map(|at| self.ask(at, command.clone())).collect();
         let mut agreeing = 0;
         while let Some(answer) = asked.next().await {
             let without: Option<BTreeSet<String>> =
                 answer.ok().and_then(|it| serde_json::from_str(it.ext(WITHOUT_TOPIC)?).ok());
             agreeing += usize::from(without.is_some_and(|without| brokers.is_subset(&without)));
-            if agreeing > self.nameservers().len() / 2 {
+            if agreeing > nameservers.len() / 2 {
                 return true;
             }
         }

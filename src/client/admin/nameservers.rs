@@ -12,19 +12,22 @@ use crate::proto::remoting::{Command, Reason};
 impl Admin {
     /// What each of the client's NameServers says of the cluster. Healthy ones say the same.
     pub async fn each_nameserver(&self) -> Vec<(String, Result<ClusterInfo, Error>)> {
-        let answers = join_all(self.nameservers().iter().map(|address| self.client.probe(address))).await;
+        self.look_up_nameservers().await;
+        let nameservers = self.nameservers();
+        let answers = join_all(nameservers.iter().map(|address| self.client.probe(address))).await;
         let view = |answer: Result<Command, Error>| Ok(self.client.scope.narrow_clusters(read_body(&answer?)?));
-        self.nameservers().iter().cloned().zip(answers.into_iter().map(view)).collect()
+        nameservers.into_iter().zip(answers.into_iter().map(view)).collect()
     }
 
     /// The NameServers that are not known to be silent; at least one.
     pub(crate) fn awaited_nameservers(&self) -> Vec<String> {
-        self.nameservers().iter().filter(|address| !self.client.is_passed_over(address)).cloned().collect()
+        self.nameservers().into_iter().filter(|address| !self.client.is_passed_over(address)).collect()
     }
 
     /// The NameServers that respond, without those that call their routes stale, unless all do; at least one.
     /// A single NameServer is not probed.
     pub(crate) async fn working_nameservers(&self) -> Result<Vec<String>, Error> {
+        self.look_up_nameservers().await;
         let awaited = self.awaited_nameservers();
         if awaited.len() == 1 {
             return Ok(awaited);
@@ -59,7 +62,7 @@ impl Admin {
         let working = self.working_nameservers().await?;
         let outcomes = join_all(working.iter().map(|address| self.tell(address, command.clone()))).await;
         let is_made = outcomes.iter().any(Result::is_ok);
-        let mut lacking = self.nameservers().to_vec();
+        let mut lacking = self.nameservers();
         for (address, outcome) in working.iter().zip(outcomes) {
             match outcome {
                 Ok(()) => lacking.retain(|other| other != address),

@@ -34,8 +34,14 @@ pub(crate) struct QueueEntries {
 }
 
 impl Admin {
-    pub(crate) fn nameservers(&self) -> &[String] {
-        self.client.nameservers.addresses()
+    pub(crate) fn nameservers(&self) -> Vec<String> {
+        self.client.all_nameservers()
+    }
+
+    /// Makes [`Admin::nameservers`] complete, if one name stands for all.
+    pub(crate) async fn look_up_nameservers(&self) {
+        let listed = self.client.nameservers.addresses().iter().map(String::as_str).collect();
+        self.client.env.look_up_servers(listed).await;
     }
 
     /// The settings of a NameServer, as `key=value` lines.

@@ -158,6 +158,8 @@ impl Table for BrokerSettings {
 
     fn carry_over(&mut self, before: &Self, key: &str) {
         self.min_in_sync_is_set.0 = before.min_in_sync_is_set.0 || key == "minInSyncReplicas";
+        self.segment_size_is_set.0 = before.segment_size_is_set.0 || key == super::SEGMENT_SIZE_KEY;
+        self.other_stores = before.other_stores;
         if matches!(key, "diskMaxUsedSpaceRatio" | "diskSpaceCleanForciblyRatio" | "diskSpaceWarningLevelRatio") {
             self.extra.on_disk_ratio_set();
         }

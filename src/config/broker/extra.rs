@@ -29,6 +29,10 @@ settings! {
     /// place of the master's address. `--service-address` sets it. metaq only.
     service_address: String = String::new(), live;
 
+    /// `host:port` at which clients outside a container network or a Kubernetes cluster reach this broker. Routes at a
+    /// NameServer's `outsidePort` give it. `--outside-address` sets it. metaq only.
+    outside_address: String = String::new(), live;
+
     /// Maximum bytes of responses that clients have not read yet, over all connections. Above it, pulls and queries
     /// wait. metaq only.
     unwritten_bytes_per_broker: usize = 256 << 20, min(1);
@@ -187,7 +191,12 @@ impl ExtraConfig {
 
     /// The host of `serviceAddress`, without the brackets of an IPv6 address; empty if there is none.
     pub(crate) fn service_host(&self) -> &str {
-        self.service_address.rsplit_once(':').map_or("", |(host, _)| host.trim_matches(['[', ']']))
+        bare_host(&self.service_address)
+    }
+
+    /// The same of `outsideAddress`.
+    pub(crate) fn outside_host(&self) -> &str {
+        bare_host(&self.outside_address)
     }
 
     /// What `sessionThreads` comes to on so many cores.
@@ -247,6 +256,10 @@ impl ExtraConfig {
     }
 }
 
+fn bare_host(address: &str) -> &str {
+    address.rsplit_once(':').map_or("", |(host, _)| host.trim_matches(['[', ']']))
+}
+
 /// All settings of a broker, for `BrokerHandle::start_with`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -265,15 +278,21 @@ pub struct BrokerSettings {
     pub access: AccessConfig,
     /// `minInSyncReplicas` was set by its key. With failover, 1 is not the default.
     #[serde(skip)]
-    pub(crate) min_in_sync_is_set: Note,
+    pub(crate) min_in_sync_is_set: Note<bool>,
+    /// `mappedFileSizeCommitLog` was set by its key.
+    #[serde(skip)]
+    pub(crate) segment_size_is_set: Note<bool>,
+    /// How many other stores the process has on the same disk.
+    #[serde(skip)]
+    pub(crate) other_stores: Note<u16>,
 }
 
 /// A fact about how settings came about. Settings with the same values are equal, whatever it says.
 #[derive(Clone, Copy, Debug, Default, Eq)]
-pub(crate) struct Note(pub bool);
+pub(crate) struct Note<T>(pub T);
 
-impl PartialEq for Note {
-    fn eq(&self, _: &Note) -> bool {
+impl<T> PartialEq for Note<T> {
+    fn eq(&self, _: &Note<T>) -> bool {
         true
     }
 }
@@ -303,12 +322,24 @@ impl BrokerSettings {
         }
     }
 
+    /// Whether the store decides the size of its segments.
+    pub(crate) fn leaves_segment_size_open(&self) -> bool {
+        let default = BrokerConfig::default().mapped_file_size_commit_log;
+        !self.segment_size_is_set.0 && self.config.mapped_file_size_commit_log == default
+    }
+
     /// The hosts that a self-signed certificate has to name. Those that are not set are empty.
     pub(crate) fn host_names(&self) -> Vec<String> {
         let BrokerSettings { config, extra, .. } = self;
-        [config.broker_ip1.as_str(), &config.broker_ip2, &extra.bind_address, extra.service_host()]
-            .map(str::to_owned)
-            .into()
+        [
+            config.broker_ip1.as_str(),
+            &config.broker_ip2,
+            &extra.bind_address,
+            extra.service_host(),
+            extra.outside_host(),
+        ]
+        .map(str::to_owned)
+        .into()
     }
 
     /// The controllers of a broker with failover, each `host:port`.

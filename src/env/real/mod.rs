@@ -17,19 +17,21 @@ mod zone;
 use std::sync::{Arc, LazyLock};
 
 pub(crate) use self::zone::zone_problem;
+use super::own_servers::OwnServers;
 use super::{Descriptors, Env};
 
 /// Returns an [`Env`] with the operating system's clocks, TCP, files and random numbers.
 pub fn env() -> Env {
     // The limit belongs to the process, so all its servers share one budget.
     static DESCRIPTORS: LazyLock<Arc<Descriptors>> = LazyLock::new(|| Descriptors::new(open_files_max));
+    static OWN_SERVERS: LazyLock<Arc<OwnServers>> = LazyLock::new(Arc::default);
     let env = Env::new(
         Arc::new(clock::SystemClock::default()),
         Arc::new(net::TcpNet),
         Arc::new(disk::FileDisk),
         Arc::new(rng::SystemRng::default()),
     );
-    Env { descriptors: Arc::clone(&DESCRIPTORS), ..env }
+    Env { descriptors: Arc::clone(&DESCRIPTORS), own_servers: Arc::clone(&OWN_SERVERS), ..env }
 }
 
 /// The soft limit of open files.

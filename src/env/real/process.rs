@@ -21,6 +21,12 @@ use std::time::{Duration, Instant};
 
 pub use system::{cpus, evict, memory, pin, spawn};
 
+/// Tells systemd that the start is over. Does nothing unless it waits for that.
+#[cfg(feature = "tokio")]
+pub(crate) fn notify_ready() -> io::Result<()> {
+    sd_notify::notify(&[sd_notify::NotifyState::Ready])
+}
+
 /// CPU time that a process has used, user and kernel, with all its threads.
 pub fn cpu_time(process: u32) -> io::Result<Duration> {
     let stat = fs::read_to_string(format!("/proc/{process}/stat"))?;

@@ -125,10 +125,16 @@ impl Status<'_> {
         health.warnings.extend(node.env.checked_clock.iter().flat_map(|clock| clock_warnings(clock)));
         // No error, even once expired: replicas would stop being ready together, also for clients that do not verify.
         health.warnings.extend(node.entrance.iter().flat_map(|entrance| entrance.expiry().warnings()));
-        let service_host = settings.extra.service_host();
-        if node.entrance.as_ref().is_some_and(|entrance| entrance.expiry().lacks_name(service_host)) {
+        let is_unnamed = |host: &&str| node.entrance.as_ref().is_some_and(|it| it.expiry().lacks_name(host));
+        if let Some(host) = Some(settings.extra.service_host()).filter(is_unnamed) {
             health.warnings.push(format!(
-                "its certificate does not name {service_host}, the host of its service address: clients that verify it \
+                "its certificate does not name {host}, the host of its service address: clients that verify it \
+                 fail whenever it is the master"
+            ));
+        }
+        if let Some(host) = Some(settings.extra.outside_host()).filter(is_unnamed) {
+            health.warnings.push(format!(
+                "its certificate does not name {host}, the host of its outside address: clients that verify it \
                  fail whenever it is the master"
             ));
         }

@@ -79,7 +79,7 @@ impl Store {
         self.remove_unlisted_files().await?;
         let end = self.log.end();
         while at < end {
-            let segment_end = end.min((at + 1).next_multiple_of(self.options.segment_size));
+            let segment_end = end.min((at + 1).next_multiple_of(self.segment_size()));
             self.each_marked_record(at..segment_end, |record| {
                 if record.physical_offset().0 >= deleted.of(&record.topic()) {
                     self.enter_lite(record);

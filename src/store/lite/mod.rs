@@ -47,10 +47,19 @@ pub(crate) struct Lite {
     listener: OnceLock<Listener>,
 }
 
+fn empty_table(segment_size: u64) -> Table {
+    Table::new(segment_size, RUN_ENTRIES_MAX.min(segment_size / 256) as usize)
+}
+
 impl Lite {
     pub(super) fn new(segment_size: u64) -> Lite {
-        let table = Table::new(segment_size, RUN_ENTRIES_MAX.min(segment_size / 256) as usize);
+        let table = empty_table(segment_size);
         Lite { is_used: false.into(), table: Mutex::new(table), files: Default::default(), listener: OnceLock::new() }
+    }
+
+    /// For an empty log.
+    pub(super) fn fit_to_segments(&self, segment_size: u64) {
+        *self.table() = empty_table(segment_size);
     }
 
     #[inline]

@@ -30,6 +30,7 @@ use crate::store::options::StoreOptions;
 use crate::store::paths;
 use crate::store::queue_table::{QueueTable, TABLE_LEN_MAX};
 use crate::store::queues::Queues;
+use crate::store::segment_size;
 use crate::store::seldom::Seldom;
 use crate::store::state::WriteState;
 use crate::store::writer::{LogWriter, StateFiles};
@@ -152,6 +153,8 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
         env: env.clone(),
         log: CommitLog::new(options.memory_window, segments, log_end),
         lite: Lite::new(options.segment_size),
+        segment_size: AtomicU64::new(options.segment_size),
+        is_segment_size_open: AtomicBool::new(false),
         options,
         queues,
         files,
@@ -206,7 +209,7 @@ async fn put_back_fetched(env: &Env, options: &StoreOptions) -> Result<(), OpenE
 
 fn check_options(options: &StoreOptions) -> Result<(), OpenError> {
     let wrong = |what: &str| Err(OpenError::Options { what: what.to_owned() });
-    if options.segment_size < 1024 || options.segment_size > i32::MAX as u64 {
+    if !segment_size::is_valid(options.segment_size) {
         return wrong("mappedFileSizeCommitLog must be between 1 KiB and 2 GiB");
     }
     if options.queue_file_size == 0 || !options.queue_file_size.is_multiple_of(CQ_UNIT_SIZE as u64) {

@@ -191,7 +191,7 @@ impl Follower {
     fn follows_own(&self, store: &Store, at: u64) -> bool {
         let last = self.own_row.end;
         let is_filler = || store.stored_record_at(PhysicalOffset(last), &mut Vec::new()).is_err();
-        last == at || last.next_multiple_of(store.options.segment_size) == at && is_filler()
+        last == at || last.next_multiple_of(store.segment_size()) == at && is_filler()
     }
 
     fn on_change(&mut self, store: &Store, change: Change, end: u64) {

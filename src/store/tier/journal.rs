@@ -65,8 +65,7 @@ pub(crate) fn batches(
 ) -> Result<Vec<AppendBatch>, TierError> {
     let bytes = snapshot::encode(CHANGE, change)?;
     let topic = SystemTopic::open(store, system::TIER_TOPIC, 0, host)?;
-    let parts: Vec<_> =
-        (0u32..).zip(bytes.chunks(PART_BYTES_MAX.min(store.options.segment_size / 4) as usize)).collect();
+    let parts: Vec<_> = (0u32..).zip(bytes.chunks(PART_BYTES_MAX.min(store.segment_size() / 4) as usize)).collect();
     let count = (parts.len() as u32).to_be_bytes();
     let batch = |parts: &[(u32, &[u8])]| {
         let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };

@@ -155,7 +155,7 @@ impl Packer {
     }
 
     fn size(&self, most: u64, parts_of_segment: u64) -> usize {
-        most.min(self.store.options.segment_size / parts_of_segment) as usize
+        most.min(self.store.segment_size() / parts_of_segment) as usize
     }
 
     /// The segment's mapping, unless reading the range there would go to the device, where a bad sector kills the process.

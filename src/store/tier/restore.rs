@@ -17,13 +17,14 @@ use crate::proto::tier::{Change, Name, Object};
 use crate::proto::PhysicalOffset;
 use crate::store::deleted_topics::DeletedTopics;
 use crate::store::epoch::{EpochFile, Epochs};
+use crate::store::segment_size;
 use crate::store::{paths, recovery, Opened, Progress, StoreOptions};
 
 /// Objects that are read side by side.
 const READS: usize = 4;
 const MARKER_BYTES_MAX: usize = 8 << 10;
-/// A new ext4 file system has it.
-const LOST_AND_FOUND: &str = "lost+found";
+/// What an empty folder may have, and keeps. A new ext4 file system has the first.
+pub(crate) const NO_DATA: [&str; 2] = ["lost+found", paths::RESTORING_GROUPS];
 
 pub(crate) struct Restore<'a> {
     pub env: &'a Env,
@@ -72,7 +73,7 @@ impl Restore<'_> {
     fn check_empty(&self, folders: &[PathBuf]) -> Result<(), TierError> {
         let has_files = |folder: &&PathBuf| {
             self.env.disk.read_dir(folder).is_ok_and(|files| {
-                files.iter().any(|it| it.name != LOST_AND_FOUND && !folders.contains(&folder.join(&it.name)))
+                files.iter().any(|it| !NO_DATA.contains(&&*it.name) && !folders.contains(&folder.join(&it.name)))
             })
         };
         folders
@@ -94,7 +95,9 @@ impl Restore<'_> {
             (start..).step_by(segment_size as usize).take_while(is_whole).map(|base| log.join(paths::file_name(base))),
         );
         for folder in [log, root] {
-            for entry in disk.read_dir(folder).unwrap_or_default().into_iter().filter(|it| it.name != LOST_AND_FOUND) {
+            for entry in
+                disk.read_dir(folder).unwrap_or_default().into_iter().filter(|it| !NO_DATA.contains(&&*it.name))
+            {
                 let path = folder.join(&entry.name);
                 if !whole.contains(&path) && !log.starts_with(&path) && path != paths::restoring(root) {
                     if entry.is_dir { disk.remove_dir_all(&path) } else { disk.remove_file(&path) }
@@ -264,6 +267,7 @@ impl Restore<'_> {
             self.write(&paths::config_dir(root).join(name), bytes).await?;
         }
         self.write(&paths::config_dir(root).join(Origin::FILE), &origin.encode()).await?;
+        segment_size::record(&self.env.disk, root, backup.segment_size).await.map_err(failed(root))?;
         // The log goes on otherwise than it did, as after a promotion. Brokers that have more of the old one then park that.
         let mut epochs = Epochs::decode(backup.epochs.as_bytes()).map_err(other)?;
         epochs.begin(PhysicalOffset(backup.end), 1, self.env.rng.next_u64());

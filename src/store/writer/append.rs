@@ -137,7 +137,7 @@ impl LogWriter {
     /// never be room.
     fn reaches_reserve(&self, batch: &AppendBatch) -> bool {
         let Some(active) = self.active.as_ref().filter(|_| self.upkeep.next().is_none()) else { return false };
-        let reserve = active.end() - self.store.options.segment_size / 16;
+        let reserve = active.end() - self.store.segment_size() / 16;
         self.position + batch.bytes.len() as u64 > reserve
             && (self.store.kept_from() < active.base() || self.store.tier.has_bucket())
     }
@@ -170,7 +170,7 @@ impl LogWriter {
             end += item.len;
             size += item.len as u64;
         }
-        let limit = options.segment_size - BLANK_SIZE as u64;
+        let limit = self.store.segment_size() - BLANK_SIZE as u64;
         if size > limit {
             return Err(StoreError::TooLarge { bytes: size, limit });
         }

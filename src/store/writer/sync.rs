@@ -79,7 +79,7 @@ impl LogWriter {
         const UNSYNCED_BYTES: u64 = 64 << 20;
         /// Each of them holds a file descriptor.
         const UNSYNCED_SEGMENTS: u64 = 16;
-        let unsynced_max = UNSYNCED_BYTES.min(self.store.options.segment_size.saturating_mul(UNSYNCED_SEGMENTS));
+        let unsynced_max = UNSYNCED_BYTES.min(self.store.segment_size().saturating_mul(UNSYNCED_SEGMENTS));
         self.position.saturating_sub(self.store.log.flushed()) >= unsynced_max
     }
 

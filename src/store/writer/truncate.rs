@@ -71,12 +71,14 @@ impl LogWriter {
         assert!(!self.syncing, "a running sync covers what is to go");
         assert!(base.0 >= self.position, "only what has expired on the master is given up");
         crate::sometimes!("a slave's log began anew");
-        tracing::warn!(
-            from = self.position,
-            to = base.0,
-            "the master's oldest segment starts past the end of this log; discarding the log and replicating from \
-             there"
-        );
+        if base.0 > 0 {
+            tracing::warn!(
+                from = self.position,
+                to = base.0,
+                "the master's oldest segment starts past the end of this log; discarding the log and replicating from \
+                 there"
+            );
+        }
         self.forget_lengths(self.position).await?;
         self.unconfirmed.clear();
         self.dirty.clear();

@@ -291,9 +291,10 @@ impl LogWriter {
 
     /// There is no segment yet or enough of it is used, and the next one does not exist.
     fn wants_segment(&self) -> bool {
-        let enough = NEXT_SEGMENT_AFTER_BYTES.min(self.store.options.segment_size / 2);
+        let enough = NEXT_SEGMENT_AFTER_BYTES.min(self.store.segment_size() / 2);
         let used = self.active.as_ref().is_none_or(|active| self.position - active.base() >= enough);
-        used && self.upkeep.next.is_none() && self.upkeep.preparing.is_none()
+        let awaits_size = self.following && self.store.may_change_segment_size();
+        used && !awaits_size && self.upkeep.next.is_none() && self.upkeep.preparing.is_none()
     }
 
     fn prepare_ahead(&mut self, now: Millis) -> Option<BoxFuture<'static, JobDone>> {
@@ -310,8 +311,8 @@ impl LogWriter {
             return preparing.clone();
         }
         let base = self.active.as_ref().map_or(self.position, |active| active.end());
-        let options = &self.store.options;
-        let made = Segment::create(self.store.env.clone(), options.commit_log_dir.clone(), base, options.segment_size);
+        let directory = self.store.options.commit_log_dir.clone();
+        let made = Segment::create(self.store.env.clone(), directory, base, self.store.segment_size());
         let segment = made.map(|made| made.map(Arc::new).map_err(Arc::new)).boxed().shared();
         self.upkeep.preparations += 1;
         let preparation = Preparation { number: self.upkeep.preparations, segment };

@@ -7,7 +7,9 @@ use metaq::proto::remoting::request;
 use super::{assert_filled, read_all, Site, FILES};
 use crate::released::unpack;
 use crate::support::trio::Trio;
-use crate::support::{bodies, commit_offset, create_group, eventually_blocking, lite, text, Process, Server};
+use crate::support::{
+    bodies, commit_offset, create_group, eventually_blocking, lite, run, serve, text, Process, Server,
+};
 
 /// What `tests/released/write_tier_store.py` and the first test store besides the messages of `Orders`.
 async fn has_everything(server: &Server) {
@@ -210,4 +212,36 @@ fn a_restore_takes_settings_from_the_environment_too() {
     let url = site.bucket[0].split_once('=').unwrap().1;
     let listed = command.args(["store", "restore", "--list"]).env("METAQ_SET_TIERED_STORE_URL", url).output().unwrap();
     assert!(listed.status.success() && listed.stdout.starts_with(b"NAME"), "{listed:?}");
+}
+
+#[test]
+fn dp_6_one_command_restores_all_groups_and_can_be_repeated() {
+    let site = Site::with_folder();
+    let data = site.path("data");
+    let up = || serve::up(&data, &[&["--groups", "2"], &site.flags(&[])[..]].concat());
+    let server = Server::spawn(up());
+    server.done("topic create Orders -q 1");
+    server.done("send Orders a b");
+    server.until("tier flush", |ran| ran.code == Some(0));
+    server.stop();
+    let both = ["--groups", "2", "--take-over"];
+    assert!(site.restore(&data, &both).says("is not empty"));
+    fs::remove_dir_all(&data).unwrap();
+    assert!(site.restore(&data, &["--groups", "3"]).says("broker-c"));
+    assert!(!data.exists());
+
+    // The second group fails half-way.
+    let pack = site.objects("pack").pop().unwrap();
+    fs::rename(&pack, site.path("aside")).unwrap();
+    assert_eq!(site.restore(&data, &both).code, Some(1));
+    assert!(Process::spawn(up()).ended().says("was not finished"));
+    assert!(site.restore(&data, &[]).says("an unfinished restore with `--groups 2 --take-over`"));
+    fs::rename(site.path("aside"), &pack).unwrap();
+    let repeated = site.restore(&data, &both);
+    assert!(repeated.code == Some(0) && repeated.says("broker-a stays"), "{repeated:?}");
+    assert_eq!(Server::spawn(up()).done("tail Orders --from begin").lines().count(), 2);
+
+    let without_size = site.path("copy");
+    assert_eq!(run(&["store", "restore", text(&without_size), "--set", &site.bucket[0]]).code, Some(0));
+    assert!(run(&["broker", "--data", text(&without_size), "-p"]).says(FILES[0]));
 }

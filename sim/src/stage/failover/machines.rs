@@ -31,6 +31,8 @@ pub struct Machines {
     pub peers: BTreeMap<NodeId, Vec<String>>,
     /// The members that have `--failover`.
     pub flagged: BTreeSet<NodeId>,
+    /// The members that start without `mappedFileSizeCommitLog`.
+    pub without_segment_size: BTreeSet<NodeId>,
     /// The brokers that were started, each with the life of its process.
     pub(crate) brokers: BTreeMap<NodeId, (u64, Weak<BrokerHandle>)>,
 }
@@ -148,6 +150,9 @@ impl Stage {
         let saved = SettingsFile::read_if_there(&*env.disk, &config.settings_path())?;
         let mut settings = self.clients.settings_of(0);
         settings.config = config;
+        if self.machines().without_segment_size.contains(&node) {
+            settings.config.mapped_file_size_commit_log = BrokerConfig::default().mapped_file_size_commit_log;
+        }
         security::apply(&self.world, node, &mut settings)?;
         settings.apply(&saved)?;
         let is_flagged = self.machines().flagged.contains(&node);

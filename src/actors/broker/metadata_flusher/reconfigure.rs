@@ -56,8 +56,9 @@ pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Updat
 }
 
 /// What a registration says of where this broker is.
-fn addresses(node: &Node) -> [String; 3] {
-    [node.route_address(), node.route_ha_address(), node.settings().extra.service_address.clone()]
+fn addresses(node: &Node) -> [String; 4] {
+    let extra = &node.settings().extra;
+    [node.route_address(), node.route_ha_address(), extra.service_address.clone(), extra.outside_address.clone()]
 }
 
 /// A start needs the IP addresses of the advertised hosts, so a new name has to resolve.

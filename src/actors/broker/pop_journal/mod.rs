@@ -115,7 +115,7 @@ impl Actor for PopJournal {
 
 impl State {
     fn on_loaded(&mut self, mut book: crate::broker::pop::Book) {
-        book.fit_to_segments(self.parts.log.store.options().segment_size);
+        book.fit_to_segments(self.parts.log.store.segment_size());
         self.pin(book.needed_from());
         self.is_safe = false;
         self.published = FlushedProgress::new();
@@ -250,7 +250,7 @@ impl State {
         let journal = SystemTopic::open(store, system::POP_JOURNAL_TOPIC, 0, node.advertised)?;
         // Consumers have to go on when the disk is too full for sends.
         let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };
-        let bytes_max = BODY_BYTES_MAX.min(store.options().segment_size / 4) as usize;
+        let bytes_max = BODY_BYTES_MAX.min(store.segment_size() / 4) as usize;
         let bodies = records(&turn.ops, turn.replay_from, bytes_max);
         let attempts = attempts::encode(&turn.attempts, bytes_max / 4);
         for (index, body) in bodies.iter().enumerate() {

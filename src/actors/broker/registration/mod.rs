@@ -13,7 +13,7 @@
 //! which detects a dead connection, and all members use a short timeout.
 //!
 //! The actor decides nothing about the role: it reports each response to the `Broker` actor. Its list of NameServers
-//! follows changes of `namesrvAddr` at run time.
+//! follows changes of `namesrvAddr` at run time, and those of a DNS name that stands for all of them.
 
 mod request;
 
@@ -22,6 +22,7 @@ use std::future::Future;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use futures::FutureExt;
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use tokio::sync::oneshot;
 
@@ -31,7 +32,7 @@ use super::handle::RoleHandle;
 use crate::actors::address::{Address, Stopping};
 use crate::actors::failover::Phase;
 use crate::actors::state::{Node, Tables};
-use crate::env::{spawn, Clock, LogLimit, Millis};
+use crate::env::{only_name, spawn, Clock, LogLimit, Millis, Pinned};
 use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
 use crate::net::{ConnectionHandle, OwnedConnection};
@@ -50,6 +51,9 @@ const RECONNECT_AFTER: Duration = Duration::from_millis(500);
 const REFRESH_EVERY: Duration = Duration::from_secs(3);
 /// What each topic adds to that wait.
 const TIME_FOR_A_TOPIC: Duration = Duration::from_millis(1);
+
+/// How often a name that may stand for all NameServers is looked up.
+const LOOK_UP_EVERY: Duration = Duration::from_secs(1);
 
 /// How often the same is said about another broker of this one's name.
 const SAY_EVERY: Duration = Duration::from_secs(300);
@@ -158,6 +162,8 @@ pub struct State {
     said: LogLimit<String>,
     /// It has said goodbye, and registers no more.
     has_left: bool,
+    /// [`follow_name`] runs.
+    follows_name: bool,
 }
 
 #[derive(Default)]
@@ -237,6 +243,7 @@ impl Actor for Registrar {
             waiting: Vec::new(),
             said: LogLimit::new(SAY_EVERY),
             has_left: false,
+            follows_name: false,
         })
     }
 
@@ -301,6 +308,23 @@ async fn refresh(node: Weak<Node>, registrar: ActorRef<RegistrarMessage>) {
     }
 }
 
+fn listed_nameservers(node: &Node) -> Vec<String> {
+    node.env.servers_of(node.settings().config.name_servers())
+}
+
+/// Registers when the servers behind a name have changed.
+async fn follow_name(node: Weak<Node>, registrar: ActorRef<RegistrarMessage>) {
+    let mut known = node.upgrade().map(|node| listed_nameservers(&node));
+    while let Some(pause) = node.upgrade().map(|node| node.env.clock.sleep(LOOK_UP_EVERY)) {
+        pause.await;
+        let found = node.upgrade().map(|node| listed_nameservers(&node));
+        if found != known && registrar.cast(RegistrarMessage::Register { done: None }).is_err() {
+            return;
+        }
+        known = found;
+    }
+}
+
 impl State {
     /// How long the response to a registration may take.
     fn limit(&self) -> Duration {
@@ -325,12 +349,24 @@ impl State {
         if wanted.is_empty() {
             return;
         }
+        let is_one_name = only_name(&Vec::from_iter(self.node.settings().config.name_servers())).is_some();
+        if is_one_name && !std::mem::replace(&mut self.follows_name, true) {
+            spawn(follow_name(Arc::downgrade(&self.node), myself.clone()));
+        }
         let is_gone = |nameserver: &NameServer| !wanted.contains(&nameserver.address);
         let gone: Vec<usize> = self.nameservers.iter().filter(|(_, it)| is_gone(it)).map(|(index, _)| *index).collect();
         for index in gone {
             let Some(nameserver) = self.nameservers.remove(&index) else { continue };
-            tracing::info!(nameserver = nameserver.address, "unregistering: namesrvAddr no longer lists it");
-            self.leave(myself, nameserver.accepted.map(|accepted| accepted.connection));
+            let connection = nameserver.accepted.map(|accepted| accepted.connection);
+            if Pinned::parse(&wanted[0]).is_some_and(|pinned| pinned.shared_address() == nameserver.address) {
+                crate::sometimes!("a NameServer's name came to stand for several");
+                // That NameServer is probably one of them. Its route hangs on this connection until there is a newer one.
+                let connection = connection.map(OwnedConnection);
+                spawn(self.node.env.clock.sleep(self.period).map(|()| drop(connection)));
+            } else {
+                tracing::info!(nameserver = nameserver.address, "unregistering: namesrvAddr no longer lists it");
+                self.leave(myself, connection);
+            }
         }
         for address in wanted {
             if self.nameservers.values().all(|nameserver| nameserver.address != address) {
@@ -344,7 +380,7 @@ impl State {
     /// Those of `namesrvAddr`, and the NameServers of controllers that were added since. Where the two lists spell their
     /// addresses differently, nobody can tell which are new.
     fn wanted_nameservers(&self) -> Vec<String> {
-        let mut wanted: Vec<String> = self.node.settings().config.name_servers().map(str::to_owned).collect();
+        let mut wanted = listed_nameservers(&self.node);
         let controllers = self.node.member().map(|member| member.controllers()).unwrap_or_default();
         if wanted.iter().any(|address| controllers.contains(address)) {
             let added: Vec<String> = controllers.into_iter().filter(|address| !wanted.contains(address)).collect();

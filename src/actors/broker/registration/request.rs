@@ -12,7 +12,7 @@ use crate::config::broker::BrokerConfig;
 use crate::env::{offload_if_many, Millis};
 use crate::nameserver::{
     Master, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, GROUP_ID, HAS_FAILOVER, HAS_TOPIC_TABLE, OUTRANKED_BY,
-    REMOVED_TOPICS, SERVICE_ADDRESS,
+    OUTSIDE_ADDRESS, REMOVED_TOPICS, SERVICE_ADDRESS,
 };
 use crate::net::{connect, ConnectionHandle, NoRequests, Output, OwnedConnection, Service};
 use crate::proto::body::small::KvTable;
@@ -231,10 +231,10 @@ fn registration(node: &Node, address: &str, Topics { rows, removed, told }: Topi
         Some(group) => command.with(GROUP_ID, &group.id.to_string()),
         None => command,
     };
-    match settings.extra.service_address.as_str() {
-        "" => command,
-        service_address => command.with(SERVICE_ADDRESS, service_address),
-    }
+    [(SERVICE_ADDRESS, &settings.extra.service_address), (OUTSIDE_ADDRESS, &settings.extra.outside_address)]
+        .into_iter()
+        .filter(|(_, address)| !address.is_empty())
+        .fold(command, |command, (field, address)| command.with(field, address))
 }
 
 /// The request that takes this broker, as it is registered, out of the routes.

@@ -131,7 +131,7 @@ impl State {
         let is_master = node.role.takes_writes();
         self.follower.publish(&log.store, is_master, is_master && self.writes());
         // Retention has tried in vain, and its next pass is seconds away.
-        let free = |hold: u64| hold.min(log.store.unwanted().0) / log.store.options().segment_size;
+        let free = |hold: u64| hold.min(log.store.unwanted().0) / log.store.segment_size();
         if free(log.store.tier.hold()) > free(held) {
             self.maintenance.clean(false);
         }
@@ -216,7 +216,7 @@ impl State {
             false => store.confirmed().min(store.flushed()).0,
         };
         let payload_end = self.follower.payload_end(store.end().0);
-        let segment_size = store.options().segment_size;
+        let segment_size = store.segment_size();
         LogFacts { min: store.min().0, safe, payload_end, segment_size }
     }
 

@@ -2,6 +2,7 @@
 
 mod parked;
 mod restore;
+mod unfinished_groups;
 mod settings;
 
 use std::path::{Path, PathBuf};

@@ -3,19 +3,22 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context, Result};
+use anyhow::{bail, ensure, Context, Result};
 use clap::Args;
 
+use super::unfinished_groups::UnfinishedGroups;
 use crate::admin::record;
 use crate::admin::text::{size, zoned_text, When, Zone};
 use crate::cli::support::environment;
+use crate::cli::support::group_layout::{self, GROUPS_MAX};
 use crate::cli::support::layers::Layers;
 use crate::cli::support::output::{start_logging, tell};
 use crate::cli::support::show::{ListArgs, Progress};
 use crate::config::broker::BrokerSettings;
 use crate::env::real::process::owner;
-use crate::env::{real, Millis};
+use crate::env::{real, Env, Millis};
 use crate::server::restore::{Backups, FoundBackup, Purpose};
+use crate::store::paths::RESTORING_GROUPS;
 
 /// Make a store from a backup in the bucket
 ///
@@ -39,9 +42,13 @@ pub(super) struct RestoreArgs {
     /// Take the newest backup from this time or before
     #[arg(long, value_name = "TIME")]
     at: Option<When>,
-    /// Take the newest backup whose name begins with this: a store's ID, or a whole name
+    /// Take the newest backup whose name begins with this: a store's ID, or a whole name; once for each replica group
     #[arg(long)]
-    id: Option<String>,
+    id: Vec<String>,
+    /// Restore so many replica groups, into the folders of `metaq up --groups`
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(GROUPS_MAX)))]
+    groups: u16,
     /// Let the store write to the bucket and delete from it. Only if the old brokers are gone for good
     #[arg(long)]
     take_over: bool,
@@ -61,6 +68,48 @@ record! {
     log: String, "LOCAL LOG";
     /// Of the master that made it; absent before 0.4.0.
     address: Option<String>, "MADE BY";
+    broker: String, "BROKER";
+}
+
+/// A replica group that is to be restored.
+struct Group {
+    name: String,
+    store: PathBuf,
+    backups: Backups,
+}
+
+impl Group {
+    /// Groups are counted from 1.
+    async fn find(env: &Env, mut settings: BrokerSettings, number: u16) -> Result<Group> {
+        let config = &mut settings.config;
+        if number > 1 {
+            config.broker_name = group_layout::name(&config.broker_name, number);
+            config.store_path_root_dir =
+                group_layout::folder(Path::new(&config.store_path_root_dir), number).display().to_string();
+            config.store_path_commit_log.clear();
+        }
+        let name = config.broker_name.clone();
+        let store = PathBuf::from(&config.store_path_root_dir);
+        Ok(Group { name, store, backups: Backups::find(env, &settings).await? })
+    }
+
+    fn has_backup(&self, id: &str) -> bool {
+        let unusable = self.backups.unusable.iter().map(|(name, _)| name.clone());
+        self.backups.all.iter().map(FoundBackup::name).chain(unusable).any(|name| name.starts_with(id))
+    }
+
+    fn choose(&self, ids: &[String], at: Option<Millis>) -> Result<&FoundBackup> {
+        let own = Vec::from_iter(ids.iter().filter(|id| self.has_backup(id)));
+        ensure!(own.len() < 2, "several --id name backups of {}", self.name);
+        self.backups.choose(own.first().map(|id| id.as_str()), at)
+    }
+
+    fn row(&self, backup: &FoundBackup) -> BackupRow {
+        let FoundBackup { time, start, end, .. } = *backup;
+        let address = Some(backup.origin.address.clone()).filter(|address| !address.is_empty());
+        let log = size((end - start) as i64);
+        BackupRow { name: backup.name(), time, log_start: start, log_end: end, log, address, broker: self.name.clone() }
+    }
 }
 
 pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
@@ -68,37 +117,73 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let env = real::env();
-        let backups = Backups::find(&env, &settings(&args)?).await?;
-        if args.list {
-            backups.unusable.iter().for_each(|(name, why)| tell!("warning: backup {name} cannot be used: {why}"));
-            return args.output.print(Vec::from_iter(backups.all.iter().map(row)));
+        let settings = settings(&args)?;
+        let mut groups = Vec::new();
+        for number in 1..=args.groups {
+            groups.push(Group::find(&env, settings.clone(), number).await?);
         }
-        let at = args.at.map(|at| at.resolve(env.clock.now(), at.local_zone()?)).transpose()?;
-        let backup = backups.choose(args.id.as_deref(), at)?;
-        tell!("restoring the backup of {}", zoned_text(backup.time, Zone::LOCAL));
-        let mut progress = Progress::new(&env.clock, "bytes", Some(backup.end - backup.start));
-        let purpose = match (args.take_over, args.skip_damaged) {
-            (true, _) => Purpose::TakeOver,
-            (_, true) => Purpose::Salvage,
-            _ => Purpose::Copy,
-        };
-        for skipped in backups.restore_as(backup, purpose, &mut move |done| progress.at(done)).await? {
-            tell!("warning: {skipped}");
+        match args.list {
+            true => list(&args, &groups),
+            false => restore(&env, &args, &groups).await,
         }
-        if backup.origin.has_access_control {
-            tell!(
-                "the broker had access control, and a backup has no users: start the store with --secure, or as before"
-            );
-        }
-        args.directory.as_deref().inspect(|directory| warn_of_owner(directory));
-        args.output.print(vec![row(backup)])?;
-        match args.take_over {
-            true => tell!("the store is ready; start it as the master, before any slave"),
-            false => tell!("the store is ready; it only reads the bucket, since --take-over was not given"),
-        }
-        Ok(())
     })?;
     Ok(ExitCode::SUCCESS)
+}
+
+fn list(args: &RestoreArgs, groups: &[Group]) -> Result<()> {
+    for (name, why) in groups.iter().flat_map(|group| &group.backups.unusable) {
+        tell!("warning: backup {name} cannot be used: {why}");
+    }
+    let rows = groups.iter().flat_map(|group| group.backups.all.iter().map(|backup| group.row(backup)));
+    args.output.print(Vec::from_iter(rows))
+}
+
+/// Writes nothing unless each group has a backup.
+async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> {
+    if let Some(id) = args.id.iter().find(|id| !groups.iter().any(|group| group.has_backup(id))) {
+        bail!("the bucket has no backup that fits --id {id}; --list shows all");
+    }
+    let at = args.at.map(|at| at.resolve(env.clock.now(), at.local_zone()?)).transpose()?;
+    let chosen = groups.iter().map(|group| group.choose(&args.id, at)).collect::<Result<Vec<_>>>()?;
+    let purpose = match (args.take_over, args.skip_damaged) {
+        (true, _) => Purpose::TakeOver,
+        (_, true) => Purpose::Salvage,
+        _ => Purpose::Copy,
+    };
+    let directory = &groups[0].store;
+    let mut unfinished = None;
+    if groups.len() > 1 || env.disk.exists(&directory.join(RESTORING_GROUPS)) {
+        let flags = format!("--groups {}{}", args.groups, if args.take_over { " --take-over" } else { "" });
+        unfinished = Some(UnfinishedGroups::begin(env, directory, &flags).await?);
+    }
+    let mut rows = Vec::new();
+    for (group, backup) in groups.iter().zip(&chosen) {
+        if unfinished.as_ref().is_some_and(|it| it.has_restored(&group.store)) {
+            tell!("{} stays as an earlier run has restored it", group.name);
+            continue;
+        }
+        tell!("restoring the backup of {} for {}", zoned_text(backup.time, Zone::LOCAL), group.name);
+        let mut progress = Progress::new(&env.clock, "bytes", Some(backup.end - backup.start));
+        for skipped in group.backups.restore_as(backup, purpose, &mut move |done| progress.at(done)).await? {
+            tell!("warning: {skipped}");
+        }
+        rows.push(group.row(backup));
+    }
+    if let Some(unfinished) = unfinished {
+        unfinished.finish().await?;
+    }
+    if chosen.iter().any(|backup| backup.origin.has_access_control) {
+        tell!("the broker had access control, and a backup has no users: start the store with --secure, or as before");
+    }
+    warn_of_owner(directory);
+    if !rows.is_empty() {
+        args.output.print(rows)?;
+    }
+    match args.take_over {
+        true => tell!("the store is ready; start it as the master, before any slave"),
+        false => tell!("the store is ready; it only reads the bucket, since --take-over was not given"),
+    }
+    Ok(())
 }
 
 /// After `sudo`, the files belong to root, and their folder or the one above it to the broker's user.
@@ -126,10 +211,4 @@ fn settings(args: &RestoreArgs) -> Result<BrokerSettings> {
             directory.to_str().context("the directory's name is not UTF-8")?.to_owned();
     }
     Ok(settings)
-}
-
-fn row(backup: &FoundBackup) -> BackupRow {
-    let FoundBackup { time, start, end, .. } = *backup;
-    let address = Some(backup.origin.address.clone()).filter(|address| !address.is_empty());
-    BackupRow { name: backup.name(), time, log_start: start, log_end: end, log: size((end - start) as i64), address }
 }

@@ -199,9 +199,11 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
             let address = node.route_address();
             let mut remarks = vec![update.to_string()];
             closing::await_sends(node, &call.backend.log, &update).await?;
-            if address != old_address {
+            if address != old_address || update.now.iter().any(|key| key == "outsideAddress") {
                 // A NameServer that misses it is told again.
                 let _ = tables.apply(vec![Effect::Register]).await;
+            }
+            if address != old_address {
                 remarks.push(format!("{MOVED_TO}{address}"));
             }
             remarks.retain(|remark| !remark.is_empty());

@@ -21,7 +21,7 @@ pub(super) async fn peers(call: &Call) -> Response {
     let node = &call.backend.node;
     let mut addresses = BTreeSet::new();
     if node.env.identity.is_some() {
-        addresses.extend(node.settings().config.name_servers().map(str::to_owned));
+        addresses.extend(node.env.servers_of(node.settings().config.name_servers()));
         let group = node.member().and_then(|member| member.group());
         addresses.extend(group.iter().flat_map(|group| group.members.values()).map(|member| member.address.clone()));
         addresses.remove(&node.route_address());

@@ -20,7 +20,10 @@ use crate::proto::remoting::{response, version, Response};
 /// 26
 pub fn config(call: &Call) -> Result<Response, Refused> {
     let version = call.backend.tables.topics().version();
-    Ok(settings_response(&call.backend.node.settings().stored, &version))
+    let mut settings = call.backend.node.settings().stored.clone();
+    // A slave may have taken its master's since the start.
+    settings.config.mapped_file_size_commit_log = call.backend.log.store.segment_size();
+    Ok(settings_response(&settings, &version))
 }
 
 pub(crate) fn settings_response(settings: &BrokerSettings, version: &DataVersion) -> Response {

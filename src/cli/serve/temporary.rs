@@ -1,0 +1,71 @@
+//! `metaq up --temporary`: a broker for tests, with small files in a folder that is removed at its end.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use clap::Args;
+
+use super::args::UpArgs;
+use crate::admin::Failure;
+use crate::cli::support::environment;
+use crate::cli::support::layers::{Layers, STORE};
+use crate::cli::support::output::{say, tell};
+use crate::env::real;
+
+/// Other sources of settings override these.
+const DEFAULTS: [(&str, u64); 5] = [
+    ("mappedFileSizeCommitLog", 16 << 20),
+    ("mappedFileSizeConsumeQueue", 200_000),
+    ("maxHashSlotNum", 25_000),
+    ("maxIndexNum", 100_000),
+    // A build machine's disk is often nearly full.
+    ("diskSpaceEnoughBytes", 256 << 20),
+];
+
+#[derive(Debug, Args)]
+pub struct TemporaryArgs {
+    /// For tests: use small files in a new folder in TMPDIR, and remove it at the end
+    #[arg(long, conflicts_with_all = ["data", "peers"])]
+    temporary: bool,
+}
+
+/// Dropping it removes the folder.
+pub struct TemporaryFolder(PathBuf);
+
+impl TemporaryArgs {
+    /// With the flag: creates the folder, and makes it the data directory.
+    pub fn apply(&self, args: &mut UpArgs) -> Result<Option<TemporaryFolder>> {
+        if !self.temporary {
+            return Ok(None);
+        }
+        let mut given = environment::of_broker()?;
+        given.extend(Layers::sets(&args.set)?);
+        let mut lasting = [STORE, "storePathCommitLog", "controllerPeers"].into_iter();
+        if let Some(key) = lasting.find(|key| given.last(key).is_some_and(|value| !value.is_empty())) {
+            return Err(Failure::usage(format!("--temporary cannot be used with `{key}`")).into());
+        }
+        let unset = DEFAULTS.iter().filter(|(key, _)| given.last(key).is_none());
+        args.set.extend(unset.map(|(key, value)| format!("{key}={value}")));
+
+        let env = real::env();
+        args.data = std::env::temp_dir().join(format!("metaq-{:016x}", env.rng.next_u64()));
+        let created = env.disk.create_private_dir(&args.data);
+        created.with_context(|| format!("cannot create {} (TMPDIR names another place)", args.data.display()))?;
+        Ok(Some(TemporaryFolder(args.data.clone())))
+    }
+}
+
+impl TemporaryFolder {
+    pub fn announce(&self) {
+        say!("data        {}", self.0.display());
+        say!("note        this store is temporary; it is removed when the server stops");
+    }
+}
+
+impl Drop for TemporaryFolder {
+    fn drop(&mut self) {
+        if let Err(error) = real::env().disk.remove_dir_all(&self.0) {
+            tell!("warning: cannot remove {}: {error}", self.0.display());
+        }
+    }
+}

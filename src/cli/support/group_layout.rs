@@ -1,0 +1,32 @@
+//! The names and folders of the replica groups of `metaq up --groups`.
+
+use std::path::{Path, PathBuf};
+
+pub const GROUPS_MAX: u16 = 64;
+
+/// `broker-a` is followed by `broker-b`, and `orders` by `orders-2`. Groups are counted from 1.
+pub fn name(first: &str, group: u16) -> String {
+    match first.strip_suffix("-a") {
+        _ if group == 1 => first.to_owned(),
+        Some(stem) if group <= 26 => format!("{stem}-{}", char::from(b'a' + (group - 1) as u8)),
+        stem => format!("{}-{group}", stem.unwrap_or(first)),
+    }
+}
+
+pub fn folder(data: &Path, group: u16) -> PathBuf {
+    data.join(format!("group-{group}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn further_groups_are_named_after_the_first() {
+        let names = [("broker-a", 1), ("broker-a", 2), ("broker-a", 26), ("broker-a", 27), ("orders", 2)];
+        assert_eq!(
+            names.map(|(first, group)| name(first, group)),
+            ["broker-a", "broker-b", "broker-z", "broker-27", "orders-2"]
+        );
+    }
+}

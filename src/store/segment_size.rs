@@ -1,0 +1,124 @@
+//! The size of the commit log's segments, if `mappedFileSizeCommitLog` is not set.
+//!
+//! A new store chooses it by its disk. Replicas have their records at the same positions, so an empty slave then takes its
+//! master's. A crash can leave the only segment too short, so a size other than the default is recorded in a file.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
+
+use super::config_file::ConfigFile;
+use super::handle::Store;
+use super::options::StoreOptions;
+use super::paths;
+use crate::env::{invariant, Disk};
+
+/// RocketMQ's default, and the largest size that is chosen.
+pub(crate) const DEFAULT: u64 = 1 << 30;
+/// The smallest size that is chosen. It holds the largest message.
+const CHOSEN_MIN: u64 = 32 << 20;
+/// Retention frees whole segments, and two are allocated at any time.
+const SEGMENTS_PER_STORE: u64 = 10;
+const RECORD_BYTES_MAX: u64 = 64;
+
+/// The size that the store has or, for a new one, that suits a disk with so many `stores`. Reads only.
+pub(crate) fn find(disk: &Arc<dyn Disk>, options: &StoreOptions, stores: u16) -> io::Result<u64> {
+    let root = &options.root;
+    let (_, recorded) = open_record(disk, root)?;
+    let files = disk.read_dir(&options.commit_log_dir).unwrap_or_default();
+    let mut bases = Vec::from_iter(files.iter().filter_map(|file| paths::file_base(&file.name)));
+    bases.sort_unstable();
+    let Some(first) = bases.first() else {
+        let is_new = !disk.exists(&paths::checkpoint(root));
+        let chosen = || Some(fitting(available(&**disk, &options.commit_log_dir)?, stores)).filter(|_| is_new);
+        return Ok(recorded.or_else(chosen).unwrap_or(DEFAULT));
+    };
+    let len = disk.metadata(&options.commit_log_dir.join(paths::file_name(*first)))?.len;
+    let was_closed = disk.exists(&paths::queue_table(root)) && !disk.exists(&paths::abort(root));
+    Ok(match (bases.get(1), recorded) {
+        (Some(second), _) if second - first == len => len,
+        // An earlier release makes a single segment as long as its settings say.
+        (_, Some(recorded)) => recorded.max(len),
+        (None, None) if was_closed && len.is_power_of_two() => len,
+        (_, None) => DEFAULT,
+    })
+}
+
+/// Makes [`find`] give `size`. Call it before the first segment of that size is created.
+pub(crate) async fn record(disk: &Arc<dyn Disk>, root: &Path, size: u64) -> io::Result<()> {
+    let (mut file, recorded) = open_record(disk, root)?;
+    if recorded.unwrap_or(DEFAULT) == size {
+        return Ok(());
+    }
+    file.save(format!("{size}\n").as_bytes()).await.map_err(io::Error::other)
+}
+
+pub(crate) fn record_path(root: &Path) -> PathBuf {
+    paths::config_dir(root).join("segmentSize")
+}
+
+/// Whether a store can have segments of this size.
+pub(crate) fn is_valid(size: u64) -> bool {
+    (1024..=i32::MAX as u64).contains(&size)
+}
+
+fn open_record(disk: &Arc<dyn Disk>, root: &Path) -> io::Result<(ConfigFile, Option<u64>)> {
+    let parse = |bytes: &[u8]| {
+        let size = String::from_utf8_lossy(bytes).trim().parse().ok();
+        size.filter(|size| is_valid(*size)).ok_or("it is not a segment's size in bytes")
+    };
+    let opened = ConfigFile::open(Arc::clone(disk), record_path(root), RECORD_BYTES_MAX, parse);
+    opened.map(|(file, loaded)| (file, loaded.into_value())).map_err(io::Error::other)
+}
+
+/// The free bytes on the disk that `directory` is on, or will be.
+fn available(disk: &dyn Disk, directory: &Path) -> Option<u64> {
+    let mut places = directory.ancestors().chain([Path::new(".")]);
+    places.find_map(|place| disk.space(place).ok()).map(|space| space.available)
+}
+
+/// A power of two, so that similar disks agree.
+fn fitting(available: u64, stores: u16) -> u64 {
+    let share = available / (SEGMENTS_PER_STORE * u64::from(stores.max(1)));
+    1 << share.clamp(CHOSEN_MIN, DEFAULT).ilog2()
+}
+
+impl Store {
+    /// The size of each segment. It differs from that of [`Store::options`] after [`Store::set_segment_size`].
+    #[inline]
+    pub(crate) fn segment_size(&self) -> u64 {
+        self.segment_size.load(Ordering::Relaxed)
+    }
+
+    /// No setting has fixed the size.
+    pub(crate) fn leave_segment_size_open(&self) {
+        self.is_segment_size_open.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether this store would take a master's size. As a slave, it creates no segment until its first record comes.
+    pub(crate) fn may_change_segment_size(&self) -> bool {
+        self.is_segment_size_open.load(Ordering::Relaxed) && self.end().0 == 0
+    }
+
+    /// For a slave's log that has no segment.
+    pub(crate) async fn set_segment_size(&self, size: u64) -> io::Result<()> {
+        invariant!(self.log.segments().first().is_none(), "INV-HA-1: a log with segments changes their size");
+        record(&self.env.disk, self.root(), size).await?;
+        self.segment_size.store(size, Ordering::Relaxed);
+        self.lite.fit_to_segments(size);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_disk_holds_ten_segments_of_each_store() {
+        let mib = |(available_mib, stores): (u64, u16)| fitting(available_mib << 20, stores) >> 20;
+        let disks = [(1 << 20, 1), (10_240, 1), (10_239, 1), (10_240, 3), (1_000, 0), (0, 64)];
+        assert_eq!(disks.map(mib), [1_024, 1_024, 512, 256, 64, 32]);
+    }
+}

@@ -1,0 +1,46 @@
+//! Stores whose settings do not say how large their segments are.
+
+use std::fs;
+use std::path::Path;
+
+use tempfile::TempDir;
+
+use crate::support::{eventually_blocking, metaq, run, set_flags, text, Server, ANY};
+
+const FIRST: &str = "commitlog/00000000000000000000";
+
+fn printed_size(store: &Path) -> u64 {
+    let printed = run(&["broker", "--data", text(store), "-p"]).out;
+    printed.lines().find_map(|line| line.strip_prefix("mappedFileSizeCommitLog=")).unwrap().parse().unwrap()
+}
+
+#[test]
+fn an_empty_slave_takes_its_masters_size_and_keeps_it() {
+    let master = Server::with(&set_flags(&["mappedFileSizeCommitLog=20000", "brokerRole=SYNC_MASTER"]));
+    let store = TempDir::new().unwrap();
+    let place = format!("--data {} --listen {ANY} -n {}", text(store.path()), master.nameserver());
+    let start = || Server::spawn(metaq(&format!("broker {place} --broker-id 1 --set brokerName=broker-a")));
+    let send = |bytes| master.until(&["send", "Orders", &"x".repeat(bytes)], |ran| ran.code == Some(0));
+
+    let slave = start();
+    send(10);
+    assert!(!master.run("cluster health").says("mappedFileSizeCommitLog"));
+    slave.end(libc::SIGKILL);
+    // As a crash during recovery can leave it.
+    fs::OpenOptions::new().write(true).open(store.path().join(FIRST)).unwrap().set_len(16_384).unwrap();
+    assert_eq!(printed_size(store.path()), 20_000);
+
+    let _slave = start();
+    (0..12).for_each(|_| drop(send(3_000)));
+    eventually_blocking(|| fs::read(store.path().join(FIRST)).ok() == fs::read(master.directory().join(FIRST)).ok());
+}
+
+#[test]
+fn a_store_keeps_the_size_that_a_setting_gave_it() {
+    let store = TempDir::new().unwrap();
+    let server = Server::in_directory(store.path(), &[]);
+    server.done("send Orders book");
+    server.stop();
+    assert_eq!(printed_size(store.path()), 4 << 20);
+    assert_eq!(printed_size(crate::released::unpack("2/stopped.tar.gz").path()), 16_384);
+}
