@@ -3,20 +3,19 @@
 import argparse
 import os
 import shutil
-import signal
 import sys
-import tempfile
 import time
 from dataclasses import replace
 from pathlib import Path
 
-from harness import process, toolchain
+from harness import toolchain
 from harness.report import Report
 
 from . import bucket, commands, figures, growth, keep, lite, matrix, procedures, soak, teams, trial
 from .bucket import servers
 from .cases import CASES, MANUAL, SHORT
 from .deployment import Plan, hosts_for
+from .folder import in_folder
 from .load import Shape
 from .matrix import cells
 
@@ -59,23 +58,7 @@ def main() -> int:
             options, action, programs = parse_for_cases(words), play_cases, FOR_HOSTS | FOR_CLIENTS
     if problem := lacking(options, programs):
         sys.exit(f"error: {problem}")
-    process.clean_up_at_exit()
-    # Unwinding also removes the run's folder.
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.default_int_handler)
-    folder = Path(tempfile.mkdtemp(prefix="metaq-production-"))
-    is_kept = True
-    try:
-        code = action(options, folder)
-        is_kept = options.keep or code != 0
-    except KeyboardInterrupt:
-        code, is_kept = 128 + signal.SIGINT, options.keep
-    finally:
-        if is_kept:
-            print(f"logs are in {folder}", file=sys.stderr)
-        else:
-            shutil.rmtree(folder, ignore_errors=True)
-    return code
+    return in_folder("metaq-production-", options.keep, lambda folder: action(options, folder))
 
 
 def play_cases(options: argparse.Namespace, folder: Path) -> int:

@@ -14,6 +14,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from harness.process import wait_until
 from harness.sdk.agent import Agent, Client, Failed
@@ -81,14 +82,15 @@ def start_agents(
 
 def start_agent(deployment: Deployment, name: str) -> Agent:
     """On the client host, with default settings and the cluster's CA."""
-    verifying = f"-Dtls.test.mode.enable=false -Dtls.client.authServer=true -Dtls.client.trustCertPath={deployment.ca}"
-    tls = {
-        "JAVA_TOOL_OPTIONS": f"-Dtls.enable=true {verifying}",
-        "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH": str(deployment.ca),
-    }
     host = deployment.client
     # Linux shares busy cores among sessions, and each server has one of its own.
-    return Agent(name, host.home, True, ["setsid", *host.prefix], tls)
+    return Agent(name, host.home, True, ["setsid", *host.prefix], trusting(deployment.ca))
+
+
+def trusting(ca: Path) -> dict[str, str]:
+    """The environment of an agent that uses TLS with this CA."""
+    verifying = f"-Dtls.test.mode.enable=false -Dtls.client.authServer=true -Dtls.client.trustCertPath={ca}"
+    return {"JAVA_TOOL_OPTIONS": f"-Dtls.enable=true {verifying}", "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH": str(ca)}
 
 
 def start_client(deployment: Deployment, agent: Agent, kind: str, **arguments: object) -> Client:

@@ -68,11 +68,11 @@ class Host:
 class Network:
     """The bridge is on a host of its own. It drops packets there, so no sender sees an error."""
 
-    def __init__(self, directory: Path, resolver: str) -> None:
+    def __init__(self, directory: Path, resolver: str, search: Sequence[str] = ()) -> None:
         self.directory = directory
         self.hosts: dict[str, Host] = {}
         self._files = {
-            "resolv.conf": f"nameserver {resolver}\n",
+            "resolv.conf": f"nameserver {resolver}\n" + (f"search {' '.join(search)}\n" if search else ""),
             "hosts": "127.0.0.1 localhost\n",
             "nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\n",
         }
@@ -91,6 +91,10 @@ class Network:
             host.run("mount", "--bind", str(self._switch.home / file), f"/etc/{file}")
         self._assign(host, at)
         return host
+
+    def remove(self, host: Host) -> None:
+        self._switch.run("ip", "link", "delete", f"to-{host.name}")
+        self.hosts.pop(host.name).close()
 
     def move(self, addresses: Mapping[str, str]) -> None:
         """Gives hosts other addresses."""

@@ -2,14 +2,12 @@
 
 import json
 import secrets
-import shutil
 import subprocess
-import sys
 from pathlib import Path
 
-from harness import toolchain
 from harness.process import wait_until
 
+from .. import conda
 from ..network import START_SECONDS, Host
 
 PACKAGES = {"seaweedfs": "seaweedfs=4.18", "rclone": "rclone=1.73.3"}
@@ -18,13 +16,7 @@ PORT = 9000
 
 def install(server: str) -> Path:
     """Returns the folder of its program."""
-    prefix = toolchain.cache() / PACKAGES[server].replace("=", "-")
-    if not (prefix / "conda-meta/history").is_file():
-        if not shutil.which("micromamba"):
-            sys.exit(f"error: micromamba is missing; it installs {server} from conda-forge")
-        create = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(prefix)]
-        subprocess.run([*create, "--override-channels", "--channel", "conda-forge", PACKAGES[server]], check=True)
-    return Path(prefix / "bin")
+    return conda.install(PACKAGES[server])
 
 
 class Server:
