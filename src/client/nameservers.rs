@@ -55,11 +55,17 @@ impl Shared {
         self.env.servers_of(self.nameservers.addresses.iter().map(String::as_str))
     }
 
+    /// The same after a look-up of that name, unless the last one is fresh.
+    pub async fn look_up_nameservers(&self) -> Vec<String> {
+        self.env.look_up_servers(self.nameservers.addresses.iter().map(String::as_str).collect()).await;
+        self.all_nameservers()
+    }
+
     /// Asks one NameServer after the other until one answers with success, the next one already when the last is slow. A
     /// refusal counts only if none does better soon, as one that has just started may not know yet what the others do.
     /// The same holds for an answer that says it may be stale. Such a route does not count if most NameServers lack its topic.
     pub async fn ask_nameservers(&self, command: Command) -> Result<Command, Error> {
-        let addresses = self.all_nameservers();
+        let addresses = self.look_up_nameservers().await;
         let current = &self.nameservers.current;
         let first = current.load(Ordering::Relaxed);
         let in_turn = (0..addresses.len()).map(|step| (first + step) % addresses.len());
@@ -128,7 +134,7 @@ impl Shared {
     /// that is cut off together with a deposed master still names that one, and the topics that were deleted since.
     async fn ask_for_newest(&self, command: Command) -> Result<Command, Error> {
         let clock = &*self.env.clock;
-        let addresses = self.all_nameservers();
+        let addresses = self.look_up_nameservers().await;
         let current = &self.nameservers.current;
         let ask = |index: usize| {
             self.ask(&addresses[index], command.clone(), ANSWER_LIMIT).map(move |answer| (index, answer))

@@ -153,7 +153,7 @@ impl Following {
 
     /// Asks the master where its log begins and ends. `None` if the request fails.
     async fn extent(&self) -> Option<(u64, u64)> {
-        let answer = self.ask_master(request::GET_BROKER_RUNTIME_INFO).await.ok()??;
+        let answer = self.ask_master(self.master.address.as_ref()?, request::GET_BROKER_RUNTIME_INFO).await.ok()??;
         let table = from_slice::<KvTable>(&answer).ok()?.table;
         let number = |key: &str| table.get(key)?.parse().ok();
         Some((number("commitLogMinOffset")?, number("commitLogMaxOffset")?))
@@ -165,10 +165,10 @@ impl Following {
         if !store.may_change_segment_size() || self.ha.env().canary(Canary::SlaveKeepsSegmentSize) {
             return Ok(());
         }
-        let settings = self.ask_master(request::GET_BROKER_CONFIG).await?.unwrap_or_default();
-        let mut settings = properties::parse(&String::from_utf8_lossy(&settings)).into_iter();
-        let told = settings.find(|(key, _)| key == SEGMENT_SIZE_KEY).and_then(|(_, size)| size.parse().ok());
-        let size = told.filter(|size| segment_size::is_valid(*size)).unwrap_or(segment_size::DEFAULT);
+        let size = self.segment_size_of_master().await?.unwrap_or_else(|| {
+            tracing::warn!("cannot read the master's mappedFileSizeCommitLog: unless that is 1 GiB, set it here too");
+            segment_size::DEFAULT
+        });
         if size != store.segment_size() {
             // It may have created a segment while it was a master.
             self.operate(Change::BeginAnew(PhysicalOffset(0))).await?;
@@ -179,10 +179,21 @@ impl Following {
         Ok(())
     }
 
-    /// The body of the master's response. `None` if it cannot be asked: its address is unknown, or it denies this slave the right.
-    async fn ask_master(&self, code: i32) -> io::Result<Option<Vec<u8>>> {
+    async fn segment_size_of_master(&self) -> io::Result<Option<u64>> {
+        let settings = match (&self.master.address, port_below(&self.master.ha_address)) {
+            (Some(address), _) => self.ask_master(address, request::GET_BROKER_CONFIG).await?,
+            // `haMasterAddress` names only the HA port, which by default lies just above the broker's.
+            (None, Some(likely)) => self.ask_master(&likely, request::GET_BROKER_CONFIG).await.unwrap_or_default(),
+            (None, None) => None,
+        };
+        let mut settings = properties::parse(&String::from_utf8_lossy(&settings.unwrap_or_default())).into_iter();
+        let told = settings.find(|(key, _)| key == SEGMENT_SIZE_KEY).and_then(|(_, size)| size.parse().ok());
+        Ok(told.filter(|size| segment_size::is_valid(*size)))
+    }
+
+    /// The body of the master's response. `None` if it denies this slave the right.
+    async fn ask_master(&self, address: &str, code: i32) -> io::Result<Option<Vec<u8>>> {
         let env = self.ha.env();
-        let Some(address) = &self.master.address else { return Ok(None) };
         let connection = OwnedConnection(connect(env, address, Arc::new(NoRequests), CONNECT_LIMIT).await?);
         let answer =
             connection.call(&*env.clock, Command::request(code), CONNECT_LIMIT).await.map_err(io::Error::other)?;
@@ -210,4 +221,9 @@ impl Following {
         }
         Ok(self.ha.save_epochs(epochs).await?)
     }
+}
+
+fn port_below(address: &str) -> Option<String> {
+    let (host, port) = address.rsplit_once(':')?;
+    Some(format!("{host}:{}", port.parse::<u16>().ok()?.checked_sub(1)?))
 }

@@ -244,12 +244,16 @@ fn own_cluster(env: &Env, settings: &BrokerSettings, credentials: Option<Credent
     Ok(session.open(env.clone())?)
 }
 
-/// Prints the `ready` line, and ends the start of a systemd unit of `Type=notify`.
 fn announce_ready(to_try: Option<String>) {
     match to_try {
         Some(line) => say!("ready       try: {line}"),
         None => say!("ready"),
     }
+    notify_systemd();
+}
+
+/// Ends the start of a unit of `Type=notify`.
+fn notify_systemd() {
     if let Err(error) = real::process::notify_ready() {
         tell!("warning: cannot tell systemd that the server is ready: {error}");
     }

@@ -25,7 +25,8 @@ use super::slaves::{master_member, member_config, start_members, until_in_sync};
 use super::supervision::stop_needed;
 use super::temporary::TemporaryArgs;
 use super::{
-    announce_ready, enforced, exit_code, first_failure, print_broker, print_nameserver, run, stop_members, store_of,
+    announce_ready, enforced, exit_code, first_failure, notify_systemd, print_broker, print_nameserver, run,
+    stop_members, store_of,
 };
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::with_tls_file;
@@ -171,6 +172,9 @@ pub fn up(
             brokers.first.iter().map(BrokerHandle::watched).chain(brokers.others.iter().map(|it| it.watched.clone()));
         // With peers, the file may wait for the next node of a rolling update, which waits for this one to be ready.
         http.set_applying(definition.is_some() && !has_peers);
+        if definition.is_some() && has_peers {
+            notify_systemd();
+        }
         http.serve(nameservers.clone(), Some(&nameserver), watched.collect());
         http.lines.iter().for_each(|line| say!("{line}"));
         enforced::announce(&security, Some(&broker.node().settings().stored.access));

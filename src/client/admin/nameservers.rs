@@ -12,8 +12,7 @@ use crate::proto::remoting::{Command, Reason};
 impl Admin {
     /// What each of the client's NameServers says of the cluster. Healthy ones say the same.
     pub async fn each_nameserver(&self) -> Vec<(String, Result<ClusterInfo, Error>)> {
-        self.look_up_nameservers().await;
-        let nameservers = self.nameservers();
+        let nameservers = self.client.look_up_nameservers().await;
         let answers = join_all(nameservers.iter().map(|address| self.client.probe(address))).await;
         let view = |answer: Result<Command, Error>| Ok(self.client.scope.narrow_clusters(read_body(&answer?)?));
         nameservers.into_iter().zip(answers.into_iter().map(view)).collect()

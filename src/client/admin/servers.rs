@@ -40,8 +40,7 @@ impl Admin {
 
     /// Makes [`Admin::nameservers`] complete, if one name stands for all.
     pub(crate) async fn look_up_nameservers(&self) {
-        let listed = self.client.nameservers.addresses().iter().map(String::as_str).collect();
-        self.client.env.look_up_servers(listed).await;
+        self.client.look_up_nameservers().await;
     }
 
     /// The settings of a NameServer, as `key=value` lines.

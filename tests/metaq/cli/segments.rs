@@ -5,7 +5,7 @@ use std::path::Path;
 
 use tempfile::TempDir;
 
-use crate::support::{eventually_blocking, metaq, run, set_flags, text, Server, ANY};
+use crate::support::{eventually_blocking, free_address, metaq, run, set_flags, text, Server, ANY};
 
 const FIRST: &str = "commitlog/00000000000000000000";
 
@@ -33,6 +33,16 @@ fn an_empty_slave_takes_its_masters_size_and_keeps_it() {
     let _slave = start();
     (0..12).for_each(|_| drop(send(3_000)));
     eventually_blocking(|| fs::read(store.path().join(FIRST)).ok() == fs::read(master.directory().join(FIRST)).ok());
+}
+
+#[test]
+fn a_slave_that_knows_only_the_ha_port_takes_the_size_too() {
+    let master = Server::with(&["--broker", &free_address()]);
+    let store = TempDir::new().unwrap();
+    let source = format!("haMasterAddress=127.0.0.1:{}", master.broker().port() + 1);
+    let line = format!("broker --data {} --listen {ANY} --broker-id 1 --set {source}", text(store.path()));
+    let _slave = Server::spawn(metaq(&line));
+    eventually_blocking(|| printed_size(store.path()) == 4 << 20);
 }
 
 #[test]

@@ -235,7 +235,9 @@ fn dp_6_one_command_restores_all_groups_and_can_be_repeated() {
     fs::rename(&pack, site.path("aside")).unwrap();
     assert_eq!(site.restore(&data, &both).code, Some(1));
     assert!(Process::spawn(up()).ended().says("was not finished"));
-    assert!(site.restore(&data, &[]).says("an unfinished restore with `--groups 2 --take-over`"));
+    for other in [&[][..], &["--groups", "2", "--take-over", "--at", "now"]] {
+        assert!(site.restore(&data, other).says("repeat that line"));
+    }
     fs::rename(site.path("aside"), &pack).unwrap();
     let repeated = site.restore(&data, &both);
     assert!(repeated.code == Some(0) && repeated.says("broker-a stays"), "{repeated:?}");

@@ -28,6 +28,8 @@ pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Updat
     let before = node.settings();
     let addresses_before = addresses(node);
     let mut stored = before.stored.clone();
+    // A slave may have taken its master's since the start.
+    stored.config.mapped_file_size_commit_log = parts.log.store.segment_size();
     let mut update = stored.update(text)?;
     check_hosts(node, &before, &update).await?;
     save(node, file, text, &update, stored.config.broker_role).await.map_err(SettingsError::NotSaved)?;

@@ -47,7 +47,12 @@ fn without_majority(all: &Controllers, reach: &Reach) -> Sentence {
     let what = no_majority(all);
     let asked = &all.asked;
     let others = all_of(running.iter().copied());
-    if 2 * (running.len() + 1) <= all.voters().count() || running.is_empty() || all.overview.trouble.is_some() {
+    // Under another spelling, the one that was asked is among `running`.
+    let is_uncounted = all.voters().any(|voter| voter.address == *asked);
+    if 2 * (running.len() + usize::from(is_uncounted)) <= all.voters().count()
+        || running.is_empty()
+        || all.overview.trouble.is_some()
+    {
         return what;
     }
     sentence!(

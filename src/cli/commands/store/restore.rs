@@ -153,7 +153,7 @@ async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> 
     let directory = &groups[0].store;
     let mut unfinished = None;
     if groups.len() > 1 || env.disk.exists(&directory.join(RESTORING_GROUPS)) {
-        let flags = format!("--groups {}{}", args.groups, if args.take_over { " --take-over" } else { "" });
+        let flags = format!("{} {} {:?} {:?}", args.groups, args.take_over, args.at, args.id);
         unfinished = Some(UnfinishedGroups::begin(env, directory, &flags).await?);
     }
     let mut rows = Vec::new();

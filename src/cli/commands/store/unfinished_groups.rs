@@ -10,7 +10,7 @@ use crate::store::paths;
 use crate::store::tier::restore::NO_DATA;
 use crate::store::tier::Origin;
 
-const MARKER_BYTES_MAX: usize = 1024;
+const MARKER_BYTES_MAX: usize = 8192;
 
 pub(super) struct UnfinishedGroups<'a> {
     env: &'a Env,
@@ -28,10 +28,9 @@ impl<'a> UnfinishedGroups<'a> {
             ensure!(entries.iter().all(|entry| NO_DATA.contains(&&*entry.name)), "{shown} is not empty");
             unfinished.mark(flags).await.with_context(|| format!("cannot write to {shown}"))?;
         } else {
-            let earlier = String::from_utf8_lossy(&marker);
             ensure!(
-                earlier == flags,
-                "{shown} has an unfinished restore with `{earlier}`: repeat that, or empty the folder"
+                marker == flags.as_bytes(),
+                "{shown} has an unfinished restore with other --groups, --at, --id or --take-over: repeat that line, or empty the folder"
             );
         }
         Ok(unfinished)
