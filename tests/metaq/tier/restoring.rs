@@ -231,14 +231,14 @@ fn dp_6_one_command_restores_all_groups_and_can_be_repeated() {
     assert!(!data.exists());
 
     // The second group fails half-way.
-    let pack = site.objects("pack").pop().unwrap();
-    fs::rename(&pack, site.path("aside")).unwrap();
+    let tail = site.objects("tail").pop().unwrap();
+    fs::rename(&tail, site.path("aside")).unwrap();
     assert_eq!(site.restore(&data, &both).code, Some(1));
     assert!(Process::spawn(up()).ended().says("was not finished"));
     for other in [&[][..], &["--groups", "2", "--take-over", "--at", "now"]] {
         assert!(site.restore(&data, other).says("repeat that line"));
     }
-    fs::rename(site.path("aside"), &pack).unwrap();
+    fs::rename(site.path("aside"), &tail).unwrap();
     let repeated = site.restore(&data, &both);
     assert!(repeated.code == Some(0) && repeated.says("broker-a stays"), "{repeated:?}");
     assert_eq!(Server::spawn(up()).done("tail Orders --from begin").lines().count(), 2);
