@@ -1,0 +1,80 @@
+# deploy/kubernetes.md has examples.
+
+# The image is not published. Push it to your registry, and name it here.
+image:
+  repository: metaq
+  # Empty: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# The number of replica groups. Each pod has a member of each. With 3, each pod has a master.
+groups: 1
+
+# Keys of broker.conf and namesrv.conf. A change restarts the pods, one at a time.
+settings:
+  # A message that got SEND_OK survives a power cut of all nodes too.
+  flushDiskType: SYNC_FLUSH
+
+# Each pod's volume. Kubernetes refuses a change after the installation.
+storage:
+  size: 100Gi
+  # Empty: the cluster's default.
+  className: ""
+
+# Of each pod, and of the restore Job. The page cache counts as the pod's memory.
+resources:
+  requests: {cpu: "1", memory: 2Gi}
+  limits: {memory: 2Gi}
+
+secure:
+  # Require TLS and users.
+  enabled: false
+  # Your Secret with ca.pem, cert.pem, key.pem, inner.json, admin.secret, and USER.secret for each user of `definition`.
+  # Empty: the chart makes the Secret RELEASE-secure.
+  secretName: ""
+
+# A Service for clients outside the cluster.
+outside:
+  # The name or IPv4 address at which they reach it. Empty: no such Service.
+  host: ""
+  # LoadBalancer or NodePort.
+  type: LoadBalancer
+  # `nameserver`, `grpc` and `broker`. The defaults are 9876, 8081 and 10911, or with NodePort 30876, 30081 and 30911.
+  # Each further replica group's port is 100 higher, and each VIP channel's is 2 lower.
+  ports: {}
+  annotations: {}
+
+# Object storage, for long retention and backups.
+bucket:
+  # Such as https://s3.example.com/bucket/prefix.
+  url: ""
+  # A Secret with the bucket's key in `s3.key`. It is mounted at /etc/metaq/bucket.
+  secretName: ""
+
+# Only for `helm install`: restore the newest backup from the bucket, take the bucket over, and start only the first pod.
+restore: false
+
+# Topics, consumer groups and users, which a Job applies after each installation and upgrade. It deletes nothing.
+# Write them here as in the file of `metaq cluster apply`, or use `--set-file definition=FILE`.
+definition:
+
+# Needs the Prometheus Operator.
+podMonitor:
+  enabled: false
+  # Those by which your Prometheus selects PodMonitors.
+  labels: {}
+
+# Whether each pod has a machine and a zone of its own: `required` or `preferred`.
+spread:
+  machines: required
+  zones: preferred
+
+# Of the pods and the Jobs.
+nodeSelector: {}
+tolerations: []
+# An existing account, such as one with a role for the bucket.
+serviceAccountName: ""
+
+clusterDomain: cluster.local
