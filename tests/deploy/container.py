@@ -1,0 +1,56 @@
+"""The binary on a test host, confined as in the image: an unprivileged user, no shell, and only its volumes."""
+
+import shlex
+import shutil
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+from harness.process import Child
+from production.network import Host
+
+from .checks import run
+
+USER = 10911
+HOME = "/var/lib/metaq"
+# What an engine provides, and the libraries of a dynamically linked build.
+FROM_HOST = ("/proc", "/dev", "/etc/hosts", "/etc/resolv.conf", "/etc/nsswitch.conf", "/lib", "/lib64")
+
+
+class Container:
+    def __init__(
+        self, name: str, host: Host, binary: Path, mounts: Mapping[str, Path], environment: Mapping[str, str]
+    ) -> None:
+        self.name = name
+        self.host = host
+        root = host.home / f"{name}.root"
+        sources = {path: Path(path) for path in FROM_HOST if Path(path).exists()}
+        sources |= {"/bin/metaq": binary, "/setpriv": Path(str(shutil.which("setpriv"))), **mounts}
+        script = []
+        for path, source in sources.items():
+            target = root / path.lstrip("/")
+            target.parent.mkdir(parents=True, exist_ok=True)
+            if source.is_dir():
+                target.mkdir()
+            else:
+                target.touch()
+            script.append(shlex.join(["mount", "--rbind", str(source), str(target)]))
+        host.run("sh", "-e", stdin="\n".join(script))
+        variables = [f"{key}={value}" for key, value in {"PATH": "/bin", "HOME": HOME, **environment}.items()]
+        self._prefix = ["env", "--ignore-environment", *variables, str(shutil.which("chroot")), str(root), "/setpriv"]
+        self._prefix += [f"--reuid={USER}", f"--regid={USER}", "--clear-groups", "--no-new-privs", "--pdeathsig=keep"]
+
+    def start(self, arguments: Sequence[str]) -> Child:
+        """Runs the entry point."""
+        return self.host.start(self.name, [*self._prefix, "metaq", *arguments])
+
+    def exec(self, *argv: str) -> str:
+        return run([*self.host.prefix, *self._prefix, *argv])
+
+    def metaq(self, *words: str) -> str:
+        return self.exec("metaq", *words)
+
+    def master_host(self) -> str:
+        """The first label of the host that has the master of broker-a."""
+        rows = self.metaq("cluster", "list", "--broker=broker-a", "--format={role} {address}").splitlines()
+        (address,) = (row.split()[1] for row in rows if row.startswith("master "))
+        return address.split(":")[0].split(".")[0]

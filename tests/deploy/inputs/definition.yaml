@@ -1,0 +1,8 @@
+topics:
+  - {name: Orders, queues: 2}
+---
+users:
+  - name: shop
+    rights:
+      - {resource: 'Topic:Orders', allow: 'Pub,Sub'}
+      - {resource: 'Group:*', allow: 'Pub,Sub'}
