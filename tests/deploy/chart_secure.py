@@ -43,6 +43,11 @@ class Run:
     def node(self) -> Container:
         return next(pod.container for pod in self.cluster.nodes() if pod.is_ready)
 
+    def pods_saying(self, component: str, words: str) -> list[bool]:
+        """For each pod of the component, whether its log has the words."""
+        pods = self.cluster.select({"app.kubernetes.io/component": component})
+        return [pod.process is not None and words in pod.process.output() for pod in pods]
+
     def login(self) -> Login:
         secret = manifest.secret(self.api, f"{RELEASE}-secure")
         ca = self.site.directory / "ca.pem"
@@ -124,7 +129,7 @@ class Run:
         """The new volume has another size than the lost ones."""
         values = f"--set=restore=true,storage.size=4Gi,bucket.url={self.bucket.url}/empty"
         refused("pre-install", self.helm, "install", values, "--timeout=15s")
-        self.api.kubectl("get", "job", f"{RELEASE}-restore")
+        eventually(lambda: expect("the Job names the cause", any(self.pods_saying("restore", "no backup")), True))
         expect("StatefulSets", self.api.kubectl("get", "statefulsets", "--output=name"), "")
         self.api.helm("uninstall", RELEASE)
         self.api.kubectl("get", "pvc", f"data-{RELEASE}-0")
@@ -132,9 +137,7 @@ class Run:
     def restore(self) -> None:
         """With the lines of deploy/kubernetes.md. A backup has no users, so the definition brings them back."""
         self.helm("install", "--set=restore=true")
-        started = "--for=jsonpath={.status.containerStatuses[0].started}=true"
-        self.api.kubectl("wait", f"pod/{RELEASE}-0", "--for=create", "--timeout=5m")
-        self.api.kubectl("wait", f"pod/{RELEASE}-0", started, "--timeout=5m")
+        eventually(lambda: expect("pods with the line `ready`", self.pods_saying("node", "\nready"), [True]))
         self.helm("upgrade", "--set=restore=false")
         self.cluster.await_ready()
         eventually(lambda: self.clients.expect_stored(self.node(), GROUPS))

@@ -22,7 +22,7 @@ class Pod(threading.Thread):
         self.labels: dict[str, str] = pod["metadata"]["labels"]
         self.spec: Json = pod["spec"]
         self.phase = "Pending"
-        self.has_started = False
+        self._has_started = False
         self.is_ready = False
         self.deleted = threading.Event()
         # "passed", or the error of the preStop hook.
@@ -69,8 +69,7 @@ class Pod(threading.Thread):
 
     def status(self) -> Json:
         ready = {"type": "Ready", "status": str(self.is_ready), "lastTransitionTime": self._since or None}
-        container = {"name": self._main["name"], "started": self.has_started, "ready": self.is_ready}
-        return {"phase": self.phase, "conditions": [ready], "containerStatuses": [container]}
+        return {"phase": self.phase, "conditions": [ready]}
 
     def _run_container(self, container: Container, arguments: list[str]) -> int | None:
         process = self.process = container.start(arguments)
@@ -79,8 +78,8 @@ class Pod(threading.Thread):
             if self.deleted.wait(PROBE_SECONDS):
                 self._terminate(process)
             elif readiness := self._main.get("readinessProbe"):
-                self.has_started = self.has_started or self.probe("startupProbe")
-                failures = 0 if self.has_started and self.probe("readinessProbe") else failures + 1
+                self._has_started = self._has_started or self.probe("startupProbe")
+                failures = 0 if self._has_started and self.probe("readinessProbe") else failures + 1
                 self._set_ready(failures == 0 or (self.is_ready and failures < readiness["failureThreshold"]))
         code: int | None = process.wait(0)
         return code
