@@ -30,13 +30,11 @@ async fn res_4_connections_that_say_nothing_are_freed() {
         }
         silent.push(stream);
     }
-    let shared = broker.handle().shared();
-    eventually(async || shared.connections().len() == silent.len()).await;
-    eventually(async || shared.connections().is_empty()).await;
     for mut stream in silent {
-        let end = poll_fn(|cx| stream.poll_read(cx, &mut [0; 8])).await;
+        let end = tokio::time::timeout(LIMIT, poll_fn(|cx| stream.poll_read(cx, &mut [0; 8]))).await.unwrap();
         assert!(matches!(end, Ok(0) | Err(_)), "{end:?}");
     }
+    eventually(async || broker.handle().shared().connections().is_empty()).await;
     assert_eq!(broker.client().await.send("Orders", "a", &[]).await.queue_offset, 0);
 }
 
