@@ -54,8 +54,9 @@ pub(super) enum Start {
 /// Such a store lacks a part of its log or its tables.
 pub(super) fn refuse_unfinished_restore(env: &Env, config: &BrokerConfig) -> Result<()> {
     let root = Path::new(&config.store_path_root_dir);
-    let is_unfinished =
-        [paths::restoring(root), root.join(paths::RESTORING_GROUPS)].iter().any(|it| env.disk.exists(it));
+    // The stores of further replica groups lie in that of the first.
+    let of_groups = root.ancestors().take(2).map(|folder| folder.join(paths::RESTORING_GROUPS));
+    let is_unfinished = of_groups.chain([paths::restoring(root)]).any(|marker| env.disk.exists(&marker));
     anyhow::ensure!(
         !is_unfinished,
         "the restore into {} was not finished: run the same `metaq store restore` again",
@@ -80,7 +81,8 @@ pub(super) fn refuse_open_copy(env: &Env, settings: &BrokerSettings) -> Result<(
 pub(crate) fn find_segment_size(env: &Env, settings: &mut BrokerSettings) -> Result<()> {
     let options = store_options(&settings.config, env);
     let found = segment_size::find(&env.disk, &options, settings.other_stores.0 + 1);
-    settings.config.mapped_file_size_commit_log = found.context("cannot find the store's segment size")?;
+    settings.config.mapped_file_size_commit_log =
+        found.context("cannot find the store's segment size; set mappedFileSizeCommitLog")?;
     Ok(())
 }
 

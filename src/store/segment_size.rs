@@ -25,29 +25,36 @@ const RECORD_BYTES_MAX: u64 = 64;
 /// The size that the store has or, for a new one, that suits a disk with so many `stores`. Reads only.
 pub(crate) fn find(disk: &Arc<dyn Disk>, options: &StoreOptions, stores: u16) -> io::Result<u64> {
     let root = &options.root;
-    let (_, recorded) = open_record(disk, root)?;
+    let recorded = open_record(disk, root).map(|(_, recorded)| recorded);
     let files = disk.read_dir(&options.commit_log_dir).unwrap_or_default();
     let mut bases = Vec::from_iter(files.iter().filter_map(|file| paths::file_base(&file.name)));
     bases.sort_unstable();
     let Some(first) = bases.first() else {
         let is_new = !disk.exists(&paths::checkpoint(root));
         let chosen = || Some(fitting(available(&**disk, &options.commit_log_dir)?, stores)).filter(|_| is_new);
-        return Ok(recorded.or_else(chosen).unwrap_or(DEFAULT));
+        return Ok(recorded?.or_else(chosen).unwrap_or(DEFAULT));
     };
     let len = disk.metadata(&options.commit_log_dir.join(paths::file_name(*first)))?.len;
     let was_closed = disk.exists(&paths::queue_table(root)) && !disk.exists(&paths::abort(root));
-    Ok(match (bases.get(1), recorded) {
-        (Some(second), _) if second - first == len => len,
+    if bases.get(1).is_some_and(|second| second - first == len) {
+        return Ok(len);
+    }
+    Ok(match recorded? {
         // An earlier release makes a single segment as long as its settings say.
-        (_, Some(recorded)) => recorded.max(len),
-        (None, None) if was_closed && len.is_power_of_two() => len,
-        (_, None) => DEFAULT,
+        Some(recorded) => recorded.max(len),
+        None if bases.len() == 1 && was_closed && len.is_power_of_two() => len,
+        None => DEFAULT,
     })
 }
 
 /// Makes [`find`] give `size`. Call it before the first segment of that size is created.
 pub(crate) async fn record(disk: &Arc<dyn Disk>, root: &Path, size: u64) -> io::Result<()> {
-    let (mut file, recorded) = open_record(disk, root)?;
+    let (mut file, recorded) = open_record(disk, root).or_else(|_unusable| {
+        let path = record_path(root);
+        let _ = disk.remove_file(&path.with_extension("bak"));
+        let _ = disk.remove_file(&path);
+        open_record(disk, root)
+    })?;
     if recorded.unwrap_or(DEFAULT) == size {
         return Ok(());
     }
@@ -107,6 +114,15 @@ impl Store {
         record(&self.env.disk, self.root(), size).await?;
         self.segment_size.store(size, Ordering::Relaxed);
         self.lite.fit_to_segments(size);
+        if available(&*self.env.disk, &self.options.commit_log_dir)
+            .is_some_and(|free| fitting(free, 1) < size.min(DEFAULT))
+        {
+            tracing::warn!(
+                size,
+                "this disk is too small for ten of the master's segments: enlarge it, or create the replica group anew with a \
+                 smaller mappedFileSizeCommitLog"
+            );
+        }
         Ok(())
     }
 }

@@ -30,6 +30,7 @@ BAD = {
     "secure.secretName=ours": "secure.enabled",
     "outside.type=Ingress": "outside/type",
     "outside.type=NodePort": "outside.host",
+    "outside.host=0.0.0.0": "outside.host",
     "outside.host=mq:9876": "outside/host",
     "outside.host=mq,outside.ports.grpc=70000": "outside/ports/grpc",
     "outside.host=mq,outside.ports.grpc=11011,groups=2": "outside.ports",

@@ -20,6 +20,7 @@ use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
 use crate::env::{BoxFuture, ConnectionId, ConnectionSlot, Party, Stream};
 use crate::nameserver::{Freshness, Side, GROUP_ID};
 use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
+use crate::proto::body::route::ASKED_OUTSIDE;
 use crate::proto::remoting::{
     encode_response, own_request, request, response, Head, RawFrame, Response, Serialization,
 };
@@ -252,11 +253,16 @@ impl Service for NameServerService {
             }
             let controller = self.controller.clone().ok_or_else(controller_service::absent)?;
             let id = connection.id;
+            let side = self.side;
             let code = head.code;
             let body = frame.body.to_vec();
             let response = async move {
                 let _permit = permit;
-                controller.serve(id, code, &body).await
+                let response = controller.serve(id, code, &body).await;
+                match side {
+                    Side::Inside => response,
+                    Side::Outside => response.with(ASKED_OUTSIDE, "true"),
+                }
             };
             Ok((check, Job::Controller(response.boxed())))
         });

@@ -36,6 +36,7 @@ record! {
 
 pub async fn list(cluster: Cluster) -> Result<Vec<Controller>> {
     let Some(all) = cluster.admin.controllers().await? else { return Ok(Vec::new()) };
+    require_inside(&all)?;
     if let Some(trouble) =
         if all.have_majority() { all.overview.trouble.clone() } else { Some(no_majority(&all).to_string()) }
     {
@@ -106,8 +107,19 @@ pub(super) fn no_controller() -> Failure {
         .hint("automatic failover needs NameServers that run with `--peers`")
 }
 
+/// Refuses a command that needs the controllers' leader or single members, if it has come through the outside port.
+pub(super) fn require_inside(all: &Controllers) -> Result<(), Failure> {
+    if !all.is_outside {
+        return Ok(());
+    }
+    let failure =
+        Failure::refused(format!("{} is an outside port, and this command needs the nodes' own addresses", all.asked));
+    Err(failure.hint("run it in one of the containers or pods"))
+}
+
 /// The address that takes orders.
 pub(super) fn leader<'a>(cluster: &Cluster, all: &'a Controllers) -> Result<&'a str, Failure> {
+    require_inside(all)?;
     if all.have_majority() {
         return Ok(&all.asked);
     }

@@ -9,6 +9,7 @@ use anyhow::Result;
 use clap::Args;
 use futures::future::{join, join_all};
 
+use super::controllers::require_inside;
 use super::{host, responds, survey_of, Broker, Survey};
 use crate::admin::failure::{self, story};
 use crate::admin::text::{count, seconds, words};
@@ -66,6 +67,7 @@ pub async fn may_stop(cluster: Cluster, args: MayStopArgs) -> Result<()> {
 pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<String>> {
     let mut table = cluster.admin.clusters().await?.broker_addr_table;
     let controllers = cluster.admin.controllers().await?;
+    controllers.iter().try_for_each(require_inside)?;
     let mut lacking = Vec::new();
     if controllers.is_none() {
         let answers = cluster.admin.each_nameserver().await.into_iter();

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 
+use super::controllers::require_inside;
 use super::host;
 use crate::admin::moving::named;
 use crate::admin::{record, Cluster, NoArgs};
@@ -31,6 +32,7 @@ record! {
 
 pub async fn list(cluster: Cluster, _: NoArgs) -> Result<Vec<ReplicaGroup>> {
     let known = cluster.admin.known_groups().await?;
+    known.controllers.iter().try_for_each(require_inside)?;
     Ok(known.roster.iter().map(|(name, listed)| row(&known, name, listed)).collect())
 }
 

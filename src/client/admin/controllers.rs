@@ -10,6 +10,7 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::remote::ANSWER_LIMIT;
 use crate::client::timing::within;
+use crate::proto::body::route::ASKED_OUTSIDE;
 use crate::proto::body::BrokerData;
 use crate::proto::controller::{ControllerChange, ControllerReport, Group, GroupReport, Order, Overview};
 use crate::proto::remoting::{own_request, response, Command};
@@ -21,11 +22,18 @@ pub(super) const OTHERS_LIMIT: Duration = Duration::from_millis(300);
 pub(crate) struct Controllers {
     /// Where it was asked.
     pub asked: String,
+    /// That is a NameServer's outside port.
+    pub is_outside: bool,
     /// Only the groups of the client's scope.
     pub overview: Overview,
 }
 
 impl Controllers {
+    pub(super) fn read(asked: &str, answer: &Command) -> Result<Controllers, Error> {
+        let is_outside = answer.ext(ASKED_OUTSIDE).is_some();
+        Ok(Controllers { asked: asked.to_owned(), is_outside, overview: read(asked, answer)? })
+    }
+
     pub fn is_leader(&self, controller: &ControllerReport) -> bool {
         self.overview.leads && self.overview.leader.as_ref() == Some(&controller.address)
     }
@@ -61,7 +69,7 @@ impl Admin {
     pub(crate) async fn controllers(&self) -> Result<Option<Controllers>, Error> {
         let ask = |address: String| async move {
             let answer = self.ask(&address, Command::request(own_request::GET_CONTROLLERS)).await?;
-            Ok(Controllers { overview: read(&address, &answer)?, asked: address })
+            Controllers::read(&address, &answer)
         };
         let mut asked: BTreeSet<String> = self.awaited_nameservers().into_iter().collect();
         let mut answers: FuturesUnordered<_> = asked.iter().cloned().map(ask).collect();
@@ -76,7 +84,8 @@ impl Admin {
                 Some(Err(error)) => failed = Some(error),
                 Some(Ok(answer)) => {
                     // Only the given NameServers are followed, so that the number of requests has a bound.
-                    let leader = answer.overview.leader.clone().filter(|_| self.nameservers().contains(&answer.asked));
+                    let is_followed = self.nameservers().contains(&answer.asked) && !answer.is_outside;
+                    let leader = answer.overview.leader.clone().filter(|_| is_followed);
                     answers.extend(
                         leader.filter(|leader| !answer.overview.leads && asked.insert(leader.clone())).map(ask),
                     );

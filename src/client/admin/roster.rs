@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::future::{select, Either};
 use futures::stream::{FuturesUnordered, StreamExt};
 
-use super::controllers::{read, request, OTHERS_LIMIT};
+use super::controllers::{request, OTHERS_LIMIT};
 use super::{Admin, Controllers};
 use crate::client::error::Error;
 use crate::client::timing::within;
@@ -108,7 +108,7 @@ impl Admin {
         let controllers = async {
             match self.ask(address, Command::request(own_request::GET_CONTROLLERS)).await {
                 Err(error) if error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED) => Ok(None),
-                answer => Ok(Some(Controllers { overview: read(address, &answer?)?, asked: address.to_owned() })),
+                answer => Controllers::read(address, &answer?).map(Some),
             }
         };
         let controllers = async {

@@ -28,6 +28,10 @@ pub(crate) const MEMBER_ADDRESSES: &str = "memberAddresses";
 /// Ext field of the answers to 105 and 106, unknown to RocketMQ: another NameServer may know better.
 pub(crate) const MAY_BE_STALE: &str = "mayBeStale";
 
+/// Ext field of a controller's answers, unknown to RocketMQ: it was asked at the outside port, so the addresses that it names
+/// are out of the caller's reach.
+pub(crate) const ASKED_OUTSIDE: &str = "askedOutside";
+
 /// Ends the write-only broker names that NameServers with `standbyRoutes` add.
 pub(crate) const STANDBY_SUFFIX: &str = "@standby";
 

@@ -450,5 +450,6 @@ impl LogWriter {
 
 /// What failed, in the same words for producers, the log and `cluster health`.
 fn making_segment(store: &Store) -> String {
-    format!("create the next segment in {}", store.options.commit_log_dir.display())
+    let directory = store.options.commit_log_dir.display();
+    format!("create the next segment in {directory} (mappedFileSizeCommitLog={})", store.segment_size())
 }

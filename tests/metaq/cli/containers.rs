@@ -9,6 +9,7 @@ use metaq::proto::remoting::{request, response, Command};
 use tempfile::TempDir;
 
 use crate::grpc::{plain, sending};
+use crate::support::trio::Trio;
 use crate::support::{
     free_address, free_port, metaq, put, query_route, run, run_command, serve, Peer, Server, Tools, ANY, LIMIT,
 };
@@ -73,6 +74,24 @@ fn a_mapped_port_can_be_told_after_the_start() {
     assert_eq!(outside.rows("cluster list", "{address}"), mapped);
     outside.done("send Orders book");
     assert_eq!(server.rows("tail Orders --from begin", "{body}"), "book");
+}
+
+#[test]
+fn with_failover_commands_for_topics_work_outside_and_those_for_members_are_refused() {
+    let mut trio = Trio::new(&[]);
+    for n in 0..3 {
+        let mapped = trio.nodes[n].broker.replace("127.0.0.1", "localhost");
+        trio.nodes[n].process = Some(trio.up(n, &["--peers", &trio.nameservers, "--outside-address", &mapped]));
+    }
+    trio.whole();
+    let ports = trio.nodes.each_ref().map(|node| node.process.as_ref().unwrap().address("outside"));
+    let outside = ports.map(|port| Tools::new(port.to_string()));
+    for (tools, topic) in outside.iter().zip(["A", "B", "C"]) {
+        tools.until(&["topic", "create", topic, "--replace"], |ran| ran.code == Some(0));
+    }
+    for line in ["cluster may-stop localhost", "cluster groups", "cluster controllers"] {
+        outside[0].fails(line, 1, &["is an outside port"]);
+    }
 }
 
 #[tokio::test]

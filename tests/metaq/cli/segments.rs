@@ -54,3 +54,13 @@ fn a_store_keeps_the_size_that_a_setting_gave_it() {
     assert_eq!(printed_size(store.path()), 4 << 20);
     assert_eq!(printed_size(crate::released::unpack("2/stopped.tar.gz").path()), 16_384);
 }
+
+#[test]
+fn a_setting_replaces_a_damaged_record_of_the_size() {
+    let store = TempDir::new().unwrap();
+    Server::in_directory(store.path(), &[]).stop();
+    fs::write(store.path().join("config/segmentSize"), "").unwrap();
+    assert!(run(&["broker", "--data", text(store.path()), "-p"]).says("set mappedFileSizeCommitLog"));
+    Server::in_directory(store.path(), &[]).stop();
+    assert_eq!(printed_size(store.path()), 4 << 20);
+}

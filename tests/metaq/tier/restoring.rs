@@ -235,6 +235,7 @@ fn dp_6_one_command_restores_all_groups_and_can_be_repeated() {
     fs::rename(&tail, site.path("aside")).unwrap();
     assert_eq!(site.restore(&data, &both).code, Some(1));
     assert!(Process::spawn(up()).ended().says("was not finished"));
+    assert!(Process::spawn(serve::broker(&data.join("group-3"), &[])).ended().says("was not finished"));
     for other in [&[][..], &["--groups", "2", "--take-over", "--at", "now"]] {
         assert!(site.restore(&data, other).says("repeat that line"));
     }

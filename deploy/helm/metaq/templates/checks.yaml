@@ -36,6 +36,9 @@
   {{- if and (not .host) (or .ports .annotations (eq .type "NodePort")) }}
     {{- fail "outside.host is missing: the name or IP address at which clients reach the Service" }}
   {{- end }}
+  {{- if eq .host "0.0.0.0" }}
+    {{- fail "outside.host: clients cannot connect to the wildcard address 0.0.0.0" }}
+  {{- end }}
 {{- end }}
 {{- $taken := dict }}
 {{- range include "metaq.outsideServicePorts" . | fromYamlArray }}

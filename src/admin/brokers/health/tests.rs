@@ -27,7 +27,7 @@ fn nodes(hosts: &[&str]) -> Controllers {
     let asked = overview.controllers[0].address.clone();
     overview.leader = Some(asked.clone());
     overview.groups.insert(NAME.to_owned(), GroupReport { group: Some(group), living, ..GroupReport::default() });
-    Controllers { asked, overview }
+    Controllers { asked, is_outside: false, overview }
 }
 
 fn report(all: &mut Controllers) -> &mut GroupReport {
