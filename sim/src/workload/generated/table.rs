@@ -273,6 +273,7 @@ pub const UNDRAWN: &[(&str, &str)] = &[
     ),
     ("it is about hosts; the scenario `may_stop` has it", "cluster may-stop"),
     ("it overrides a safeguard of the bucket; tests over TCP cover it", "tier shorten, tier take-over"),
+    ("it asks the HTTP port, which simulated servers lack; tests over TCP cover it", "ready"),
     (
         "it starts a server, measures, or works on local files",
         "up, nameserver, console, secure *, context *, audit run, bench *, store check, store parked, \
