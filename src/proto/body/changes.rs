@@ -53,6 +53,7 @@ pub(crate) struct RecordedChange {
 
 impl RecordedChange {
     /// The name of its command line; see [`LINE`].
+    #[cfg(feature = "operations")]
     pub(crate) fn line(&self) -> Option<&str> {
         self.command.as_deref()?.strip_prefix(LINE)?.split(' ').next()
     }
