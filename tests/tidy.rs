@@ -239,7 +239,8 @@ fn check_lines(source: &Source, findings: &mut Vec<String>) {
         if decides {
             forbid(&["tokio", "ractor"], "code that decides names no runtime");
         }
-        if !source.name.starts_with("env/real") {
+        // The trace of `scoring` is not shipped, and is a real file also in a build without `env/real`.
+        if !source.name.starts_with("env/real") && source.name != "env/scoring.rs" {
             forbid(&WORLD, "stands behind the traits of `env`");
         }
         if source.name != "env/task.rs" {

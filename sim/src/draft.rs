@@ -65,6 +65,7 @@ impl Draft {
             workloads: Vec::new(),
             network: *random.pick(&[Quality::Lan, Quality::Mixed]),
             quirks: random.below(2) == 0,
+            thresholds: crate::thresholds::draw(scenario, seed),
             named: Stream::new(seed, "names").below(2) == 0,
             settings: Default::default(),
             nameserver_settings: Default::default(),

@@ -34,6 +34,11 @@ pub fn hunts() -> PathBuf {
     sources().join("canaries.txt")
 }
 
+/// The table of what reaches each mark.
+pub fn reach() -> PathBuf {
+    sources().join("marks.txt")
+}
+
 /// Where pages of runs are written.
 pub fn pages() -> PathBuf {
     sources().with_file_name("target").join("sim")

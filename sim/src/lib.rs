@@ -53,6 +53,7 @@ mod contract;
 mod crash_images;
 #[cfg(test)]
 mod testing;
+pub mod thresholds;
 pub mod trace;
 pub mod triggers;
 pub mod why;

@@ -22,6 +22,7 @@ use crate::faults::{role, Fault, Harm, ProcessFault, Roster};
 use crate::interruptions::Interruptions;
 use crate::scenarios::{self, Scenario};
 use crate::security::Security;
+use crate::thresholds::Thresholds;
 use crate::triggers::Trigger;
 use crate::workload::generated::{Script, Step};
 use crate::workload::Work;
@@ -64,6 +65,9 @@ pub struct Plan {
     pub network: Quality,
     /// Whether rare but legal behaviour inside the product is forced (`Env::buggify`).
     pub quirks: bool,
+    /// Page sizes, round sizes and other thresholds of the product that are smaller than in the shipped build.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub thresholds: Thresholds,
     /// Whether NameServers are called by their machines' names, not by addresses.
     #[serde(default, skip_serializing_if = "is_default")]
     pub named: bool,

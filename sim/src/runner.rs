@@ -172,6 +172,7 @@ fn simulate(scenario: &'static Scenario, plan: Plan, watch: Watch) -> Outcome {
         canaries: plan.canaries.clone(),
         network: Some(plan.network),
         no_quirks: !plan.quirks,
+        thresholds: plan.thresholds.clone(),
         branch: watch.branch,
     };
     let runtime = Runtime::with_seed_and_config(plan.schedule, madsim::Config::default());

@@ -260,6 +260,11 @@ impl Shrinker<'_> {
             }
             plan
         });
+        let thresholds = Vec::from_iter(self.best.thresholds.clone());
+        self.minimise(thresholds.len(), &|plan, kept| Plan {
+            thresholds: kept.iter().map(|index| thresholds[*index]).collect(),
+            ..plan.clone()
+        });
         if self.best.quirks {
             self.change(|plan| plan.quirks = false);
         }

@@ -5,6 +5,8 @@
 //!
 //! `METAQ_SIM_SEED=7` or `METAQ_SIM_SEED=0..500` chooses the seeds. `METAQ_SIM_CANARY=NoDirectorySync` switches a
 //! planted bug on, to see what a failure looks like. With `METAQ_SIM_FULL=1`, each scenario runs all seeds that its subject lists.
+//!
+//! After all of them, `every_mark_is_reached` judges what they have reached together. So it does not run with a filter.
 
 #[path = "../../tests/forms.rs"]
 mod forms;
@@ -13,6 +15,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::Mutex;
 
 use anyhow::{ensure, Context};
 use libtest_mimic::{Arguments, Failed, Trial};
@@ -20,11 +23,14 @@ use metaq::env::Canary;
 use sim::files;
 use sim::report::failure;
 use sim::scenarios::{self, Scenario, SUBJECTS};
-use sim::selection::{List, Tier};
-use sim::sweep::{child, child_of_plan};
+use sim::selection::{List, Reach, Tier, SEEDS_FOR_A_MARK};
+use sim::sweep::{child, child_of_plan, ChildRun};
 
 /// While fewer than half of a scenario's runs have reached its mark, it gets more seeds, up to this many.
 const SEEDS_FOR_THE_MARK: usize = 40;
+
+/// The marks that the runs without a planted bug have reached so far.
+static REACHED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();
@@ -32,16 +38,26 @@ fn main() -> ExitCode {
     if let Some(scenario) = arguments.filter.as_deref().and_then(scenarios::find) {
         arguments.filter = Some(scenario.name.to_owned());
     }
-    match trials(arguments.filter.as_deref()) {
-        Ok(trials) => libtest_mimic::run(&arguments, trials).exit_code(),
-        Err(error) => {
-            eprintln!("error: {error:#}");
-            ExitCode::from(2)
-        }
-    }
+    run_tests(&arguments).unwrap_or_else(|error| {
+        eprintln!("error: {error:#}");
+        ExitCode::from(2)
+    })
 }
 
-fn trials(filter: Option<&str>) -> anyhow::Result<Vec<Trial>> {
+fn run_tests(arguments: &Arguments) -> anyhow::Result<ExitCode> {
+    let reach = Reach::read()?;
+    let (trials, whole_tier) = trials(arguments.filter.as_deref())?;
+    let count = trials.len() as u64;
+    let mut conclusion = libtest_mimic::run(arguments, trials);
+    if let Some(tier) = whole_tier.filter(|_| conclusion.num_passed == count) {
+        let last = Trial::test("every_mark_is_reached", move || every_mark_is_reached(&reach, tier));
+        conclusion = libtest_mimic::run(arguments, vec![last]);
+    }
+    Ok(conclusion.exit_code())
+}
+
+/// The tests, and their tier unless a variable has changed its runs.
+fn trials(filter: Option<&str>) -> anyhow::Result<(Vec<Trial>, Option<Tier>)> {
     let chosen = variable("METAQ_SIM_SEED", seeds)?;
     let canary = variable("METAQ_SIM_CANARY", |name| {
         serde_json::from_value::<Canary>(name.into()).ok().context("no planted bug has this name; see sim/canaries.txt")
@@ -63,13 +79,14 @@ fn trials(filter: Option<&str>) -> anyhow::Result<Vec<Trial>> {
         trials.push(scenario_trial(scenario, seeds, chosen.is_some(), BTreeSet::from_iter(canary)));
     }
     // A plan has its own seed and planted bugs.
-    if chosen.is_none() && canary.is_none() {
+    let is_as_listed = chosen.is_none() && canary.is_none();
+    if is_as_listed {
         let plans = files::kept_plans()?;
         ensure!(!plans.is_empty(), "there are no plans in {}", files::plans().display());
         let is_run = |name: &str| list.has_plan(name, tier) || filter == Some(name);
         trials.extend(plans.into_iter().filter(|path| is_run(&files::plan_name(path))).map(kept_plan));
     }
-    Ok(trials)
+    Ok((trials, is_as_listed.then_some(tier)))
 }
 
 fn scenario_trial(scenario: &'static Scenario, seeds: Vec<u64>, is_chosen: bool, canaries: BTreeSet<Canary>) -> Trial {
@@ -103,6 +120,7 @@ fn kept_plan(path: PathBuf) -> Trial {
             }
         }
         let run = child_of_plan(binary(), &plan, None);
+        note_marks(&run);
         match run.passed {
             true => Ok(()),
             false => Err(failure(&plan, &run.report, &which).into()),
@@ -140,6 +158,7 @@ fn run(scenario: &Scenario, seeds: &[u64], canaries: &BTreeSet<Canary>) -> Resul
             plan.canaries.clone_from(canaries);
             return Err(failure(&plan, &run.report, &format!("{} {seed}", scenario.name)).into());
         }
+        note_marks(&run);
         reached += usize::from(run.report.marks.contains_key(scenario.mark));
     }
     Ok(reached)
@@ -164,4 +183,28 @@ fn reach_the_mark(
         seeds.push(next);
     }
     Ok(())
+}
+
+fn note_marks(run: &ChildRun) {
+    REACHED.lock().unwrap().extend(run.report.marks.keys().cloned());
+}
+
+fn every_mark_is_reached(reach: &Reach, tier: Tier) -> Result<(), Failed> {
+    let is_missed = |mark: &&str| !REACHED.lock().unwrap().contains(*mark);
+    let mut tried = BTreeSet::new();
+    for mark in reach.owed(tier) {
+        let Some(scenario) = reach.scenario(mark).and_then(scenarios::find) else { continue };
+        for seed in 0..SEEDS_FOR_A_MARK {
+            if is_missed(&mark) && tried.insert((scenario.name, seed)) {
+                run(scenario, &[seed], &BTreeSet::new())?;
+            }
+        }
+    }
+    let missed = Vec::from_iter(reach.owed(tier).filter(is_missed));
+    if missed.is_empty() {
+        return Ok(());
+    }
+    let remedy =
+        "Give each a line in sim/marks.txt with the scenario or the test that reaches it (sim/README.md, Marks).";
+    Err(format!("no run reached these marks:\n  {}\n{remedy}", missed.join("\n  ")).into())
 }

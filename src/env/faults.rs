@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::Point;
+use super::{thresholds, Point, Threshold};
 
 /// A bug planted on purpose, to prove that the simulator's checkers find it. Each variant describes the *wrong*
 /// behaviour. None is ever on in the shipped build.
@@ -501,6 +501,12 @@ impl Canaries {
         cfg!(feature = "sim") && self.0.as_ref().is_some_and(|faults| faults.canary(canary))
     }
 
+    /// As [`Env::threshold`](super::Env::threshold).
+    #[inline]
+    pub(crate) fn threshold(&self, threshold: Threshold, real: usize) -> usize {
+        thresholds::value(self.0.as_deref(), threshold, real)
+    }
+
     /// True if the append at `point` is to be refused now. Constant `false` in the shipped build.
     #[inline]
     #[cfg_attr(not(feature = "sim"), allow(unused_variables, reason = "only a simulation asks"))]
@@ -555,6 +561,12 @@ pub trait Faults: Send + Sync + 'static {
     #[cfg(feature = "sim")]
     fn refuses(&self, _point: Point) -> bool {
         false
+    }
+
+    /// The value of `threshold` in this run, if it is not the real one.
+    #[cfg(feature = "sim")]
+    fn threshold(&self, _threshold: Threshold) -> Option<std::num::NonZeroUsize> {
+        None
     }
 
     /// True if one thread runs all tasks, so that a lock which is held is the caller's own.

@@ -84,6 +84,8 @@ pub fn listen(listener: fn(&'static str)) {
 
 /// Reports a mark to the listener, if there is one. [`crate::sometimes!`] calls this.
 pub fn reached(name: &'static str) {
+    #[cfg(feature = "sim")]
+    super::scoring::trace(name);
     if let Some(listener) = LISTENER.get() {
         listener(name);
     }

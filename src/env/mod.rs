@@ -29,10 +29,13 @@ mod published;
 pub mod real;
 mod retry;
 mod rng;
+#[cfg(feature = "sim")]
+mod scoring;
 mod shared_name;
 mod connection_slots;
 mod supervision;
 mod task;
+mod thresholds;
 pub(crate) mod trouble;
 
 use std::sync::Arc;
@@ -68,9 +71,15 @@ pub(crate) use points::Point;
 pub(crate) use published::{Changes, Published, Subscriber};
 pub(crate) use retry::Retry;
 pub use rng::Rng;
+#[cfg(feature = "sim")]
+pub use scoring::blind_bug;
 pub(crate) use shared_name::{only_name, Pinned};
 pub(crate) use supervision::{catch_panic, isolate_connection, spawn_actor, TaskScope};
 pub(crate) use task::spawn;
+#[cfg(feature = "sim")]
+pub use thresholds::Threshold;
+#[cfg(not(feature = "sim"))]
+pub(crate) use thresholds::Threshold;
 
 /// One node's access to the operating system, real or simulated. Cheap to clone.
 #[derive(Clone)]
@@ -179,6 +188,12 @@ impl Env {
     /// A handle to the planted bugs, for state machines that have no `Env`.
     pub fn canaries(&self) -> Canaries {
         Canaries::new(self.faults.clone())
+    }
+
+    /// `real`, unless a simulation has made the threshold smaller.
+    #[inline]
+    pub(crate) fn threshold(&self, threshold: Threshold, real: usize) -> usize {
+        thresholds::value(self.faults.as_deref(), threshold, real)
     }
 
     /// Sleeps if the simulator injects a pause at `point`. [`pause_point!`] calls this.

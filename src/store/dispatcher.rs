@@ -11,7 +11,7 @@ use super::error::StoreError;
 use super::handle::Store;
 use super::index::{Fed, IndexRecord, Progress};
 use super::recovery::Scanner;
-use crate::env::{debug_invariant, BoxFuture, Millis};
+use crate::env::{debug_invariant, BoxFuture, Millis, Threshold};
 use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView};
 use crate::proto::PhysicalOffset;
@@ -154,7 +154,8 @@ impl Dispatcher {
         };
         read(4, &mut self.buffer)?;
         let size = self.buffer.first_chunk().map_or(0, |size| u32::from_be_bytes(*size));
-        read(CHUNK.max(size as usize), &mut self.buffer).map(drop)
+        let chunk = self.store.env.threshold(Threshold::ScanBytes, CHUNK);
+        read(chunk.max(size as usize), &mut self.buffer).map(drop)
     }
 
     /// Gives every whole record of `bytes` to the index.

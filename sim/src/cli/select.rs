@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use sim::selection::{measure, select, summary, Measured, Tier};
+use sim::selection::{measure, measure_for_marks, select, summary, Measured, Reach, Tier};
 use sim::{canaries, files};
 
 /// The command's arguments.
@@ -11,24 +11,31 @@ pub struct Select {
     /// Runs at the same time.
     #[arg(long, default_value_t = 2)]
     jobs: usize,
-    /// Selects among the runs that were measured last, after a change of the budgets.
+    /// Selects among the runs that were measured last, after a change of the budgets or of marks.txt.
     #[arg(long)]
     reuse: bool,
 }
 
 impl Select {
-    /// Measures, selects, and writes the list. Fails if a planted bug is not found, but writes the list all the same.
+    /// Measures, selects, and writes the lists. Fails if a planted bug is not found or a mark not reached, but writes them
+    /// all the same.
     pub fn run(self) -> anyhow::Result<ExitCode> {
+        let mut reach = Reach::read()?;
         let all_found = self.reuse || self.hunt_and_measure()?;
-        let measured: Vec<Measured> = serde_json::from_str(&files::read(&files::measured_runs())?)?;
+        let mut measured: Vec<Measured> = serde_json::from_str(&files::read(&files::measured_runs())?)?;
+        measure_for_marks(&std::env::current_exe()?, &reach, &mut measured)?;
+        files::write(&files::measured_runs(), &serde_json::to_string(&measured)?)?;
         let list = select(&measured);
+        let unreached = reach.update(&list, &measured);
+        unreached.iter().for_each(|mark| eprintln!("NOT REACHED {mark}"));
+        files::write(&files::reach(), &reach.to_string())?;
         let [quick, long] = [Tier::Quick, Tier::Long].map(|tier| summary(&list, &measured, tier));
         let path = files::selected_runs();
         let head =
             "The runs of the tests. `cargo sim select` writes this file; the times are those of its optimized build.";
         files::write(&path, &format!("# {head}\n# {quick}\n# {long}\n\n{list}"))?;
         println!("{quick}\n{long}\nwritten to {}", path.display());
-        Ok(if all_found { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        Ok(if all_found && unreached.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
     }
 
     /// Returns whether every planted bug was found.

@@ -1,14 +1,16 @@
-//! Faults inside the product: planted bugs, rare but legal behaviour, and the points that a plan has armed.
+//! Faults inside the product: planted bugs, rare but legal behaviour, small thresholds, and the points that a plan has armed.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use metaq::env::{BuggifySite, Canary, Faults, Point};
+use metaq::env::{BuggifySite, Canary, Faults, Point, Threshold};
 
 use super::PointFault;
 use crate::marks;
 use crate::random::Stream;
+use crate::thresholds::Thresholds;
 use crate::world::{current_machine, NodeId};
 
 /// The mark of a task that stands still at a point. Crashes aim at it.
@@ -25,6 +27,7 @@ pub struct SimFaults {
     seed: u64,
     canaries: BTreeSet<Canary>,
     quirks: bool,
+    thresholds: Thresholds,
     sites: Mutex<BTreeMap<BuggifySite, Option<Stream>>>,
     points: Mutex<Points>,
 }
@@ -40,7 +43,11 @@ impl SimFaults {
     /// With these planted bugs on; rare behaviour happens only with `quirks`.
     pub fn new(seed: u64, canaries: BTreeSet<Canary>, quirks: bool) -> SimFaults {
         let points = Mutex::new(Points { armed: Vec::new(), once: None, random: Stream::new(seed, "points") });
-        SimFaults { seed, canaries, quirks, sites: Mutex::default(), points }
+        SimFaults { seed, canaries, quirks, thresholds: Thresholds::new(), sites: Mutex::default(), points }
+    }
+
+    pub(crate) fn with_thresholds(self, thresholds: Thresholds) -> SimFaults {
+        SimFaults { thresholds, ..self }
     }
 
     pub(super) fn arm(&self, fault: PointFault) {
@@ -96,6 +103,10 @@ impl Faults for SimFaults {
             metaq::env::reached(REFUSED);
         }
         refuses
+    }
+
+    fn threshold(&self, threshold: Threshold) -> Option<NonZeroUsize> {
+        self.thresholds.get(&threshold).copied()
     }
 
     fn is_simulation(&self) -> bool {

@@ -19,6 +19,14 @@ pub enum Run {
     Plan(String),
 }
 
+impl Run {
+    /// The name of its scenario or plan, which is that of its test.
+    pub(super) fn name(&self) -> &str {
+        let (Run::Seed(name, _) | Run::Plan(name)) = self;
+        name
+    }
+}
+
 /// Which tests make a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tier {

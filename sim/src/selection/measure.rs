@@ -8,7 +8,7 @@ use anyhow::ensure;
 use serde::{Deserialize, Serialize};
 
 use super::select::seeds_min;
-use super::Run;
+use super::{Reach, Run, Tier, SEEDS_FOR_A_MARK};
 use crate::canaries::Hunt;
 use crate::files;
 use crate::scenarios::{Scenario, SUBJECTS};
@@ -46,7 +46,7 @@ impl Measured {
 /// `binary` is the simulator.
 ///
 /// # Errors
-/// If a run fails.
+/// Names the runs that fail, one for each scenario.
 pub fn measure(binary: &Path, hunts: &[Hunt], jobs: usize) -> anyhow::Result<Vec<Measured>> {
     let scenarios = Vec::from_iter(SUBJECTS.iter().flat_map(|subject| subject.scenarios));
     let plans = files::kept_plans()?;
@@ -56,14 +56,33 @@ pub fn measure(binary: &Path, hunts: &[Hunt], jobs: usize) -> anyhow::Result<Vec
             Some((scenario, listed)) => measure_scenario(binary, scenario, *listed, hunts),
             None => measure_plan(binary, &plans[index - scenarios.len()]).map(|plan| vec![plan]),
         };
-        let mut results = results.lock().unwrap_or_else(PoisonError::into_inner);
-        results.push(result);
-        results.iter().all(Result::is_ok)
+        results.lock().unwrap_or_else(PoisonError::into_inner).push(result);
+        true
     });
     let results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
-    let mut all = results.into_iter().collect::<anyhow::Result<Vec<_>>>()?.concat();
+    let failures = Vec::from_iter(results.iter().filter_map(|result| Some(format!("{:#}", result.as_ref().err()?))));
+    ensure!(failures.is_empty(), "{}", failures.join("\n"));
+    let mut all = Vec::from_iter(results.into_iter().flatten().flatten());
     all.sort_by(|a, b| a.run.cmp(&b.run));
     Ok(all)
+}
+
+/// For each mark that `measured` lacks, adds further seeds of the scenario that `reach` names.
+///
+/// # Errors
+/// If a run fails.
+pub fn measure_for_marks(binary: &Path, reach: &Reach, measured: &mut Vec<Measured>) -> anyhow::Result<()> {
+    for mark in reach.owed(Tier::Long) {
+        let Some(scenario) = reach.scenario(mark) else { continue };
+        for seed in 0..SEEDS_FOR_A_MARK {
+            let run = Run::Seed(scenario.to_owned(), seed);
+            if !measured.iter().any(|it| it.marks.contains(mark) || it.run == run) {
+                measured.push(Measured::new(run, child(binary, scenario, seed, &BTreeSet::new()), BTreeSet::new())?);
+            }
+        }
+    }
+    measured.sort_by(|a, b| a.run.cmp(&b.run));
+    Ok(())
 }
 
 fn measure_scenario(binary: &Path, scenario: &Scenario, listed: u64, hunts: &[Hunt]) -> anyhow::Result<Vec<Measured>> {

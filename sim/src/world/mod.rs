@@ -32,6 +32,7 @@ use crate::inspect::Holdings;
 use crate::net::{LinkSettings, Network, SimNet};
 use crate::plan::Quality;
 use crate::random::{SimRng, Stream};
+use crate::thresholds::Thresholds;
 use crate::trace::{Noted, Recording, Trace};
 use crate::triggers::Triggers;
 
@@ -87,6 +88,8 @@ pub struct Options {
     pub network: Option<Quality>,
     /// No rare behaviour is forced inside the product.
     pub no_quirks: bool,
+    /// Thresholds of the product that are small.
+    pub thresholds: Thresholds,
     /// From this time on all that is random comes from other streams, of this number.
     pub branch: Option<(Duration, u64)>,
 }
@@ -159,7 +162,8 @@ impl World {
         let drawn = *Stream::new(seed, "network quality").pick(&[Quality::Lan, Quality::Mixed]);
         let settings = (options.network.unwrap_or(drawn) == Quality::Lan).then_some(LinkSettings::LAN);
         let network = Network::new(seed, settings, agenda.clone(), trace.clone());
-        let faults = Arc::new(SimFaults::new(seed, options.canaries.clone(), !options.no_quirks));
+        let faults = SimFaults::new(seed, options.canaries.clone(), !options.no_quirks);
+        let faults = Arc::new(faults.with_thresholds(options.thresholds.clone()));
         if options.canaries.contains(&Canary::RealEntropy) {
             // What the audit of replays must find: the schedule depends on the number of the process.
             for _ in 0..std::process::id() % 1_000 {

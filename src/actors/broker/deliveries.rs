@@ -8,7 +8,7 @@ use crate::actors::log_writer::Durability;
 use crate::actors::state::{Log, Node, QueueCache, Tables};
 use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::delay::{DueError, DueMessage};
-use crate::env::{pause_point, Canary, Point};
+use crate::env::{pause_point, Canary, Point, Threshold};
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::{NewRecord, RecordView};
 use crate::proto::PhysicalOffset;
@@ -119,7 +119,7 @@ impl Deliveries {
                     outcomes.push((due, outcome));
                 }
             }
-            if delivery.batch.bytes.len() >= APPEND_BYTES {
+            if delivery.batch.bytes.len() >= self.node.env.threshold(Threshold::AppendBytes, APPEND_BYTES) {
                 let full = std::mem::replace(&mut delivery, Delivery::new(makes_room));
                 self.append(full, &mut held, &mut outcomes).await;
             }

@@ -8,13 +8,13 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 
 use super::Saved;
-use crate::env::{Canary, Env};
+use crate::env::{Canary, Env, Threshold};
 use crate::proto::body::config_files::ConfigFile as Content;
 use crate::proto::body::{from_slice, to_vec, DataVersion};
 use crate::store::config_journal::{Change, ConfigJournal, ContentId};
 
 /// Bytes of changes above which the file of a small table is written again.
-const JOURNAL_LEN_MIN: u64 = 1 << 20;
+const JOURNAL_LEN_MIN: usize = 1 << 20;
 /// What each entry of a large table adds to that, so that rewriting it costs about as much as the changes before.
 const JOURNAL_LEN_OF_ENTRY: u64 = 200;
 /// The longest journal that is read. Half of it is written at most.
@@ -62,6 +62,8 @@ pub(super) struct Journal {
     ticks: u32,
     /// See [`Journaled::JOURNAL_FROM`].
     entries_min: usize,
+    /// The file is rewritten once the journal has this length, or more in a large table.
+    len_min: u64,
 }
 
 impl Saved {
@@ -87,7 +89,9 @@ impl Saved {
             }
         }
         let file = file.with_canaries(env.canaries());
-        saved.journal = Some(Journal { file, saved: 0, ticks: 0, entries_min: T::JOURNAL_FROM });
+        let entries_min = env.threshold(Threshold::JournalEntries, T::JOURNAL_FROM);
+        let len_min = env.threshold(Threshold::JournalBytes, JOURNAL_LEN_MIN) as u64;
+        saved.journal = Some(Journal { file, saved: 0, ticks: 0, entries_min, len_min });
         Ok((saved, content))
     }
 
@@ -147,8 +151,8 @@ impl Saved {
 
     /// The content that the next block follows, its changes, and the table's change count; `None` if the file is to be rewritten.
     fn changes_due<T: Journaled>(&self, table: &T) -> Option<(ContentId, Vec<Change>, u64)> {
-        let len_max = JOURNAL_LEN_MIN.max(table.entry_count() as u64 * JOURNAL_LEN_OF_ENTRY);
-        let journal = self.journal.as_ref().filter(|journal| journal.file.len() < len_max)?;
+        let table_len = table.entry_count() as u64 * JOURNAL_LEN_OF_ENTRY;
+        let journal = self.journal.as_ref().filter(|journal| journal.file.len() < journal.len_min.max(table_len))?;
         let follows = self.content().filter(|_| table.entry_count() >= journal.entries_min)?;
         let mut changes = table.encode_changes(journal.saved)?;
         changes.push((VERSION.to_owned(), Some(to_vec(&table.data_version()))));

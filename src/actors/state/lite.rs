@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::{Log, Tables};
 use crate::broker::groups::GroupView;
 use crate::broker::lite::{idle_ms_max, LiteGroup};
-use crate::env::Canary;
+use crate::env::{Canary, Threshold};
 use crate::proto::message::lite;
 use crate::proto::message::system::LITE_ENDS_TOPIC;
 use crate::store::lite::{Change, Ends, IncarnationView};
@@ -82,9 +82,10 @@ fn over(log: &Log, tables: &Tables) -> Vec<(u64, u64)> {
         incarnation.last.position < log_min
             || idle_ms.is_some_and(|idle_ms| now.since(incarnation.last.stored) > idle_ms)
     };
+    let over_max = log.store.env.threshold(Threshold::LiteEndsPerPass, PASS_INCARNATIONS_MAX);
     let mut over = Vec::new();
     log.store.lite.each_piece(|incarnations| {
-        let room = PASS_INCARNATIONS_MAX - over.len();
+        let room = over_max - over.len();
         over.extend(
             incarnations.iter().filter(&mut is_over).map(|incarnation| (incarnation.id, incarnation.next)).take(room),
         );

@@ -96,8 +96,8 @@ impl Drain {
         self.done_prefix == self.units.len() && self.loaded_to.is_none_or(|loaded| loaded < slot.last)
     }
 
-    /// Takes the oldest units that are not in memory yet, and all that take messages back, wherever they stand.
-    pub fn load(&mut self, log: &mut impl UnitLog, slot: &Slot, floor: UnitPosition) -> io::Result<()> {
+    /// Takes the `max` oldest units that are not in memory yet, and all that take messages back, wherever they stand.
+    pub fn load(&mut self, log: &mut impl UnitLog, slot: &Slot, floor: UnitPosition, max: usize) -> io::Result<()> {
         let floor = floor.max(log.begin());
         let known = self.recalls.last().map(|(at, _)| *at);
         let mut oldest: VecDeque<Item> = VecDeque::new();
@@ -118,7 +118,7 @@ impl Drain {
             }
             if wanted {
                 oldest.push_front(Item::new(at, pending));
-                if oldest.len() > LOAD_MAX {
+                if oldest.len() > max {
                     oldest.pop_back();
                 }
             }

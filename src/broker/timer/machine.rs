@@ -17,7 +17,7 @@ use super::drain::{Drain, Item, ItemState, LOAD_MAX};
 use super::trim::Trim;
 use super::wheel::Wheel;
 use crate::broker::delay::Now;
-use crate::env::{debug_invariant, Canaries, Canary, Millis};
+use crate::env::{debug_invariant, Canaries, Canary, Millis, Threshold};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::{Pending, PendingKind, TimerCheckpoint, Unit, UnitLog, UnitPosition};
 
@@ -209,7 +209,8 @@ impl<L: UnitLog> Timer<L> {
             let Some(drain) = self.draining.get_mut(second) else { continue };
             if drain.wants_load(slot) && loaded + LOAD_MAX <= LOADED_MAX {
                 let before = drain.units.len();
-                drain.load(&mut self.log, slot, self.wheel.floor)?;
+                let load_max = self.canaries.threshold(Threshold::TimerLoad, LOAD_MAX);
+                drain.load(&mut self.log, slot, self.wheel.floor, load_max)?;
                 loaded += drain.units.len() - before;
             }
             if !drain.unread_recalls().is_empty() {

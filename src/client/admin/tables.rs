@@ -9,7 +9,7 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::client::MessageQueue;
-use crate::env::Retry;
+use crate::env::{Retry, Threshold};
 use crate::proto::body::lists::DeletedGroups;
 use crate::proto::body::{
     permission, to_vec, ConsumerOffsetSerializeWrapper, SubscriptionGroupConfig, SubscriptionGroupList,
@@ -35,7 +35,7 @@ impl Admin {
 
     /// Their attributes have a sign before each key, here and below.
     pub(crate) async fn put_topics_on(&self, address: &str, topics: &[TopicConfig]) -> Result<(), Error> {
-        for part in topics.chunks(ENTRIES_AT_ONCE) {
+        for part in topics.chunks(self.client.env.threshold(Threshold::ListEntries, ENTRIES_AT_ONCE)) {
             let body = to_vec(&TopicConfigList { topic_config_list: part.to_vec() });
             self.change_with(address, request::UPDATE_AND_CREATE_TOPIC_LIST, body).await?;
         }
@@ -43,7 +43,7 @@ impl Admin {
     }
 
     pub(crate) async fn put_groups_on(&self, address: &str, groups: &[SubscriptionGroupConfig]) -> Result<(), Error> {
-        for part in groups.chunks(ENTRIES_AT_ONCE) {
+        for part in groups.chunks(self.client.env.threshold(Threshold::ListEntries, ENTRIES_AT_ONCE)) {
             let body = to_vec(&SubscriptionGroupList { group_config_list: part.to_vec() });
             self.change_with(address, request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, body).await?;
         }

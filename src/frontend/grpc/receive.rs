@@ -15,6 +15,7 @@ use super::status::invisible_ms;
 use super::{all_masters, arrival, forwarded_receive, group_start, lite, members};
 use crate::broker::pop::{Hide, BATCH_MAX, HELD_AFTER_LOSS_MS};
 use crate::broker::BrokerError;
+use crate::env::Threshold;
 use crate::ops::pop::{self, handle_of, ReceiveRequest};
 use crate::proto::grpc::code::{self, transport};
 use crate::proto::grpc::handles::ReceiptHandle;
@@ -267,13 +268,14 @@ pub(super) async fn deliver(
     let hidden_ms = if let Hide::For(ms) = wanted.hide { ms } else { HELD_AFTER_LOSS_MS };
     let body_bytes_max = node.settings().send.body_bytes_max as usize;
     let bytes: usize = messages.iter().map(|(_, record)| record.body().len() + MESSAGE_OVERHEAD).sum();
-    let mut out = Vec::with_capacity(bytes.min(PART_BYTES));
+    let part_bytes = node.env.threshold(Threshold::ReceivePartBytes, PART_BYTES);
+    let mut out = Vec::with_capacity(bytes.min(part_bytes));
     frame::append(
         &mut out,
         &ReceiveMessageResponse { status: Some(Status::ok()), ..ReceiveMessageResponse::default() },
     );
     for (handle, record) in messages {
-        if out.len() >= PART_BYTES {
+        if out.len() >= part_bytes {
             responder.send(std::mem::take(&mut out)).map_err(|Cancelled| nothing())?;
             let room = responses.with_room(true, node.env.clock.yield_now());
             while_wanted(call, responder, room)

@@ -7,6 +7,7 @@
 use std::net::SocketAddr;
 
 use super::{Flaw, TierError};
+use crate::env::Threshold;
 use crate::proto::message::system;
 use crate::proto::tier::Change;
 use crate::store::snapshot::{self, Kind};
@@ -65,7 +66,9 @@ pub(crate) fn batches(
 ) -> Result<Vec<AppendBatch>, TierError> {
     let bytes = snapshot::encode(CHANGE, change)?;
     let topic = SystemTopic::open(store, system::TIER_TOPIC, 0, host)?;
-    let parts: Vec<_> = (0u32..).zip(bytes.chunks(PART_BYTES_MAX.min(store.segment_size() / 4) as usize)).collect();
+    let part_bytes = PART_BYTES_MAX.min(store.segment_size() / 4) as usize;
+    let part_bytes = store.env.threshold(Threshold::CatalogPartBytes, part_bytes);
+    let parts: Vec<_> = (0u32..).zip(bytes.chunks(part_bytes)).collect();
     let count = (parts.len() as u32).to_be_bytes();
     let batch = |parts: &[(u32, &[u8])]| {
         let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };

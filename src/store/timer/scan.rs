@@ -1,12 +1,13 @@
 //! Reading the commit log from a position to its end, a piece at a time.
 
+use crate::env::Threshold;
 use crate::proto::message::record::RecordError;
 use crate::proto::message::{parse, BodyCrc, Parsed, RecordView};
 use crate::proto::PhysicalOffset;
 use crate::store::{Store, StoreError, Wait};
 
 /// Bytes read at once.
-const CHUNK: u64 = 1 << 20;
+const CHUNK: usize = 1 << 20;
 
 /// A walk over the records of the commit log.
 pub struct LogScan {
@@ -54,7 +55,8 @@ impl LogScan {
         };
         read(self.at, 4, &mut self.buffer)?;
         let size = self.buffer.first_chunk().map_or(0, |size| u32::from_be_bytes(*size));
-        if !read(self.at, CHUNK.max(u64::from(size)), &mut self.buffer)? {
+        let chunk = store.env.threshold(Threshold::ScanBytes, CHUNK) as u64;
+        if !read(self.at, chunk.max(u64::from(size)), &mut self.buffer)? {
             // Expired meanwhile.
             self.at = end;
             return Ok(true);

@@ -12,7 +12,7 @@ use super::append::KEPT_ENTRIES;
 use super::lengths::Lengths;
 use super::LogWriter;
 use crate::env::trouble::Trouble;
-use crate::env::{offload_if_many, BoxFuture, Canary, Env, Millis};
+use crate::env::{offload_if_many, BoxFuture, Canary, Env, Millis, Threshold};
 use crate::proto::PhysicalOffset;
 use crate::store::checkpoint::{Checkpoint, CheckpointFile};
 use crate::store::config_file::ConfigFile;
@@ -343,7 +343,8 @@ impl LogWriter {
     /// Writes the entries of dirty queues to their files.
     fn write_queues(&mut self, now: Millis) {
         let keep = if self.dirty.len() > KEEPING_QUEUES_MAX { 0 } else { KEPT_ENTRIES };
-        for _ in 0..self.dirty.len().min(QUEUES_PER_PASS) {
+        let queues_max = self.store.env.threshold(Threshold::QueuesPerPass, QUEUES_PER_PASS);
+        for _ in 0..self.dirty.len().min(queues_max) {
             let Some(queue) = self.dirty.pop_front() else { break };
             if let Err(error) = self.store.write_entries(&queue, keep) {
                 self.dirty.push_front(queue);

@@ -9,13 +9,13 @@ use crate::actors::state::Log;
 use crate::broker::pop::apache::{InFlight, REVIVE_GROUP};
 use crate::broker::pop::{attempts, decode, Book, JournalError, Ledger, Op, Replay, Stored, INVISIBLE_MS_MAX};
 use crate::broker::timer::record::TIMER_QUEUE;
-use crate::env::{Canary, Millis};
+use crate::env::{Canary, Millis, Threshold};
 use crate::proto::message::{names, properties, system, RecordView};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{Boundary, ConsumeQueue, StoreError};
 
 /// Entries of a queue that are read at a time.
-const READ_MAX: u64 = 1024;
+const READ_MAX: usize = 1024;
 /// Apache's timer delivers within this of a record's time, as long as it runs.
 const TIMER_SLACK_MS: i64 = 5_000;
 
@@ -142,8 +142,9 @@ fn each_record(
     let mut entries = Vec::new();
     let mut record = Vec::new();
     next = next.max(queue.min().0);
+    let read_max = log.store.env.threshold(Threshold::ReplayEntries, READ_MAX) as u64;
     while next < end {
-        let count = READ_MAX.min(end - next);
+        let count = read_max.min(end - next);
         log.store.entries_unconfirmed_too(queue, QueueOffset(next), count as usize, &mut entries)?;
         next += count;
         for (offset, entry) in entries.drain(..) {

@@ -17,7 +17,7 @@ use crate::broker::delay::{DueError, DueMessage, Now};
 use crate::broker::timer::record::{self, TIMER_QUEUE};
 use crate::broker::timer::{DueSecond, TimerDue};
 use crate::broker::{Effect, Report};
-use crate::env::{pause_point, Canary, Millis};
+use crate::env::{pause_point, Canary, Millis, Threshold};
 use crate::proto::message::{parse, system, BodyCrc, Parsed, RecordView};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::PendingKind;
@@ -127,7 +127,7 @@ impl State {
             true => Ok(()),
             false => self.due(now, &mut due).and_then(|()| self.for_retention(now, &mut again)),
         };
-        let is_full = due.len() >= DELIVER_MAX;
+        let is_full = due.len() >= self.deliver_max();
         let is_busy = !due.is_empty() || !again.is_empty();
         if !due.is_empty() {
             self.deliver(due, now, false).await;
@@ -167,7 +167,8 @@ impl State {
         timer.write()?;
         let max = queue.max();
         let mut entries = Vec::new();
-        self.log.store.entries(queue, timer.next(), TAKE_IN_MAX, &mut entries).map_err(io::Error::other)?;
+        let count = self.node.env.threshold(Threshold::TimerRound, TAKE_IN_MAX);
+        self.log.store.entries(queue, timer.next(), count, &mut entries).map_err(io::Error::other)?;
         let mut bytes = Vec::new();
         let mut effects = Vec::new();
         let mut result = Ok(());
@@ -207,11 +208,16 @@ impl State {
         Ok(timer.next() >= max)
     }
 
+    fn deliver_max(&self) -> usize {
+        self.node.env.threshold(Threshold::TimerRound, DELIVER_MAX)
+    }
+
     /// What is due, once it is known which messages are taken back.
     fn due(&mut self, now: Now, due: &mut Vec<TimerDue>) -> io::Result<()> {
+        let deliver_max = self.deliver_max();
         let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(()) };
         let end = self.log.store.confirmed();
-        timer.due(now, end, DELIVER_MAX, due)?;
+        timer.due(now, end, deliver_max, due)?;
         let mut read = false;
         while let Some((second, recalls)) = timer.unread_recalls() {
             let mut names = Vec::new();
@@ -228,13 +234,14 @@ impl State {
             read = true;
         }
         if read {
-            timer.due(now, end, DELIVER_MAX, due)?;
+            timer.due(now, end, deliver_max, due)?;
         }
         Ok(())
     }
 
     /// The oldest records, if retention wants to delete the part of the log in which they wait.
     fn for_retention(&mut self, now: Now, again: &mut Vec<TimerDue>) -> io::Result<()> {
+        let deliver_max = self.deliver_max();
         let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(()) };
         let end = self.log.store.confirmed();
         let unwanted = self.log.store.unwanted().min(end);
@@ -245,7 +252,7 @@ impl State {
             }
             timer.start_trim(unwanted.min(self.trims.limit), unwanted, end)?;
         }
-        timer.due_for_trim(now.monotonic, DELIVER_MAX, again);
+        timer.due_for_trim(now.monotonic, deliver_max, again);
         self.trims.bytes += again.iter().map(|due| u64::from(due.pending.size)).sum::<u64>();
         Ok(())
     }

@@ -14,7 +14,7 @@ use crate::broker::transaction::{
     put_again_edits, CheckRules, Decision, Due, DueKind, Place, TransactionId, ROLL_DISTANCE,
 };
 use crate::broker::{Effect, Report};
-use crate::env::{debug_invariant, Canary, ConnectionId};
+use crate::env::{debug_invariant, Canary, ConnectionId, Threshold};
 use crate::proto::grpc::handles::with_receipt;
 use crate::proto::message::encode::patch_offsets;
 use crate::proto::message::{encode_record, hash, parse, properties, system, BodyCrc, NewRecord, Parsed, RecordView};
@@ -72,7 +72,7 @@ impl State {
         self.store_missing_ops().await;
         let rules = self.check_rules();
         let Some(ledger) = &self.ledger else { return Ok(()) };
-        let mut due = ledger.due(pass.from..pass.to, STEP_MAX, &rules, self.node.now());
+        let mut due = ledger.due(pass.from..pass.to, self.step_max(), &rules, self.node.now());
         if due.is_empty() {
             return Ok(());
         }
@@ -137,10 +137,14 @@ impl State {
         }
     }
 
+    fn step_max(&self) -> usize {
+        self.node.env.threshold(Threshold::BackCheckStep, STEP_MAX)
+    }
+
     /// The first open half messages below a position of the log.
     fn halves_below(&self, end: PhysicalOffset) -> Vec<Due> {
         let halves = self.ledger.iter().flat_map(|ledger| ledger.standing());
-        let below = halves.take_while(|half| half.position < end).take(STEP_MAX);
+        let below = halves.take_while(|half| half.position < end).take(self.step_max());
         below.map(|half| Due { half: half.offset, position: half.position, kind: DueKind::Ask }).collect()
     }
 
@@ -221,7 +225,8 @@ impl State {
             crate::sometimes!("nobody was there to be asked about a transaction");
             self.tables.submit(vec![Effect::Report(Report::NobodyToAsk { group: id.group.clone() })]);
         }
-        if !counts && ledger.next().0 - due.half.0 < ROLL_DISTANCE {
+        let roll_distance = self.node.env.threshold(Threshold::HalfDistance, ROLL_DISTANCE as usize) as u64;
+        if !counts && ledger.next().0 - due.half.0 < roll_distance {
             return Ok(None);
         }
         Ok(self.push_again(due.half, &record, counts, batch)?.map(|item| Step { due, id, item, asked }))

@@ -10,7 +10,7 @@ use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::delay::{real_destination, DueMessage};
 use crate::broker::transaction::{half_of, transaction_of, Decision, End, Place, TransactionId, Verdict};
 use crate::broker::{BrokerError, Effect, Report};
-use crate::env::{debug_invariant, Canary};
+use crate::env::{debug_invariant, Canary, Threshold};
 use crate::proto::grpc::handles::with_receipt;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::{sys_flag, system, NewRecord};
@@ -65,10 +65,11 @@ impl State {
             }
             self.follow();
             let mut writes = Writes::default();
+            let bytes_max = self.node.env.threshold(Threshold::AppendBytes, APPEND_BYTES);
             let mut written = Vec::new();
             let mut later = Vec::new();
             for (request, done) in waiting {
-                let full = writes.batch.bytes.len() >= APPEND_BYTES || writes.ends.len() >= REQUESTS_MAX;
+                let full = writes.batch.bytes.len() >= bytes_max || writes.ends.len() >= REQUESTS_MAX;
                 let prepared = if full { Ok(Prepared::Later) } else { self.prepare(&request, &mut writes).await };
                 match prepared {
                     Ok(Prepared::Written) => written.push(done),

@@ -10,7 +10,7 @@ use crate::actors::state::{Log, Node, QueueCache, Tables};
 use crate::broker::delay::real_destination;
 use crate::broker::transaction::{half_of, named_by_op, transaction_of, Half, HalfLedger, Place, Progress};
 use crate::broker::{Effect, Report};
-use crate::env::{Canary, Millis};
+use crate::env::{Canary, Millis, Threshold};
 use crate::proto::message::{sys_flag, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{AppendBatch, ConsumeQueue, StoreError};
@@ -162,7 +162,7 @@ fn each_half(
     let mut lost = |from, to, why| skipped.push(Effect::Report(Report::HalfMessagesLost { from, to, why }));
     while next < end {
         let mut entries = Vec::new();
-        log.store.entries_unconfirmed_too(queue, next, count(next..end), &mut entries)?;
+        log.store.entries_unconfirmed_too(queue, next, count(log, next..end), &mut entries)?;
         if entries.is_empty() {
             lost(next, end, "their queue entries are missing");
             next = end;
@@ -198,8 +198,9 @@ fn each_half(
 }
 
 /// How many of these entries are read at a time.
-fn count(entries: Range<QueueOffset>) -> usize {
-    (entries.end.0 - entries.start.0).min(READ_MAX as u64) as usize
+fn count(log: &Log, entries: Range<QueueOffset>) -> usize {
+    let read_max = log.store.env.threshold(Threshold::ReplayEntries, READ_MAX);
+    (entries.end.0 - entries.start.0).min(read_max as u64) as usize
 }
 
 fn read_ops(log: &Log, queue: &ConsumeQueue, from: QueueOffset) -> Result<VecDeque<Op>, StoreError> {
@@ -209,7 +210,7 @@ fn read_ops(log: &Log, queue: &ConsumeQueue, from: QueueOffset) -> Result<VecDeq
     let end = queue.stored_end();
     while next < end {
         let mut entries = Vec::new();
-        log.store.entries_unconfirmed_too(queue, next, count(next..end), &mut entries)?;
+        log.store.entries_unconfirmed_too(queue, next, count(log, next..end), &mut entries)?;
         next = entries.last().map_or(end, |(offset, _)| QueueOffset(offset.0 + 1));
         for (offset, entry) in entries {
             match restore::read(log, entry.physical, &mut record) {

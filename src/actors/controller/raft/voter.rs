@@ -19,7 +19,7 @@ use super::runtime::Moment;
 use super::serve::text;
 use super::site::Site;
 use super::{Observation, Types};
-use crate::env::{Canary, Retry};
+use crate::env::{Canary, Retry, Threshold};
 
 /// A controller that has not answered for this long counts as absent.
 const SILENCE: Duration = Duration::from_secs(1);
@@ -28,7 +28,7 @@ const MAJORITY_LIMIT: Duration = Duration::from_secs(3);
 /// How long a leader that stops waits for its successor.
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(1);
 /// Entries between two snapshots. Half as many stay in the log after one.
-const SNAPSHOT_EVERY: u64 = 32;
+const SNAPSHOT_EVERY: usize = 32;
 
 pub(super) struct Voter {
     pub id: u64,
@@ -63,6 +63,7 @@ pub(super) enum End {
 
 impl Voter {
     pub(super) async fn start(site: &Arc<Site>, files: &Arc<Files>) -> Result<Voter, String> {
+        let snapshot_every = site.env.threshold(Threshold::SnapshotEntries, SNAPSHOT_EVERY) as u64;
         let config = Config {
             heartbeat_interval: 150,
             election_timeout_min: 500,
@@ -70,9 +71,9 @@ impl Voter {
             enable_pre_vote: Some(true),
             enable_leader_restore: Some(false),
             install_snapshot_timeout: STORE_LIMIT.as_millis() as u64,
-            snapshot_policy: SnapshotPolicy::LogsSinceLast(SNAPSHOT_EVERY),
-            max_in_snapshot_log_to_keep: SNAPSHOT_EVERY / 2,
-            max_payload_entries: SNAPSHOT_EVERY,
+            snapshot_policy: SnapshotPolicy::LogsSinceLast(snapshot_every),
+            max_in_snapshot_log_to_keep: snapshot_every / 2,
+            max_payload_entries: snapshot_every,
             allow_log_reversion: Some(site.env.canary(Canary::EmptyVoterKeepsId)),
             ..Config::default()
         };

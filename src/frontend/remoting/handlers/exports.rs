@@ -6,6 +6,7 @@
 use serde::Serialize;
 
 use super::{Call, Refused};
+use crate::env::Threshold;
 use crate::proto::body::to_vec;
 use crate::proto::pages::{ONLY_DECLARED, PAGE_BYTES};
 use crate::proto::remoting::requests::{NextPage, TablePage};
@@ -58,8 +59,9 @@ fn table<T: Serialize>(
 pub fn asked(call: &Call) -> Result<Option<(Option<String>, usize)>, Refused> {
     let ext = call.ext()?;
     let TablePage { page_bytes, after } = TablePage::decode(&ext)?;
+    let bytes_max = call.backend.node.env.threshold(Threshold::PageBytes, PAGE_BYTES);
     Ok(page_bytes
-        .map(|bytes| (after.map(|after| after.into_owned()), usize::try_from(bytes).unwrap_or(1).min(PAGE_BYTES))))
+        .map(|bytes| (after.map(|after| after.into_owned()), usize::try_from(bytes).unwrap_or(1).min(bytes_max))))
 }
 
 /// A page, and the key it ends with unless it is the last one.

@@ -1,0 +1,1 @@
+"""Measures what the tests reach and find. See README.md."""
