@@ -11,6 +11,7 @@ mod service;
 mod shedder;
 
 use std::collections::{BTreeMap, VecDeque};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
@@ -34,6 +35,7 @@ use crate::env::{spawn, spawn_actor, Canary, ConnectionId, Env, Millis, TaskScop
 use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer, Side};
 use crate::net::tls::Expiry;
 use crate::net::{Charge, ConnectionHandle, Gauge, ListenerHandle};
+use crate::proto::body::route::NAMESERVER_ID;
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
 use crate::proto::remoting::{request, response, Command, Head, Response, Serialization};
@@ -150,6 +152,7 @@ impl NameServerHandle {
         let more_settings = if *config == ControllerConfig::default() { String::new() } else { config.to_properties() };
         let expiry = Arc::clone(security.entrance.expiry());
         let arguments = Arguments {
+            id: new_id(env, bound),
             env: env.clone(),
             rules,
             files,
@@ -205,6 +208,13 @@ impl NameServerHandle {
         self.ports.drain().await;
         self.actor.stop(None);
     }
+}
+
+/// Tells NameServers apart by their machine, listen address and start time.
+fn new_id(env: &Env, bound: SocketAddr) -> String {
+    let mut hasher = DefaultHasher::new();
+    (env.net.own_name(), env.net.own_address(), bound, env.clock.now().0).hash(&mut hasher);
+    format!("{:016x}", hasher.finish())
 }
 
 /// The time for the rules. It is monotonic, so that a jump of the wall clock expires no broker.
@@ -280,6 +290,7 @@ impl Reply {
 struct NameServerActor;
 
 struct Arguments {
+    id: String,
     env: Env,
     rules: NameServer,
     files: Files,
@@ -291,6 +302,8 @@ struct Arguments {
 }
 
 struct State {
+    /// The value of [`NAMESERVER_ID`].
+    id: String,
     env: Env,
     rules: NameServer,
     /// `None` while a save task owns the files.
@@ -315,10 +328,11 @@ impl Actor for NameServerActor {
         myself: ActorRef<Self::Msg>,
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        let Arguments { env, rules, files, scan_every, more_settings, expiry, has_outside_port, controller } =
+        let Arguments { id, env, rules, files, scan_every, more_settings, expiry, has_outside_port, controller } =
             arguments;
         myself.send_interval(scan_every, || NameServerMessage::Scan);
         Ok(State {
+            id,
             env,
             rules,
             files: Some(files),
@@ -370,7 +384,7 @@ impl State {
     fn answer(&mut self, request: &Request, effects: &mut Vec<Effect>) -> Response {
         match Head::parse(request.serialization, &request.header) {
             Ok(head) if head.code == request::GET_NAMESRV_CONFIG => {
-                let mut response = Response::success();
+                let mut response = Response::success().with(NAMESERVER_ID, self.id.clone());
                 let warnings = self.warnings(request.side);
                 if !warnings.is_empty() {
                     response.remark = Some(warnings.join("; "));

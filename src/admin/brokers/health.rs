@@ -147,7 +147,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     let Surveyed { survey, asked, .. } = surveyed;
     let clocks = clock_rows(&survey.all, asked);
     let known = if responding.is_empty() { None } else { Some(cluster.admin.known_groups().await) };
-    let ((mut reach, differences, refusals), (unrouted, services, warnings)) = join(
+    let ((mut reach, differences, refusals), (unrouted, services, statuses)) = join(
         join3(
             Reach::ask(cluster, &responding, survey.controllers.as_ref()),
             Box::pin(differences::find(cluster, &survey.all)),
@@ -156,14 +156,22 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         join3(
             unrouted_rows(cluster, &survey),
             Box::pin(service::find(cluster, &responding, &survey.all)),
-            join_all(responding.iter().map(|address| cluster.admin.nameserver_warning(address))),
+            join_all(responding.iter().map(|address| cluster.admin.nameserver_status(address))),
         ),
     )
     .await;
 
     let mut rows = nameserver_rows(&answers, best, survey.controllers.as_ref());
-    for (row, warning) in rows.iter_mut().filter(|row| responding.contains(&&*row.address)).zip(warnings) {
-        if let Ok(Some(warning)) = warning {
+    let mut first_addresses = BTreeMap::<String, String>::new();
+    for (row, status) in rows.iter_mut().filter(|row| responding.contains(&&*row.address)).zip(statuses) {
+        let status = status.unwrap_or_default();
+        if let Some(id) = status.id {
+            let first = first_addresses.entry(id).or_insert_with(|| row.address.clone());
+            if *first != row.address {
+                row.add((State::Ok, sentence!("the same NameServer as {0}", first.as_str())));
+            }
+        }
+        if let Some(warning) = status.warning {
             row.add((State::Warning, reported(warning)));
         }
     }

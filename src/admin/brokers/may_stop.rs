@@ -10,13 +10,13 @@ use clap::Args;
 use futures::future::{join, join_all};
 
 use super::controllers::require_inside;
-use super::{host, responds, survey_of, Broker, Survey};
+use super::{host, survey_of, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
 use crate::admin::failure::{self, story};
 use crate::admin::text::{count, seconds, words};
 use crate::admin::{note, Cluster, Failure};
-use crate::client::Controllers;
+use crate::client::{Controllers, Error};
 use crate::config::{properties, values};
-use crate::env::{Canary, Retry};
+use crate::env::{Canary, Pinned, Retry};
 use crate::proto::body::permission::is_writable;
 use crate::proto::body::BrokerData;
 use crate::proto::remoting::response;
@@ -77,16 +77,14 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
         Some(all) => all.voters().map(|voter| voter.address.clone()).collect(),
         None => cluster.admin.nameservers(),
     };
-    let probes = nameservers.iter().map(|address| responds(cluster, cluster.admin.nameserver_settings(address)));
-    let (survey, responses) = join(survey_of(cluster, &table, ready(controllers)), join_all(probes)).await;
-    let responding = BTreeSet::from_iter(nameservers.iter().zip(responses).filter(|(_, it)| *it).map(|(it, _)| it));
+    let (survey, responding) = join(survey_of(cluster, &table, ready(controllers)), probe(cluster, &nameservers)).await;
     let mut errors = survey.all.iter().filter_map(|it| it.state.as_ref().err());
     if let Some(denied) = errors.find(|error| error.code() == Some(response::NO_PERMISSION)) {
         return Err(denied.clone().into());
     }
 
     let brokers = survey.all.iter().map(|it| &it.address).chain(survey.unlisted.iter().map(|it| &it.address));
-    let host = Host::find(cluster, name, brokers.chain(&nameservers)).await?;
+    let host = Host::find(cluster, name, brokers.chain(&nameservers)).await?.with_aliases(&responding);
     let mut objections = Vec::from_iter(match &survey.controllers {
         Some(all) => of_controllers(all, &responding, &host),
         None => of_nameservers(&responding, &lacking, &host),
@@ -102,6 +100,22 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
         });
     }
     Ok(objections)
+}
+
+/// The addresses at which a NameServer responds, if only with a refusal, each with the id that it gives.
+type Responding = BTreeMap<String, Option<String>>;
+
+async fn probe(cluster: &Cluster, nameservers: &[String]) -> Responding {
+    let asked =
+        nameservers.iter().map(|at| within(cluster, SIGN_OF_LIFE_LIMIT, at, cluster.admin.nameserver_status(at)));
+    let outcomes = nameservers.iter().cloned().zip(join_all(asked).await);
+    outcomes
+        .filter_map(|(address, outcome)| match outcome {
+            Ok(status) => Some((address, status.id)),
+            Err(Error::Refused { .. }) => Some((address, None)),
+            Err(_) => None,
+        })
+        .collect()
 }
 
 type Table = BTreeMap<String, BrokerData>;
@@ -146,26 +160,48 @@ impl Host {
         Host(known.into_iter().filter(is_it).map(|(spelling, _)| spelling.to_owned()).collect())
     }
 
+    /// Adds the other addresses at which this host's NameServers respond.
+    fn with_aliases(mut self, responding: &Responding) -> Host {
+        let own_ids: Vec<&String> =
+            responding.iter().filter(|(at, _)| self.has(at)).filter_map(|(_, id)| id.as_ref()).collect();
+        for (address, id) in responding {
+            if id.as_ref().is_some_and(|id| own_ids.contains(&id)) {
+                self.0.insert(host(address).to_owned());
+            }
+        }
+        self
+    }
+
     fn has(&self, address: &str) -> bool {
         self.0.contains(host(address))
     }
 }
 
-fn of_controllers(all: &Controllers, responding: &BTreeSet<&String>, host: &Host) -> Option<String> {
+fn of_controllers(all: &Controllers, responding: &Responding, host: &Host) -> Option<String> {
     if !all.have_majority() {
         return Some("the controllers have no majority now".to_owned());
     }
-    let working = all.voters().filter(|it| all.reaches(it) == Some(true) && responding.contains(&it.address));
+    let working = all.voters().filter(|it| all.reaches(it) == Some(true) && responding.contains_key(&it.address));
     let left = working.filter(|voter| !host.has(&voter.address)).count();
     (2 * left <= all.voters().count())
         .then(|| "the controllers have no majority without it, and elect no master".to_owned())
 }
 
-fn of_nameservers(responding: &BTreeSet<&String>, lacking: &[String], host: &Host) -> Option<String> {
-    let others = Vec::from_iter(responding.iter().filter(|address| !host.has(address)));
-    let why =
-        if others.is_empty() { "no other NameServer responds" } else { "the other NameServers still lack routes" };
-    others.iter().all(|address| lacking.contains(address)).then(|| why.to_owned())
+fn of_nameservers(responding: &Responding, lacking: &[String], host: &Host) -> Option<String> {
+    let mut others = Vec::from_iter(responding.keys().filter(|address| !host.has(address)));
+    if others.is_empty() {
+        return Some("no other NameServer responds".to_owned());
+    }
+    others.retain(|address| !lacking.contains(address));
+    if others.is_empty() {
+        return Some("the other NameServers still lack routes".to_owned());
+    }
+    let is_unidentified = |address: &str| Pinned::parse(address).is_some() && responding[address].is_none();
+    let may_be_one = responding.keys().any(|address| host.has(address) && is_unidentified(address))
+        && others.iter().all(|address| is_unidentified(address));
+    may_be_one.then(|| {
+        "the addresses of the NameServers' name may all lead to this host (list each NameServer in `-n`)".to_owned()
+    })
 }
 
 /// Of a replica group with failover, whose sends need `needed` members.
@@ -234,13 +270,28 @@ mod tests {
     }
 
     #[test]
+    fn a_second_address_of_a_name_counts_only_if_it_is_known_to_be_another_nameserver() {
+        let objection = |own: Option<&str>, other: Option<&str>| {
+            let ids = [("ns/10.0.0.1:9876", own), ("ns/10.0.0.2:9876", other)];
+            let responding = Responding::from(ids.map(|(at, id)| (at.to_owned(), id.map(str::to_owned))));
+            of_nameservers(&responding, &[], &Host(["10.0.0.1".to_owned()].into()).with_aliases(&responding))
+        };
+        assert_eq!(objection(Some("a"), Some("a")).as_deref(), Some("no other NameServer responds"));
+        assert!(objection(None, None).unwrap().contains("list each NameServer"));
+        for (own, other) in [(Some("a"), Some("b")), (Some("a"), None), (None, Some("b"))] {
+            assert_eq!(objection(own, other), None);
+        }
+    }
+
+    #[test]
     fn dp_8_a_nameserver_that_has_just_started_hides_no_broker_and_replaces_no_other() {
         let full = Table::from([("broker-a".to_owned(), BrokerData::default())]);
         let [new, old] = ["a:9876", "b:9876"].map(str::to_owned);
         let mut table = Table::new();
         let lacking = complete(&mut table, vec![(new.clone(), Table::new()), (old.clone(), full.clone())]);
         assert_eq!(table, full);
-        let objection = |name: &str| of_nameservers(&[&new, &old].into(), &lacking, &Host([name.to_owned()].into()));
+        let responding = Responding::from([(new, None), (old, None)]);
+        let objection = |name: &str| of_nameservers(&responding, &lacking, &Host([name.to_owned()].into()));
         assert_eq!(
             (objection("a"), objection("b").as_deref()),
             (None, Some("the other NameServers still lack routes"))

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
+use crate::proto::body::route::NAMESERVER_ID;
 use crate::proto::body::{ConsumeStatsList, KvTable, ProducerTableInfo, KV_DIGESTS};
 use crate::proto::remoting::requests::{
     AddWritePermOfBroker, DeleteKvConfig, GetBrokerConsumeStats, GetKvListByNamespace, PutKvConfig, QueryConsumeQueue,
@@ -33,6 +34,14 @@ pub(crate) struct QueueEntries {
     pub queue_data: Vec<QueueEntry>,
 }
 
+/// What a NameServer says of itself beside its settings.
+#[derive(Default)]
+pub(crate) struct NameServerStatus {
+    /// The same at all its addresses. Apache's NameServers and those before 0.5.0 have none.
+    pub id: Option<String>,
+    pub warning: Option<String>,
+}
+
 impl Admin {
     pub(crate) fn nameservers(&self) -> Vec<String> {
         self.client.all_nameservers()
@@ -49,10 +58,10 @@ impl Admin {
         Ok(String::from_utf8_lossy(&answer.body).into_owned())
     }
 
-    /// What a NameServer warns of in the remark that comes with its settings.
-    pub(crate) async fn nameserver_warning(&self, address: &str) -> Result<Option<String>, Error> {
+    pub(crate) async fn nameserver_status(&self, address: &str) -> Result<NameServerStatus, Error> {
         let answer = self.ask(address, Command::request(request::GET_NAMESRV_CONFIG)).await?;
-        Ok(answer.remark.filter(|remark| !remark.is_empty()))
+        let id = answer.ext(NAMESERVER_ID).map(str::to_owned);
+        Ok(NameServerStatus { id, warning: answer.remark.filter(|remark| !remark.is_empty()) })
     }
 
     /// Sends a change of this `code` with a body. Returns the server's remark, which may be empty.

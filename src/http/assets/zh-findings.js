@@ -173,6 +173,7 @@ export const FINDINGS = new Map([
   ["1 broker registered", "已注册 1 个 Broker"],
   ["{0} brokers registered", "已注册 {0} 个 Broker"],
   ["{0}; differs from other NameServers", "{0}；与其他 NameServer 不一致"],
+  ["the same NameServer as {0}", "与 {0} 是同一个 NameServer"],
   ["{0} reports: {1}", "{0} 报告：{1}"],
   ["the first start needs all of {0}", "首次启动需要 {0} 全部运行"],
   ["{0} of {1} have to run", "{1} 中须有 {0} 个在运行"],

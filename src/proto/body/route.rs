@@ -32,6 +32,9 @@ pub(crate) const MAY_BE_STALE: &str = "mayBeStale";
 /// are out of the caller's reach.
 pub(crate) const ASKED_OUTSIDE: &str = "askedOutside";
 
+/// Ext field of the answer to 319, unknown to RocketMQ: an id that one running NameServer gives at all its addresses.
+pub(crate) const NAMESERVER_ID: &str = "nameServerId";
+
 /// Ends the write-only broker names that NameServers with `standbyRoutes` add.
 pub(crate) const STANDBY_SUFFIX: &str = "@standby";
 

@@ -1,6 +1,6 @@
 //! Health at the addresses that clients use, and whether a host may stop.
 
-use crate::support::{free_address, free_port, Server};
+use crate::support::{free_address, free_port, serve, Server, Tools};
 
 /// The state and the text of each row of this kind.
 fn rows(server: &Server, flags: &str, kind: &str) -> Vec<String> {
@@ -46,4 +46,19 @@ fn dp_8_the_only_host_may_not_stop() {
     server.done("broker drain broker-a");
     assert!(!server.exits("cluster may-stop 127.0.0.1 --wait 0.1", 3, "may still not stop").says("drain"));
     server.fails("cluster may-stop 127.0.0.9 --wait 60s", 1, &["no server of the cluster is on `127.0.0.9`"]);
+}
+
+#[test]
+fn a_nameserver_with_two_addresses_counts_once() {
+    let port = free_port();
+    let _twice = Server::start_nameserver(&["--listen", &format!("0.0.0.0:{port}")]);
+    let other = Server::start_nameserver(&["--listen", "127.0.0.3:0"]);
+    let both = format!("127.0.0.1:{port};{}", other.nameserver());
+    let _broker = Server::spawn(serve::broker(&other.directory().join("broker"), &["-n", &both]));
+    Tools::new(both).exits("cluster may-stop 127.0.0.3 --wait 30s", 0, "may stop");
+
+    let tools = Tools::new(format!("127.0.0.1:{port};127.0.0.2:{port}"));
+    // The broker is at 127.0.0.1, which the NameServer shows to be the same host.
+    tools.fails("cluster may-stop 127.0.0.2", 1, &["no other NameServer responds", "its master is there"]);
+    assert!(tools.run("cluster health --json").says(&format!("the same NameServer as 127.0.0.1:{port}")));
 }

@@ -129,7 +129,7 @@ async fn unknown_group(
 
 /// `None` if the balancer takes no connection at this port: clients may be meant to use the NameServers' own addresses.
 async fn nameserver_row(cluster: &Cluster, address: &str) -> Option<HealthCheck> {
-    let finding = match cluster.admin.nameserver_warning(address).await {
+    let finding = match cluster.admin.nameserver_status(address).await {
         Ok(_) | Err(Error::Refused { .. }) => (State::Ok, sentence!("responds as a NameServer")),
         Err(error @ Error::Unreachable { .. }) if error.connection_failure().is_none() => return None,
         Err(error) => (State::Warning, sentence!("clients get no routes: {0}; {1}", Value::reported(error), cure())),
