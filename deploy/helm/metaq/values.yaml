@@ -55,6 +55,8 @@ bucket:
 
 # Only for `helm install`: restore the newest backup from the bucket, take the bucket over, and start only the first pod.
 restore: false
+# Restore although the bucket has backups of more replica groups than `groups`, such as retired ones.
+restoreSkipsOtherGroups: false
 
 # Topics, consumer groups and users, which a Job applies after each installation and upgrade. It deletes nothing.
 # Write them here as in the file of `metaq cluster apply`, or use `--set-file definition=FILE`.

@@ -248,3 +248,25 @@ fn dp_6_one_command_restores_all_groups_and_can_be_repeated() {
     assert_eq!(run(&["store", "restore", text(&without_size), "--set", &site.bucket[0]]).code, Some(0));
     assert!(run(&["broker", "--data", text(&without_size), "-p"]).says(FILES[0]));
 }
+
+#[test]
+fn a_restore_of_too_few_groups_names_the_others() {
+    let site = Site::with_folder();
+    let server = Server::spawn(serve::up(&site.path("data"), &[&["--groups", "3"], &site.flags(&[])[..]].concat()));
+    server.done("topic create Orders -q 1");
+    server.done("send Orders a b c");
+    server.until("tier flush", |ran| ran.code == Some(0));
+    server.stop();
+
+    let copy = site.path("copy");
+    let refused = site.restore(&copy, &["--groups", "2"]);
+    assert!(refused.code == Some(1) && refused.says("of broker-c") && refused.says("`--groups 3`"), "{refused:?}");
+    assert!(!copy.exists());
+    assert_eq!(site.restore(&copy, &["--groups", "2", "--skip-other-groups"]).code, Some(0));
+    assert!(copy.join("group-2").exists() && !copy.join("group-3").exists());
+
+    for flags in [&["--list", "--groups", "1"][..], &[]] {
+        let warned = site.restore(&site.path("single"), flags);
+        assert!(warned.code == Some(0) && warned.says("also has backups of broker-b, broker-c"), "{warned:?}");
+    }
+}

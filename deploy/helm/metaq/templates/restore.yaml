@@ -43,6 +43,9 @@ spec:
             - restore
             - /var/lib/metaq/node
             - --take-over
+            {{- if .Values.restoreSkipsOtherGroups }}
+            - --skip-other-groups
+            {{- end }}
             {{- include "metaq.storeArguments" . | nindent 12 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:

@@ -7,8 +7,8 @@ use anyhow::{bail, ensure, Context, Result};
 use clap::Args;
 
 use super::unfinished_groups::UnfinishedGroups;
-use crate::admin::record;
 use crate::admin::text::{size, zoned_text, When, Zone};
+use crate::admin::{record, Failure};
 use crate::cli::support::environment;
 use crate::cli::support::group_layout::{self, GROUPS_MAX};
 use crate::cli::support::layers::Layers;
@@ -45,10 +45,13 @@ pub(super) struct RestoreArgs {
     /// Take the newest backup whose name begins with this: a store's ID, or a whole name; once for each replica group
     #[arg(long)]
     id: Vec<String>,
-    /// Restore so many replica groups, into the folders of `metaq up --groups`
-    #[arg(long, value_name = "N", default_value_t = 1)]
+    /// Restore so many replica groups, into the folders of `metaq up --groups`; fails if the bucket has more
+    #[arg(long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(GROUPS_MAX)))]
-    groups: u16,
+    groups: Option<u16>,
+    /// Do not look for backups of further replica groups, such as retired ones
+    #[arg(long)]
+    skip_other_groups: bool,
     /// Let the store write to the bucket and delete from it. Only if the old brokers are gone for good
     #[arg(long)]
     take_over: bool,
@@ -119,8 +122,11 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
         let env = real::env();
         let settings = settings(&args)?;
         let mut groups = Vec::new();
-        for number in 1..=args.groups {
+        for number in 1..=args.groups.unwrap_or(1) {
             groups.push(Group::find(&env, settings.clone(), number).await?);
+        }
+        if !args.skip_other_groups {
+            check_other_groups(&env, &args, &settings).await?;
         }
         match args.list {
             true => list(&args, &groups),
@@ -128,6 +134,36 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
         }
     })?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// Fails if `--groups` leaves backups out. Without that flag it only warns: the others may be brokers of their own.
+async fn check_other_groups(env: &Env, args: &RestoreArgs, settings: &BrokerSettings) -> Result<()> {
+    let wanted = args.groups.unwrap_or(1);
+    let only_warns = args.list || args.groups.is_none();
+    let mut others = Vec::new();
+    for number in wanted + 1..=GROUPS_MAX {
+        let found = Group::find(env, settings.clone(), number).await;
+        match found.context("cannot look for further replica groups; `--skip-other-groups` leaves that out") {
+            Ok(group) if group.backups.all.is_empty() && group.backups.unusable.is_empty() => break,
+            Ok(group) => others.push(group.name),
+            Err(error) if only_warns => {
+                tell!("warning: {error:#}");
+                break;
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    if others.is_empty() {
+        return Ok(());
+    }
+    let what = format!("the bucket also has backups of {}", others.join(", "));
+    let all = usize::from(wanted) + others.len();
+    let hint = format!("`--groups {all}` includes them, and `--skip-other-groups` leaves them out");
+    if only_warns {
+        tell!("warning: {what}; {hint}");
+        return Ok(());
+    }
+    Err(Failure::refused(format!("nothing was restored: {what}")).hint(hint).into())
 }
 
 fn list(args: &RestoreArgs, groups: &[Group]) -> Result<()> {
@@ -153,7 +189,7 @@ async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> 
     let directory = &groups[0].store;
     let mut unfinished = None;
     if groups.len() > 1 || env.disk.exists(&directory.join(RESTORING_GROUPS)) {
-        let flags = format!("{} {} {:?} {:?}", args.groups, args.take_over, args.at, args.id);
+        let flags = format!("{} {} {:?} {:?}", groups.len(), args.take_over, args.at, args.id);
         unfinished = Some(UnfinishedGroups::begin(env, directory, &flags).await?);
     }
     let mut rows = Vec::new();
