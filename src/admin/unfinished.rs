@@ -56,6 +56,7 @@ impl Cluster {
         let key = self.scoped(&note.subject);
         let mut obsolete = self.notes().await;
         let is_repeat = obsolete.contains_key(&key);
+        crate::sometimes!(is_repeat, "a repeated command found its note");
         obsolete.retain(|other, _| *other == key || other.starts_with(&format!("{key} --")));
         let value = format!("{}\n{}", self.note_line(&note), self.admin.line_name().unwrap_or_default());
         let put = async || Ok(self.admin.note_command(&key, Some(value.trim_end())).await?);

@@ -283,6 +283,7 @@ fn surveyed_rows(Survey { all, unlisted, controllers }: &Survey, reach: &Reach) 
     let controller = controllers.as_ref().map(|controllers| controllers.asked.as_str());
     for broker in all {
         let finding = findings::of_registered(broker, all, controller);
+        crate::sometimes!(finding.0 == State::Failed, "health failed for a registered broker");
         let denied = broker.state.as_ref().is_err_and(|error| error.code() == Some(response::NO_PERMISSION));
         rows.push(HealthCheck {
             denied,

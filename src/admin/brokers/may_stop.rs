@@ -217,6 +217,7 @@ fn of_set(name: &str, needed: usize, brokers: &[&Broker], survey: &Survey, host:
         broker.state.is_ok() && is_trusted && is_in_sync && !host.has(&broker.address)
     };
     let left = brokers.iter().filter(can_take_over).count();
+    crate::sometimes!(left < needed, "an in-sync set could not do without a host");
     (left < needed).then(|| {
         format!("sends to {name} need {}, and other hosts have {left} in sync", count(needed as i64, "member"))
     })

@@ -161,6 +161,7 @@ fn choose(
     let mut what = format!("make {who} the master of {name}");
     if !chosen.is_some_and(|id| group.trusts(id)) {
         if !args.force {
+            crate::sometimes!("the promotion of a member that may lack messages was refused");
             let failure = Failure::refused(format!("{who} is not known to have every acknowledged message"));
             let wait =
                 report.awaited.as_ref().map_or("wait until it is in sync".to_owned(), |it| format!("start {it}"));

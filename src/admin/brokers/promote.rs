@@ -91,6 +91,7 @@ pub async fn promote(cluster: Cluster, args: PromoteArgs) -> Result<Plan<Candida
 async fn refuse_second_master(cluster: &Cluster, data: &BrokerData, args: &PromoteArgs) -> Result<()> {
     let Some(address) = data.broker_addrs.get(&0).filter(|_| !args.force) else { return Ok(()) };
     if cluster.admin.replication(address).await.is_ok() {
+        crate::sometimes!("a promotion beside a running master was refused");
         let failure = Failure::refused(format!("the master of {} is still responding at {address}", args.broker));
         return Err(failure.hint("stop it first: with two masters, acknowledged messages can be lost").into());
     }
@@ -168,6 +169,7 @@ fn choose<'a>(slaves: &'a [Slave], args: &PromoteArgs) -> Result<&'a Slave> {
         );
     };
     if chosen.log.compare(&newest.log).is_lt() && !args.force {
+        crate::sometimes!("the promotion of a slave with an older log was refused");
         let failure = Failure::refused(format!("slave {} has a newer log than slave {id}", newest.id));
         return Err(failure
             .hint("promote that slave, or use `--force` and lose the messages that this one lacks")

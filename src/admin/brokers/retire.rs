@@ -302,6 +302,7 @@ async fn refuse_keys(cluster: &Cluster, name: &str) -> Result<()> {
     if keyed.is_empty() {
         return Ok(());
     }
+    crate::sometimes!("the retirement of a group with keys was refused");
     Err(Failure::refused(format!("{name} has keys of {}", named(keyed.keys()))).hint(move_hint(cluster, name)).into())
 }
 
@@ -312,6 +313,7 @@ async fn refuse_remaining(cluster: &Cluster, args: &RetireArgs, since: Option<Si
     let found =
         remaining(cluster, &RemainingArgs { broker: name.to_owned(), patience: patience.clone(), since }).await?;
     if found.left.iter().any(|left| left.blocks) {
+        crate::sometimes!("the retirement of a group with messages was refused");
         let failure = Failure::refused(format!("{name} is not empty: {}", found.awaited(&patience)));
         return Err(failure.hint(move_hint(cluster, name)).into());
     }

@@ -71,6 +71,7 @@ fn agreed<'a, T: PartialEq + Serialize + 'a>(
     let mut entries = BTreeMap::new();
     for (name, entry) in all {
         if *entries.entry(name).or_insert(entry) != entry {
+            crate::sometimes!("an export of brokers that differ was refused");
             return Err(Failure::refused(format!("the brokers differ in {noun} `{name}`"))
                 .hint("choose one with `--broker NAME`")
                 .into());

@@ -75,6 +75,7 @@ pub(super) async fn check(
 ) -> Result<()> {
     let broker = &master.broker.broker_name;
     if !rows.is_empty() && definition.exported_from.as_ref().is_some_and(|brokers| !brokers.contains(broker)) {
+        crate::sometimes!("a prune was refused at a replica group outside the export");
         let failure = Failure::refused(format!(
             "the file was not exported from {broker}, so `--prune` cannot tell what belongs there"
         ));
@@ -82,6 +83,7 @@ pub(super) async fn check(
     }
     for row in &*rows {
         if row.kind == "user" && cluster.user() == Some(&row.name) {
+            crate::sometimes!("a prune of its own user was refused");
             return Err(Failure::refused(format!("`--prune` would delete user `{}`, who runs this command", row.name))
                 .hint("add it to the file")
                 .into());

@@ -207,6 +207,7 @@ async fn prepare(cluster: &Cluster, args: &ReplaceArgs, saved: Option<Journal>) 
                 if journal.ordered.is_some() && journal.stage >= moved_from {
                     note!(cluster, "warning: the keys of ordered topics move back without a pause, so their messages can overtake once");
                 }
+                crate::sometimes!("the undo of a replacement was planned");
                 journal.enter(Stage::Undoing);
             }
             Ok(journal)
@@ -216,6 +217,7 @@ async fn prepare(cluster: &Cluster, args: &ReplaceArgs, saved: Option<Journal>) 
             Err(Failure::refused("the plan's undo is unfinished").hint("finish it with `--undo`").into())
         }
         Some(mut journal) => {
+            crate::sometimes!(journal.stage != Stage::Done, "a replacement found its unfinished plan");
             // Sends may have reached the old broker since.
             if journal.stage == Stage::Done
                 && cluster.admin.clusters().await?.broker_addr_table.contains_key(&journal.old)
@@ -280,6 +282,7 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
         reasons.extend(readers.objection(&Vec::from_iter(&ordered), &args.patience.ignore_group));
     }
     if !reasons.is_empty() {
+        crate::sometimes!("a replacement was refused before any change");
         let failure = Failure::refused(format!(
             "{} cannot be replaced, for {}; nothing was changed",
             args.broker,

@@ -403,6 +403,7 @@ async fn set_queues(cluster: &Cluster, args: &UpdateTopic, configs: &mut [(Strin
         }
         let backlog = Backlog::keep(cluster, broker, readable, config).await?;
         if !backlog.is_empty() && args.read_queues.is_some() {
+            crate::sometimes!("the removal of queues with a backlog was refused");
             return Err(backlog.refusal().into());
         }
         warn_of_unread_queues(cluster, broker, config);

@@ -28,6 +28,7 @@ pub(super) async fn refuse_existing(cluster: &Cluster, wanted: &TopicConfig) -> 
         note!(cluster, "note: topic {topic} exists with these settings; giving all its brokers the key queues");
         return Ok(OrderedArgs::default());
     }
+    crate::sometimes!("a repeated command went on with a half-made topic");
     note!(cluster, "note: topic {topic} exists with these settings at {}; creating it at the others", named(&holders));
     let spreads = is_ordered(wanted) && spreads_keys(cluster, topic).await;
     Ok(OrderedArgs { ordered: spreads.then_some(Ordered::Ignore), ..OrderedArgs::default() })

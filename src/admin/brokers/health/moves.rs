@@ -18,6 +18,7 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Ve
     let mut rows = Vec::new();
     for (broker, line) in cluster.admin.unfinished_replacements(nameservers).await {
         if all.iter().any(|it| it.name == broker) {
+            crate::sometimes!("health named an unfinished replacement");
             let what = sentence!(
                 "its replacement is unfinished: unless it is running, finish it with {0}",
                 Value::Command(format!("metaq {line}"))
@@ -29,6 +30,7 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Ve
     let paused = topics_under(PAUSED_TOPICS, all);
     let mut reported = paused.iter().filter(|_| !cluster.env.canary(Canary::HealthIgnoresPause));
     for topic in reported.by_ref().take(PAUSES_MAX) {
+        crate::sometimes!("health failed for a paused topic");
         let what = sentence!(
             "topic {0} is paused, and refuses sends: unless its command is running, repeat that, finish \
              with {1}, or go back with `--ordered cancel`",

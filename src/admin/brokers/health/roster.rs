@@ -13,6 +13,7 @@ pub fn rows(known: &KnownGroups, reported: &[HealthCheck]) -> Vec<HealthCheck> {
         let has_failed = reported.iter().any(|row| row.name.as_ref() == Some(name) && row.state == State::Failed);
         let mut add = |state, what| rows.push(HealthCheck::new("replicas", Some(name), "-", (state, what)));
         if listed.routed.is_none() && !has_failed {
+            crate::sometimes!("health failed for a replica group without members");
             let retire = words!("`metaq broker retire {}`", name);
             add(
                 State::Failed,
@@ -21,6 +22,7 @@ pub fn rows(known: &KnownGroups, reported: &[HealthCheck]) -> Vec<HealthCheck> {
         }
         let missed = named(listed.pending_changes().iter().map(|pending| Value::Reported(pending.row.to_string())));
         if let (Some(first), Some(rows)) = (listed.pending_changes().first(), missed) {
+            crate::sometimes!("health named a pending change");
             let holders = any_of(first.holders.iter().map(String::as_str));
             add(
                 State::Warning,
