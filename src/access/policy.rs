@@ -284,6 +284,7 @@ fn for_dead_letters<'a>(topic: Option<&'a Entry>, group: Option<&'a Entry>) -> O
         return Some(topic);
     }
     if topic.resource.is_general() {
+        crate::sometimes!(group.is_none(), "a right on all topics alone opened no dead letters");
         return group;
     }
     // `Group:pay*` is as specific as `Topic:%DLQ%pay*`.

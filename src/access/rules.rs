@@ -253,6 +253,7 @@ impl Rules {
         let proof = if signed(&user.secret) {
             Proof::Secret
         } else if user.previous_secret.as_ref().is_some_and(&signed) {
+            crate::sometimes!("a request was signed with the previous secret of a rotation");
             Proof::PreviousSecret
         } else if source.all(|ip| user.unsigned_from.contains(ip)) {
             Proof::Address
@@ -260,6 +261,7 @@ impl Rules {
             return Err(Denied::Signature(name.to_owned()));
         };
         if *ordinary && !user.is_super {
+            crate::sometimes!("a member that may be stale withheld an ordinary user");
             return Err(Denied::Withheld(name.to_owned()));
         }
         user.enabled.then(|| Who::User(Arc::clone(user), proof)).ok_or_else(|| Denied::Disabled(name.to_owned()))
@@ -316,6 +318,7 @@ impl Rules {
             Need::Super(what) => return Err(Denied::NeedsSuper(what)),
             Need::Message { .. } => return Err(Denied::NeedsSuper("use a message whose topic is unknown")),
         };
+        crate::sometimes!(caller.claimed.is_some(), "a right was checked for a claimed address too");
         if caller.source().all(|ip| user.policy.decide(right, Some(ip)).is_some_and(|entry| entry.allows)) {
             return Ok(());
         }

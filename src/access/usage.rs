@@ -61,6 +61,7 @@ impl Usage {
         meter.connections_max.store(limit.unwrap_or(0) as usize, Relaxed);
         let counted = connections.len().saturating_sub(meter.silent.load(Relaxed));
         if limit.is_some_and(|limit| counted as i64 >= limit) && !connections.contains_key(&connection) {
+            crate::sometimes!("a user was refused a connection beyond its limit");
             meter.refusals.fetch_add(1, Relaxed);
             return None;
         }
@@ -115,6 +116,7 @@ impl Meter {
         let wait = |paid_at| Duration::from_nanos(paid_at).saturating_sub(now + BURST);
         let pay = |paid_at: u64| (wait(paid_at) <= patience).then(|| paid_at.max(now.as_nanos() as u64) + cost);
         let wait = self.paid_at.fetch_update(Relaxed, Relaxed, pay).ok().map(wait);
+        crate::sometimes!(wait.is_none(), "a send was refused at its user's rate");
         match wait {
             Some(wait) => self.waited_us.fetch_add(wait.as_micros() as u64, Relaxed),
             None => self.refusals.fetch_add(1, Relaxed),

@@ -304,10 +304,15 @@ impl Table {
     fn check_replacement(&self, name: &str, new: Option<&User>, by_super: bool) -> Result<(), ChangeError> {
         let old = self.users.get(name).map(|user| &**user);
         if !by_super && old.iter().chain(&new).any(|user| user.is_super) {
+            crate::sometimes!(
+                new.is_none_or(|user| !user.is_super),
+                "an ordinary user could not delete or demote a super user"
+            );
             return Err(ChangeError::NeedsSuper);
         }
         let administers = |user: Option<&User>| user.is_some_and(|user| user.is_super && user.enabled);
         if administers(old) && !administers(new) && !self.has_super_besides(name) {
+            crate::sometimes!("the last super user was kept");
             return Err(ChangeError::LastSuper);
         }
         Ok(())

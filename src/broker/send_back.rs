@@ -94,6 +94,7 @@ pub fn plan(
     let tried = record.reconsume_times();
     let reconsume_times = tried.saturating_add(1);
     if tried >= max || request.delay_level < 0 {
+        crate::sometimes!(tried >= max, "a message that was sent back failed its last retry");
         return Ok(dead_letter(request.group, record, (&origin, message_id), reconsume_times));
     }
     let mut edits = edits_of_copy(&origin, message_id);
@@ -153,6 +154,7 @@ pub(crate) fn fitted(text: String) -> String {
     if text.len() <= PROPERTIES_MAX {
         return text;
     }
+    crate::sometimes!("a copy dropped properties that did not fit");
     let mut all: Vec<_> = properties::iterate(&text).filter(|(name, _)| *name != DROPPED_PROPERTIES).collect();
     all.sort_by_key(|(name, value)| (!NAMING.contains(name), name.len() + value.len()));
     let mut kept = String::new();

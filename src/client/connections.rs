@@ -281,6 +281,7 @@ impl<'a> InFlight<'a> {
     fn enter(link: &'a Link) -> Result<InFlight<'a>, Error> {
         let entered = InFlight(link);
         if link.in_flight.fetch_add(1, Ordering::Relaxed) >= IN_FLIGHT_MAX {
+            crate::sometimes!("a client had too many requests in flight");
             return Err(Error::Busy { address: link.address.clone() });
         }
         Ok(entered)

@@ -100,9 +100,11 @@ async fn reload<T: Send + Sync + 'static>(
             Ok(value) => {
                 published.set(Arc::new(value));
                 failure = None;
+                crate::sometimes!("a changed security file came into force");
                 tracing::info!("reloaded {what}");
             }
             Err(reason) if failure.as_ref() != Some(&reason) => {
+                crate::sometimes!("a broken security file left the previous one in force");
                 tracing::error!(reason, "cannot reload {what}; the previous version stays in use");
                 failure = Some(reason);
             }

@@ -49,6 +49,7 @@ impl Ticket {
         }
         for need in &self.needs {
             if let Need::Message { offset, actions } = *need {
+                crate::sometimes!("a right was checked on the topic of a message named by position");
                 let record = listed_record(log, lane, offset).await.map_err(Invalid::Message)?;
                 self.seen
                     .rules

@@ -55,6 +55,7 @@ pub(crate) async fn begin(
             let of = GroupQueue { group, topic, queue_id: queue.queue_id };
             let first = match offsets::query(log, tables, lane, of, true).await {
                 Err(BrokerError::OffsetNotFound) => {
+                    crate::sometimes!("a new group began in a queue that is no longer young");
                     first_after(log, lane, &queue, owed_after(version, node.wall())).await?
                 }
                 young => young?,
@@ -101,7 +102,10 @@ async fn first_after(log: &Log, lane: &Lane, key: &QueueKey, time: Option<Millis
     // Looking at the last message first spares a quiet queue the search through old segments.
     let search = move || match store.store_time(&queue, QueueOffset(end.0 - 1))? {
         Some(last) if last <= time => Ok(end),
-        _ => store.offset_by_time(&queue, time.plus(1), Boundary::Lower),
+        _ => {
+            crate::sometimes!("a new group was owed messages from before its first heartbeat");
+            store.offset_by_time(&queue, time.plus(1), Boundary::Lower)
+        }
     };
     Ok(lane.run(search).await.map_err(|error| store_failure(&error))?.0 as i64)
 }

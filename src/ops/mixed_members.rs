@@ -33,6 +33,7 @@ fn hand_over(node: &Node, tables: &Tables, group: &str, queue: &QueueKey, member
             received: committed.unwrap_or(0).min(ledger.oldest() as i64)..ledger.next() as i64,
             open: ledger.open_offsets().map(|offset| offset as i64).collect(),
         };
+        crate::sometimes!(ledger.open_offsets().next().is_some(), "a pulling member took over unacknowledged messages");
         offsets.hand_over((group, member), queue, hand_over, node.now(), &mut effects);
         book.drop_ledger(ledger.number);
     });
@@ -46,5 +47,6 @@ pub(super) fn is_pulled(node: &Node, tables: &Tables, group: &str, queue: &Queue
     let mut effects = Vec::new();
     let is_pulled = tables.clients().consumers.is_left_to_pullers(group, &queue.topic, owner.as_ref(), &mut effects);
     tables.submit(effects);
+    crate::sometimes!(is_pulled, "receivers stood by for a pulling member");
     is_pulled && !node.env.canary(Canary::ReceiversIgnorePullers)
 }

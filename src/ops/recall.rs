@@ -64,6 +64,7 @@ pub(crate) async fn recall(
     pause_point!(node.env, Recall);
     log.append_one(Point::Recall, marker(node, log, request, &handle, due, wall)?).await?;
     if timer.has_begun(due) {
+        crate::sometimes!("a message became due while its recall was stored");
         return Err(illegal("recall failed, the message is already due"));
     }
     Ok(handle.unique_key)

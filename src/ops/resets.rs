@@ -134,6 +134,10 @@ impl Reset<'_> {
                 if !request.awaits_confirmation(searched_end, stored_end) {
                     break request;
                 }
+                crate::sometimes!(
+                    matches!(request, ResetRequest::AtTime { .. }),
+                    "a reset by time waited for messages to be confirmed"
+                );
                 if retry.is_over() {
                     return Err(BrokerError::ResetNotConfirmed { topic: self.topic.to_owned(), queue_id });
                 }
@@ -216,6 +220,7 @@ fn reset_ledgers(
         let mut any = false;
         for (queue, target) in targets {
             if book.get(&group, &queue).is_some() {
+                crate::sometimes!("a reset moved a group that receives");
                 book.start(&group, &queue, target.max(0) as u64);
                 any = true;
             }

@@ -111,6 +111,7 @@ impl Deliveries {
         let mut delivery = Delivery::new(makes_room);
         for due in due {
             let is_held = due.series().is_some_and(|series| held.contains(&series));
+            crate::sometimes!(is_held, "a due message waited behind a failed one of its level");
             let prepared = if is_held { Err(Outcome::Failed) } else { self.prepare(&due, &mut delivery).await };
             match prepared {
                 Ok(()) => delivery.due.push(due),
@@ -151,6 +152,7 @@ impl Deliveries {
             is_deleted = false;
         }
         if is_deleted {
+            crate::sometimes!("a due message of a deleted topic was dropped");
             return Err(Outcome::Never(DueError::TopicDeleted));
         }
         let mut edits = [Edit::Append(&self.added); REPLACED_MAX + 1];

@@ -84,6 +84,7 @@ impl Log {
             let has_read_all = next.0 as i64 >= self.store.stored_end(CHANGES_TOPIC, queue_id as i32);
             let mut lost = history.below(self.store.min()).peekable();
             if self.node.role.takes_writes() && has_read_all && lost.peek().is_some() {
+                crate::sometimes!("recorded changes were written again after retention");
                 let batch = AppendBatch { makes_room: true, ..self.batch_of(queue_id, lost)? };
                 drop(self.writer.append_regardless(Point::Change, batch));
             }

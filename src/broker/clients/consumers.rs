@@ -195,6 +195,7 @@ impl ConsumerGroups {
         let came = known.is_none();
         let is_secondary = self.secondary.contains(&connection.id);
         if came && self.count >= self.limit {
+            crate::sometimes!("a consumer was refused at clientsMax");
             out.push(Effect::Report(Report::TableFull { setting: "clientsMax", limit: self.limit }));
             return false;
         }
@@ -277,6 +278,7 @@ impl ConsumerGroups {
             self.groups.iter().map(|(name, group)| (name.clone(), silent(group))).collect();
         let mut members = Vec::new();
         for (name, connections) in gone.iter().filter(|(_, connections)| !connections.is_empty()) {
+            crate::sometimes!("a silent member was taken out of its group");
             members.extend(self.leave(name, connections, out));
         }
         let idle_ms = |member: &Member| now.since(member.last_seen);
@@ -300,7 +302,9 @@ impl ConsumerGroups {
         if entry.members.is_empty() {
             self.groups.remove(&name);
         } else {
-            if !left.iter().all(|member| entry.is_unaffected_by(member)) {
+            if left.iter().all(|member| entry.is_unaffected_by(member)) {
+                crate::sometimes!("a member left a group whose subscriptions stayed the same");
+            } else {
                 entry.recompute(&name, out);
             }
             entry.tell_if(true, &name, out);
@@ -495,6 +499,7 @@ impl Group {
         self.union = union;
         let conflicts = conflict::find(name, self.members.values());
         for conflict in conflicts.iter().filter(|conflict| !self.conflicts.contains(conflict)) {
+            crate::sometimes!("the members of a group subscribed differently");
             out.push(Effect::Report(Report::SubscriptionConflict(conflict.clone())));
         }
         self.conflicts = conflicts;

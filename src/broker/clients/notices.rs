@@ -36,6 +36,7 @@ impl Notices {
         }
         let sent = self.sent.entry(Arc::clone(group)).or_default();
         if *sent > 0 && *sent + members.len() > PER_SECOND_MAX {
+            crate::sometimes!("notices of a rebalance were put off for a second");
             self.deferred.insert(Arc::clone(group), members);
             return Vec::new();
         }

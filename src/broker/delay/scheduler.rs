@@ -125,6 +125,7 @@ impl DelayScheduler {
         let mut beyond = (table.max() + 1..=LEVELS_MAX as i32).rev();
         let level_max =
             beyond.find(|level| ranges(*level).is_some_and(|range| range.min < range.max)).unwrap_or(table.max());
+        crate::sometimes!(level_max > table.max(), "messages waited in a delay level that was removed");
         let mut scheduler = DelayScheduler {
             levels: Vec::new(),
             unknown: saved
@@ -236,6 +237,7 @@ impl DelayScheduler {
         let Some(level) = level.filter(|level| level.in_flight.is_empty()) else { return };
         for entry in entries.iter().take(BATCH_MAX).take_while(|entry| entry.position < wanted) {
             if entry.offset >= level.progress && !level.done.contains(&entry.offset) {
+                crate::sometimes!("a message of a delay level was moved ahead of retention");
                 level.in_flight.insert(entry.offset);
                 level.moved_until = Some(entry.deliver_at);
                 level.not_before = now.monotonic;
@@ -349,6 +351,11 @@ impl Level {
             let behind_ms = |moved: Millis| moved.plus(BEHIND_TIMER_MS).0.saturating_sub(entry.deliver_at.0);
             return wait_ms.saturating_add(self.moved_until.map_or(0, behind_ms).clamp(0, BEHIND_TIMER_MS));
         }
+        crate::sometimes!(self.guard.is_none(), "a delayed message met a clock that was set back");
+        crate::sometimes!(
+            self.guard.is_some_and(|guard| entry.offset >= guard.up_to),
+            "a delayed message met a clock that was set back again"
+        );
         let guard = match self.guard {
             Some(guard) if entry.offset < guard.up_to => guard,
             _ => *self.guard.insert(Guard { up_to: end, due: now.monotonic.plus(self.delay_ms) }),

@@ -127,6 +127,7 @@ impl Group {
             let before = member.count();
             member.ready.remove(&names);
             for name in names {
+                crate::sometimes!("a subscriber of a lite topic was displaced");
                 member.names.remove(&name);
                 self.by_name.remove(&(Arc::clone(&name), rival));
                 changed.notices.extend(member.contact.clone().map(|contact| (Arc::clone(&name), contact)));

@@ -56,6 +56,7 @@ impl QueueLocks {
         // A grant that was never acknowledged may have reached only this broker, so a first renewal waits for the set.
         self.changes += 1;
         for lock in self.groups.values_mut().flat_map(|locks| locks.values_mut()) {
+            crate::sometimes!("an elected master took over a held lock");
             lock.granted = now;
             lock.lease_ms = INHERITED_MS;
             lock.change = self.changes;

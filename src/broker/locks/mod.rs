@@ -147,6 +147,7 @@ impl QueueLocks {
         now: Millis,
     ) -> Held {
         if self.holders_are_unknown(now) {
+            crate::sometimes!("a lock was refused because the holders are unknown");
             return Held::default();
         }
         if !self.groups.contains_key(group) {
@@ -171,7 +172,8 @@ impl QueueLocks {
                 Some(other)
                     if other.client != client && other.is_live(now) && !self.canaries.has(Canary::LockNotExclusive) =>
                 {
-                    continue
+                    crate::sometimes!(other.connection.is_none(), "an inherited lock kept another client out");
+                    continue;
                 }
                 Some(other) if other.client == client && self.canaries.has(Canary::LockNotRenewed) => {
                     lock.change = other.change;
@@ -190,7 +192,10 @@ impl QueueLocks {
                     held.change = held.change.max(lock.change);
                     *other = lock;
                 }
-                None if self.count >= self.limit => continue,
+                None if self.count >= self.limit => {
+                    crate::sometimes!("a lock was refused at locksMax");
+                    continue;
+                }
                 None => {
                     self.count += 1;
                     held.change = next;
@@ -248,6 +253,7 @@ impl QueueLocks {
     pub fn on_connection_closed(&mut self, connection: ConnectionId) {
         for lock in self.groups.values_mut().flat_map(BTreeMap::values_mut) {
             if lock.connection == Some(connection) {
+                crate::sometimes!("the holder of a lock lost its connection");
                 lock.lease_ms = match self.canaries.has(Canary::LockEndsWithConnection) {
                     true => 0,
                     false => LEASE_WITHOUT_CONNECTION_MS,

@@ -107,6 +107,7 @@ impl Module {
         let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
         let parts = [argument.as_bytes(), record.properties_bytes(), record.body()];
         running.sandbox.decide(parts, record.sys_flag()).unwrap_or_else(|reason| {
+            crate::sometimes!("a filter module failed on a message");
             running.failures += 1;
             // Ever more rarely: whoever can send messages cannot fill the log.
             if running.failures.is_power_of_two() {

@@ -233,6 +233,7 @@ impl OffsetTable {
         }
         groups.extend(self.groups_of(topic).cloned());
         for (group, queue_id) in groups.iter().flat_map(|group| added.clone().map(move |id| (group, id))) {
+            crate::sometimes!("a group was owed an added queue from its beginning");
             self.seed(group, &QueueKey::new(Arc::clone(topic), queue_id), out);
         }
         if !groups.is_empty() && !out.contains(&Effect::PersistOffsets) {
@@ -427,6 +428,7 @@ impl OffsetTable {
     ) -> Option<&mut Position> {
         if self.get(group, (topic, queue_id)).is_none() {
             if self.count >= self.limit {
+                crate::sometimes!("an offset was refused at offsetsMax");
                 out.push(Effect::Report(Report::TableFull { setting: "offsetsMax", limit: self.limit }));
                 return None;
             }
@@ -445,6 +447,11 @@ impl OffsetTable {
         out: &mut Vec<Effect>,
         report: impl FnOnce() -> Option<LateCommit>,
     ) {
+        crate::sometimes!(
+            matches!(commit, Commit::Locked),
+            "a commit was left out because another client has the lock"
+        );
+        crate::sometimes!(matches!(commit, Commit::Resetting), "a commit from before a reset was left out");
         match commit {
             Commit::Stored if moved.is_lt() => self.rewound(),
             Commit::Stored if moved.is_gt() => self.updated(),

@@ -483,6 +483,10 @@ impl Ledger {
             (Moment::Replayed { now, age_ms, is_promoted }, Hidden::For(ms)) => {
                 // A clock that is ahead of the old master's must not give a FIFO queue to a second consumer.
                 let at_least = if is_promoted && self.is_ordered { ms.min(HELD_AFTER_LOSS_MS) } else { 0 };
+                crate::sometimes!(
+                    at_least > ms.saturating_sub(age_ms),
+                    "a new master kept a FIFO batch hidden for longer"
+                );
                 (now, ms.saturating_sub(age_ms).max(at_least), Stand::Leased)
             }
         };
@@ -501,6 +505,10 @@ impl Ledger {
     /// In a FIFO ledger, acks count as a prefix.
     fn ack(&mut self, offset: u64) {
         let Some(&open) = self.get(offset) else { return };
+        crate::sometimes!(
+            self.is_ordered && offset > self.oldest(),
+            "a FIFO message was acknowledged before an earlier one"
+        );
         match self.is_ordered {
             true => self.put(offset, Open { stand: Stand::Acked, ..open }),
             false => self.remove(offset),

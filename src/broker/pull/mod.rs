@@ -206,6 +206,7 @@ pub fn registered_filter(
         Subscription::Found { broadcasting, subscribed } => (broadcasting, Some(subscribed)),
     };
     if broadcasting && !group.broadcast_enabled() {
+        crate::sometimes!("a group that may not broadcast was refused");
         return Err(BrokerError::BroadcastForbidden { group: group.name().to_string() });
     }
     check_topic_allowed(group, topic)?;
@@ -214,6 +215,7 @@ pub fn registered_filter(
     // The client subscribed to something new and its heartbeat is still on the way: the old filter would skip messages
     // (SUB-3). A client compares tags itself, so it may have everything rather than stand still; properties it does not.
     if subscribed.data.sub_version < sub_version {
+        crate::sometimes!("a pull came before the heartbeat with its new filter");
         return match subscribed.data.expression_type {
             ExpressionType::Tag => Ok(Arc::new(Filter::ALL)),
             _ => Err(BrokerError::SubscriptionNotLatest),

@@ -99,7 +99,8 @@ pub fn verdict(read: &Read, may_wait: bool, woken: bool) -> Verdict {
     let (code, next) = match read.status {
         ReadStatus::Found => (code::SUCCESS, read.examined_to),
         ReadStatus::NoMatchedMessage if woken && may_wait && read.examined_to >= end => {
-            return Verdict::Wait { from: read.examined_to }
+            crate::sometimes!("a pull went on waiting after messages that do not match");
+            return Verdict::Wait { from: read.examined_to };
         }
         ReadStatus::NoMatchedMessage | ReadStatus::MessageWasRemoving => {
             (code::PULL_RETRY_IMMEDIATELY, read.examined_to)

@@ -70,6 +70,7 @@ impl Item {
     /// It is tried again after a pause that doubles up to 10 s.
     pub fn on_failed(&mut self, now: Millis) -> Option<Millis> {
         let ItemState::InFlight { failures } = self.state else { return None };
+        crate::sometimes!("the delivery of a timed message was put off after a failure");
         let not_before = now.plus((PAUSE_MS_MIN << failures.min(10)).min(PAUSE_MS_MAX));
         self.state = ItemState::Waiting { not_before, failures: failures.saturating_add(1) };
         Some(not_before)
@@ -119,6 +120,7 @@ impl Drain {
             if wanted {
                 oldest.push_front(Item::new(at, pending));
                 if oldest.len() > max {
+                    crate::sometimes!("a second had more timed messages than are loaded at once");
                     oldest.pop_back();
                 }
             }

@@ -233,6 +233,7 @@ impl<L: UnitLog> Timer<L> {
                     item.state = ItemState::InFlight { failures };
                     out.push(TimerDue { at: item.at, pending: item.pending });
                     if out.len() >= max {
+                        crate::sometimes!("a round of the timer was full");
                         break;
                     }
                 } else {
@@ -240,6 +241,7 @@ impl<L: UnitLog> Timer<L> {
                 }
             }
             if found {
+                crate::sometimes!("the timer found a copy that it had delivered before a crash");
                 // Until it is written down that they are done, a crash has to find their copies again.
                 drain.scan_from = drain.scan_from.min(self.copied_in.start);
             }
@@ -400,6 +402,7 @@ impl<L: UnitLog> Timer<L> {
             }
         });
         if self.wheel.slots.contains_key(&second) {
+            crate::sometimes!("a second of the timer was settled in part");
             self.draining.insert(second, drain);
         } else {
             gone.append(&mut drain.recalls);
@@ -413,6 +416,10 @@ impl<L: UnitLog> Timer<L> {
         let trim = self.trim.as_ref().map(|trim| trim.scan_from);
         let found = (!self.copied.is_empty()).then_some(self.copied_in.start);
         let scan_from = drains.chain(trim).chain(found).fold(log_end, PhysicalOffset::min);
+        crate::sometimes!(
+            something_done && scan_from < log_end,
+            "the timer's checkpoint stayed behind for unfinished deliveries"
+        );
         let grown = scan_from.0.saturating_sub(self.wheel.mark.scan_from.0);
         if grown > 0 && something_done || self.is_used() && grown > SCAN_BYTES_MAX {
             self.add(&Unit::Mark(TimerCheckpoint { scan_from, next: self.wheel.mark.next }));

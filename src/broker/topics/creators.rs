@@ -39,7 +39,10 @@ impl TopicTable {
         let created = self.created().get(&user.name).copied().unwrap_or(0);
         match (created + added) as i64 <= limit {
             true => Ok(()),
-            false => Err(BrokerError::TopicLimit { user: user.name.clone(), limit, created }),
+            false => {
+                crate::sometimes!("a user was refused a topic beyond its limit");
+                Err(BrokerError::TopicLimit { user: user.name.clone(), limit, created })
+            }
         }
     }
 

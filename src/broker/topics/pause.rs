@@ -19,6 +19,7 @@ impl TopicTable {
         if !is_closed || !is_writable(asked.perm) || asked.attributes.contains_key(&Pause::removal().0) {
             return Ok(());
         }
+        crate::sometimes!("a request to open a paused topic was refused");
         let what = format!(
             "topic {topic} is paused while its keys move; finish with `metaq topic update {topic} --ordered pause`, \
              or go back with `--ordered cancel`"

@@ -283,10 +283,20 @@ impl HalfLedger {
         let due = |(half, open): (&QueueOffset, &Open)| {
             let age_ms = now.since(open.since);
             let early = age_ms < open.immunity_ms.unwrap_or(rules.timeout_ms);
+            crate::sometimes!(
+                !early && open.checks == 0 && age_ms >= 300_000,
+                "a transaction stayed unchecked for five minutes"
+            );
             let kind = match () {
-                () if age_ms >= rules.age_max_ms => DueKind::GiveUp,
+                () if age_ms >= rules.age_max_ms => {
+                    crate::sometimes!("a half message was about to expire undecided");
+                    DueKind::GiveUp
+                }
                 () if early => return None,
-                () if open.checks >= rules.checks_max => DueKind::GiveUp,
+                () if open.checks >= rules.checks_max => {
+                    crate::sometimes!("a transaction used up its back-checks");
+                    DueKind::GiveUp
+                }
                 () => DueKind::Ask,
             };
             Some(Due { half: *half, position: open.position(), kind })

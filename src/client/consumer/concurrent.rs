@@ -182,6 +182,7 @@ async fn settle(core: &Core, owned: &OwnedQueue, batch: Vec<Arc<Received>>, verd
     let mut failed = Vec::new();
     for message in batch {
         if core.broadcasting {
+            crate::sometimes!("a broadcasting member dropped a failed message");
             tracing::warn!(message = message.message_id(), "a listener failed; broadcasting groups do not retry");
             owned.done([message.offset]);
             continue;

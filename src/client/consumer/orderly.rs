@@ -103,6 +103,7 @@ async fn while_locked<T>(core: &Core, owned: &OwnedQueue, call: impl Future<Outp
     poll_fn(|cx| {
         // Check the lease first: a process that was paused beyond it must not resume the call.
         if needs_lock && !owned.is_locked(core.now()) {
+            crate::sometimes!("an orderly listener was stopped at the end of its lock");
             return Poll::Ready(None);
         }
         match call.as_mut().poll(cx) {

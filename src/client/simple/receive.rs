@@ -90,6 +90,10 @@ impl Core {
         let (done, result) = oneshot::channel();
         spawn(async move {
             if let Err(Ok(mut unwanted)) = done.send(core.pop_and_note(&source, hold).await) {
+                crate::sometimes!(
+                    !unwanted.is_empty(),
+                    "a simple consumer gave back the messages of a cancelled receive"
+                );
                 // If this fails, they come back after their invisible time.
                 join_all(unwanted.iter_mut().map(|message| core.change_invisible(message, Duration::ZERO))).await;
             }

@@ -60,6 +60,7 @@ pub(super) async fn receive(
     let is_clear = matches!(&outcome, Either::Left((Ok(answer), _)) if answer.code != response::SYSTEM_ERROR);
     let may_have_leased = is_sent.load(Ordering::Relaxed) && !is_clear && manner != Manner::Lite;
     if let Some(attempt_id) = attempt_id.as_deref().filter(|_| may_have_leased) {
+        crate::sometimes!("the attempt id of a failed forwarded receive was kept");
         client.lost_attempts.note(call, of, &master.name, attempt_id);
     }
     // After "no new message" the consumer asks again at once, and that receive goes to the next master.

@@ -124,6 +124,7 @@ impl Port {
     fn start(self: &Arc<Self>, mut stream: Box<dyn Stream>, peer: SocketAddr) {
         // An SDK takes a connection that ends before the handshake as a failed attempt, and tries its next endpoint.
         if self.backend.node.is_cut_off() {
+            crate::sometimes!("a member that is cut off took no gRPC connection");
             return;
         }
         let port = Arc::clone(self);

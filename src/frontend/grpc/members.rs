@@ -260,6 +260,7 @@ pub(super) async fn watch_rights(client: &Arc<Client>) {
         access.refresh(&mut seen);
         let Some(mut ticket) = lock(&client.state).ticket.clone() else { continue };
         if let Err(denied) = ticket.renew(access) {
+            crate::sometimes!("a gRPC client was closed when it lost its right");
             access.audit.refused(ticket.caller.peer, ticket.caller.name(), ticket.code, &denied);
             access.audit.refused_consumer(ticket.caller.peer, &ticket.needs, &denied);
             end_leases(client, "").await;

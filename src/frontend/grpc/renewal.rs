@@ -144,7 +144,10 @@ async fn renew_one(client: &Arc<Client>, key: Key) {
     };
     // A promotion moves the lease to another address.
     let master = match places::place(&client.backend, of.topic, &master.name).await {
-        Ok(Place::There(current)) => current,
+        Ok(Place::There(current)) => {
+            crate::sometimes!(current.address != master.address, "a renewal followed its lease to another master");
+            current
+        }
         Ok(Place::Here) => Master { address: client.backend.node.route_address(), ..master },
         Err(_) => master,
     };

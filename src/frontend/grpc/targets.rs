@@ -69,8 +69,12 @@ impl<'a> Targets<'a> {
             return self.pick_in_turn(turn).await;
         };
         let way = match self.all.iter().find(|target| target.broker_name == broker_name) {
-            Some(target) => self.way_to(target).await,
+            Some(target) => {
+                crate::sometimes!(target.health != Health::Well, "a FIFO send stayed with a master that others avoid");
+                self.way_to(target).await
+            }
             None => {
+                crate::sometimes!("a FIFO send failed because its replica group takes no sends");
                 let why = format!(
                     "the message group's queue is at broker `{}`, which takes no sends now",
                     shown(broker_name)
@@ -84,6 +88,10 @@ impl<'a> Targets<'a> {
     /// Among the healthiest masters, and then any that can be reached.
     async fn pick_in_turn(&self, turn: usize) -> (&'a str, i32, Way) {
         let best = self.all.iter().map(|target| target.health).min();
+        crate::sometimes!(
+            self.all.iter().any(|target| Some(target.health) != best),
+            "a gRPC send avoided a master that had failed"
+        );
         let usable = |target: &Target<'_>| if Some(target.health) == best { target.queues } else { 0 };
         let mut at = 0;
         let mut index = turn % self.all.iter().map(usable).sum::<usize>();

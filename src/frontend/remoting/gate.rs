@@ -89,11 +89,14 @@ impl Gate {
         let mut seen = self.seen.clone();
         let watch = Box::pin(async move {
             let access = &backend.node.access;
+            let mut changes = 0_u64;
             loop {
                 access.changed(&seen).await;
+                changes += 1;
                 access.refresh(&mut seen);
                 let Some(mut ticket) = backend.remoting.heartbeat_of(connection.id()) else { continue };
                 if let Err(denied) = ticket.renew(access) {
+                    crate::sometimes!(changes > 1, "a member lost its right at a later change of the rules");
                     refuse(access, &ticket, &denied);
                     connection.close();
                     return None;

@@ -31,6 +31,7 @@ pub(super) async fn run(clock: Arc<dyn Clock>, link: ConnectionHandle, meter: Ar
         }
         let response = pin!(link.call(&*clock, Command::request(PROBE), PROBE_LIMIT));
         if let Either::Right(((), response)) = select(response, clock.sleep(SILENT_AFTER)).await {
+            crate::sometimes!("a silent link stopped counting for its user");
             let _silence = meter.silence();
             let _ = response.await;
         }

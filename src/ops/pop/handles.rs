@@ -61,7 +61,10 @@ pub(crate) async fn confirm_stale(pop_context: PopContext<'_>, handle: &Handle) 
     // Boxed, so that the future of every ack stays small.
     match node.member().is_none() || Box::pin(is_still_master(node, tables, replication)).await {
         true => Ok(()),
-        false => Err(BrokerError::PopMasterInDoubt),
+        false => {
+            crate::sometimes!("a master in doubt did not call a handle stale");
+            Err(BrokerError::PopMasterInDoubt)
+        }
     }
 }
 
@@ -74,6 +77,7 @@ pub(crate) async fn ack(pop_context: PopContext<'_>, handles: &[(&str, Handle)])
         tables.ledgers.change(|book| handles.iter().map(|(group, handle)| book.ack(group, handle, now)).collect())?;
     // The ack that this one repeats may not be stored yet.
     let early = if results.contains(&Validity::Valid) { Canary::PopAckEarly } else { Canary::PopRepeatedAckEarly };
+    crate::sometimes!(results.contains(&Validity::Done), "an ack was repeated");
     if results.iter().any(|result| *result != Validity::Stale) && !node.env.canary(early) {
         tables.ledgers.saved().await?;
     }

@@ -123,6 +123,7 @@ impl<'a> Receive<'a> {
             candidates = candidates_now()?;
         }
         if candidates.room == 0 && candidates.unread > 0 {
+            crate::sometimes!("new messages were withheld at popOpenMax");
             tables.submit(vec![Effect::Report(Report::TableFull { setting: "popOpenMax", limit: open_max })]);
         }
         if candidates.queues.iter().any(|candidate| !candidate.offer.exhausted.is_empty()) {
@@ -139,6 +140,7 @@ impl<'a> Receive<'a> {
             candidates.again_at(now.plus(RESCAN_MS));
         }
         if terms.is_ordered && candidates.has_messages() && !may_lease_in_order(self.pop_context).await {
+            crate::sometimes!("a master withheld a FIFO lease");
             return Ok(Candidates { changes_at: Some(node.now().plus(10 * RESCAN_MS)), ..Candidates::default() });
         }
         Ok(candidates)

@@ -83,9 +83,11 @@ impl Sources {
         let mut ids: Vec<i32> = wanted.queue_id.map_or(0..count, |id| id..id + 1).collect();
         if !node.env.canary(Canary::PopRemovedQueuesForgotten) {
             let removed = offsets::owed_in_removed_queues(&log.store, &tables.offsets(), wanted.group, &topic);
+            crate::sometimes!(!removed.is_empty(), "a receive was owed messages of a removed queue");
             ids.extend(removed.into_iter().filter(|removed| wanted.queue_id.is_none_or(|id| removed % count == id)));
         }
         if topic.message_type() == "PRIORITY" && random % 100 < group.priority_factor() {
+            crate::sometimes!("a receive read queues by their priority");
             if node.settings().extra.priority_order_asc {
                 ids.reverse();
             }
@@ -159,6 +161,7 @@ impl Sources {
                 match offsets.take_hand_over(group, key).filter(|it| it.received.contains(&(next as i64))) {
                     // The puller has left before it had caught up with the earlier receivers.
                     Some(HandOver { received, open }) => {
+                        crate::sometimes!("receivers took a queue back from a puller that had not caught up");
                         let number = book.start(group, key, received.end as u64);
                         let open = open.into_iter().map(|offset| offset as u64).filter(|offset| *offset >= next);
                         book.adopt(number, open.map(|offset| (offset, node.now())));

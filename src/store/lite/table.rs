@@ -223,6 +223,10 @@ impl Table {
         self.make_room(record);
         let mut incarnations = Vec::new();
         for &(id, next) in ends {
+            crate::sometimes!(
+                self.incarnations.get(&id).is_some_and(|it| it.ended_at.is_none() && it.next > next),
+                "a lite topic got a message between the idle scan and its end"
+            );
             let Some(incarnation) = self
                 .incarnations
                 .get_mut(&id)

@@ -235,6 +235,7 @@ impl UnitLog for TimerLog {
             let base = self.written - self.written % FILE_SIZE;
             let len = self.tail.len().min((base + FILE_SIZE - self.written) as usize);
             let file = self.file(base)?;
+            crate::sometimes!(base > 0 && self.written == base, "the timer log went on in another file");
             self.names_unsynced |= self.written == base;
             self.unsynced.insert(base);
             file.write_at(self.written - base, &self.tail[..len])?;

@@ -51,6 +51,7 @@ impl Due for TimedDue {
         if let Some(recalled) = self.recalled.as_ref().filter(|_| !self.again) {
             let name = record::recall_name(&view.properties());
             if name.is_some_and(|name| recalled.contains(&name)) {
+                crate::sometimes!("a recalled message was withheld when it was due");
                 return Err(DueError::Recalled);
             }
         }
@@ -133,6 +134,7 @@ impl State {
             self.deliver(due, now, false).await;
         }
         if !again.is_empty() {
+            crate::sometimes!("timed messages were moved ahead of retention");
             self.deliver(again, now, true).await;
         }
         // A message that comes from a delay level has no other record once retention has taken the old one.
@@ -175,6 +177,7 @@ impl State {
         for (number, entry) in &entries {
             timer.leave_out(*number);
             if let Some(behind) = self.copies.behind(*number) {
+                crate::sometimes!("an elected master left out timed messages that were delivered");
                 timer.leave_out(behind.min(max));
                 continue;
             }

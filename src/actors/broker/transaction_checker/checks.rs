@@ -229,6 +229,7 @@ impl State {
         if !counts && ledger.next().0 - due.half.0 < roll_distance {
             return Ok(None);
         }
+        crate::sometimes!(!counts, "an unchecked half message was copied to the end of its queue");
         Ok(self.push_again(due.half, &record, counts, batch)?.map(|item| Step { due, id, item, asked }))
     }
 

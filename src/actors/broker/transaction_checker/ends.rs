@@ -136,13 +136,18 @@ impl State {
                 return self.already_decided(end, decision, stands);
             }
             Verdict::Ended(_) => end.offset,
-            Verdict::Immune => return Err(BrokerError::TransactionImmune { id: end.id.key.to_string() }),
+            Verdict::Immune => {
+                crate::sometimes!("a producer decided after its immunity time");
+                return Err(BrokerError::TransactionImmune { id: end.id.key.to_string() });
+            }
             Verdict::Unknown => return Err(BrokerError::NoHalfMessage),
         };
         if writes.ends.iter().any(|write| write.ends.is_some_and(|(ends, _)| ends == half)) {
+            crate::sometimes!("two decisions of a transaction met in one append");
             return Ok(Prepared::Later);
         }
         if decision == Decision::Commit && is_of_deleted_topic {
+            crate::sometimes!("a commit into a deleted topic was refused");
             // A new topic of that name is another topic.
             return Err(BrokerError::TopicNotExist { topic: end.id.topic.to_string() });
         }
@@ -194,6 +199,7 @@ impl State {
             // The producer may be retrying because the fsync or the replication of its first attempt timed out.
             let confirmed = self.log.store.confirmed();
             let is_safe = self.ledger.as_ref().is_some_and(|ledger| ledger.has_ended_below(&end.id, confirmed));
+            crate::sometimes!(!is_safe, "a decision was repeated before the first was durable");
             if self.node.env.canary(Canary::RepeatedDecisionUnsafe) {
                 return Ok(Prepared::Done);
             }
@@ -202,6 +208,7 @@ impl State {
                 false => Err(outcome_unknown("the decision is stored but not yet durable")),
             };
         }
+        crate::sometimes!(stands.is_some(), "a decision contradicted the one that stands");
         let id = end.id.key.to_string();
         self.tables.submit(vec![Effect::Report(Report::LateEnd { id: end.id.clone(), wanted, stands })]);
         Err(match stands {
@@ -248,6 +255,7 @@ impl State {
             return Err(BrokerError::NothingToResume);
         }
         if resumed(&self.log).map_err(|error| store_failure(&error))?.contains(&(position.0 as i64)) {
+            crate::sometimes!("a transaction was not reopened a second time");
             return Err(BrokerError::TransactionEndedBefore { id: id.key.to_string() });
         }
         let tags_code = real_destination(&text).map_err(|_| BrokerError::HalfWithoutDestination)?.tags_code;

@@ -265,6 +265,7 @@ fn find_committed(log: &Log, ledger: &mut HalfLedger) -> Result<(), StoreError> 
             let prepared = view.prepared_transaction_offset() as u64;
             if ledger.on_committed_before(id.as_ref(), PhysicalOffset(prepared), entry.physical) {
                 crate::sometimes!("a crash took the op of a committed message");
+                crate::sometimes!(from.0 > 0, "a commit without its op was found in a long queue");
                 tracing::info!(topic, queue_id, "recovered a commit whose op record was lost in a crash");
             }
         }

@@ -65,6 +65,7 @@ impl Book {
         let Hide::WhileAlive(holder) = terms.hide else { return };
         let last = self.holders.get_mut(&holder).map(|holdings| &mut holdings.lite_batch);
         if let Some((_, numbers)) = last.and_then(|last| last.take_if(|(attempt, _)| Some(*attempt) == terms.attempt)) {
+            crate::sometimes!("a lite push consumer repeated its attempt id");
             self.on_unread(&numbers, terms, now);
         }
     }
@@ -114,6 +115,7 @@ impl Book {
         let left_ms = |holdings: &Holdings| HELD_AFTER_LOSS_MS.saturating_sub(now.since(holdings.seen));
         let all = self.holders.iter().map(|(holder, holdings)| (*holder, left_ms(holdings)));
         for (holder, left_ms) in all.filter(|(_, left_ms)| *left_ms <= NOTICE_MS).collect::<Vec<_>>() {
+            crate::sometimes!("a push consumer fell silent");
             self.on_holder_gone(holder, left_ms, now);
         }
     }

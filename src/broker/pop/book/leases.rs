@@ -196,6 +196,7 @@ impl Book {
     fn clear_attempts_behind(&mut self, number: Number, offset: u64, now: Millis) {
         let ledger = self.numbered(number).filter(|ledger| ledger.is_ordered());
         for (token, offset) in ledger.map(|ledger| ledger.counted_behind(offset, now)).unwrap_or_default() {
+            crate::sometimes!("a FIFO message began its attempts anew behind a dead letter");
             self.lease_again(number, (token, &[offset]), u32::MAX, Hide::For(0), now);
         }
     }
@@ -225,6 +226,7 @@ impl Book {
         let batches: Vec<_> = numbers.iter().filter_map(batch).collect();
         let was_alone = batches.iter().map(|(_, batch)| batch.offsets.len()).sum::<usize>() == 1;
         let (fewer, hidden_ms) = if was_alone { (0, UNREAD_PAUSE_MS) } else { (1, 0) };
+        crate::sometimes!(!was_alone && !batches.is_empty(), "an unread batch was taken back without a retry");
         for (number, Batch { token, mut offsets, .. }) in batches {
             self.with(number, |ledger| ledger.note_unread(attempt, &offsets));
             offsets.retain(|offset| self.numbered(number).and_then(|ledger| ledger.get(*offset)?.holder()).is_some());
@@ -306,6 +308,7 @@ impl Book {
         let is_latest = open.token == handle.token
             || self.canaries.has(Canary::PopHandleUnchecked)
             || self.canaries.has(Canary::PopTokenWithoutEpoch) && open.token.pop_time == handle.token.pop_time;
+        crate::sometimes!(!is_latest, "a handle of an earlier delivery was used");
         match open.stand {
             // A deposed master does not know that its successor has given the message out again.
             Stand::Acked if handle.token.pop_time <= open.token.pop_time => Err(Validity::Done),
@@ -344,6 +347,7 @@ impl Book {
     /// [`Book::change`], and the delivery does not count.
     pub(crate) fn suspend(&mut self, group: &str, handle: &Handle, hidden_ms: u64, now: Millis) -> Validity {
         self.check(group, handle, now).map_or_else(std::convert::identity, |(number, _)| {
+            crate::sometimes!("a delivery was suspended without being counted");
             self.lease_again(number, (handle.token, &[handle.offset]), 1, Hide::For(hidden_ms), now);
             self.wake(number);
             Validity::Valid

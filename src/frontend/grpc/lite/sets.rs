@@ -180,6 +180,7 @@ pub(in super::super) async fn catch_up(
     // The change that was under way may have reached it.
     if is_unknown || lock(behind).contains(broker_name) {
         set.update(&call.client, of);
+        crate::sometimes!("lite subscriptions were repeated to a master that lacked them");
         set.repeat(call, of, place).await?;
         lock(behind).remove(broker_name);
     }

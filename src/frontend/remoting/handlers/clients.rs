@@ -32,6 +32,7 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
         // Replies go to the connection that has a client id.
         let holder = tables.clients().producers.connection_of(&data.client_id).filter(|other| *other != connection.id);
         if holder.and_then(|other| peers.caller(other)).is_some_and(|other| other.name() != ticket.caller.name()) {
+            crate::sometimes!("a client id of another user's producer was refused");
             return Err(Refused(refuse(&node.access, ticket, &Denied::ClientId(data.client_id))));
         }
         remoting.note_heartbeat(connection.id, ticket.clone());

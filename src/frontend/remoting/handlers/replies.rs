@@ -113,6 +113,7 @@ async fn push(call: &Call, header: &SendHeader<'_>, text: &str) -> Result<(), St
         connection = Some(call.connection.id());
     }
     let handle = connection.and_then(|connection| backend.connections().get(&connection).cloned());
+    crate::sometimes!(handle.is_none(), "a reply found its requester gone");
     let Some(handle) = handle else { return Err(format!("push reply message fail, channel of <{client}> not found.")) };
     let now = backend.node.wall();
     let text = properties::edited(text, &[Edit::Set(properties::PUSH_REPLY_TIME, &now.0.to_string())]);

@@ -58,6 +58,7 @@ impl Finder<'_> {
         let tags_code = record.property(properties::TAGS).map_or(0, hash::tags_code);
         let is_wanted = filter.matches_code(tags_code)
             && Chosen::new(&filter, &self.parts.node.modules).ok()?.matches_record(&record.bytes);
+        crate::sometimes!(!is_wanted, "a message was explained as left out by a filter");
         (!is_wanted).then_some(subscription.sub_string)
     }
 
@@ -100,6 +101,7 @@ impl Finder<'_> {
             let state = if offset < next { ReaderState::Passed } else { ReaderState::NotReached };
             return Some(Reader { state, ..Reader::default() });
         };
+        crate::sometimes!(delivery.returns_at.is_some(), "a POP message was explained as waiting for its retry");
         let attempt = delivery.attempt as i32;
         Some(match delivery.returns_at {
             _ if delivery.is_dead_lettering => Reader { state: ReaderState::DeadLetter, ..Reader::default() },

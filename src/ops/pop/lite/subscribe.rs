@@ -175,6 +175,7 @@ fn move_offsets(log: &Log, book: &mut Book, reader: &Reader, targets: impl Itera
                 book.oldest_in(&reader.group, incarnation.id).unwrap_or(incarnation.next).saturating_sub(count)
             }
         };
+        crate::sometimes!("a subscription moved its group in a lite topic");
         book.move_in_incarnation(
             &reader.group,
             &reader.parent,
