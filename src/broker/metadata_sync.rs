@@ -123,6 +123,7 @@ pub fn take_over<V: PartialEq>(
 ) -> TakeOver<V> {
     let age = |version: &DataVersion| (version.state_version, version.counter);
     let newer = age(new_version) >= age(own_version);
+    crate::sometimes!(!newer && before.is_none(), "a master returned with older tables than its slave's");
     let none = Table::new();
     let before = before.unwrap_or(if newer { own } else { &none });
     let changed = |name: &Arc<str>, entry: &Arc<V>| match own.get(name) {

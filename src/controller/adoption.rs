@@ -124,6 +124,10 @@ impl<'a> Adoption<'a> {
             .collect();
         let copies = 1 + others().count() - lagging.len();
         let who = if copies == 1 { "a second member" } else { "another member" };
+        crate::sometimes!(
+            !lagging.is_empty() && copies < master.min_in_sync.max(2),
+            "an adoption waited for a member to catch up"
+        );
         (copies < master.min_in_sync.max(2)).then(|| match lagging.is_empty() {
             true => who.to_owned(),
             false => format!("{who} to catch up ({})", lagging.join(", ")),
@@ -159,6 +163,10 @@ impl<'a> Adoption<'a> {
             epoch => epoch,
         };
         let versions = pasts().map(|past| past.version).chain(before.map(|group| group.version));
+        crate::sometimes!(
+            pasts().any(|past| past.version > 0) && before.is_none(),
+            "controllers without files met the members of an earlier group"
+        );
         let version =
             versions.max().filter(|version| *version > 0).map_or(1, |version| version.saturating_add(VERSION_GAP));
         let id =
@@ -187,6 +195,7 @@ pub(super) fn has_history_of(application: &Application, epoch: i32) -> bool {
 }
 
 pub(super) fn copy_of(address: &str) -> Refusal {
+    crate::sometimes!("a second broker ran on a copy of a store");
     Refusal::Because(format!(
         "the broker at {address} runs on a copy of this store; start a new member with an empty folder"
     ))

@@ -124,6 +124,10 @@ impl Ballot<'_> {
         }
         if master.is_some() {
             let ready = set.iter().filter(|id| self.is_ready(**id)).count();
+            crate::sometimes!(
+                (2..self.logs_needed()).contains(&ready),
+                "an election under ASYNC_FLUSH waited for more than two logs"
+            );
             return (ready >= self.logs_needed()).then_some(Step::Depose { version: *version });
         }
         let mut logs: Vec<_> = set.iter().filter_map(|id| Some((*id, self.log_of(*id)?))).collect();
@@ -131,6 +135,10 @@ impl Ballot<'_> {
             let report = self.living[id];
             (report.fitness, report.promises_less, report.begin, self.load_at(*id, load))
         });
+        crate::sometimes!(
+            (self.logs_needed()..set.len()).contains(&logs.len()),
+            "two logs sufficed for an election under SYNC_FLUSH"
+        );
         best_log(logs.iter().cloned()).filter(|_| logs.len() >= self.logs_needed()).map(elect)
     }
 

@@ -254,6 +254,7 @@ impl Groups {
         let retired = self.get(name).filter(|group| group.retired && group.version == version).ok_or(Refusal::Stale)?;
         let mut group = Group { retired: false, version: version.saturating_add(1), ..retired.clone() };
         group.marks.extend(marks::of_returning(&self.0, &group).filter(|_| copies_users));
+        crate::sometimes!(!group.marks.is_empty(), "a retired replica group returned and had to copy the users");
         self.0.insert(name.to_owned(), group);
         Ok(())
     }
@@ -332,6 +333,7 @@ fn start(group: &mut Group, application: &Application, canaries: &Canaries) -> R
         // What the run that crashed had reported counts, not what this one will.
         member.sync_flush &= is_clean || before.sync_flush;
         if !is_clean && group.set.contains(&id) && !canaries.has(Canary::CrashedTrusted) {
+            crate::sometimes!("a member of the in-sync set was doubted after a crash");
             group.doubted.insert(id);
         }
     }
@@ -384,6 +386,7 @@ fn elect(group: &mut Group, id: u64, forced: bool) -> Result<(), Refusal> {
         group.unsure_epoch = epoch;
         group.doubted.remove(&id);
         if forced {
+            crate::sometimes!("a forced election chose a member that was not trusted");
             // The others may have what this log lacks, so none of them is a copy of it.
             group.set = [id].into();
             group.doubted = BTreeSet::new();

@@ -152,6 +152,7 @@ impl Judge {
             let may_spread = self.spreads_masters && whole_ms >= WHOLE_BEFORE_MOVE_MS;
             Some((name, ballot.relief(&load).or_else(|| ballot.lighter_member(&load).filter(|_| may_spread))?))
         })?;
+        crate::sometimes!("the controllers asked a master to move to another host");
         let watch = self.watches.get_mut(name)?;
         watch.hand_over = Some((id, now.plus(HAND_OVER_REQUEST_MS)));
         watch.whole_since = None;
@@ -279,6 +280,7 @@ impl Judge {
         }
         let name = &heartbeat.name;
         if groups.get(name).is_some_and(|group| group.retired && group.id_of(heartbeat.store).is_some()) {
+            crate::sometimes!("a member of a retired replica group was refused");
             let way_back =
                 format!("`metaq broker retire {name} --undo` lets it return; an empty folder starts a new group");
             let reason = Some(Reason::GroupRetired.name().to_owned());
@@ -424,6 +426,7 @@ impl Judge {
 /// [`admit`], but no forgotten store, and no new one of another history. Only the leader judges that: all releases must apply an entry alike.
 fn admit_store(group: &Group, application: &Application) -> Result<u64, Refusal> {
     if group.forgotten.contains(&application.member.store) {
+        crate::sometimes!("the store of a forgotten member was refused");
         return because("this store was forgotten by its group; start it on an empty folder to join as a new member");
     }
     if group.id_of(application.member.store).is_none() && !has_history_of(application, group.epoch) {

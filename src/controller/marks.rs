@@ -87,6 +87,7 @@ fn with_change(
             let has_all_users = |name: &&String| groups.get(*name).is_none_or(has_users);
             let holders: BTreeSet<String> = holders.iter().filter(has_all_users).cloned().collect();
             if row.is_about_users() && !holders.is_empty() {
+                crate::sometimes!("one pending change came to stand for all users");
                 group.marks.retain(|pending| !pending.row.is_about_users());
                 put(group, &Row::AllUsers, Edit::Replace, KeptFields::default(), &holders);
             } else {

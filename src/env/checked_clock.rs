@@ -71,6 +71,7 @@ impl CheckedClock {
         state.readings.insert(controller.to_owned(), Reading { peer, offset, differed });
         let votes = state.readings.values().filter(|it| agree(it.offset, offset)).count();
         if votes >= 2 && 2 * votes > controllers {
+            crate::sometimes!(differed, "the controllers' time overruled a member's clock");
             self.agreed_offset.store(offset, Ordering::Relaxed);
         }
     }
@@ -130,6 +131,7 @@ impl CheckedClock {
                 "the clock was set forward; expiry ignores the jump for an hour"
             );
         }
+        crate::sometimes!("a forward jump of the clock was not trusted for expiry");
         Some(Doubt { step_ms, left_ms })
     }
 

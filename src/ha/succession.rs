@@ -96,7 +96,9 @@ impl Succession {
         let is_due = unfit_ms >= LASTING_MS && self.attempt.is_none_or(|(at, _)| now.since(at) >= pause_ms);
         let has_successor = others.slaves().any(|(id, it)| others.group.trusts(id) && it.relieves(self.fitness));
         let hands_over = is_due && has_successor && !self.must_stay(others);
+        crate::sometimes!(is_due && has_successor && !hands_over, "a full master stayed because the set needed it");
         if hands_over {
+            crate::sometimes!("an unfit master began to hand over");
             self.attempt = Some((now, self.fitness));
         }
         hands_over

@@ -122,6 +122,7 @@ impl Group {
         let ha_address = self.members.get(&change.min_broker_id).map(|member| member.ha_address.clone());
         let change = MinBrokerChange { ha_address, ..change };
         for (_, member) in self.members.iter().filter(|(id, _)| **id != change.min_broker_id) {
+            crate::sometimes!("a broker was told of a new lowest broker id");
             effects.push(Effect::NotifyMinBroker { connection: member.connection, change: change.clone() });
         }
     }

@@ -152,6 +152,7 @@ impl RouteTable {
         if is_outranked(group, new) {
             let outranked_by = group.members.get(&new.broker_id).map(|holder| holder.address.clone());
             if has_failover && new.broker_id == MASTER_ID {
+                crate::sometimes!("a deposed master's late registration was left out");
                 return Ok(Registered { outranked_by, ..Registered::default() });
             }
             if let Some(Pass { held_back }) = self.said.pass((name, new.broker_id), now) {
@@ -244,10 +245,12 @@ impl RouteTable {
             return Err(RegisterError::SingleTopicFirst);
         }
         if !known && self.member_count() >= self.settings.max_brokers {
+            crate::sometimes!("a registration met the limit of brokers");
             return Err(RegisterError::TooManyBrokers(self.settings.max_brokers));
         }
         let added = new.topics.iter().filter(|(topic, _)| !self.topics.contains(topic, new.broker)).count();
         if added > 0 && self.topics.entries() + added > self.settings.max_route_entries {
+            crate::sometimes!("a registration met the limit of route entries");
             return Err(RegisterError::TooManyTopics(self.settings.max_route_entries));
         }
         Ok(())

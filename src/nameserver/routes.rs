@@ -157,6 +157,7 @@ impl RouteTable {
             if self.topics.entries() >= self.settings.max_route_entries && !self.topics.contains(topic, name) {
                 return Err(RegisterError::TooManyTopics(self.settings.max_route_entries));
             }
+            crate::sometimes!("a single topic was registered at a NameServer");
             self.topics.accept(topic, name, *queues, true);
             self.want_whole_table(broker);
         }

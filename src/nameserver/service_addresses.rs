@@ -22,6 +22,7 @@ impl RouteTable {
             let Some(group) = self.brokers.get(broker.broker_name.as_str()) else { continue };
             let Some(address) = group.service_address() else { continue };
             if claims.get_or_insert_with(|| self.claims())[address] > 1 {
+                crate::sometimes!("two replica groups had the same service address");
                 continue;
             }
             if group.epoch.is_some() {

@@ -26,6 +26,7 @@ impl NameServer {
             broker_datas.retain(|broker| broker.cluster != cluster);
             queue_datas.retain(|queues| broker_datas.iter().any(|broker| broker.broker_name == queues.broker_name));
             if broker_datas.is_empty() {
+                crate::sometimes!("the template's route was withheld while a replica group was down");
                 return Err(format!(
                     "no send creates a topic while {name} is down, which may have it; start {name}, or run \
                      `metaq broker retire {name}`"

@@ -118,6 +118,7 @@ async fn comes_late(env: &Env, settings: &BrokerSettings, file: Option<&MemberFi
         None => !has_records(env, config),
     };
     if !is_listed && !fits {
+        crate::sometimes!("a store of another history was refused at its start");
         bail!("{} cannot join {}, and was left as it is: {OTHER_HISTORY}", root.display(), config.broker_name);
     }
     Ok(true)

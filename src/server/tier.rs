@@ -173,6 +173,7 @@ pub(super) async fn open_catalog(
         // A slave cannot know what its master uploads next.
         let is_unused = store.tier.catalog(|catalog| catalog.objects().next().is_none()) == Some(true);
         if !is_unused || !is_master || follower.flaw().is_some() {
+            crate::sometimes!("a store with messages in a bucket was started without its URL");
             bail!(
                 "the store in {} has messages in a bucket, which its groups would skip: set tieredStoreUrl as before, or \
                  tieredStoreUrl=forget to give the bucket up",

@@ -141,6 +141,7 @@ impl Store {
             at = match scanner.behind(at).and_then(|behind| match behind {
                 Some(behind) => Ok(behind),
                 None => {
+                    crate::sometimes!("scrubbing found a corrupt record");
                     self.note_damage(PhysicalOffset(at));
                     scanner.next_record(at)
                 }
@@ -179,6 +180,7 @@ impl Store {
             return false;
         }
         let was_lost = records.contains_key(&at.0);
+        crate::sometimes!(was_lost, "a lost record was asked for again");
         records.insert(at.0, if was_lost { State::WantedAgain } else { State::Wanted });
         drop(records);
         told();

@@ -167,6 +167,10 @@ impl Epochs {
         let ends = |epochs: &[Epoch], index: usize, last| epochs.get(index + 1).map_or(last, |next: &Epoch| next.start);
         for (index, own) in self.0.iter().enumerate().rev() {
             if let Some(same) = master.iter().position(|theirs| theirs == own) {
+                crate::sometimes!(
+                    ends(&self.0, index, end) < ends(master, same, master_end).min(end),
+                    "a log parted from its master's at a later epoch of its own"
+                );
                 return Parting::At(ends(&self.0, index, end).min(ends(master, same, master_end)).min(end));
             }
         }

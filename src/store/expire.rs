@@ -152,6 +152,11 @@ impl Store {
         };
         let packed = if self.env.canary(Canary::UnpackedSegmentsDeleted) { u64::MAX } else { self.tier.hold() };
         let limit = deletable.min(pinned).min(packed);
+        crate::sometimes!(
+            segments.len() > 1
+                && segments.first().is_some_and(|it| packed < it.end() && it.end() <= deletable.min(pinned)),
+            "a segment stayed because the bucket lacked it"
+        );
         let Some(oldest) = segments.first().filter(|oldest| segments.len() > 1 && oldest.end() <= limit) else {
             return Ok(());
         };

@@ -139,6 +139,7 @@ impl Store {
         );
         // A full disk that takes no copies would stay full for ever.
         if (is_forced || seen.no_space) && self.holds.moving_fails.swap(false, Ordering::AcqRel) {
+            crate::sometimes!("retention gave up waiting messages that a full disk could not move");
             return count;
         }
         let (delayed, half) = match self.oldest_delayed().and_then(|delayed| Ok((delayed, self.oldest_half()?))) {
@@ -152,8 +153,13 @@ impl Store {
         let wanted = &seen.segments[..count];
         let held = wanted.iter().position(|segment| oldest.is_some_and(|oldest| oldest < end(segment)));
         let Some((held, last)) = held.zip(wanted.last()) else { return count };
+        crate::sometimes!(
+            delayed.iter().any(|entry| entry.physical < end(last)),
+            "a message in a delay level held its segment"
+        );
         self.holds.wanted.fetch_max(end(last).0, Ordering::AcqRel);
         if let Some(roll) = self.holds.roll_halves.get().filter(|_| half.is_some_and(|it| it.physical < end(last))) {
+            crate::sometimes!("an open half message held its segment");
             roll();
         }
         held
@@ -197,6 +203,10 @@ impl Store {
                         return Some(self.min());
                     }
                 };
+                crate::sometimes!(
+                    position.is_some() && position < from,
+                    "a further queue had an older message within reserve.time"
+                );
                 from = from.into_iter().chain(position).min();
             }
         }

@@ -68,6 +68,7 @@ impl Store {
                 disk.sync_dir(&directory).await?;
             }
         }
+        crate::sometimes!("the tail of a log was quarantined");
         Ok(())
     }
 }

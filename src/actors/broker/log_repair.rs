@@ -90,10 +90,12 @@ impl Actor for LogRepair {
             }
             let tries = before.get(&at).map_or(1, |tries| tries + 1);
             let awaits_a_member = others.lack_a_member(node) && is_patient(patient_since, node.now());
+            crate::sometimes!(awaits_a_member && tries >= TRIES, "a repair went on waiting for a silent member");
             if awaits_a_member || tries < TRIES && !others.0.is_empty() {
                 tried.insert(at, tries);
                 continue;
             }
+            crate::sometimes!("no broker had a copy of a corrupt record");
             tracing::error!(
                 position = at.0,
                 "a record in the commit log is corrupt and no other broker has a copy: the message is lost"
@@ -141,6 +143,7 @@ impl Others {
             let other = other.remote.address();
             match store.mend(at, &record).await {
                 Ok(true) => {
+                    crate::sometimes!("a corrupt record was repaired with another broker's copy");
                     tracing::warn!(position = at.0, other, "repaired a corrupt record with another broker's copy");
                     return Some(record.len());
                 }

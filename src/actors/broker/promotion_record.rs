@@ -145,12 +145,14 @@ pub(crate) async fn resume_role(env: &Env, config: &mut BrokerConfig, own: &str)
     let id = config.broker_id;
     let Some(role) = record.read().filter(|role| is_slave(config) && role.former_id == id) else { return };
     if let Some(other) = successor(env, config, own, &role).await {
+        crate::sometimes!("a promoted broker started as a slave behind a later master");
         tracing::warn!(
             other,
             "the group has had another master since this broker's promotion: it starts as slave {id}"
         );
         return;
     }
+    crate::sometimes!("a promoted broker stayed the master despite its slave id");
     tracing::warn!(
         "this broker starts as the master: its settings say slave {id}, but {} records that slave {id} was promoted; to make \
          it a slave, give it another brokerId",

@@ -40,6 +40,7 @@ pub(super) fn read_patiently<'a>(
 ) -> Result<RecordView<'a>, Unmoved> {
     read(log, position, bytes).map_err(|unmoved| match unmoved {
         Unmoved::Ever(DueError::Damaged) if log.store.note_damage(position) => {
+            crate::sometimes!("a due message waited for the repair of its record");
             Unmoved::Now(StoreError::Damaged { at: position })
         }
         Unmoved::Ever(_) if log.store.awaits_repair(position) => Unmoved::Now(StoreError::Damaged { at: position }),

@@ -26,6 +26,7 @@ impl Following {
                 // If this fails, the next start removes the partial files.
                 let _ = fetched.discard();
                 let End::Fetched(error) = end else { return Err(end) };
+                crate::sometimes!("a member could not write the lost segments that it fetched");
                 tracing::error!(%error, "cannot write the lost segments: this member follows, but is not trusted");
             }
         }

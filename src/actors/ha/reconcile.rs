@@ -42,6 +42,7 @@ impl Following {
                 // No forced election has allowed discarding this whole log.
                 Err(End::Store(StoreError::Confirmed { .. })) if at.0 == 0 && self.keeps_whole_log() => Err(self.foreign()),
                 Err(End::Store(StoreError::Confirmed { .. })) if epochs.up_to(end).left_behind_by(&master.into()).is_some() => {
+                    crate::sometimes!("a running slave had confirmed messages that a promotion left behind");
                     self.ha.set_left_behind(at);
                     Err(End::Refused(format!(
                         "the promoted master lacks this log's records from {} on: restart this slave, and it \
@@ -80,6 +81,7 @@ impl Following {
                  away to have it copy the master anew"
             }
         };
+        crate::sometimes!("a slave's log had nothing in common with its master's");
         End::Refused(format!("this log has nothing in common with the master's, so nothing is copied: {way_out}"))
     }
 
@@ -95,6 +97,7 @@ impl Following {
     /// Returns whether the master may stay silent because this log is caught up. An Apache master sends heartbeats only
     /// to a slave that asks for bytes that it does not have.
     pub(super) async fn reconcile_with_apache(&self) -> Result<bool, End> {
+        crate::sometimes!("a slave met a master of the plain protocol");
         let store = self.ha.store();
         let begin = store.min().0;
         let end = store.end().0;

@@ -69,12 +69,14 @@ impl Waiting {
 
     /// Replies `SyncFailed` to all waiting batches.
     pub(super) fn fail(&mut self) {
+        crate::sometimes!(!self.for_sync.is_empty(), "an fsync failed while sends waited for it");
         for batch in self.for_sync.drain(..).chain(self.for_slaves.drain(..)) {
             batch.answer(Durability::SyncFailed);
         }
     }
 
     fn synced(&mut self, batch: Batch) {
+        crate::sometimes!(matches!(batch.slaves, Slaves::TooFew), "a send was stored with too few slaves in sync");
         match batch.slaves {
             Slaves::None => batch.reply.send(batch.appended),
             Slaves::TooFew => batch.answer(Durability::NotReplicated),
@@ -134,6 +136,10 @@ impl State {
         } else if self.flush == FlushMode::Async || self.env.canary(Canary::AcknowledgeBeforeSync) {
             self.waiting.synced(batch);
         } else {
+            crate::sometimes!(
+                batch.appended.results.iter().flatten().any(|stored| stored.repeated.is_some()),
+                "a duplicate waited for an fsync"
+            );
             self.waiting.for_sync.push_back(batch);
         }
         self.arm_deadline(myself);

@@ -31,6 +31,7 @@ pub fn verdict_by_role(rules: &PullRules, read: &Read, may_wait: bool, woken: bo
     };
     if unknown_here && !rules.offset_check_in_slave {
         let before = read.status == ReadStatus::OffsetTooSmall;
+        crate::sometimes!(before, "a pull asked a slave for less than its oldest offset");
         return match to_master {
             false if before => Err(BrokerError::NotOnThisSlave { offset: read.from, min: read.min }),
             _ if may_wait && !before => Ok(Verdict::Wait { from: read.from }),

@@ -66,6 +66,10 @@ impl Expiry {
         let expiry = Expiry { ranges, queues, raised: BTreeSet::new(), catalog_to: catalog.to, dropped };
         let has_work =
             !expiry.ranges.is_empty() || left_to > catalog.whole_from || catalog.range_after(expiry.needed_from()) > 0;
+        crate::sometimes!(
+            now < catalog.paused_until && expiry.queues.values().any(|(kept, to)| kept.since < *to),
+            "expired messages stayed in the bucket after a restore"
+        );
         (has_work && now >= catalog.paused_until).then_some(expiry)
     }
 

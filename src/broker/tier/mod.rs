@@ -101,6 +101,10 @@ pub(crate) fn outdated_backups(catalog: &Catalog, hours: u32, now: Millis) -> Ve
 pub(crate) fn deletable(catalog: &Catalog, safe: u64, now: Millis) -> Vec<Name> {
     let oldest_end = catalog.backups.iter().map(|backup| backup.end).min();
     let Some(oldest_end) = oldest_end.filter(|_| now >= catalog.paused_until) else { return Vec::new() };
+    crate::sometimes!(
+        catalog.trash.iter().any(|it| oldest_end < it.dropped_at && it.dropped_at <= safe),
+        "a dropped object stayed for a kept backup"
+    );
     let backups = catalog.backup_trash.iter().map(|it| (it, safe));
     let all = backups.chain(catalog.trash.iter().map(|it| (it, safe.min(oldest_end))));
     let due = all.take_while(|(it, limit)| it.dropped_at <= *limit).take(DELETED_MAX);

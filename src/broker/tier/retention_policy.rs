@@ -36,6 +36,11 @@ impl Retention {
     fn towards(self, wanted: i64, at_once: bool, now: Millis) -> Retention {
         // Each step down gets its own day.
         let due = self.shorter.filter(|(ms, _)| *ms <= wanted).map_or(now.plus(SHORTENING_DELAY_MS), |(_, due)| due);
+        crate::sometimes!(
+            wanted < self.ms && !at_once && due <= now,
+            "a shorter retention came into force after its day"
+        );
+        crate::sometimes!(wanted >= self.ms && self.shorter.is_some(), "a shortening of the retention was cancelled");
         match wanted >= self.ms || at_once || due <= now {
             true => Retention::of(wanted),
             false => Retention { shorter: Some((wanted, due)), ..self },
@@ -66,6 +71,7 @@ impl DesiredPolicy {
         } else {
             old.default.shorter.map_or(old.default.ms, |(ms, _)| ms)
         };
+        crate::sometimes!(self.default_ms < floor, "a shorter retention from a broker's start was not put in force");
         let default = old.default.towards(self.default_ms.max(floor), at_once, now);
         let revise = |topic: &Arc<str>| {
             let own = self.topics.get(topic).copied();

@@ -115,6 +115,7 @@ async fn delete(Parts { node, tables, .. }: &Parts, pending: &PendingChange) -> 
         Row::Group(group) => delete_groups(node, tables, &[group], pending.deletion == Some(Edit::Delete)).await?,
         Row::User(_) | Row::AllUsers => return Ok(Progress::NothingToDo),
     }
+    crate::sometimes!("a replica group caught up on a deleted topic or consumer group");
     Ok(Progress::Deleted)
 }
 
@@ -222,6 +223,10 @@ async fn copy_group<'a>(
 async fn copy_users(Parts { node, replication, .. }: &Parts, row: Row, theirs: Table) -> Result<()> {
     anyhow::ensure!(!theirs.is_provisional, "it has no users yet");
     let copy = move |own: &mut Table| {
+        crate::sometimes!(
+            matches!(&row, Row::User(name) if own.users.contains_key(name) && !theirs.users.contains_key(name)),
+            "a replica group caught up on the deletion of a user"
+        );
         match row {
             Row::User(name) => own.copy_user(&name, &theirs),
             _ => own.users = theirs.users,

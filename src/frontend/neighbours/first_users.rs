@@ -30,6 +30,7 @@ pub(crate) async fn settle_users(parts: &Parts) -> Result<()> {
                 };
                 let saved = change_users(node, replication, copy).await;
                 registrar.register();
+                crate::sometimes!("a new replica group copied the users of the cluster");
                 tracing::info!(from = name, "copied the users of the cluster");
                 return Ok(saved.map(drop)?);
             }

@@ -37,6 +37,10 @@ pub(crate) fn doubts(own_id: u64, own: &Lineage, others: &[Asked], group: &Repli
         match log {
             None => doubts.push(Doubt::NotLeft { address: address.clone() }),
             Some(log) => {
+                crate::sometimes!(
+                    log.end() != own.end() && log.compare(own) != log.end().cmp(&own.end()),
+                    "a promotion ranked a newer epoch above a longer log"
+                );
                 let newer = || Doubt::NewerLog { address: address.clone(), end: log.end().0 };
                 doubts.extend(log.compare(own).is_gt().then(newer));
             }

@@ -51,6 +51,10 @@ impl MasterLog {
     /// is ignored: an operator gave up its extra messages by promoting another broker.
     pub(crate) fn has_less_than(&self, slave: &SlaveLog) -> bool {
         let acknowledged = if self.acknowledges_unsynced { slave.confirmed.max(slave.end) } else { slave.confirmed };
+        crate::sometimes!(
+            slave.confirmed <= self.end && acknowledged > self.end && slave.epoch >= self.previous_epoch,
+            "a master lost messages that its slave had not seen confirmed"
+        );
         acknowledged > self.end && slave.epoch >= self.previous_epoch
     }
 }

@@ -225,6 +225,7 @@ impl Member {
         let is_released_now = record.is_released() && !self.record.is_released();
         self.record = record;
         if is_released_now {
+            crate::sometimes!("a member went back to promotion by hand");
             self.resign("the group goes back to promotion by hand", out);
         }
         if let Some(group) = self.awaits_save.take().filter(|_| self.record.id.is_some()) {
@@ -314,6 +315,7 @@ impl Member {
         let has_successor = self.standing.group.as_ref().is_some_and(|group| group.trusted().count() > 1);
         match self.state {
             State::Master(mastership) if has_successor => {
+                crate::sometimes!(self.is_stopping, "a stopping master began to hand over");
                 self.enter(State::HandingOver(mastership), out);
                 out.push(Command::HandOver { to });
             }

@@ -174,6 +174,7 @@ impl Deduplication {
         for (entry, place) in self.entries.iter().zip(self.first..) {
             let is_gone = deleted_at.get(&entry.send.topic).is_some_and(|at| entry.physical < *at);
             if is_gone && self.places.get(&entry.send.key) == Some(&place) {
+                crate::sometimes!("a deleted topic's key for de-duplication was forgotten");
                 self.places.remove(&entry.send.key);
             }
         }
@@ -186,6 +187,7 @@ impl Deduplication {
         debug_invariant!(entry.send.key == send.key, "INV-DUP-1: a key leads to the record of another key");
         let within = now.since(entry.stored) <= u64::from(send.window_ms);
         let is_there = !entry.queue.is_deleted() && entry.offset >= entry.queue.min();
+        crate::sometimes!(!within, "a send was repeated after its de-duplication window");
         (within && is_there).then_some(entry)
     }
 
@@ -195,6 +197,7 @@ impl Deduplication {
             .front()
             .is_some_and(|first| self.entries.len() >= self.keys_max || first.is_over(entry.stored))
         {
+            crate::sometimes!(self.entries.len() >= self.keys_max, "the table of keys for de-duplication was full");
             self.pop();
         }
         if self.keys_max == 0 {

@@ -177,5 +177,6 @@ fn unique_send(bytes: &[u8], window_ms: &impl Fn(&str) -> i64) -> Option<(Unique
         topic if property(properties::REAL_TOPIC) == Some(topic) => return None,
         topic => UniqueSend::new(topic, key, window_ms(topic), message.queue_id())?,
     };
+    crate::sometimes!(WAITING.contains(&&*topic), "a waiting message's key for de-duplication was rebuilt");
     Some((send, message.store_timestamp()))
 }

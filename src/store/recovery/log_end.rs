@@ -57,6 +57,7 @@ pub(super) fn read(
             }
             Stop::Bad { at, bad } => match resume(recovery, plan, at, &bad)? {
                 Some(resumed) => {
+                    crate::sometimes!("recovery kept synced records behind a corrupt one");
                     let at = PhysicalOffset(at);
                     let resumed = PhysicalOffset(resumed);
                     repairs.push(Repair::Damage { at, resumed, what: bad.to_string() });
@@ -65,6 +66,10 @@ pub(super) fn read(
                 None => {
                     end.at = at;
                     if !matches!(bad, Bad::Unwritten) {
+                        crate::sometimes!(
+                            matches!(bad, Bad::Torn),
+                            "recovery cut a record with a torn topic or properties"
+                        );
                         end.dirty = true;
                         repairs.push(Repair::TailCut { at: PhysicalOffset(at), what: bad.to_string() });
                     }

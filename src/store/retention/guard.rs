@@ -178,6 +178,7 @@ impl DiskGuard {
             };
         let count = self.deletable(seen, reason);
         if count > 0 {
+            crate::sometimes!(reason == DeleteReason::Hour, "segments were due for deletion in an hour of deleteWhen");
             out.push(RetentionEffect::DeleteSegments { count, min: seen.segments[count].base, reason });
         }
     }
@@ -206,6 +207,7 @@ impl DiskGuard {
             }
         } else if used_percent <= resume_percent {
             if self.refusal.take().is_some() {
+                crate::sometimes!("a full disk had room for sends again");
                 out.push(RetentionEffect::ResumeWrites);
             }
         } else if self.refusal.is_some() {
@@ -227,6 +229,10 @@ impl DiskGuard {
         for segment in &seen.segments[..most] {
             let expired = segment.modified.plus(self.policy.reserved_ms) <= seen.now;
             if !expired && wanted == 0 {
+                crate::sometimes!(
+                    reason == DeleteReason::Forced && count > 0,
+                    "forced cleaning stopped at the disk's limit"
+                );
                 break;
             }
             wanted = wanted.saturating_sub(segment.len);

@@ -105,6 +105,7 @@ impl Restore<'_> {
                 }
             }
         }
+        crate::sometimes!(!whole.is_empty(), "an interrupted restore went on behind its whole segments");
         Ok(start + whole.len() as u64 * segment_size)
     }
 
@@ -186,6 +187,7 @@ impl Restore<'_> {
                     )));
                 }
                 Err(error) if error.is_damage() && self.skips_damage => {
+                    crate::sometimes!("a restore skipped a damaged object");
                     skipped.push(format!("{error}; {}", self.content_of(object, has_pieces).await));
                     continue;
                 }
@@ -283,6 +285,10 @@ impl Restore<'_> {
         if store.end().0 != self.backup.end {
             return Err(TierError::Other(format!("the backup's log is corrupt at {}", store.end().0)));
         }
+        crate::sometimes!(
+            !self.backup.expired.next.is_empty(),
+            "a restore kept the ends of queues that had left the local log"
+        );
         writer.number_on(&self.backup.expired)?;
         for mut batch in journal::batches(&store, SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), self.id, restored)? {
             let mut results = Vec::new();

@@ -94,6 +94,7 @@ impl LogWriter {
         while results.len() < items.len() {
             let group = group_at(items, results.len());
             if group[0].unique.is_some() && self.deduplication.repeats(group, stored) {
+                crate::sometimes!(group.len() > 1, "a whole batch was a duplicate");
                 self.write_run(&run, bytes, items, results)?;
                 results.extend(self.deduplication.first_results(group, stored).map(Ok));
                 run = Run { first: results.len(), bytes: 0..0 };

@@ -116,7 +116,10 @@ impl LogWriter {
         match parse(bytes, BodyCrc::Trust) {
             // The catalog's next record may lie behind any others.
             _ if self.store.waits_for_bucket() => Ok(bytes.len()),
-            Ok(Parsed::Record(record)) if makes_room(&record) => Ok(record.bytes().len()),
+            Ok(Parsed::Record(record)) if makes_room(&record) => {
+                crate::sometimes!("a full slave copied a record that makes room");
+                Ok(record.bytes().len())
+            }
             Ok(Parsed::Record(_)) => Err(refusal),
             Ok(Parsed::Blank { size }) => Ok(bytes.len().min(size as usize)),
             Err(_) => Ok(bytes.len()),
@@ -135,6 +138,7 @@ impl LogWriter {
             return Err(StoreError::Malformed);
         }
         self.put("write to the commit log", bytes)?;
+        crate::sometimes!("a slave copied corrupt bytes that nobody repaired");
         self.joinable = usize::MAX;
         self.publish();
         Ok(())

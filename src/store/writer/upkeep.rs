@@ -344,6 +344,7 @@ impl LogWriter {
     fn write_queues(&mut self, now: Millis) {
         let keep = if self.dirty.len() > KEEPING_QUEUES_MAX { 0 } else { KEPT_ENTRIES };
         let queues_max = self.store.env.threshold(Threshold::QueuesPerPass, QUEUES_PER_PASS);
+        crate::sometimes!(self.dirty.len() > queues_max, "more queues were dirty than one pass writes");
         for _ in 0..self.dirty.len().min(queues_max) {
             let Some(queue) = self.dirty.pop_front() else { break };
             if let Err(error) = self.store.write_entries(&queue, keep) {

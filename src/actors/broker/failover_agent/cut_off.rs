@@ -41,6 +41,7 @@ async fn monitor(parts: &Parts) {
         if !failover.standing.send_if_modified(|it| std::mem::replace(&mut it.is_cut_off, is_cut_off) != is_cut_off) {
             continue;
         }
+        crate::sometimes!(is_cut_off, "a member that was cut off turned its clients away");
         match is_cut_off {
             true => tracing::warn!(
                 "this broker can neither serve nor reach a master; refusing clients so that they try other members"

@@ -52,6 +52,7 @@ pub(crate) async fn check_master(
         take_offsets(node, log, tables, &kept).await;
         return Ok(());
     };
+    crate::sometimes!("a master that lost confirmed messages was fenced");
     role.report(Event::LogLost).await?;
     withdraw_epoch(replication).await;
     tracing::error!(
@@ -99,6 +100,7 @@ async fn take_offsets(node: &Node, log: &Log, tables: &Tables, kept: &[Kept]) {
         moved += tables.offsets().catch_up(offsets, end_of, &mut effects);
     }
     if moved > 0 {
+        crate::sometimes!("a returning master took the offsets committed at slaves");
         tracing::info!(moved, "took over the offsets that groups committed at slaves while this master was down");
         effects.push(Effect::PersistOffsets);
         // The `MetadataFlusher` logs a failed save, and retries it.

@@ -163,6 +163,7 @@ impl State {
             return Ok(());
         }
         if self.worker.is_none() && !self.follower.is_empty() {
+            crate::sometimes!("a master gave up its bucket");
             tracing::warn!("giving up the bucket: its messages count as expired, and its objects stay where they are");
             return self.write(self.follower.id().unwrap_or_default(), &Change::Forget).await;
         }
@@ -172,6 +173,7 @@ impl State {
             let awaited = members::without_bucket(&node).await;
             self.worker.iter().for_each(|worker| worker.tier.note(Concern::Members, awaited.as_ref()));
             if awaited.is_some() {
+                crate::sometimes!("uploads waited for a member without the bucket's URL");
                 return Ok(());
             }
             let catalog = Catalog::new(node.env.rng.next_u64(), log.store.min().0, node.wall());
@@ -265,6 +267,7 @@ impl State {
         // No backup so far contains these Drops.
         let end = self.parts.log.store.end().0;
         catalog.trash.iter_mut().for_each(|trash| trash.dropped_at = end + 1);
+        crate::sometimes!("a corrupt catalog was rebuilt from the bucket");
         self.write(catalog.id, &Change::State(catalog)).await
     }
 }

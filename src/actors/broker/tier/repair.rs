@@ -31,6 +31,7 @@ impl Job {
         let Some(bytes) = bytes else { return Ok(false) };
         let object = self.objects.put(name, bytes).await?;
         self.objects.read(name, 0..object.len, |bytes: Bytes| crate::store::tier::verify(&bytes)).await?;
+        crate::sometimes!("a damaged object was written again from the local log");
         tracing::warn!(object = %name, "repaired a corrupt object in the bucket from the local log");
         Ok(true)
     }

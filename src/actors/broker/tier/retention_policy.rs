@@ -36,6 +36,7 @@ impl Job {
                          tieredStorePathStyle has to be false exactly if the URL's host names the bucket"
                     }
                 };
+                crate::sometimes!("the retention in force could not be read from the bucket");
                 self.tier.note(Concern::RetentionPolicy, Some(format!("{error}{cure}")));
                 self.tier.governance().known = None;
                 return Ok(false);
@@ -48,6 +49,7 @@ impl Job {
                         or stop the other and run `metaq tier take-over` here";
         self.tier.note(Concern::Owner, rival.map(|_| replaced));
         if rival.is_some() {
+            crate::sometimes!("an old master noticed that its bucket was taken over");
             return Err(TierError::Other(replaced.to_owned()));
         }
         if known.is_none() {

@@ -279,6 +279,10 @@ impl Worker {
         if self.making.is_some() || !self.made.is_none_or(is_due) {
             return;
         }
+        crate::sometimes!(
+            self.made.is_some_and(|made| flushes <= made.flushes && log.payload_end <= made.end),
+            "a change of tables or offsets alone caused a backup"
+        );
         let start = local.store.tier.catalog(|catalog| rules::backup_start(catalog, log)).unwrap_or(log.min);
         let marks = tables.marks();
         let wall = node.wall();

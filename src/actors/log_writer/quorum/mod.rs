@@ -157,6 +157,7 @@ impl Quorum {
                 format!("in-sync replicas not enough: {in_sync}, and minInSyncReplicas is {in_sync_min}")
             }
             _ if end - confirmed > gap_max => {
+                crate::sometimes!("a master refused sends above haMaxGapNotInSync");
                 format!("{} bytes wait for slaves, and haMaxGapNotInSync is {gap_max}", end - confirmed)
             }
             _ => return None,

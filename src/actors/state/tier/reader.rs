@@ -99,6 +99,7 @@ impl Tier {
             Either::Left((Ok(Err(error)), _)) => error.to_string(),
             _ => "it has not responded yet".to_owned(),
         };
+        crate::sometimes!("a read from the bucket failed or took too long");
         Err(StoreError::Bucket { what: what.into() })
     }
 

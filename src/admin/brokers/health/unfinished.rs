@@ -11,7 +11,7 @@ const ROWS_MAX: usize = 20;
 
 pub async fn find(cluster: &Cluster, nameservers: &[&str]) -> Vec<HealthCheck> {
     let row = |(subject, value): (String, String)| {
-        crate::sometimes!("health named an unfinished command");
+        crate::sometimes!("health found an unfinished command");
         let line = StoredNote::parse(&value).line;
         let drop = words!("`metaq cluster kv delete {} {}`", UNFINISHED_COMMANDS, subject);
         let what = sentence!(

@@ -84,6 +84,7 @@ impl Fetch<'_> {
             locks: self.pages(moved(|marks| marks.locks), own_request::GET_QUEUE_LOCKS).await?,
             ..Fetched::default()
         };
+        crate::sometimes!(seen.is_some() && fetched.modes.is_some(), "a slave fetched a changed consume mode");
         if moved(|marks| marks.users as u64) && users::are_copied(self.node) {
             fetched.users = Some(users::fetch(self.node, self.connection).await?);
         }

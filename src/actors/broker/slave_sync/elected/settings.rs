@@ -16,14 +16,17 @@ use crate::proto::body::permission::WRITE;
 pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, news: &News) -> Result<()> {
     let own = node.settings();
     if news.writable.is_some_and(|writable| writable != own.config.is_writable()) {
+        crate::sometimes!("a slave copied a drain or its end");
         let permission = own.config.broker_permission ^ WRITE;
         take(tables, "brokerPermission", &permission.to_string()).await?;
     }
     if let Some(line) = news.retirement.as_ref().filter(|line| **line != own.extra.unfinished_retirement) {
+        crate::sometimes!("a slave copied the state of an unfinished retirement");
         take(tables, retirement::KEY, line).await?;
     }
     if let Some(of_group) = news.group_settings.as_ref().filter(|_| !node.env.canary(Canary::SettingsNotCopied)) {
         for (key, value) in promises::to_take(&own.config, &own.stored_promises, of_group) {
+            crate::sometimes!("a slave took a promised setting from its master");
             take(tables, &key, &value).await?;
         }
         failover.group_settings.change(|values| values.clone_from(of_group)).await?;
