@@ -150,10 +150,11 @@ impl<R: ReplyToken> Sends<R> {
             return send_to_new_topic(writer, settings, &session, message, reply).map(Taken::Alone);
         };
         let waits = log.store.flush_mode() == FlushMode::Sync || quorum.waits();
+        let asks_no_wait =
+            waits && properties::find(request.properties, properties::WAIT).is_some_and(properties::is_false);
         // Whoever runs a local transaction believes that its half message is safe.
-        let no_wait = waits
-            && properties::find(request.properties, properties::WAIT).is_some_and(properties::is_false)
-            && properties::find(request.properties, properties::TRANSACTION_PREPARED).is_none();
+        let no_wait = asks_no_wait && properties::find(request.properties, properties::TRANSACTION_PREPARED).is_none();
+        crate::sometimes!(asks_no_wait && !no_wait, "a half message waited in spite of WAIT=false");
         let batch = if no_wait { &mut self.no_wait } else { &mut self.waiting };
         if batch.answers.capacity() == 0 {
             *batch = SendBatch::reused();
