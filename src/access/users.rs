@@ -414,6 +414,7 @@ mod tests {
         assert_eq!(table.update_user(&info("bob", None, "Super"), false), Err(ChangeError::NeedsSuper));
         assert_eq!(table.update_user(&info("root", Some("mine"), ""), false), Err(ChangeError::NeedsSuper));
         assert_eq!(table.rotate_secret(&info("root", Some("mine"), ""), false), Err(ChangeError::NeedsSuper));
+        assert_eq!(table.update_user(&info("root", None, "Normal"), false), Err(ChangeError::NeedsSuper));
         assert_eq!(table.delete_user("root", false), Err(ChangeError::NeedsSuper));
         assert_eq!(table.delete_user("root", true), Err(ChangeError::LastSuper));
         assert_eq!(table.update_user(&info("root", None, "Normal"), true), Err(ChangeError::LastSuper));

@@ -429,6 +429,13 @@ mod tests {
     }
 
     #[test]
+    fn a_later_epoch_outranks_a_longer_log() {
+        let longer = epochs(&[(1_000, 0)]).up_to(PhysicalOffset(900));
+        let later = epochs(&[(1_000, 0), (2_000, 400)]).up_to(PhysicalOffset(500));
+        assert_eq!((longer.compare(&later), later.compare(&longer)), (Ordering::Less, Ordering::Greater));
+    }
+
+    #[test]
     fn a_promotion_outranks_a_longer_log() {
         let log = |list: &[(i32, u64)], end| epochs(list).up_to(PhysicalOffset(end));
         let promoted = log(&[(1_000, 0), (2_001, 400)], 500);

@@ -139,6 +139,21 @@ fn a_clock_set_back_delays_by_the_level_at_most_and_never_hurries() {
 }
 
 #[test]
+fn a_clock_set_back_twice_hurries_no_later_message() {
+    let (mut scheduler, _) = level_3(0, range(0, 0));
+    // After each message is stored, the wall clock is set back by an hour, to 0.
+    for (offset, stored_ms) in [(0, 0), (1, 3_600_000)] {
+        let held = range(0, offset + 1);
+        let entries = [entry(offset, 3_610_000)];
+        let after = |ms: i64| Now { wall: Millis(ms), monotonic: Millis(stored_ms + ms) };
+        assert_eq!(due_offsets(&mut scheduler, after(0), held, &entries), NONE);
+        assert_eq!(due_offsets(&mut scheduler, after(9_999), held, &entries), NONE);
+        assert_eq!(due_offsets(&mut scheduler, after(10_000), held, &entries), [offset]);
+        scheduler.on_delivered(3, QueueOffset(offset));
+    }
+}
+
+#[test]
 fn deleted_and_unreadable_entries_are_reported() {
     let (mut scheduler, _) = level_3(0, range(0, 9));
     let mut due = Vec::new();

@@ -373,6 +373,26 @@ fn every_interleaving_of_events_is_legal() {
     assert!(seen.len() > states_min, "only {} states", seen.len());
 }
 
+#[test]
+fn a_crash_within_a_second_repeats_and_loses_no_delivery() {
+    let mut world = World::new();
+    world.sent = 3;
+    for name in 0..world.sent {
+        world.log.push(Record::Timed { name, due: world.now, recalls: false, copy_of: None });
+    }
+    world.take_in();
+    let mut due = Vec::new();
+    world.timer.due(world.time(), world.end(), 3, &mut due).unwrap();
+    // The second append fails, so the timer log can record only the first delivery.
+    world.copy(&due[..1], &mut false, false);
+    world.copy(&due[1..], &mut true, false);
+    assert_eq!([0, 1, 2].map(|name| world.copies(name)), [1, 0, 1]);
+
+    let flushed = world.after(Event::Flush).unwrap();
+    flushed.after(Event::Crash).unwrap().finish();
+    flushed.finish();
+}
+
 /// The oldest of very many go first, and memory holds a part of them at a time.
 #[test]
 fn one_second_with_very_many_messages_is_delivered_in_order() {

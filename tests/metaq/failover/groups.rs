@@ -91,6 +91,7 @@ fn gr_4_gr_8_a_new_group_has_the_users_and_one_that_was_down_catches_up() {
     let admin = &cluster.admin;
     let old = cluster.shop("user create shop", "old");
     admin.done("acl grant shop Pub Topic:*");
+    admin.done("user create leaver");
     let start_second = cluster.add_host();
     let second = start_second();
     cluster.form_second();
@@ -101,11 +102,12 @@ fn gr_4_gr_8_a_new_group_has_the_users_and_one_that_was_down_catches_up() {
     second.stop();
     cluster.await_second("down");
     let new = cluster.shop("user update shop --reset-secret", "new");
+    admin.done("user delete leaver --yes");
     admin.exits("topic delete Gone --yes", 0, "broker-b gets the change when it returns");
     admin.done("topic create New -q 1");
     admin.done("group create g --retries 3");
     std::fs::write(cluster.path("secure/admin.secret"), admin.done("user update admin --reset-secret")).unwrap();
-    cluster.await_second("down:user shop topic Gone topic New group g user admin:");
+    cluster.await_second("down:user shop user leaver topic Gone topic New group g user admin:");
 
     let _second = start_second();
     eventually_blocking(|| {
@@ -114,6 +116,7 @@ fn gr_4_gr_8_a_new_group_has_the_users_and_one_that_was_down_catches_up() {
     });
     cluster.await_second("up::");
     old.exits("send T stolen --queue broker-b/0", 1, "the secret is wrong");
+    assert!(!admin.done("user list -b broker-b").contains("leaver"));
     assert_eq!(admin.rows("topic list -b broker-b", "{topic}"), "New|T");
     assert_eq!(admin.json("group show g -b broker-b")["retriesMax"], 3);
     // A master that is alone in its set confirms by itself.

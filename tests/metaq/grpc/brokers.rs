@@ -1,9 +1,10 @@
 //! One port for several brokers.
 
 use metaq::proto::grpc::kinds::{address_scheme, permission};
+use metaq::proto::remoting::Response;
 
 use super::*;
-use crate::support::update_settings;
+use crate::support::{update_settings, ScriptedServer};
 
 fn places(queues: impl IntoIterator<Item = MessageQueue>) -> Vec<(String, i32)> {
     queues.into_iter().map(|queue| (queue.broker.unwrap().name, queue.id)).collect()
@@ -62,7 +63,7 @@ async fn sends_take_the_queues_in_turn_and_a_message_group_keeps_one() {
 
 #[tokio::test]
 async fn gr_2_message_groups_keep_to_the_key_queues() {
-    let scene = Scene::start(Topics::Both, "").await;
+    let mut scene = Scene::start(Topics::Both, "").await;
     let nameserver = Client::connect(scene.cluster.nameserver()).await;
     nameserver.get(Command::request(request::UPDATE_NAMESRV_CONFIG).with_body("orderMessageEnable=true")).await;
     let grouped = |topic, group: String| to(topic, message("x", |system| system.message_group = Some(group)));
@@ -77,6 +78,9 @@ async fn gr_2_message_groups_keep_to_the_key_queues() {
     let got = scene.receive(&receiving("Pinned", "broker-b")).await;
     assert_eq!(got.iter().filter(|message| system(message).queue_id < 2).count(), 16);
     assert_eq!(scene.code(&sending(grouped("Away", "key".into()))).await, code::HA_NOT_AVAILABLE);
+
+    scene.cluster.stop_broker(1).await;
+    assert_ne!(scene.code(&sending(grouped("Pinned", "key".into()))).await, code::OK, "it went to broker-a");
 }
 
 #[tokio::test]
@@ -102,6 +106,25 @@ async fn fld_4_sends_avoid_a_master_that_refuses_them() {
         failed += u32::from(scene.code(&sending(to("Wide", half(&number.to_string())))).await != code::OK);
     }
     assert_eq!(failed, 1);
+}
+
+/// The old master stays down: as a slave, it would relay the renewals.
+#[tokio::test]
+async fn renewals_of_a_forwarded_receive_follow_the_master() {
+    let mut scene = Scene::start(Topics::Forwarded, "").await;
+    let successor = ScriptedServer::start(|_| Some(Response::success())).await;
+    let nameserver = ScriptedServer::nameserver(TOPIC, &[("broker-b", successor.address.as_str())]).await;
+    scene.send(plain("a")).await;
+    let held = scene.receive(&ReceiveMessageRequest { auto_renew: true, ..scene.waiting() }).await;
+    assert_eq!(bodies(&held), ["a"]);
+
+    let forwarder = scene.cluster.broker(0).client().await;
+    forwarder.get(update_settings(&format!("namesrvAddr={}", nameserver.address))).await;
+    scene.cluster.stop_broker(1).await;
+    // The first renewal is due after 2 s. If the old master still took that, the next one follows 20 s later.
+    let renewal = eventually(async || successor.asked(request::CHANGE_MESSAGE_INVISIBLETIME).pop());
+    let renewal = tokio::time::timeout(2 * LIMIT, renewal).await.expect("the new master got no renewal");
+    assert_eq!((renewal.ext("consumerGroup"), renewal.ext("offset")), (Some(GROUP), Some("0")));
 }
 
 #[tokio::test]

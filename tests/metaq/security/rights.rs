@@ -107,7 +107,9 @@ async fn a_revocation_ends_waiting_pulls_and_membership() {
         admin.get(policy("billing", &["Deny Sub Topic:Orders"])).await;
     };
     futures::join!(puller.refused(pull_command("billing", "Orders", 1, LONG), "Sub on Topic:Orders"), revoke);
-    eventually(async || member.client.handle.is_closed()).await;
+    // Without a limit, the broker would close it as idle in the end.
+    let closed = eventually(async || member.client.handle.is_closed());
+    tokio::time::timeout(LONG, closed).await.expect("the member keeps its connection");
 
     admin.get(policy("billing", &rights)).await;
     puller.get(pull_command("billing", "Orders", 0, LONG)).await;

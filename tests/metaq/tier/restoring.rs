@@ -4,7 +4,7 @@ use std::fs;
 
 use metaq::proto::remoting::request;
 
-use super::{assert_filled, read_all, Site, FILES};
+use super::{assert_filled, fill, read_all, Site, COUNT, FILES};
 use crate::released::unpack;
 use crate::support::trio::Trio;
 use crate::support::{
@@ -61,6 +61,24 @@ async fn a_lost_disk_comes_back_with_messages_offsets_timers_and_transactions() 
     has_everything(&server).await;
     server.done("tier flush");
     assert_eq!(server.rows("tier check --deep", "{damaged}"), "0");
+}
+
+#[tokio::test]
+async fn a_restore_keeps_the_length_of_a_queue_that_is_only_in_the_bucket() {
+    let site = Site::with_folder();
+    let server = site.filled(&[]).await;
+    fill(&server.client().await, "Logs").await;
+    let server = site.aged(server, &[]);
+    eventually_blocking(|| !site.has_segment(7));
+    server.until("tier flush", |ran| ran.code == Some(0));
+    server.end(libc::SIGKILL);
+
+    fs::remove_dir_all(site.path("data")).unwrap();
+    assert_eq!(site.restore(&site.path("data"), &["--take-over"]).code, Some(0));
+    assert!(!site.has_segment(4), "the restored log has messages of Orders");
+    let server = site.start(&[]);
+    let next = server.client().await.send("Orders", "next", &[]).await;
+    assert_eq!(next.queue_offset, COUNT as i64);
 }
 
 #[tokio::test]

@@ -186,6 +186,24 @@ async fn opn_11_a_transaction_cannot_ask_to_stay_open_for_longer_than_the_log_is
 }
 
 #[tokio::test]
+async fn a_transaction_stays_open_while_its_producer_group_is_away() {
+    let (env, ahead_ms) = world();
+    let settings = "fileReservedTime=2\ntransactionCheckInterval=100\ntransactionCheckMax=1000\n";
+    let broker = Broker::start_in(env, settings).await;
+    let half = broker.client().await.get(to_queue(0, "open", &HALF)).await;
+
+    let broker = restarted_at(broker, &ahead_ms, HOUR_MS).await;
+    let client = broker.client().await;
+    client.produce_as("producer", "pg").await;
+    let is_given_up = || broker.handle().shared().store.stored_end("TRANS_CHECK_MAX_TIME_TOPIC", 0) > 0;
+    let is_checked = || !client.asked(request::CHECK_TRANSACTION_STATE).is_empty();
+    eventually(async || is_given_up() || is_checked()).await;
+    assert!(!is_given_up());
+    client.get(commit(&half)).await;
+    assert_eq!(bodies(&read(&client, "Orders", 0, 1).await), ["open"]);
+}
+
+#[tokio::test]
 async fn opn_12_levels_timers_commits_and_retries_go_to_a_queue_that_is_read() {
     let (env, ahead_ms) = world();
     let broker = Broker::start_in(env, "messageDelayLevel=1h\n").await;
@@ -218,6 +236,10 @@ async fn opn_12_a_commit_into_another_queue_is_found_when_a_crash_took_its_op() 
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.get(create_topic("Orders", 8, "")).await;
+    // Recovery searches 64 messages of a queue, which have to be its last.
+    for _ in 0..64 {
+        client.get(to_queue(3, "earlier", &[])).await;
+    }
     let half = client.get(to_queue(7, "once", &HALF)).await;
     client.get(create_topic("Orders", 4, "")).await;
     client.get(commit(&half)).await;
@@ -242,7 +264,7 @@ async fn opn_12_a_commit_into_another_queue_is_found_when_a_crash_took_its_op() 
     let store = &broker.handle().shared().store;
     assert_eq!(
         (0..8).map(|queue_id| store.stored_end("Orders", queue_id)).collect::<Vec<_>>(),
-        [0, 0, 0, 1, 0, 0, 0, 0]
+        [0, 0, 0, 65, 0, 0, 0, 0]
     );
 }
 
