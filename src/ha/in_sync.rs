@@ -255,13 +255,17 @@ impl InSyncSet {
 
     fn may_join(&self, id: u64, own: MasterLog, now: Millis) -> bool {
         crate::sometimes!(
-            self.group.members.get(&id).is_some_and(|it| it.learner) && self.slave(id).is_some(),
+            self.group.members.get(&id).is_some_and(|it| it.learner)
+                && self.slave(id).is_some_and(|it| it.acked >= Some(own.confirmed)),
             "a learner was kept out of the in-sync set"
         );
         let Some(slave) = self.slave(id).filter(|_| !self.group.members[&id].learner) else { return false };
         let epoch_start = if self.canaries.has(Canary::JoinBeforeEpochStart) { 0 } else { self.epoch_start };
         let needed = own.confirmed.max(self.granted.0).max(epoch_start);
-        crate::sometimes!(slave.lost_before > own.min, "a member without its oldest segments was not trusted");
+        crate::sometimes!(
+            slave.lost_before > own.min && slave.acked >= Some(needed),
+            "a member without its oldest segments was not trusted"
+        );
         slave.connection.is_some()
             && slave.acked.is_some_and(|acked| acked >= needed)
             && slave.lost_before <= own.min

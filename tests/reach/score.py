@@ -59,6 +59,8 @@ def score_sweep(bugs: list[int], minutes: float, jobs: int) -> None:
     sweep = Test("sweep", (simulator, "sweep", "--minutes", str(minutes)), SIM).run(limit_s=minutes * 60 + LIMIT_S)
     log = save_log("sweep", sweep.output)
     failed = set(re.findall(r"^FAIL (\w+) (\d+):", sweep.output, re.MULTILINE))
+    if not sweep.passed and not failed:
+        sys.exit(f"error: the sweep did not end well: {log}")
 
     def runs(bug: int) -> list[Test]:
         # A run's last arguments are its scenario and its seed. Some runs are made twice.

@@ -143,6 +143,16 @@ mod tests {
         assert_eq!([0, 1, 2].map(|index| reach.scenario(ALL[index])), [Some("calm"), Some("calm"), None]);
     }
 
+    /// Otherwise the long tier could pass with a mark that the quick one misses, and has no scenario to try.
+    #[test]
+    fn each_mark_has_a_line_and_each_line_a_mark() {
+        let reach = Reach::read().unwrap();
+        let listed = BTreeSet::from_iter(reach.0.keys().map(String::as_str));
+        let all = BTreeSet::from_iter(marks::all());
+        let odd = Vec::from_iter(listed.symmetric_difference(&all));
+        assert!(odd.is_empty(), "add these to sim/marks.txt, or remove them: {odd:#?}");
+    }
+
     #[test]
     fn the_text_is_read_back_and_a_bad_line_is_named() {
         let reach = three_lines();

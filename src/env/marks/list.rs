@@ -224,7 +224,7 @@ pub const MARKS: &[&str] = &[
     "a consumer could not read a response",
     "retries followed their group between pulling and POP",
     "a dead letter waited for its message to be confirmed",
-    "an ack was repeated",
+    "an ack named a message that was done",
     "a handle of an earlier delivery was used",
     "a master in doubt did not call a handle stale",
     "an unread batch was taken back without a retry",

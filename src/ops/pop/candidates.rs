@@ -95,8 +95,9 @@ impl Candidates {
         let has_new = !is_ordered && self.queues.iter().any(|candidate| candidate.new_from.is_some());
         let due_max = if has_new { messages_max.div_ceil(2) } else { messages_max };
         let mut candidates = std::mem::take(&mut self.queues);
-        let due = candidates.iter().map(|candidate| candidate.offer.due.len()).sum::<usize>().min(due_max);
-        crate::sometimes!(due == due_max && due_max < messages_max, "retries left half of a batch to new messages");
+        let all_due: usize = candidates.iter().map(|candidate| candidate.offer.due.len()).sum();
+        let due = all_due.min(due_max);
+        crate::sometimes!(all_due > due_max && due_max < messages_max, "retries left half of a batch to new messages");
         if due > 0 && due == messages_max {
             candidates.retain(|candidate| !candidate.offer.due.is_empty());
         }

@@ -77,7 +77,7 @@ pub(crate) async fn ack(pop_context: PopContext<'_>, handles: &[(&str, Handle)])
         tables.ledgers.change(|book| handles.iter().map(|(group, handle)| book.ack(group, handle, now)).collect())?;
     // The ack that this one repeats may not be stored yet.
     let early = if results.contains(&Validity::Valid) { Canary::PopAckEarly } else { Canary::PopRepeatedAckEarly };
-    crate::sometimes!(results.contains(&Validity::Done), "an ack was repeated");
+    crate::sometimes!(results.contains(&Validity::Done), "an ack named a message that was done");
     if results.iter().any(|result| *result != Validity::Stale) && !node.env.canary(early) {
         tables.ledgers.saved().await?;
     }

@@ -126,7 +126,10 @@ impl Pull {
         let Some(read) = read else { return Ok(Attempt::Cold) };
         let has_time = self.deadline.is_some_and(|deadline| reader.node.now() < deadline);
         let has_room = woken || reader.long_polls.waiting() < self.settings.config.parked_pulls_max;
-        crate::sometimes!(has_time && !has_room, "a pull could not wait because of parkedPullsMax");
+        crate::sometimes!(
+            has_time && !has_room && matches!(pull::verdict(&read, true, woken), Verdict::Wait { .. }),
+            "a pull could not wait because of parkedPullsMax"
+        );
         let verdict = pull::verdict_by_role(&self.settings.pull, &read, has_time && has_room, woken)?;
         Ok(self.conclude(reader, read, verdict))
     }
