@@ -1,7 +1,8 @@
 //! Settings and addresses that keep tests small, and independent of each other and of the machine.
 
-use std::net::SocketAddr;
+use std::net::{SocketAddr, UdpSocket};
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::Mutex;
 
 /// No test takes a gigabyte.
 pub const SMALL_FILES: [&str; 2] = ["mappedFileSizeCommitLog=4194304", "mappedFileSizeConsumeQueue=20000"];
@@ -40,8 +41,19 @@ pub fn free_port() -> u16 {
     static TRIED: AtomicU32 = AtomicU32::new(0);
     loop {
         let port = 12_002 + 4 * ((std::process::id() * 500 + TRIED.fetch_add(1, Ordering::Relaxed)) % 4_000) as u16;
-        if (port - 2..=port + 1).all(|port| std::net::TcpListener::bind(("127.0.0.1", port)).is_ok()) {
+        if owns_hundred(port)
+            && (port - 2..=port + 1).all(|port| std::net::TcpListener::bind(("127.0.0.1", port)).is_ok())
+        {
             return port;
         }
     }
+}
+
+/// Tests can run in several processes at once. A process owns a hundred TCP ports while it holds the first of them for UDP.
+fn owns_hundred(port: u16) -> bool {
+    static OWNED: Mutex<Vec<(u16, UdpSocket)>> = Mutex::new(Vec::new());
+    let first = port - port % 100;
+    let mut owned = OWNED.lock().unwrap();
+    owned.iter().any(|(held, _)| *held == first)
+        || UdpSocket::bind(("127.0.0.1", first)).map(|socket| owned.push((first, socket))).is_ok()
 }
