@@ -2,6 +2,7 @@
 //! member and on both protocols, and gets exactly what the [`model`] allows.
 
 mod edits;
+mod members;
 mod model;
 mod probes;
 mod waiting;
@@ -67,7 +68,8 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
             stage.world.sleep(Duration::from_millis(pause_ms)).await;
         }
     }
-    waiting::gets_nothing_without_the_right(stage, &mut trial.random).await
+    waiting::gets_nothing_without_the_right(stage, &mut trial.random).await?;
+    members::go_with_their_right(stage, &mut trial.random).await
 }
 
 struct Trial<'a> {
