@@ -10,6 +10,7 @@ use crate::checkers::{
     nothing_read_early, nothing_skipped, offsets_dense, stored_in_order, stored_once, timed_kept, timed_on_time,
     Violation,
 };
+use crate::exemptions::MovedClocks;
 use crate::history::{Event, Message, Timed};
 use crate::inspect::{at_risk, without_lost, Records};
 use crate::plan::{Client, Expect, Plan};
@@ -29,25 +30,30 @@ pub fn unsafe_for(plan: &Plan) -> Duration {
     }
 }
 
-/// Runs every checker on what the configuration promises. A moved clock exempts the times at which consumers get messages;
+/// Runs every checker on what the configuration promises. A moved clock exempts the times of its broker's later deliveries;
 /// the last look still judges those by the broker's own clock.
 pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     if plan.canaries.contains(&Canary::FailOnPurpose) && Stream::new(plan.seed, "on purpose").chance(100) {
         return Err(Violation::new("the pipeline canary", "this run fails on purpose"));
     }
-    judge_promised(plan, &world.history().events(), promised(plan, world), acknowledged)
+    judge_promised(plan, world, &world.history().events(), promised(plan, world), acknowledged)
 }
 
 /// `timed` is the history without what may be lost. Consumers are judged by `all`.
-pub(crate) fn judge_promised(plan: &Plan, all: &[Event], timed: Vec<Timed>, acknowledged: u64) -> Verdict {
+pub(crate) fn judge_promised(
+    plan: &Plan,
+    world: &World,
+    all: &[Event],
+    timed: Vec<Timed>,
+    acknowledged: u64,
+) -> Verdict {
     let events: Vec<Event> = timed.iter().map(|(_, event)| event.clone()).collect();
     messages_intact(all)?;
     timed_kept(&timed, Duration::ZERO)?;
     delayed_kept(&timed)?;
-    if !plan.moves_clocks() {
-        timed_on_time(&timed, None)?;
-        delayed_on_time(&timed)?;
-    }
+    let by_right_clocks = MovedClocks::of(plan, world).without_excused(&timed);
+    timed_on_time(&by_right_clocks, None)?;
+    delayed_on_time(&by_right_clocks)?;
     acknowledged_kept(&events)?;
     offsets_dense(&events)?;
     handed_back_again(&events)?;

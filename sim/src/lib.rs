@@ -16,6 +16,7 @@ pub mod clock;
 pub mod cluster;
 pub mod disk;
 pub mod draft;
+mod exemptions;
 pub mod faults;
 pub mod files;
 pub mod history;

@@ -2,13 +2,14 @@
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use super::{JUDGED, MODELLED};
+use super::{AFTER_LOSS, JUDGED, MODELLED};
 use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::faults::role::{self, LAST_SLAVE, LEADER, MASTER};
 use crate::faults::{
     bucket_kinds, kinds, outage, ClockFault, DiskFate, DiskFault, End, Fault, Harm, ProcessFault, SiteFault,
 };
+use crate::plan::MIN_IN_SYNC;
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::security::Security;
@@ -31,6 +32,36 @@ pub const PRODUCTION: Scenario =
         }
     })
     .reaches(JUDGED);
+
+/// Drawn faults seldom go beyond what failover promises to survive.
+pub const ALLOWED_LOSS: Scenario =
+    Scenario::new("allowed_loss", "a replica group loses confirmed records, and all other promises hold", |d| {
+        let random = &mut d.random("combination");
+        d.flush(&[AsyncFlush]).failover().apart = true;
+        d.security(*random.pick(&[Security::Open, Security::Users]));
+        if random.chance(500) {
+            d.generated(Choice::Drawn, false);
+        } else {
+            flows(d, random);
+            other_workloads(d, random);
+            bucket(d);
+        }
+        let at_us = random.between(2_000_000, 7_000_000);
+        if random.chance(600) {
+            d.draw("flushIntervalCommitLog", &[1_000, 3_000]);
+            for member in d.plan().members_of(0) {
+                d.push(at_us, None, outage(member, End::PowerCut, DiskFate::Kept, random.between(1, 1_000_000)));
+            }
+        } else {
+            // The master goes on alone and loses its disk, so an operator has to force an election.
+            d.failover().members.insert(MIN_IN_SYNC.to_owned(), "1".to_owned());
+            for (slave, before_us) in [(LAST_SLAVE, 2_000_000), (role::SLAVE, 1_500_000)] {
+                d.push(at_us - before_us, None, outage(slave.into(), End::Kill, DiskFate::Kept, 2_500_000));
+            }
+            d.push(at_us, None, outage(MASTER.into(), End::Kill, DiskFate::Emptied, 500_000));
+        }
+    })
+    .reaches(AFTER_LOSS);
 
 /// The generated workload without others, so that an operator may step in, and runs are cheap.
 pub const GENERATED: Scenario = Scenario::new(

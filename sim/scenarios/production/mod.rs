@@ -19,6 +19,7 @@ pub const SUBJECT: Subject = Subject {
         (drawn::FAULT_MATRIX, 160),
         (drawn::EVERY_ROW, 4),
         (drawn::PRODUCTION, 160),
+        (drawn::ALLOWED_LOSS, 20),
         (replica_groups::REPLICA_GROUPS, 40),
         (drawn::FLOWS, 150),
         (RIGHTS, 100),
@@ -38,10 +39,11 @@ pub const MARKS: &[&str] = &[
     "the model has judged a pull of a lite topic",
     "a message of a lite topic came again",
     "workloads finished while a fault lasted",
-    "faults beyond the promise left workloads unjudged",
+    AFTER_LOSS,
     "a back-check came over gRPC",
     "a push consumer worked for longer than a lease",
     "a right was used after an election",
+    "a member lost its right after other changes",
     "all steps of the gRPC rules were taken",
     "segments expired under other workloads",
     "a replica group was retired",
@@ -50,6 +52,7 @@ pub const MARKS: &[&str] = &[
     "several replica groups were judged as one cluster",
 ];
 
+const AFTER_LOSS: &str = "workloads were judged after an allowed loss";
 const JUDGED: &str = "all workloads were judged";
 
 const RIGHTS: Scenario =

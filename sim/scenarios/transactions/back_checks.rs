@@ -7,7 +7,7 @@ use crate::checkers::Violation;
 use crate::kit::transactions::sellers::Talk;
 use crate::scenarios::Verdict;
 
-/// Runs that move a broker's clock are exempt.
+/// Exempt: a transaction that may be open after a fault of its broker's clock.
 const NOT_EARLY: &str = "back-checks are not early";
 /// The 12 s after a fault are exempt. So are poor networks, swarms and the library's producer, also from the next two.
 const IN_TIME: &str = "back-checks come once a round";

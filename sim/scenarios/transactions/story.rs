@@ -13,6 +13,7 @@ use super::back_checks::Schedule;
 use super::on_disk::{saved_progress, watch_acknowledgements, watch_progress, LogReader};
 use crate::checkers::{transactions_as_decided, Promises, Violation};
 use crate::cluster::Cluster;
+use crate::exemptions::first_clock_fault;
 use crate::faults::{self, Fault};
 use crate::history::{Event, Message, Timed};
 use crate::kit::library::members::{Listening, Member};
@@ -81,9 +82,7 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
         let account = settled(&cluster, index).await?;
         stored.extend(account.transactions.iter().map(|transaction| transaction.message));
         reach_marks(&world, *broker, &account);
-        if !plan.moves_clocks() {
-            judge_checks(&cluster, *broker, &account, &database, has_schedule)?;
-        }
+        judge_checks(&cluster, *broker, &account, &database, has_schedule)?;
     }
     cluster.find_all().await;
     find_given_up(&cluster).await?;
@@ -172,9 +171,18 @@ fn judge_checks(cluster: &Cluster, broker: NodeId, account: &Account, database: 
     let timeout_ms = cluster.config.transaction_time_out;
     let interval_ms = cluster.config.transaction_check_interval;
     let schedule = Schedule { timeout_ms: timeout_ms as i64, interval_ms: interval_ms as i64, faults };
-    for transaction in &account.transactions {
+    let moved_at = first_clock_fault(world, broker);
+    let decided_before =
+        BTreeSet::from_iter(world.history().timed().into_iter().filter_map(|(at, event)| match event {
+            // Under ASYNC_FLUSH a power cut can open a decided transaction again.
+            Event::Decided(message, _) if !is_async && at < moved_at? => Some(message),
+            _ => None,
+        }));
+    for transaction in
+        account.transactions.iter().filter(|it| moved_at.is_none() || decided_before.contains(&it.message))
+    {
         schedule.is_not_early(transaction)?;
-        if all {
+        if all && moved_at.is_none() {
             schedule.is_not_late(transaction)?;
             schedule.is_exact(transaction, database.talk(transaction.message, wall))?;
         }

@@ -31,7 +31,10 @@ pub use removed_queues::only_in_read_queues;
 pub use slave_offsets::SlaveOffsets;
 pub use tables::Tables;
 
+use std::collections::BTreeSet;
+
 use crate::checkers::follow;
+use crate::exemptions::{may_be_corrupt, may_share_log};
 use crate::history::Event;
 use crate::plan::Plan;
 use crate::scenarios::Verdict;
@@ -48,12 +51,9 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
     let nodes = |names: &[String]| names.iter().filter_map(|name| world.find(name)).collect::<Vec<_>>();
     let brokers = nodes(&[roster.brokers, roster.slaves].concat());
     let nameservers = nodes(&roster.nameservers);
-    let spoiled = world.has_spoiled_data();
-    follow(&as_promised(world, plan, &brokers, spoiled))?;
+    follow(&as_promised(world, plan, &brokers))?;
     world.lesser_violation().map_or(Ok(()), Err)?;
-    if !spoiled && !brokers.iter().any(|node| world.disk(*node).ledger().is_doubted) {
-        ledgers_agree(world, plan, &brokers)?;
-    }
+    ledgers_agree(world, plan, &brokers)?;
     for server in brokers.iter().chain(&nameservers) {
         reconnects::have_pauses(world, *server, plan.workloads.iter().map(Work::clients).sum())?;
         world.holdings(*server).are_bounded(&world.name(*server), brokers.len() + nameservers.len())?;
@@ -62,23 +62,36 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
     let stopped = stores::stop(world, &brokers).await?;
     world.lesser_violation().map_or(Ok(()), Err)?;
     // What a disk has spoiled may stay damaged, also where it was copied to.
-    stopped.into_iter().filter(|_| !spoiled).try_for_each(|node| stores::is_sound(world, plan, node))
+    let mut whole = stopped.into_iter().filter(|node| !may_be_corrupt(world, &world.name(*node)));
+    whole.try_for_each(|node| stores::is_sound(world, plan, node))
 }
 
 /// What clients were told, and when due messages came, fits what the brokers wrote and synced.
 fn ledgers_agree(world: &World, plan: &Plan, brokers: &[NodeId]) -> Verdict {
-    if plan.is_sync_flush() {
+    let is_doubted = |node: &NodeId| {
+        let name = world.name(*node);
+        let mut members = brokers.iter().filter(|other| may_share_log(&name, &world.name(**other)));
+        may_be_corrupt(world, &name) || members.any(|member| world.disk(*member).ledger().is_doubted)
+    };
+    let (doubted, brokers): (Vec<NodeId>, Vec<NodeId>) = brokers.iter().copied().partition(is_doubted);
+    if plan.is_sync_flush() && !brokers.is_empty() {
+        let mut excused = BTreeSet::new();
+        for node in doubted {
+            excused.extend(world.disk(node).ledger().records.iter().map(|record| record.message));
+        }
+        let mut history = world.history().timed();
+        history.retain(|(_, event)| event.message().is_none_or(|message| !excused.contains(&message)));
         let drives: Vec<_> = brokers.iter().map(|node| world.disk(*node)).collect();
         let ledgers: Vec<_> = drives.iter().map(|drive| drive.ledger()).collect();
         let records = Records::new(ledgers.iter().flat_map(|ledger| &ledger.records));
-        world.history().shown_to(|history| durability::durable_first(history, &records))?;
+        durability::durable_first(&history, &records)?;
     }
     brokers.iter().filter(|_| plan.slaves == 0).try_for_each(|node| deliveries::check(world, *node))
 }
 
-/// The history for the model. Where the promise allows losses, every end of a broker may be one; where a disk has `spoiled` a
+/// The history for the model. Where the promise allows losses, every end of a broker may be one; where a disk has spoiled a
 /// record, the last reading may pass it over as a consumer may.
-fn as_promised(world: &World, plan: &Plan, brokers: &[NodeId], spoiled: bool) -> Vec<Event> {
+fn as_promised(world: &World, plan: &Plan, brokers: &[NodeId]) -> Vec<Event> {
     let mut history = world.history().events();
     let was_cut = |node: &NodeId| {
         !world.noted(*node, |noted| matches!(noted.what, "power cut" | "os crash").then_some(())).is_empty()
@@ -88,7 +101,9 @@ fn as_promised(world: &World, plan: &Plan, brokers: &[NodeId], spoiled: bool) ->
     for event in &mut history {
         match event {
             Event::Down(name) if losers.iter().any(|broker| **broker == **name) => *event = Event::MayLose,
-            Event::Found(message, place) if spoiled => *event = Event::Consumed("".into(), *message, place.clone()),
+            Event::Found(message, place) if may_be_corrupt(world, &place.0.broker) => {
+                *event = Event::Consumed("".into(), *message, place.clone())
+            }
             _ => {}
         }
     }

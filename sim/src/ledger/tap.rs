@@ -11,6 +11,7 @@ use metaq::env::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Sp
 use super::{Ledger, Process, Record};
 use crate::clock::Oscillator;
 use crate::disk::Drive;
+use crate::exemptions::may_be_corrupt;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::world::{NodeId, World};
@@ -82,7 +83,8 @@ impl Tap {
     /// A disk that has changed or lost what was synced proves nothing about its broker.
     fn check(&self, check: impl FnOnce(&mut Ledger) -> Verdict) {
         let verdict = check(&mut self.ledger());
-        if let Some(mut violation) = verdict.err().filter(|_| !self.world.has_spoiled_data()) {
+        if let Some(mut violation) = verdict.err().filter(|_| !may_be_corrupt(&self.world, &self.world.name(self.node)))
+        {
             violation.finding = format!("{}: {}", self.world.name(self.node), violation.finding);
             self.world.violated_too(violation);
         }

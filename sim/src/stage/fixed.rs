@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::Stage;
 use crate::checkers::{delayed_soon, Violation};
 use crate::cluster::{Cluster, START_LIMIT};
+use crate::exemptions::MovedClocks;
 use crate::faults::{self, ClockFault, Fault};
 use crate::history::Event;
 use crate::judge::{judge, promised};
@@ -94,10 +95,8 @@ impl Stage {
         }
         self.cluster().find_all().await;
         judge(plan, world, workload.acknowledged())?;
-        if plan.moves_clocks() {
-            return Ok(());
-        }
-        delayed_soon(&promised(plan, world), &plan.groups(), GIVING_UP + CONSUMER_ROUND * 2)
+        let history = MovedClocks::of(plan, world).without_excused(&promised(plan, world));
+        delayed_soon(&history, &plan.groups(), GIVING_UP + CONSUMER_ROUND * 2)
     }
 }
 

@@ -30,7 +30,7 @@ impl Stage {
             let Some(record) = self.first_record(broker, asked, message, topic) else { continue };
             let copies =
                 members.iter().filter(|it| self.holds(**it, &record) || self.has_lost_data(**it, asked)).count();
-            if copies < needed && !self.may_have_lost() {
+            if copies < needed {
                 let finding =
                     format!("a request about {message} succeeded, and {record} has {copies} of {needed} copies");
                 self.world.violated(Violation::new(SAFE, finding));

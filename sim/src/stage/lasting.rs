@@ -144,9 +144,9 @@ impl Stage {
         Ok(())
     }
 
-    /// Reports a workload's broken promise, unless the faults were more than the layout promises to survive.
+    /// Reports a workload's broken promise.
     pub fn object(&self, verdict: Verdict) {
-        if let Some(violation) = verdict.err().filter(|_| !self.may_have_lost()) {
+        if let Err(violation) = verdict {
             self.world.violated(violation);
         }
     }
@@ -200,9 +200,9 @@ impl Stage {
         while self.progress().running > 0 {
             world.sleep(LOOK_EVERY).await;
         }
-        sometimes!(self.may_have_lost(), "faults beyond the promise left workloads unjudged");
-        sometimes!(!self.may_have_lost(), "all workloads were judged");
-        sometimes!(!self.may_have_lost() && !lasting.is_empty(), "workloads finished while a fault lasted");
+        sometimes!(!self.losses().is_empty(), "workloads were judged after an allowed loss");
+        sometimes!("all workloads were judged");
+        sometimes!(!lasting.is_empty(), "workloads finished while a fault lasted");
         // No repair ends an fsync that hangs.
         stalled.into_iter().for_each(|node| world.power_cut(node));
         Ok(())

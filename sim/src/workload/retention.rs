@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use metaq::proto::message::properties::TIMER_DELAY_MS;
+use metaq::proto::message::system::TIMER_TOPIC;
 use metaq::proto::remoting::Command;
 
 use crate::checkers::Violation;
@@ -59,11 +60,15 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
         let is_young = is_young_at(world, stage.present_master(0));
         let is_deleted = offset(requests::min_offset(TOPIC, 0)).await? > 0;
         sometimes!(is_deleted, "segments expired under other workloads");
+        let losses = stage.losses();
+        let is_first_lost = losses.took_offset(0, TOPIC, 0, 0);
+        let is_timed_lost =
+            losses.records().any(|it| it.topic == TIMER_TOPIC && it.real_topic.as_deref() == Some(TOPIC));
         let (checker, finding) = match offset(requests::max_offset(TOPIC, 1)).await? {
-            0 => ("timed messages are kept", "the timed message of an expired segment has not come"),
+            0 if !is_timed_lost => ("timed messages are kept", "the timed message of an expired segment has not come"),
             2.. => ("timed messages come once", "the timed message of an expired segment has come twice"),
-            1 if is_deleted || is_young => return Ok(()),
-            1 => (IN_TIME, "the master still has the messages of its expired segments"),
+            _ if is_deleted || is_young || is_first_lost => return Ok(()),
+            _ => (IN_TIME, "the master still has the messages of its expired segments"),
         };
         if world.now() > deadline {
             return Err(Violation::new(checker, finding));

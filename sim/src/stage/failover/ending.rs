@@ -7,7 +7,7 @@ use metaq::proto::controller::Group;
 
 use super::checkers::{LIVELY, ONE_ROUTE, STAYS};
 use super::{LOOK_EVERY, WHOLE_WITHIN};
-use crate::checkers::{one_lock_holder, Violation};
+use crate::checkers::{messages_intact, one_lock_holder, Violation};
 use crate::client::{Producer, Routes};
 use crate::cluster::TOPIC;
 use crate::history::{Event, Timed};
@@ -135,13 +135,11 @@ impl Stage {
         let promised: Vec<Timed> = self.promised().0.into_iter().filter(is_current).collect();
         let mut all: Vec<Event> =
             world.history().timed().into_iter().filter(is_current).map(|(_, event)| event).collect();
-        let mut plan = (**plan).clone();
         if has_losses {
-            // Offsets were given out twice, so consumers may have passed over the second message.
-            all.retain(|event| !matches!(event, Event::Began(..) | Event::Consumed(..)));
-            plan.clients.retain(|client| !client.sends().is_empty());
+            messages_intact(&all)?;
+            all = self.losses().without_lost_offsets(all);
         }
-        judge_promised(&plan, &all, promised, workload.acknowledged())?;
+        judge_promised(plan, world, &all, promised, workload.acknowledged())?;
         world.history().shown_to(one_lock_holder)?;
         match self.elections() {
             1.. if plan.expect.contains(&Expect::NoElection) => {

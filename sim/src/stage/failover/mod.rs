@@ -6,8 +6,9 @@ pub(crate) mod machines;
 mod operator;
 mod terms;
 
+use std::collections::BTreeSet;
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -19,7 +20,9 @@ use self::machines::Machines;
 use super::Stage;
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, HA_PORT};
+use crate::exemptions::Losses;
 use crate::faults;
+use crate::history::Message;
 use crate::plan::{Layout, Plan};
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
@@ -53,8 +56,6 @@ pub(super) struct State {
     /// Faults of several steps that are under way, and the turn of those that restart everything.
     procedures: AtomicUsize,
     turn: tokio::sync::Mutex<()>,
-    /// An election has gone on without something that may have been confirmed.
-    may_have_lost: AtomicBool,
 }
 
 impl State {
@@ -110,9 +111,23 @@ impl Stage {
         self.watch().elections
     }
 
-    /// Whether an election was forced, or faults had taken a record from every member of the set.
-    pub fn may_have_lost(&self) -> bool {
-        self.failover.may_have_lost.load(Ordering::Relaxed)
+    /// What elections were allowed to lose so far.
+    pub fn losses(&self) -> Arc<Losses> {
+        self.watch().losses.clone()
+    }
+
+    /// The messages that have had the offset of a lost record. A pulling consumer may have been beyond it already.
+    pub fn at_lost_offsets(&self) -> BTreeSet<Message> {
+        let losses = self.losses();
+        let mut messages = BTreeSet::new();
+        for broker in losses.0.iter().map(|loss| loss.broker) {
+            let disk = self.world.disk(self.present_master(broker));
+            let ledger = disk.ledger();
+            let there =
+                ledger.records.iter().filter(|it| losses.took_offset(broker, &it.topic, it.queue_id, it.offset));
+            messages.extend(there.map(|record| record.message));
+        }
+        messages
     }
 
     /// At which broker and when a master went by a clock that was days ahead. The present one may not have been seen yet.

@@ -164,7 +164,6 @@ impl Stage {
         let Some((broker, id)) = self.broker_of(node).zip(id) else { return };
         // The order may be carried out after its sender has given up, so the licence lasts until it is used.
         if force {
-            self.failover.may_have_lost.store(true, Ordering::Relaxed);
             self.watch().groups[broker].forced.insert(id);
         }
         let order = Order::Promote { name: broker_name(broker), id: Some(id), force };

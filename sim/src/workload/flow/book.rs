@@ -10,7 +10,7 @@ use crate::scenarios::Verdict;
 
 /// Requests without a response are exempt.
 pub(crate) const STORED: &str = "a topic holds what was sent, committed and not recalled, once";
-/// Exempt: a resized topic, and faults with two groups, where a key moves to the other one.
+/// A key may move to another queue once its topic is resized, or with several replica groups from the first fault on.
 pub(crate) const KEYED: &str = "a key keeps its queue and its order";
 /// Exempt: a timed message that waited under a master which had started with its clock days ahead.
 pub(crate) const DELIVERED: &str = "a group gets only what is due and matches";
@@ -49,6 +49,19 @@ pub(super) struct Life {
     /// When a consumer first began to acknowledge it, commit it or hand it back.
     pub finishing_at: Option<Duration>,
     pub is_consumed: bool,
+    /// From the request of its recall to the acknowledgement.
+    pub recalled: Option<Range<Duration>>,
+    /// An allowed loss took the record of its send.
+    pub may_be_gone: bool,
+    /// After an allowed loss, its pulling consumer may be beyond it.
+    pub may_be_passed: bool,
+}
+
+impl Life {
+    /// Whether its group has yet to consume it, if it is in its topic and no dead letter.
+    pub fn is_awaited(&self) -> bool {
+        !(self.is_filtered_out || self.is_consumed || self.may_be_passed)
+    }
 }
 
 /// The lag that the brokers told between two moments.
@@ -78,16 +91,21 @@ impl Book {
     pub fn unfinished(&self) -> Option<Message> {
         let is_unfinished = |(message, life): &(&Message, &Life)| {
             let is_stored = self.stored.values().any(|stored| stored == *message);
-            let is_done = life.is_filtered_out || life.is_consumed || self.is_dead(**message);
-            (is_stored || life.fate == Fate::Owed || life.delivered_at.is_some()) && !(is_stored && is_done)
+            let is_done = !life.is_awaited() || self.is_dead(**message);
+            let is_owed = !life.may_be_gone && (life.fate == Fate::Owed || life.delivered_at.is_some());
+            if is_stored {
+                !is_done
+            } else {
+                is_owed
+            }
         };
         self.lives.iter().find(is_unfinished).map(|(message, _)| *message)
     }
 
-    /// `keys_stay`: the topic's list of queues has never changed.
-    pub fn judge(&self, keys_stay: bool) -> Verdict {
+    /// The topic's list of queues has not changed before `keys_stay_until`.
+    pub fn judge(&self, keys_stay_until: Duration) -> Verdict {
         self.lives.iter().try_for_each(|(message, life)| self.judge_life(*message, life))?;
-        self.keys_keep_their_order(keys_stay)?;
+        self.keys_keep_their_order(keys_stay_until)?;
         self.lags.iter().try_for_each(|lag| self.is_true(lag))
     }
 
@@ -105,6 +123,7 @@ impl Book {
 
     fn judge_life(&self, message: Message, life: &Life) -> Verdict {
         let (checker, finding) = match (&self.places_of(message)[..], life.fate, life.delivered_at) {
+            ([], ..) if life.may_be_gone => return Ok(()),
             ([], Fate::Owed, _) => (STORED, "is owed, and is not in its topic".to_owned()),
             ([], _, Some(_)) => (STORED, "was delivered, and is not in its topic".to_owned()),
             ([_, ..], Fate::Withdrawn, _) => (STORED, "was rolled back or recalled, and is in its topic".to_owned()),
@@ -124,14 +143,17 @@ impl Book {
     }
 
     /// Numbers grow in the order of the sends.
-    fn keys_keep_their_order(&self, keys_stay: bool) -> Verdict {
+    fn keys_keep_their_order(&self, keys_stay_until: Duration) -> Verdict {
         let mut last = BTreeMap::new();
         let mut keys = BTreeSet::new();
         for ((broker, queue, _), message) in &self.stored {
-            let Some(Life { key: Some(key), fate: Fate::Owed, .. }) = self.lives.get(message) else { continue };
+            let Some(Life { key: Some(key), fate: Fate::Owed, queued_at, .. }) = self.lives.get(message) else {
+                continue;
+            };
+            let stays = queued_at.is_some_and(|at| at < keys_stay_until);
             let finding = match last.insert((broker, queue, key), message) {
                 Some(before) if before > message => format!("{message} lies behind {before}"),
-                None if !keys.insert(key) && keys_stay => format!("{message} is in a second queue of its key"),
+                None if stays && !keys.insert(key) => format!("{message} is in a second queue of its key"),
                 _ => continue,
             };
             return Err(Violation::new(KEYED, finding));
@@ -145,6 +167,7 @@ impl Book {
             life.queued_at.is_some_and(|at| at < lag.asked)
                 && life.finishing_at.is_none_or(|at| at > lag.answered)
                 && !life.is_filtered_out
+                && !life.may_be_passed
                 && !self.is_dead(**message)
         };
         let owed: Vec<&Message> = self.lives.iter().filter(is_owed).map(|(message, _)| message).collect();
@@ -201,7 +224,11 @@ mod tests {
             (|book| book.lags[0].messages = 1, Some(TRUE_LAG)),
         ];
         for (index, (change, checker)) in cases.iter().enumerate() {
-            assert_eq!(book(*change).judge(true).err().map(|violation| violation.checker), *checker, "case {index}");
+            assert_eq!(
+                book(*change).judge(Duration::MAX).err().map(|violation| violation.checker),
+                *checker,
+                "case {index}"
+            );
         }
     }
 
@@ -211,13 +238,19 @@ mod tests {
         let verdict = |broker, from_ms, to_ms| {
             let mut early = book(|book| (book.life(1).sent_at, book.life(1).not_before) = (2 * SECOND, 9 * SECOND));
             early.wrong_clocks.push((broker, Duration::from_millis(from_ms)..Duration::from_millis(to_ms)));
-            early.judge(true).err().map(|violation| violation.checker)
+            early.judge(Duration::MAX).err().map(|violation| violation.checker)
         };
         assert_eq!(verdict(0, 1_000, 2_500), None);
         assert_eq!(verdict(0, 2_500, 8_000), None);
         assert_eq!(verdict(0, 1_000, 1_900), Some(DELIVERED));
         assert_eq!(verdict(0, 3_100, 8_000), Some(DELIVERED));
         assert_eq!(verdict(1, 1_000, 8_000), Some(DELIVERED));
+    }
+
+    #[test]
+    fn a_key_moves_only_after_its_queues_may_have_changed() {
+        let moved = book(|book| book.stored = [((0, 0, 0), 0), ((1, 0, 0), 1)].into());
+        assert_eq!([SECOND / 2, 2 * SECOND].map(|until| moved.judge(until).is_ok()), [true, false]);
     }
 
     #[test]

@@ -9,7 +9,7 @@ use metaq::proto::remoting::{request, Command};
 
 use super::book::{Fate, Lag, Life, Place};
 use super::content::{is_hopeless, Content};
-use super::{App, QUEUES, QUEUES_MAX};
+use super::{losses, App, FIRST_RESIZE, QUEUES, QUEUES_MAX};
 use crate::checkers::{one_lock_holder, Violation};
 use crate::cluster::AUDITORS;
 use crate::history::Message;
@@ -20,6 +20,7 @@ use crate::scenarios::Verdict;
 use crate::stage::lasting::Phase;
 use crate::workload::pop::checkers;
 use crate::workload::{Consumes, Sends, Via};
+use crate::world::NodeId;
 
 /// The bounds are those of [`crate::manual`].
 pub(crate) const SENDS: &str = "sends go on in the documented time";
@@ -56,9 +57,10 @@ pub(super) async fn judge(app: &App) -> Verdict {
     let deliveries_limit = (sends_limit + MARGIN).max(goes_on_within(flow.consumes_via, &stage.plan)) + waits;
     let is_late = |life: &Life| life.sent_at >= settled_at && life.delivered_at.is_some();
 
-    while !stage.may_have_lost() {
+    loop {
         app.sleep(LOOK_EVERY).await;
         let lag = lag(app).await?;
+        app.excuse_losses();
         let after = app.now() - struck_at;
         let (checker, finding) = if after > sends_limit && app.shared().late_messages == 0 {
             (SENDS, "the producer has no send acknowledged".to_owned())
@@ -68,7 +70,7 @@ pub(super) async fn judge(app: &App) -> Verdict {
             (DELIVERIES, "the group gets no new message".to_owned())
         } else if after > deliveries_limit + 2 * LEASE {
             read_topic(app).await?;
-            judge_book(app, false)?;
+            judge_book(app)?;
             let open = app.shared().book.unfinished().map_or("no message".to_owned(), |message| message.to_string());
             (FINISHED, format!("the lag is {lag}, and {open} is unfinished"))
         } else {
@@ -79,7 +81,6 @@ pub(super) async fn judge(app: &App) -> Verdict {
             format!("{}: {} s after the last fault, {finding}", flow.topic, after.as_secs()),
         ));
     }
-    Ok(())
 }
 
 async fn lag(app: &App) -> Result<i64, Violation> {
@@ -105,7 +106,7 @@ async fn is_finished(app: &App) -> Result<bool, Violation> {
     // Reading the topic gives it its removed queues back, so the group has to be through with them before.
     let is_waiting = {
         let book = &app.shared().book;
-        let is_open = |life: &Life| life.fate == Fate::Owed && !life.is_filtered_out && !life.is_consumed;
+        let is_open = |life: &Life| life.fate == Fate::Owed && !life.may_be_gone && life.is_awaited();
         book.lives.iter().any(|(message, life)| is_open(life) && !book.dead.values().any(|dead| dead == message))
     };
     if is_waiting {
@@ -151,19 +152,25 @@ async fn read(app: &App, topic: &str, queues: u32) -> Result<BTreeMap<Place, Mes
     Ok(found)
 }
 
-fn judge_book(app: &App, keys_stay: bool) -> Verdict {
+fn judge_book(app: &App) -> Verdict {
+    app.excuse_losses();
     if app.flow.sends == Sends::Timed {
         app.shared().book.wrong_clocks = app.stage.wrong_clocks();
     }
-    app.shared().book.judge(keys_stay)
+    app.shared().book.judge(keys_stay_until(app))
+}
+
+fn keys_stay_until(app: &App) -> Duration {
+    let world = &app.stage.world;
+    let resized_at = app.flow.resized.then(|| world.began() + FIRST_RESIZE);
+    // A broker that is down leaves the route, and keys move to another one.
+    let faults = world.noted(NodeId::WORLD, |it| (it.what == "fault" && app.stage.plan.brokers > 1).then_some(it.at));
+    faults.into_iter().chain(resized_at).min().unwrap_or(Duration::MAX)
 }
 
 fn check(app: &App) -> Verdict {
-    let plan = &app.stage.plan;
     let flow = &*app.flow;
-    // A broker that is down leaves the route, and keys move to the other one.
-    let keys_stay = !flow.resized && (plan.brokers == 1 || plan.faults.is_empty() && plan.lasting.is_empty());
-    judge_book(app, keys_stay)?;
+    judge_book(app)?;
     let shared = &mut *app.shared();
     match flow.consumes {
         Consumes::Orderly => app.stage.world.history().shown_to(one_lock_holder),
@@ -179,7 +186,7 @@ fn check(app: &App) -> Verdict {
             seen.stored = wanted.map(|((_, queue, offset), message)| ((*queue, *offset), *message)).collect();
             seen.dead_letters = shared.book.dead.range(here).map(|(_, message)| *message).collect();
             seen.take_wrong_clocks(broker, app.stage.wrong_clocks());
-            checkers::judge(seen)
+            checkers::judge(&losses::without_undone(seen, broker, &app.stage.losses()))
         }),
     }
 }

@@ -11,7 +11,7 @@ use metaq::proto::message::record::{self, BodyCrc};
 use metaq::proto::remoting::response;
 
 use super::content::Content;
-use super::{App, Link};
+use super::{losses, App, Link};
 use crate::checkers::Violation;
 use crate::history::Message;
 use crate::kit::calls;
@@ -161,8 +161,10 @@ impl Leases<'_> {
             seen.take_wrong_clocks(lease.broker, app.stage.wrong_clocks());
         }
         let delivery = &seen.deliveries[lease.delivery];
-        let is_valid =
-            app.flow.consumes.is_pop() && delivery.uses.len() == 1 && app.now() < seen.leased_until(delivery, &call);
+        let is_valid = app.flow.consumes.is_pop()
+            && !losses::may_undo(&app.stage.losses(), lease.broker, &delivery.call)
+            && delivery.uses.len() == 1
+            && app.now() < seen.leased_until(delivery, &call);
         if is_valid && !is_accepted {
             app.stage.object(Err(Violation::new(HANDLE, format!("the handle of {delivery} was refused"))));
         } else if is_valid && !seen.terms.is_ordered {

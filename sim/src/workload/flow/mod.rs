@@ -5,6 +5,7 @@ pub(crate) mod book;
 mod content;
 pub(crate) mod ending;
 mod leases;
+mod losses;
 mod producer;
 mod puller;
 mod receiver;
@@ -34,6 +35,8 @@ use crate::world::NodeId;
 /// At each broker, unless the topic is resized.
 const QUEUES: u32 = 2;
 const QUEUES_MAX: u32 = 4;
+/// After the beginning of the run.
+const FIRST_RESIZE: Duration = Duration::from_secs(1);
 /// A message is a dead letter after so many deliveries.
 const ATTEMPTS: u32 = 3;
 /// A client's pause after an error.
@@ -213,8 +216,8 @@ impl App {
         }
         let stage = &self.stage;
         let topic = &self.flow.topic;
-        for (pause, queues) in [(1, QUEUES_MAX), (6, 1)] {
-            self.sleep(Duration::from_secs(pause)).await;
+        for (pause, queues) in [(FIRST_RESIZE, QUEUES_MAX), (Duration::from_secs(6), 1)] {
+            self.sleep(pause).await;
             for broker in 0..stage.members.len() {
                 while stage.phase() == Phase::Faults
                     && stage.ask_master(broker, requests::make_topic(topic, queues)).await.is_none()

@@ -190,6 +190,7 @@ async fn recall(app: &App, link: &mut Link, receipt: &Receipt) {
         sometimes!("a timed message was taken back");
         app.tell(&format!("recalled #{message}"));
         app.shared().book.life(message).fate = Fate::Withdrawn;
+        app.shared().book.life(message).recalled = Some(asked..app.now());
         app.stage.must_keep(asked, message, Some(TIMER_TOPIC));
     }
 }

@@ -79,6 +79,8 @@ pub(super) struct Client {
     pub dice: Stream,
     /// A repeated step goes only to members that are well.
     is_repeating: bool,
+    /// It has waited through an extended lease.
+    pub has_extended: bool,
     connections: BTreeMap<Connection, Remote>,
     channels: BTreeMap<(NodeId, u64), Sdk>,
     /// By broker: the client id of its session, and the connection that it belongs to.
@@ -93,6 +95,7 @@ impl Client {
             topic: Name { broker: 0, name: TOPICS[0] },
             dice: run.stage.world.random("ending"),
             is_repeating: false,
+            has_extended: false,
             connections: BTreeMap::new(),
             channels: BTreeMap::new(),
             sessions: BTreeMap::new(),
@@ -131,7 +134,7 @@ impl Client {
                 Err(Stop::Failed { what, patience }) => (what, patience),
             };
             self.tell(&format!("failed: {what}"));
-            let Some(patience) = patience.filter(|_| !self.run.stage.may_have_lost()) else { return Ok(None) };
+            let Some(patience) = patience else { return Ok(None) };
             let since = began.max(self.run.calm_since().unwrap_or(NEVER));
             if self.now() > since.saturating_add(patience) {
                 return Err(Violation::new(IN_TIME, format!("after {} s, still {what}", patience.as_secs())));
@@ -275,6 +278,10 @@ impl Client {
         let call = {
             let model = &mut self.run.shared().model;
             let call = model.begin(self.now());
+            if !matches!(intent.to, To::NameServer(_)) {
+                model.brokers.insert(call.id, self.topic.broker);
+            }
+            model.receives.extend(intent.receives.map(|source| (call.id, source)));
             intent
                 .writes
                 .iter()
@@ -342,7 +349,9 @@ impl Client {
 
     /// Shows the model to `rule`.
     pub fn model<T>(&self, rule: impl FnOnce(&mut Model) -> T) -> T {
-        rule(&mut self.run.shared().model)
+        let model = &mut self.run.shared().model;
+        model.take_losses(self.run.stage.losses());
+        rule(model)
     }
 
     /// One of the candidates, and mostly one of the last.
@@ -483,9 +492,16 @@ impl Run {
         RECOVERY + Bounds::of(&self.stage.plan).registered
     }
 
+    /// Tells the model which masters have changed, and what they may lack.
     pub fn note_masters(&self) {
         let masters = Vec::from_iter((0..self.stage.members.len()).map(|broker| self.master(broker)));
         let shared = &mut *self.shared();
-        shared.model.has_lost_a_master |= masters != shared.first_masters;
+        for (broker, master) in masters.iter().enumerate() {
+            if master.is_none() || *master != shared.masters[broker] {
+                shared.model.master_lost_at.insert(broker, self.stage.world.now());
+            }
+        }
+        shared.masters = masters;
+        shared.model.take_losses(self.stage.losses());
     }
 }

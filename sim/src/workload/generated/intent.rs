@@ -2,7 +2,7 @@
 
 use metaq::proto::remoting::response;
 
-use super::model::{exactly, Fact, Hold, Name, Sent, Values, ABSENT, PRESENT};
+use super::model::{exactly, Fact, Hold, Name, Sent, Source, Values, ABSENT, PRESENT};
 use crate::history::Message;
 
 /// False, or never written.
@@ -39,6 +39,7 @@ pub(super) struct Intent {
     pub may_fail: bool,
     pub writes: Vec<(Fact, Values, Hold)>,
     pub sends: Vec<((&'static str, Message), Sent)>,
+    pub receives: Option<Source>,
 }
 
 impl Intent {
@@ -98,6 +99,10 @@ impl Intent {
     pub fn sends(mut self, topic: &'static str, number: Message, sent: Sent) -> Intent {
         self.sends.push(((topic, number), sent));
         self
+    }
+
+    pub fn receives(self, source: Source) -> Intent {
+        Intent { receives: Some(source), ..self }
     }
 
     pub fn needs_topic(self, topic: Name) -> Intent {

@@ -86,8 +86,8 @@ struct Shared {
     has_restored: bool,
     /// When an operator last stopped a master. It is [`model::NEVER`] until the broker works again.
     disturbed_until: Duration,
-    /// The first master of each broker.
-    first_masters: Vec<Option<u64>>,
+    /// The master of each broker, as last seen.
+    masters: Vec<Option<u64>>,
     is_over: bool,
 }
 
@@ -132,8 +132,8 @@ pub(super) async fn prepare(stage: &Stage, script: Script) -> Result<Prepared, c
     let shared = Arc::new(Mutex::new(Shared { progress, ..Shared::default() }));
     let run = Run { stage: stage.clone(), script: Arc::new(script), shared };
     run.script.machines().iter().for_each(|name| _ = stage.world.add_node(name));
-    let first_masters = (0..stage.members.len()).map(|broker| run.master(broker)).collect();
-    run.shared().first_masters = first_masters;
+    let masters = (0..stage.members.len()).map(|broker| run.master(broker)).collect();
+    run.shared().masters = masters;
     ending::set_up(&mut Client::new(&run, stage.clients.admin)).await?;
     Ok(Prepared(run))
 }
@@ -156,13 +156,10 @@ pub(super) async fn run(Prepared(run): Prepared) -> Verdict {
         });
         world.run_program(node);
     }
-    while !run.shared().progress.iter().all(|(_, is_through)| *is_through) && !run.stage.may_have_lost() {
+    while !run.shared().progress.iter().all(|(_, is_through)| *is_through) {
         world.sleep(LOOK_EVERY).await;
     }
-    let verdict = match run.stage.may_have_lost() {
-        true => Ok(()),
-        false => ending::judge(&mut Client::new(&run, run.stage.clients.admin)).await,
-    };
+    let verdict = ending::judge(&mut Client::new(&run, run.stage.clients.admin)).await;
     run.shared().is_over = true;
     verdict
 }

@@ -96,6 +96,7 @@ rows! {
         "receive_grpc", 8, Any, ["send", "ack"], popping::receive_grpc;
         "ack", 10, Any, [], popping::ack;
         "hide", 5, Any, ["receive"], popping::hide;
+        "extend", 4, Any, ["send"], popping::extend;
         "peek", 3, Any, ["receive"], popping::peek;
     }
     "lite" {

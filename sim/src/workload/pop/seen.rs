@@ -104,7 +104,7 @@ impl Default for Terms {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Seen {
     pub terms: Terms,
     pub receives: Vec<Call>,

@@ -4,13 +4,14 @@
 //! what was synced counts as held.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::Ordering;
+use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::proto::controller::Group;
 
 use super::{FENCED, PARKED, TRUSTED};
 use crate::checkers::Violation;
+use crate::exemptions::{Loss, LostRecord};
 use crate::history::{Event, Message, Place, Timed};
 use crate::ledger::Record;
 use crate::plan::broker_name;
@@ -148,12 +149,16 @@ impl Stage {
 
     /// Bit rot is mended when it is found, so a disk that has it counts too. Nobody has to hold an expired record.
     pub(in crate::stage) fn holds(&self, node: NodeId, record: &Record) -> bool {
+        self.holds_intact(node, record) || self.world.disk(node).is_spoiled()
+    }
+
+    fn holds_intact(&self, node: NodeId, record: &Record) -> bool {
         let disk = self.world.disk(node);
         let has = if self.plan.is_sync_flush() { record.is_on_device(&disk) } else { record.is_cached(&disk) };
         // A member whose clock is ahead goes by the controllers' (INV-CLK-1).
         let now =
             self.world.env(node).clock.now().min(self.world.env(self.clients.admin).clock.now().plus(CLOCKS_DIFFER_MS));
-        has || disk.is_spoiled() || record.has_expired(now, &self.clients.config)
+        has || record.has_expired(now, &self.clients.config)
     }
 
     /// Whether a fault has destroyed data that counts as held.
@@ -175,13 +180,16 @@ impl Stage {
         let mut lacked = BTreeMap::new();
         for node in &self.members[broker] {
             let records = self.world.disk(*node).ledger().records.clone();
-            for record in records.into_iter().filter(|record| !self.holds(master, record)) {
-                let first: &mut Record = lacked.entry(key(&record)).or_insert_with(|| record.clone());
+            for record in records.into_iter().filter(|record| !self.holds_intact(master, record)) {
+                let first: &mut Record =
+                    lacked.entry((key(&record), record.store_time)).or_insert_with(|| record.clone());
                 first.written_at = first.written_at.min(record.written_at);
             }
         }
-        for (key, record) in lacked {
-            let has_lost = |node: &NodeId| !self.holds(*node, &record) && self.has_lost_data(*node, record.written_at);
+        let mut lost = Vec::new();
+        for ((key, _), record) in lacked {
+            let has_lost =
+                |node: &NodeId| !self.holds_intact(*node, &record) && self.has_lost_data(*node, record.written_at);
             if !is_risk && !set.iter().all(has_lost) {
                 continue;
             }
@@ -194,12 +202,25 @@ impl Stage {
             let holders = self.members[broker].iter();
             let holders = holders.filter(|node| record.is_on_device(&self.world.disk(**node)) && !may_drop(**node));
             let cut: Vec<_> = holders.map(|node| (*node, record.message, self.world.now())).collect();
+            let is_cut = is_risk && !record.topic.is_empty() && !self.holds(master, &record);
             let copies = &mut self.watch().groups[broker].copies;
             copies.void.insert(key);
-            self.failover.may_have_lost.store(true, Ordering::Relaxed);
-            if copies.confirmed.remove(&key).is_some() && is_risk && !record.topic.is_empty() {
+            lost.push(LostRecord::from(&record));
+            if copies.confirmed.remove(&key).is_some() && is_cut {
                 copies.cut.extend(cut);
             }
+        }
+        let left_set_at = self.watch().groups[broker].left_set_at.get(&elected).copied().unwrap_or_default();
+        let left_set_at = (is_forced && !before.set.contains(&elected)).then_some(left_set_at);
+        self.enter_loss(Loss { broker, elected_at: self.world.now(), records: lost, left_set_at });
+    }
+
+    /// A record belongs to the first election that went on without it.
+    fn enter_loss(&self, mut loss: Loss) {
+        let earlier = self.losses();
+        loss.records.retain(|record| !earlier.records().any(|known| known == record));
+        if !loss.records.is_empty() || loss.left_set_at.is_some() {
+            Arc::make_mut(&mut self.watch().losses).0.push(loss);
         }
     }
 

@@ -22,6 +22,7 @@ use super::steps;
 use super::terms::Terms;
 use super::LOOK_EVERY;
 use crate::checkers::Violation;
+use crate::exemptions::Losses;
 use crate::faults;
 use crate::history::{Event, Message};
 use crate::scenarios::Verdict;
@@ -77,6 +78,8 @@ pub struct Watched {
     served_at: Duration,
     /// The members that ran when the controllers deposed the last master. They may have shown their logs before a crash.
     outlived_master: BTreeSet<u64>,
+    /// When each member last left the in-sync set.
+    left_set_at: BTreeMap<u64, Duration>,
     copies: Copies,
 }
 
@@ -88,6 +91,7 @@ pub struct Watch {
     pub elections: u64,
     pub last_election: Duration,
     pub terms: Terms,
+    pub losses: Arc<Losses>,
     /// The one machine that may lose synced data.
     pub damaged: Option<NodeId>,
     /// The messages that consumers have to get, and those that each group has got.
@@ -187,6 +191,8 @@ impl Stage {
             self.judge_change(broker, &before, &group)?;
             self.note_steps(&before, &group);
         }
+        let leavers = before.set.difference(&group.set).map(|id| (*id, self.world.now()));
+        self.watch().groups[broker].left_set_at.extend(leavers);
         if before.master != group.master {
             let runs = |id: &u64| self.machine_of(&group, *id).is_some_and(|node| self.world.is_alive(node));
             let outlived = group.set.iter().copied().filter(|id| group.master.is_none() && runs(id)).collect();

@@ -9,7 +9,7 @@ use crate::scenarios::Verdict;
 
 /// INV-POP-2 to 5. A reset, a deletion and a promotion by hand end leases, and may undo acks.
 pub(crate) const LEASES: &str = "a POP message comes again only when its lease is over and it was not acknowledged";
-/// INV-ORD-1. A refusal is judged only until the first loss of a master.
+/// INV-ORD-1. A refusal is not judged until a lock's lifetime after its broker has recovered from the loss of a master.
 pub(crate) const LOCKS: &str = "a lock is granted exactly if no other client may hold it";
 
 pub(in super::super) const DEFAULT_RETRIES: i64 = 16;
@@ -34,6 +34,13 @@ pub(in super::super) struct Delivery {
     pub is_grpc: bool,
 }
 
+impl Delivery {
+    /// Whether both give one group the same message from the same place.
+    pub(super) fn has_message_of(&self, other: &Delivery) -> bool {
+        (self.group, self.topic, self.number, self.place) == (other.group, other.topic, other.number, other.place)
+    }
+}
+
 impl Model {
     /// A receive has returned a message.
     pub fn saw_delivery(&mut self, new: Delivery) -> Verdict {
@@ -48,10 +55,7 @@ impl Model {
             return object(format!("it has {most} retries"));
         }
         for (index, old) in self.deliveries.iter().enumerate() {
-            let is_same =
-                (old.group, old.topic, old.number, old.place) == (new.group, new.topic, new.number, new.place);
-            let from = old.call.asked.min(new.call.asked);
-            if !is_same || self.may_change(&Fact::Leases(new.group, new.topic), from, new.call.answered) {
+            if !old.has_message_of(&new) || !self.stands(old, &new.call) || self.may_be_lost(&new) {
                 continue;
             }
             let new_lease_ends = (new.call.asked + new.invisible).saturating_sub(CLOCKS_DIFFER);
@@ -65,18 +69,26 @@ impl Model {
                 return object("it was acknowledged".to_owned());
             }
         }
+        self.judge_attempt(&new)?;
         self.deliveries.push(new);
         Ok(())
     }
 
     /// The broker has said that the handle of a delivery is stale.
     pub fn saw_stale(&self, read: &Call, index: usize) -> Verdict {
-        let Delivery { call, group, topic, number, .. } = &self.deliveries[index];
-        let is_void = self.may_change(&Fact::Leases(*group, topic), call.asked, read.answered);
+        let delivery @ Delivery { number, .. } = &self.deliveries[index];
+        let is_void = !self.stands(delivery, read);
         match is_void || self.acks(index).next().is_some() || self.leased_until(index) <= read.answered {
             true => Ok(()),
             false => Err(Violation::new(LEASES, format!("the handle of #{number} is refused during its lease"))),
         }
+    }
+
+    /// Whether the broker that serves `read` has to know of a delivery.
+    pub(super) fn stands(&self, delivery: &Delivery, read: &Call) -> bool {
+        let from = delivery.call.asked.min(read.asked);
+        !self.may_change(&Fact::Leases(delivery.group, delivery.topic), from, read.answered)
+            && !self.may_be_lost(delivery)
     }
 
     /// The calls that acknowledge a delivery or give it up.
@@ -84,24 +96,32 @@ impl Model {
         self.writers(&Fact::Handle(index)).filter(|(_, value)| **value == exactly(ABSENT)).map(|(call, _)| call)
     }
 
-    /// A lease does not end before this time, unless it is acknowledged.
+    /// A lease does not end before this time, unless it is acknowledged. An acknowledged change of the invisible time
+    /// replaces the receive's, and that of each change which had ended before.
     pub fn leased_until(&self, index: usize) -> Duration {
         let delivery = &self.deliveries[index];
-        let end_by = |(call, value): (&Call, &super::Values)| match *value.start() {
-            ABSENT if !delivery.is_ordered => None,
-            // The ack of a FIFO message may end its batch.
-            ABSENT => Some(call.asked),
-            ms => Some(call.asked + Duration::from_millis(ms as u64)),
-        };
-        let changes = self.writers(&Fact::Handle(index)).filter_map(end_by);
-        changes.fold(delivery.call.asked + delivery.invisible, Duration::min).saturating_sub(CLOCKS_DIFFER)
+        let handle = Fact::Handle(index);
+        let changes = || self.writers(&handle).filter(|(_, value)| **value != exactly(ABSENT));
+        let acknowledged = changes().filter(|(call, _)| call.outcome == Outcome::Done);
+        let replaced_at = acknowledged.map(|(call, _)| call.asked).max();
+
+        let first = replaced_at.is_none().then(|| delivery.call.asked + delivery.invisible);
+        let current = changes().filter(|(call, _)| replaced_at.is_none_or(|at| at <= call.ended));
+        let changed = current.map(|(call, ms)| call.asked + Duration::from_millis(*ms.start() as u64));
+        // The ack of a FIFO message may end its batch.
+        let acked = self.acks(index).filter(|_| delivery.is_ordered).map(|ack| ack.asked);
+        changed.chain(first).chain(acked).min().unwrap_or_default().saturating_sub(CLOCKS_DIFFER)
     }
 
     /// A client has asked for the lock of a queue, and has got it or not.
     pub fn saw_lock(&self, read: &Call, (topic, queue): (Name, u32), client: &str, is_granted: bool) -> Verdict {
         let is_rival =
             |fact: &&Fact| matches!(fact, Fact::Claim(t, q, other) if (*t, *q) == (topic, queue) && other != client);
-        let mut may_be_held = read.calm_since.is_none() || self.has_lost_a_master;
+        let may_be_inherited = |calm: Duration| {
+            let lost_at = self.master_lost_at.get(&topic.broker);
+            lost_at.is_some_and(|at| read.asked < calm.max(*at) + 2 * LOCK_TRUST + CLOCKS_DIFFER)
+        };
+        let mut may_be_held = read.calm_since.is_none_or(may_be_inherited);
         for rival in self.facts().filter(is_rival) {
             let claims = || self.writers(rival).filter(|(_, value)| **value == exactly(true)).map(|(call, _)| call);
             let unlocks = || self.writers(rival).filter(|(_, value)| **value == exactly(false)).map(|(call, _)| call);

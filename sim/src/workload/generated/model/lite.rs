@@ -56,7 +56,7 @@ impl Model {
         if place.offset > 0 && !may_have_moved && !of_name().any(follows) {
             return Some("nobody has acknowledged the one before".to_owned());
         }
-        let stands = |old: &Delivery| !self.may_change(&Fact::Leases(*group, topic), old.call.asked, call.answered);
+        let stands = |old: &Delivery| self.stands(old, call);
         for (index, old) in of_name().filter(|(_, old)| old.call.answered < call.asked && stands(old)) {
             if !may_be_acked(index) && call.answered < self.leased_until(index) {
                 return Some(format!("#{} has been out since {:.3?}", old.number, old.call.answered));

@@ -9,7 +9,7 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-/// A delayed message may come twice after the loss of a master.
+/// A delayed message may come twice if its broker loses a master after the send.
 pub(crate) const SHOWN: &str = "a queue shows only what was sent to it, is due, and was not taken back or deleted";
 /// A message that waits gets [`LATE`] after its time, or after the last fault.
 pub(crate) const KEPT: &str = "a queue shows all that was acknowledged, each at its one offset";
@@ -124,7 +124,8 @@ impl Model {
             }
         };
         let is_here = sent.broker.is_none_or(|broker| broker == topic.broker);
-        has_come && is_here && !self.may_change(&Fact::Deletion(topic), send.asked, read.answered)
+        let is_kept = !self.losses.took(topic.name, number);
+        has_come && is_here && is_kept && !self.may_change(&Fact::Deletion(topic), send.asked, read.answered)
     }
 
     /// The messages that `read` has to show of a topic at its broker.
@@ -178,7 +179,7 @@ impl Model {
         if let Some(why) = self.objection(at, number, sent, read) {
             return object(SHOWN, why);
         }
-        if sent.places.contains(&place) {
+        if sent.places.contains(&place) || self.losses.took(topic, number) {
             return Ok(());
         }
         if sent.queue.is_some_and(|queue| queue != place.queue) {
@@ -285,6 +286,9 @@ impl Model {
     }
 
     fn may_repeat(&self, sent: &Sent) -> bool {
-        sent.kind == Kind::Retried || matches!(sent.kind, Kind::Delayed(_)) && self.has_lost_a_master
+        let is_later = |(broker, at): (&usize, &Duration)| {
+            sent.broker.is_none_or(|own| own == *broker) && self.calls[sent.call].asked <= *at
+        };
+        sent.kind == Kind::Retried || matches!(sent.kind, Kind::Delayed(_)) && self.master_lost_at.iter().any(is_later)
     }
 }

@@ -7,21 +7,27 @@
 //! - [`messages`]: what a queue holds
 //! - [`starts`]: where a new group begins
 //! - [`leases`]: POP deliveries and queue locks
+//! - [`attempts`]: how deliveries are counted
+//! - [`losses`]: what an allowed loss undoes
 //! - [`lite`]: what lite groups are given
 //! - [`changes`]: the record of changes
 
+mod attempts;
 mod changes;
 mod facts;
 mod leases;
 mod lite;
+mod losses;
 mod messages;
 mod starts;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
+pub(super) use self::attempts::Source;
 pub(super) use self::changes::Change;
 pub(crate) use self::changes::RECORDED;
 use self::facts::Write;
@@ -33,6 +39,7 @@ pub(crate) use self::lite::{CHOSEN, IN_TURN};
 pub(super) use self::messages::{tag_of, Kind, Place, Pulled, Sent};
 pub(crate) use self::messages::{KEPT, SHOWN, TOLD};
 pub(crate) use self::starts::BEGUN;
+use crate::exemptions::Losses;
 use crate::history::Message;
 
 /// A time that never comes.
@@ -99,8 +106,13 @@ pub(super) struct Model {
     pub messages: BTreeMap<(&'static str, Message), Sent>,
     pub deliveries: Vec<Delivery>,
     pub changes: Vec<Change>,
-    /// A master has ended or was replaced.
-    pub has_lost_a_master: bool,
+    /// Each receive, by its call.
+    pub receives: BTreeMap<usize, Source>,
+    /// The broker that each call was meant for.
+    pub brokers: BTreeMap<usize, usize>,
+    /// By broker: when its master was last seen to have ended or changed.
+    pub master_lost_at: BTreeMap<usize, Duration>,
+    losses: Arc<Losses>,
 }
 
 impl Model {

@@ -1,5 +1,8 @@
 //! Each rule gets a history that it has to reject, and the nearest one that it has to allow.
 
+mod bounds;
+mod exemptions;
+
 use super::*;
 
 const TOPIC: Name = Name { broker: 0, name: "apples" };
@@ -205,7 +208,7 @@ fn gets_lite(model: &mut Model, at: u64, offset: u64) -> Option<&'static str> {
         topic: TOPIC.name,
         number: offset,
         place: Place { offset, ..FIRST },
-        attempts: 1,
+        attempts: 1 + model.deliveries.iter().filter(|it| it.number == offset).count() as i64,
         invisible: seconds(10),
         handle: String::new(),
         is_ordered: true,

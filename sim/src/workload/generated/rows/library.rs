@@ -19,7 +19,7 @@ use crate::scenarios::Verdict;
 use crate::world::NodeId;
 
 /// It counts from when the consumer has all queues, and only in a topic that no client has changed since its start.
-/// With a spare broker, the topic must never have refused reads.
+/// With a spare broker, the topic must never have refused reads. A message at the offset of a lost one is exempt.
 pub(crate) const OWED: &str = "a push consumer gets every message that is sent while it runs";
 
 /// The library gives no attempt up sooner.
@@ -198,6 +198,7 @@ impl Run {
     fn lacking(&self) -> Option<String> {
         let world = &self.stage.world;
         let look = self.look(0);
+        let passed = self.stage.at_lost_offsets();
         let shared = self.shared();
         let model = &shared.model;
         let is_running =
@@ -214,7 +215,7 @@ impl Run {
                 }
                 for (number, sent) in model.sent_to(name).filter(|(number, _)| !subscriber.got.contains(number)) {
                     let is_owed = model.must_show(at(sent.broker.unwrap_or(0)), number, sent, &look);
-                    if is_owed && model.calls[sent.call].asked >= *since {
+                    if is_owed && !passed.contains(&number) && model.calls[sent.call].asked >= *since {
                         return Some(format!("the group {} lacks #{number} of {name}", subscriber.group));
                     }
                 }

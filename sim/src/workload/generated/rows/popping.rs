@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::super::client::{Client, Taken};
 use super::super::intent::{Intent, To};
-use super::super::model::{Delivery, Fact, Name, Outcome, Place, ABSENT};
+use super::super::model::{Delivery, Fact, Name, Outcome, Place, Source, ABSENT};
 use super::reading::records;
 use super::POPPERS;
 use crate::client::sdk::Sdk;
@@ -30,6 +30,7 @@ pub async fn receive_as(c: &mut Client, group: Name, poll_ms: u64) -> Taken<Vec<
     let most = *c.dice.pick(&[1, 4, 32]);
     let pop = Pop { most, poll_ms, is_ordered, ..Pop::new(group.name, topic.name, invisible_ms) };
     let intent = Intent::new().to(To::AnyMember).needs_readable(topic, group).answered_by(&[response::POLLING_TIMEOUT]);
+    let intent = intent.receives(Source { group: group.name, topic: topic.name, is_grpc: false });
     let (call, answer) = c.ask(intent, pop.command()).await?;
 
     let terms = ["popTime", "invisibleTime", "reviveQid"].map(|name| answer.ext(name).unwrap_or("0")).join(" ");
@@ -88,6 +89,7 @@ pub async fn receive_grpc(c: &mut Client) -> Taken {
     let request = calls::receive(group.name, topic.name, &broker_name(topic.broker), Some(invisible_ms), poll_ms);
     // A forwarded receive that its master's loss cuts short ends without messages, and without an error.
     let intent = Intent::new().needs_readable(topic, group).lenient().assumes_group(group);
+    let intent = intent.receives(Source { group: group.name, topic: topic.name, is_grpc: true });
     let receive = async |sdk: &mut Sdk| Some((code::OK, sdk.receive(&request).await?));
     let (call, _, messages) = c.over_grpc::<ReceiveMessageRequest, _>(intent, receive).await?;
 
@@ -182,6 +184,25 @@ pub async fn ack(c: &mut Client) -> Taken {
 pub async fn hide(c: &mut Client) -> Taken {
     let action = Use::Hide(*c.dice.pick(&[1, 500, 4_000]));
     use_any(c, action).await
+}
+
+/// A consumer asks for more time, and the group receives when the first time is over. Then the consumer fails the message.
+pub async fn extend(c: &mut Client) -> Taken {
+    // Steps are drawn many times, and this one takes seconds.
+    if std::mem::replace(&mut c.has_extended, true) {
+        return hide(c).await;
+    }
+    let group = c.group(&POPPERS);
+    let Some(&index) = receive_as(c, group, 0).await?.first() else {
+        c.has_extended = false;
+        return Ok(());
+    };
+    let invisible = c.model(|model| model.deliveries[index].invisible);
+    use_handle(c, index, Use::Hide(3 * invisible.as_millis() as u64)).await?;
+    c.sleep(invisible).await;
+    receive_as(c, group, 200).await?;
+    use_handle(c, index, Use::Hide(1)).await?;
+    receive_as(c, group, 200).await.map(drop)
 }
 
 /// These change nothing.

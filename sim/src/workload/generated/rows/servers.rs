@@ -71,7 +71,7 @@ pub async fn read_changes(c: &mut Client) -> Taken {
     let record = changes::read(&answer);
     let owed = c.model(|model| model.owed_changes(c.topic.broker, &call));
     match owed.into_iter().find(|((request, name), owed)| record.count(request, name) < *owed) {
-        Some(((request, name), owed)) if record.is_whole() && !c.run.stage.may_have_lost() => {
+        Some(((request, name), owed)) if record.is_whole() => {
             let finding = format!("the record has {} of {owed} {request} for {name}", record.count(request, &name));
             Err(Violation::new(RECORDED, finding).into())
         }

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::super::super::client::{Client, Taken};
 use super::super::super::intent::{Intent, To};
-use super::super::super::model::{exactly, Call, Delivery, Fact, Hold, Name, ABSENT, ANY, SHOWN};
+use super::super::super::model::{exactly, Call, Delivery, Fact, Hold, Name, Source, ABSENT, ANY, SHOWN};
 use super::super::popping::{INVISIBLE_MS, STALE};
 use super::{any_name, parent, place, places, EXCLUSIVE, GROUPS, NAMES, PARENT, SHARED, WILDCARD};
 use crate::checkers::Violation;
@@ -98,6 +98,7 @@ async fn receive_as(c: &mut Client, (group, id): (Name, &'static str), poll_ms: 
     let invisible_ms = *c.dice.pick(&INVISIBLE_MS);
     let request = member(group, id).receive(*c.dice.pick(&[1, 4, 32]), invisible_ms, poll_ms);
     let intent = Intent::new().to(To::AnyMember).needs_topic(parent(c));
+    let intent = intent.receives(Source { group: group.name, topic: PARENT, is_grpc: false });
     let (call, answer) =
         c.ask(intent.answered_by(&[response::POLLING_TIMEOUT, response::SUBSCRIPTION_NOT_EXIST]), request).await?;
     let batch = places(group.broker, &answer)?.into_iter().map(|(it, place)| Delivery {
@@ -125,7 +126,7 @@ pub async fn consume_grpc(c: &mut Client) -> Taken {
     let request =
         calls::receive(group.name, PARENT, &broker_name(group.broker), Some(invisible_ms), *c.dice.pick(&[0, 1_000]));
     let receive = async |sdk: &mut Sdk| Some((code::OK, sdk.receive(&request).await?));
-    let intent = assumes_all_parents(c);
+    let intent = assumes_all_parents(c).receives(Source { group: group.name, topic: PARENT, is_grpc: true });
     let (call, _, messages) = c.over_grpc::<ReceiveMessageRequest, _>(intent, receive).await?;
     let mut batch = Vec::new();
     for message in &messages {

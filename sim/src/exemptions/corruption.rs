@@ -1,0 +1,28 @@
+//! A disk that has lied about an fsync or corrupted data excuses its replica group, whose members may have copied the damage.
+
+use crate::world::{NodeId, World};
+
+/// Whether that has happened in the replica group of this machine or broker name by now.
+pub(crate) fn may_be_corrupt(world: &World, name: &str) -> bool {
+    let is_source = |(other, node): (String, NodeId)| may_share_log(name, &other) && world.disk(node).is_spoiled();
+    world.has_spoiled_data() && world.nodes_by_name().into_iter().any(is_source)
+}
+
+/// False only if the names of two machines say that they belong to different replica groups.
+pub(crate) fn may_share_log(one: &str, other: &str) -> bool {
+    let group = |name: &str| name.strip_prefix("broker-")?.split('-').next()?.parse::<usize>().ok();
+    group(one).zip(group(other)).is_none_or(|(one, other)| one == other)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn damage_does_not_reach_another_replica_group() {
+        assert!(may_share_log("broker-1", "broker-1-slave-2"));
+        assert!(may_share_log("broker-1", "restored-2"));
+        assert!(!may_share_log("broker-1", "broker-0-slave-1"));
+        assert!(!may_share_log("broker-1", "broker-10"));
+    }
+}

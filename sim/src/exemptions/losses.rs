@@ -1,0 +1,174 @@
+//! What elections were allowed to lose. A loss excuses only findings about its own records, and about the requests that
+//! they stood for.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+
+use metaq::proto::message::properties::REAL_TOPIC;
+
+use crate::history::{Event, Message, Place, Queue};
+use crate::ledger::Record;
+use crate::plan::broker_name;
+
+/// A record that a new master lacks.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct LostRecord {
+    pub message: Message,
+    pub topic: String,
+    /// Where a delayed, timed or half message was to go.
+    pub real_topic: Option<String>,
+    pub queue: u32,
+    pub offset: u64,
+    pub written_at: Duration,
+}
+
+impl From<&Record> for LostRecord {
+    fn from(record: &Record) -> LostRecord {
+        LostRecord {
+            message: record.message,
+            topic: record.topic.clone(),
+            real_topic: record.property(REAL_TOPIC).map(str::to_owned),
+            queue: record.queue_id,
+            offset: record.offset,
+            written_at: record.written_at,
+        }
+    }
+}
+
+/// One election that was forced, or before which faults had taken records from every member of the in-sync set.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Loss {
+    pub broker: usize,
+    pub elected_at: Duration,
+    pub records: Vec<LostRecord>,
+    /// When the new master left the in-sync set, if it did. It may lack the later changes of tables.
+    pub left_set_at: Option<Duration>,
+}
+
+/// Those of a run so far, the oldest first.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Losses(pub Vec<Loss>);
+
+impl Losses {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Of all replica groups.
+    pub fn records(&self) -> impl Iterator<Item = &LostRecord> {
+        self.0.iter().flat_map(|loss| &loss.records)
+    }
+
+    /// Whether a record of the message was lost that lay in `topic`, or waited to go there.
+    pub fn took(&self, topic: &str, message: Message) -> bool {
+        let mut copies = self.records().filter(|it| it.message == message);
+        copies.any(|it| it.topic == topic || it.real_topic.as_deref() == Some(topic))
+    }
+
+    /// Whether any record of the message was lost, be it a retry or a dead letter.
+    pub fn took_copy_of(&self, message: Message) -> bool {
+        self.records().any(|it| it.message == message)
+    }
+
+    /// Whether a lost record had this offset, which is then given out twice.
+    pub fn took_offset(&self, broker: usize, topic: &str, queue: u32, offset: u64) -> bool {
+        let mut records = self.of(broker).flat_map(|loss| &loss.records);
+        records.any(|it| (it.queue, it.offset) == (queue, offset) && it.topic == topic)
+    }
+
+    /// Whether a request that writes to the system topic `journal` may be undone. Its record does not name it, so that
+    /// holds for each one between the first lost record of that topic and the election.
+    pub fn may_undo(&self, broker: usize, journal: &str, request: Range<Duration>) -> bool {
+        let later = self.of(broker).filter(|loss| request.start <= loss.elected_at);
+        later.flat_map(|loss| &loss.records).any(|it| it.written_at <= request.end && it.topic == journal)
+    }
+
+    /// The same for a request that changes a table.
+    pub fn may_undo_change(&self, broker: usize, request: Range<Duration>) -> bool {
+        let mut later = self.of(broker).filter(|loss| request.start <= loss.elected_at);
+        later.any(|loss| loss.left_set_at.is_some_and(|left| left <= request.end))
+    }
+
+    /// The history for the checkers of consumers, as if the queues had never had the lost offsets. A consumer that was
+    /// beyond such an offset does not get the second message there.
+    pub fn without_lost_offsets(&self, mut history: Vec<Event>) -> Vec<Event> {
+        let mut lost: BTreeMap<Queue, BTreeSet<u64>> = BTreeMap::new();
+        for Loss { broker, records, .. } in &self.0 {
+            for record in records {
+                let queue = Queue::new(&broker_name(*broker), &record.topic, record.queue);
+                lost.entry(queue).or_default().insert(record.offset);
+            }
+        }
+        let is_lost = |(queue, offset): &Place| lost.get(queue).is_some_and(|all| all.contains(offset));
+        let excused = BTreeSet::from_iter(history.iter().filter_map(|event| match event {
+            Event::Found(message, place) if is_lost(place) || self.took_copy_of(*message) => Some(*message),
+            _ => None,
+        }));
+        history.retain(|event| match event {
+            Event::Found(message, _) => !excused.contains(message),
+            Event::Consumed(_, _, place) => !is_lost(place),
+            _ => true,
+        });
+        for event in &mut history {
+            if let Event::Began(_, place) | Event::Consumed(_, _, place) | Event::Found(_, place) = event {
+                let (queue, offset) = place;
+                *offset -= lost.get(queue).map_or(0, |all| all.range(..*offset).count() as u64);
+            }
+        }
+        history
+    }
+
+    fn of(&self, broker: usize) -> impl Iterator<Item = &Loss> {
+        self.0.iter().filter(move |loss| loss.broker == broker)
+    }
+}
+
+#[cfg(test)]
+impl Losses {
+    /// At 10 s the first broker loses one record of queue 0, which it wrote at 5 s.
+    pub fn of_one(topic: &str, message: Message, offset: u64) -> Losses {
+        let written_at = Duration::from_secs(5);
+        let record = LostRecord { message, topic: topic.to_owned(), offset, written_at, ..LostRecord::default() };
+        Losses(vec![Loss { elected_at: Duration::from_secs(10), records: vec![record], ..Loss::default() }])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checkers::{all_delivered, nothing_skipped};
+
+    fn second(at: u64) -> Range<Duration> {
+        Duration::from_secs(at)..Duration::from_secs(at + 1)
+    }
+
+    #[test]
+    fn a_loss_undoes_only_requests_to_its_broker_and_topic_in_its_time() {
+        let losses = Losses::of_one("journal", 0, 0);
+        assert_eq!([3, 6, 11].map(|at| losses.may_undo(0, "journal", second(at))), [false, true, false]);
+        assert!(!losses.may_undo(1, "journal", second(6)));
+        assert!(!losses.may_undo(0, "other", second(6)));
+    }
+
+    #[test]
+    fn only_a_master_from_outside_the_set_may_lack_a_change() {
+        let mut losses = Losses::of_one("orders", 0, 0);
+        assert!(!losses.may_undo_change(0, second(6)));
+        losses.0[0].left_set_at = Some(Duration::from_secs(5));
+        assert_eq!([3, 6, 11].map(|at| losses.may_undo_change(0, second(at))), [false, true, false]);
+        assert!(!losses.may_undo_change(1, second(6)));
+    }
+
+    #[test]
+    fn a_consumer_may_skip_only_a_lost_offset() {
+        for (broker, skipped, is_allowed) in [(0, 1, true), (0, 2, false), (1, 1, false)] {
+            let place = |offset: u64| (Queue::new(&broker_name(broker), "orders", 0), offset);
+            let got = (0..4).filter(|it| *it != skipped).map(|it| Event::Consumed("group".into(), it, place(it)));
+            let history = got.chain((0..4).map(|it| Event::Found(it, place(it)))).collect();
+            let history = Losses::of_one("orders", 9, 1).without_lost_offsets(history);
+            assert_eq!(nothing_skipped(&history).is_ok(), is_allowed, "offset {skipped} of broker {broker}");
+            assert_eq!(all_delivered(&history, &["group"]).is_ok(), is_allowed, "offset {skipped} of broker {broker}");
+        }
+    }
+}

@@ -1,0 +1,9 @@
+//! What a fault excuses: at which replica group, for which messages, and when. docs/internals/promises.md lists all kinds.
+
+mod clocks;
+mod corruption;
+mod losses;
+
+pub(crate) use self::clocks::{first_clock_fault, MovedClocks};
+pub(crate) use self::corruption::{may_be_corrupt, may_share_log};
+pub(crate) use self::losses::{Loss, Losses, LostRecord};
