@@ -363,7 +363,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::CatalogReleasesEarly, "generated", &[PANIC]),
     row(Canary::MoveOpensAtOnce, "generated", &[model::OWED]),
     row(Canary::JournalNameNotSynced, "many_topics", &["topics are kept"]),
-    row(Canary::ModesNotCopied, "failover_tables", &[model::FACTS]),
+    row(Canary::ModesNotCopied, "failover_tables", &[model::FACTS, model::UNCHANGED]),
     row(Canary::TwoLogsSuffice, "failover_all_down", &[failover::ELECTED]),
     row(Canary::LeaveNotNotified, "member_heartbeats", &["members are notified of each change and of nothing else"]),
 ];

@@ -31,6 +31,8 @@ pub const SUBJECT: Subject = Subject {
 pub const MARKS: &[&str] = &[
     JUDGED,
     MODELLED,
+    "a new master was read back",
+    "a master was compared with its reading before a clean stop or a switch-over",
     "an operator restarted a master under the model",
     "an operator promoted a slave under the model",
     "a broker was replaced under the model",

@@ -64,6 +64,11 @@ impl Hosts {
         Vec::from_iter(self.nodes.iter().map(|node| format!("{}:{NAMESERVER_PORT}", self.world.ip(*node)))).join(";")
     }
 
+    /// Where a machine's member of a group listens.
+    pub fn address(&self, node: NodeId, group: usize) -> SocketAddr {
+        SocketAddr::new(self.world.ip(node).into(), BROKER_PORT + 100 * group as u16)
+    }
+
     /// How the administrator connects.
     pub fn connection(&self) -> (String, ClientOptions) {
         let credentials = security::credentials("admin").into_iter();
@@ -115,7 +120,7 @@ impl Hosts {
         loop {
             let runs = move |wanted: Wanted| wanted.runs && wanted.stopped_at != Some(node);
             let generation = self.until(&env, group, runs).await.generation;
-            let address = SocketAddr::new(self.world.ip(node).into(), BROKER_PORT + 100 * group as u16);
+            let address = self.address(node, group);
             let member = BrokerHandle::start_with(&env, self.settings(node, group, generation)?, address).await?;
             let is_over = move |wanted: Wanted| !runs(wanted) || wanted.generation != generation;
             let failure = match select(self.until(&env, group, is_over).boxed(), member.failed().boxed()).await {

@@ -50,6 +50,8 @@ pub(crate) struct Progress {
     pub settled_at: Duration,
     /// The generated workload, from its preparation until it runs.
     pub generated: Option<workload::generated::Prepared>,
+    /// The model of the workload `tier`, for the same time.
+    pub tier: workload::generated::model::Model,
     victims: Vec<NodeId>,
     /// Workloads that have no verdict yet.
     running: usize,

@@ -1,24 +1,25 @@
 //! Up to three replica groups on three shared machines. An operator's steps are drawn: groups come, stop, return and are retired,
 //! machines fail, and topics, consumer groups, secrets and the queues of keys change meanwhile.
 
-mod tables;
+mod edits;
 mod traffic;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::channel::oneshot;
 use futures::future::{select, Either};
 use futures::FutureExt;
-use metaq::client::{Client, ClientOptions};
+use metaq::client::ClientOptions;
 use metaq::config::broker::FlushDiskType::SyncFlush;
 use metaq::env::Credentials;
 use serde_json::Value;
 
-use self::tables::{Edit, Tables, ROWS};
+use self::edits::ROWS;
 use self::traffic::{Traffic, AWAY, FIFO, PLAIN};
 use crate::checkers::Violation;
+use crate::client::Remote;
 use crate::faults::{self, Fault, NetFault, ProcessFault};
 use crate::kit::hosts::{self, Hosts, GROUPS};
 use crate::plan::{broker_name, Plan};
@@ -26,6 +27,8 @@ use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::security::{self, Security};
 use crate::sometimes;
+use crate::workload::generated::model::{Edit, Model, Reading, Server, DEFAULT_RETRIES};
+use crate::workload::generated::read_back::read_back;
 use crate::world::{NodeId, World};
 
 /// INV-CL-1 to 5.
@@ -84,7 +87,9 @@ struct Operator {
     random: Stream,
     /// With two groups, one host has no master to the end.
     groups_max: u64,
-    tables: Tables,
+    /// Those that are founded, and not retired.
+    founded: BTreeSet<usize>,
+    model: Model,
     /// The groups that have no topic of the applications, so that they can be retired at once.
     spare: Vec<usize>,
     /// Secrets are numbered. Those below this one are revoked.
@@ -100,10 +105,12 @@ impl Operator {
             node,
             groups_max: *random.pick(&[2, 3, 3]),
             random,
-            tables: Tables::default(),
+            founded: BTreeSet::new(),
+            model: Model::default(),
             spare: Vec::new(),
             valid_from: Arc::default(),
-            values: 0,
+            // The model takes the default for a value that nobody has set.
+            values: DEFAULT_RETRIES as i32,
         };
         it.found(0).await?;
         it.spare.clear();
@@ -130,7 +137,7 @@ impl Operator {
         let for_us = self.random.between(100_000, 8_000_000);
         let are_all_up = self.hosts.nodes.iter().all(|node| self.hosts.world.is_up(*node));
         let fault = match self.random.below(20) {
-            _ if !self.tables.has(group) => return self.found(group).await,
+            _ if !self.founded.contains(&group) => return self.found(group).await,
             0..=4 => return self.edit().await,
             5 | 6 => return self.change_secret().await,
             7 => return self.return_alone(group).await,
@@ -198,17 +205,14 @@ impl Operator {
     }
 
     /// Ends all faults, and starts every group. Then each has to have every change.
-    async fn settle(&self) -> Verdict {
+    async fn settle(&mut self) -> Verdict {
         faults::heal(&self.hosts.world);
-        (0..GROUPS).filter(|group| self.tables.has(*group)).for_each(|group| self.hosts.wanted()[group].runs = true);
-        let (nameservers, options) = self.hosts.connection();
-        let client = Client::with_options(&self.hosts.world.env(self.node), &nameservers, options)
-            .expect("the addresses are good");
-        let checked = self.wait(REACHES_ALL, async || {
+        self.founded.iter().for_each(|group| self.hosts.wanted()[*group].runs = true);
+        let readings = self.wait(REACHES_ALL, async || {
             let groups = self.groups().await?;
             let is_ready =
                 |row: &&Value| row["state"] == "up" && row["lacks"] == serde_json::json!([]) && row["failover"] == true;
-            if groups.iter().filter(is_ready).count() != (0..GROUPS).filter(|group| self.tables.has(*group)).count() {
+            if groups.iter().filter(is_ready).count() != self.founded.len() {
                 return Err(format!("the groups are {}", Value::from(groups)));
             }
             let is_healthy =
@@ -217,18 +221,40 @@ impl Operator {
                 .await
                 .is_ok_and(is_healthy)
             {
-                true => self.tables.check(&client.admin()).await.ok_or_else(|| "the tables cannot be read".to_owned()),
+                true => self.read_masters_back(&groups).await,
                 false => Err("`cluster health` fails".to_owned()),
             }
         });
-        let verdict = checked.await;
-        client.close().await;
-        verdict?
+        let readings = readings.await?;
+        let read = self.model.instant(self.hosts.world.now());
+        let verdict = readings.iter().try_for_each(|reading| self.model.saw_all(&read, reading, false));
+        verdict.map_err(|violation| Violation::new(REACHES_ALL, violation.finding))
+    }
+
+    /// `rows` are those of `cluster groups`.
+    async fn read_masters_back(&self, rows: &[Value]) -> Result<Vec<Reading>, String> {
+        let world = &self.hosts.world;
+        let mut readings = Vec::new();
+        for &group in &self.founded {
+            let name = broker_name(group);
+            let is_master = |node: &&NodeId| {
+                let host = world.ip(**node).to_string();
+                rows.iter().any(|row| row["broker"] == name && row["master"] == host)
+            };
+            let node = *self.hosts.nodes.iter().find(is_master).ok_or_else(|| format!("{name} has no master"))?;
+            let mut remote = Remote::new(world.env(self.node), self.hosts.address(node, group).to_string());
+            readings.push(read_back(&mut remote, Server::Master(group, node)).await?);
+        }
+        Ok(readings)
     }
 
     /// A new group waits for the users of another, so all are started.
     async fn found(&mut self, group: usize) -> Verdict {
-        self.tables.on_founded(group);
+        self.founded.insert(group);
+        // It has nothing of a retired group of its name.
+        for row in ROWS {
+            self.model.on_edit(self.hosts.world.now(), row.fact(group), Edit::Delete, true);
+        }
         self.spare.push(group);
         self.settle().await
     }
@@ -242,9 +268,11 @@ impl Operator {
         let value = self.next_value();
         let row = *self.random.pick(&ROWS);
         let edit = *self.random.pick(&[Edit::Put(value), Edit::Put(value), Edit::Update(value), Edit::Delete]);
-        let (command, words) = edit.line(row);
+        let (command, words) = row.line(edit);
         let has_succeeded = self.command(command, &words).await.is_ok();
-        self.tables.on_edit(row, edit, has_succeeded);
+        for &group in &self.founded {
+            self.model.on_edit(self.hosts.world.now(), row.fact(group), edit, has_succeeded);
+        }
         Ok(())
     }
 
@@ -304,7 +332,7 @@ impl Operator {
                 self.hosts.wanted()[group].runs = self.random.chance(500);
                 self.insist("broker retire", &format!("{name} --force")).await?;
                 sometimes!("a replica group was retired");
-                self.tables.on_retired(group);
+                self.founded.remove(&group);
                 self.hosts.world.sleep(Duration::from_secs(3)).await;
                 let wanted = &mut self.hosts.wanted()[group];
                 *wanted = hosts::Wanted { runs: false, generation: wanted.generation + 1, ..*wanted };
@@ -313,7 +341,9 @@ impl Operator {
             _ => {
                 let has_succeeded =
                     self.move_keys(traffic, "broker init", &format!("{name} --from {}", broker_name(0))).await?;
-                self.tables.on_init(group, 0, has_succeeded);
+                for row in ROWS {
+                    self.model.on_init(self.hosts.world.now(), row.fact(group), &row.fact(0), has_succeeded);
+                }
             }
         }
         self.spare.retain(|spare| *spare != group);

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use metaq::actors::failover::Phase as MemberPhase;
 use metaq::client::ClientOptions;
 use metaq::proto::grpc::{code, Rpc};
 use metaq::proto::remoting::{own_request, request, response, Command};
@@ -13,6 +12,7 @@ use serde_json::Value;
 
 use super::intent::{Intent, To, REFUSALS};
 use super::model::{Call, Change, Model, Name, Outcome, NEVER, VALID};
+use super::read_back::master_process;
 use super::{table, Run, Step, TOPICS};
 use crate::checkers::Violation;
 use crate::client::sdk::Sdk;
@@ -433,29 +433,12 @@ fn changed_by(request: &Command) -> Option<String> {
 impl Run {
     /// A number for the process that is a broker's master now.
     pub fn master(&self, broker: usize) -> Option<u64> {
-        let stage = &self.stage;
-        let node = stage.present_master(broker);
-        let is_master = stage.plan.failover.is_none() || stage.status(node)?.standing.phase == MemberPhase::Master;
-        let epoch = stage.group(broker).map_or(0, |group| group.epoch as u64);
-        let process = (epoch << 40) + (u64::from(node.0) << 20) + stage.world.incarnation(node);
-        (is_master && stage.world.is_alive(node)).then_some(process)
+        master_process(&self.stage, broker)
     }
 
     /// What a read at a broker's master would know now, without a request.
     pub fn look(&self, broker: usize) -> Call {
-        let now = self.stage.world.now();
-        let master = self.master(broker).or(Some(u64::MAX));
-        let calm_since = self.calm_since();
-        Call {
-            id: usize::MAX,
-            asked: now,
-            answered: now,
-            ended: now,
-            outcome: Outcome::Done,
-            master,
-            calm_since,
-            is_saved: false,
-        }
+        Call::look(self.stage.world.now(), self.master(broker), self.calm_since())
     }
 
     /// Since when a healthy majority has been left alone.

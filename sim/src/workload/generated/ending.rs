@@ -8,11 +8,12 @@ use metaq::proto::body::permission::{READ, WRITE};
 use super::client::{Client, Taken, IN_TIME, TENANT};
 use super::intent::Intent;
 use super::model::{Call, Fact, Model, Name, KEPT, LEASES, NEVER};
+use super::read_back::Modelled;
 use super::rows::members::VISITORS;
 use super::rows::popping::{self, Use};
 use super::rows::sending::{DEAD_LETTERS, RETRIES};
-use super::rows::{groups, lite, members, offsets, operator, reading, servers, topics, GROUPS, POPPERS};
-use super::{Setting, QUEUES};
+use super::rows::{groups, lite, members, operator, reading, servers, topics, GROUPS, POPPERS, PULLERS};
+use super::{hand_over, Setting, QUEUES};
 use crate::checkers::Violation;
 use crate::cluster::AUDITORS;
 use crate::history::Message;
@@ -36,6 +37,7 @@ pub(super) async fn set_up(c: &mut Client) -> Verdict {
     for broker in c.run.brokers() {
         for topic in c.run.topics(broker) {
             c.topic = topic;
+            c.model(|model| declare(model, topic));
             must(c, async |c| topics::put(c, 2, READ | WRITE).await).await?;
         }
         for name in GROUPS {
@@ -49,6 +51,15 @@ pub(super) async fn set_up(c: &mut Client) -> Verdict {
         }
     }
     Ok(())
+}
+
+/// What nobody has given a group in a topic is read back too.
+fn declare(model: &mut Model, topic: Name) {
+    for group in PULLERS.map(|name| Name { name, ..topic }) {
+        model.declare(Fact::IsBanned(group, topic.name));
+        model.declare(Fact::Pops(group, topic.name));
+        (0..QUEUES).for_each(|queue| model.declare(Fact::Offset(group, topic.name, queue)));
+    }
 }
 
 /// Repeats a request of the set-up until it succeeds.
@@ -65,17 +76,13 @@ async fn must(c: &mut Client, mut attempt: impl AsyncFnMut(&mut Client) -> Taken
 
 pub(super) async fn judge(c: &mut Client) -> Verdict {
     await_due(c).await;
-    compare_tables(c).await?;
+    c.run.read_all_back().await?;
+    try_out(c).await?;
     c.run.subscribers_get_all().await?;
-    if Setting::Alone.fits(&c.run.stage.plan, &c.run.script) && c.dice.chance(600) {
-        // Controllers make waiting dear.
-        if c.run.stage.plan.failover.is_none() {
-            c.sleep(operator::save_time(c) + super::LOOK_EVERY).await;
-        }
-        c.topic.broker = 0;
-        c.insist(operator::restart).await?;
+    if Setting::Alone.fits(&c.run.stage.plan, &c.run.script) {
+        end_first_master(c).await?;
         await_due(c).await;
-        compare_tables(c).await?;
+        try_out(c).await?;
     }
     for name in c.run.topics(0).map(|topic| topic.name).chain([RETRIES.1, DEAD_LETTERS.1]) {
         compare_messages(c, name).await?;
@@ -93,26 +100,36 @@ pub(super) async fn judge(c: &mut Client) -> Verdict {
     Ok(())
 }
 
+async fn end_first_master(c: &mut Client) -> Verdict {
+    c.topic.broker = 0;
+    if c.dice.chance(500) {
+        return hand_over::changes_nothing(c).await;
+    }
+    // Controllers make waiting dear.
+    if c.run.stage.plan.failover.is_none() {
+        c.sleep(operator::save_time(c) + super::LOOK_EVERY).await;
+    }
+    c.insist(operator::restart).await?;
+    c.run.read_all_back().await
+}
+
 async fn await_due(c: &Client) {
     let calm = c.run.calm_since().unwrap_or_default();
     let due = c.model(|model| model.all_due_at(calm));
     c.sleep(due.saturating_sub(c.now()) + Duration::from_millis(1)).await;
 }
 
-async fn compare_tables(c: &mut Client) -> Verdict {
+/// What follows from the tables: routes, the use of a right, a group without strangers, and the record of changes.
+async fn try_out(c: &mut Client) -> Verdict {
     for broker in c.run.brokers() {
         for topic in c.run.topics(broker) {
             c.topic = topic;
-            c.insist(topics::read_topic).await?;
             c.insist(topics::route).await?;
             if c.run.stage.plan.security != Security::Open {
                 c.insist(reading::pull_as_tenant).await?;
             }
         }
-        c.insist(groups::read_all_groups).await?;
-        c.insist(offsets::read_all_offsets).await?;
         c.insist(members::list_members).await?;
-        c.insist(servers::read_settings).await?;
         c.insist(servers::read_changes).await?;
     }
     Ok(())

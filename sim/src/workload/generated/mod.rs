@@ -4,8 +4,10 @@
 mod client;
 mod draw;
 mod ending;
+mod hand_over;
 mod intent;
-mod model;
+pub(crate) mod model;
+pub(crate) mod read_back;
 mod rows;
 mod table;
 
@@ -18,8 +20,11 @@ use serde::{Deserialize, Serialize};
 use self::client::Client;
 pub(crate) use self::client::IN_TIME;
 pub(crate) use self::draw::{focus_of, Choice};
-use self::model::{Model, Name};
-pub(crate) use self::model::{BEGUN, CHOSEN, FACTS, IN_TURN, KEPT, LEASES, LOCKS, RECORDED, SHOWN, TOLD, VALID};
+use self::model::{Call, Model, Name};
+pub(crate) use self::model::{
+    BEGUN, CHOSEN, FACTS, IN_TURN, KEPT, LEASES, LOCKS, RECORDED, SHOWN, TOLD, UNCHANGED, VALID,
+};
+use self::read_back::Modelled;
 use self::rows::library::Subscriber;
 pub(crate) use self::rows::library::OWED;
 pub(crate) use self::table::Setting;
@@ -156,15 +161,37 @@ pub(super) async fn run(Prepared(run): Prepared) -> Verdict {
         });
         world.run_program(node);
     }
-    while !run.shared().progress.iter().all(|(_, is_through)| *is_through) && !run.stage.may_have_lost() {
-        world.sleep(LOOK_EVERY).await;
-    }
+    let steps = async {
+        while !run.shared().progress.iter().all(|(_, is_through)| *is_through) && !run.stage.may_have_lost() {
+            world.sleep(LOOK_EVERY).await;
+        }
+    };
+    run.watch(steps).await;
     let verdict = match run.stage.may_have_lost() {
         true => Ok(()),
         false => ending::judge(&mut Client::new(&run, run.stage.clients.admin)).await,
     };
     run.shared().is_over = true;
     verdict
+}
+
+impl Modelled for Run {
+    fn stage(&self) -> &Stage {
+        &self.stage
+    }
+
+    fn modelled_brokers(&self) -> std::ops::Range<usize> {
+        self.brokers()
+    }
+
+    fn look_at(&self, broker: usize) -> Call {
+        self.note_masters();
+        self.look(broker)
+    }
+
+    fn with_model<T>(&self, rule: impl FnOnce(&mut Model) -> T) -> T {
+        rule(&mut self.shared().model)
+    }
 }
 
 impl Run {

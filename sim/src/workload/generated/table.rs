@@ -248,7 +248,7 @@ pub const UNDRAWN: &[(&str, &str)] = &[
          RESET_MASTER_FLUSH_OFFSET, POP_ROLLBACK, PullMessage, UpdateOffset, GetOffset, QueryOffset",
     ),
     (
-        "the workload `rights` changes users and policies, and has its own model of them",
+        "the workload `rights` changes users and policies",
         "AUTH_*, ROTATE_SECRET, user *, acl grant, acl revoke, acl delete",
     ),
     (

@@ -1,14 +1,14 @@
-//! Random changes of a user, made to the [model](super::model) and returned as requests.
+//! Random changes of a user, made to the [model](crate::workload::generated::model::rights) and returned as requests.
 
 use std::net::Ipv4Addr;
 
 use metaq::proto::remoting::{own_request, request, Command};
 use serde_json::{json, Value};
 
-use super::model::{Entry, User};
 use crate::kit::users;
 use crate::random::Stream;
 use crate::security::secret_of;
+use crate::workload::generated::model::rights::{Entry, User};
 
 /// Most cover a resource of the [probes](super::probes), and some miss one narrowly.
 #[rustfmt::skip]

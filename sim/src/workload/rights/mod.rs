@@ -1,8 +1,7 @@
 //! An administrator [changes](edits) a user again and again. After each change the user [tries](probes) requests at any
-//! member and on both protocols, and gets exactly what the [`model`] allows.
+//! member and on both protocols, and gets exactly what the [model](super::generated::model::rights) allows.
 
 mod edits;
-mod model;
 mod probes;
 mod waiting;
 
@@ -13,8 +12,10 @@ use metaq::env::Credentials;
 use metaq::proto::message::properties::{PRODUCER_GROUP, TRANSACTION_PREPARED, UNIQ_KEY};
 use metaq::proto::remoting::{response, Command};
 
-use self::model::{Need, User};
 use self::probes::{Stored, GROUP, GRPC_CALLS, OTHER_TOPIC, TOPIC};
+use super::generated::model::rights::{Need, User};
+use super::generated::model::Model;
+use super::generated::read_back::{Modelled, Recorder};
 use crate::checkers::Violation;
 use crate::client::sdk::Sdk;
 use crate::client::{body_of, Remote};
@@ -49,6 +50,12 @@ pub(super) async fn prepare(stage: &Stage) -> Verdict {
 }
 
 pub(super) async fn run(stage: &Stage) -> Verdict {
+    let recorder = Recorder::new(stage, 0..stage.members.len(), Model::default());
+    recorder.watch(change_and_probe(stage, &recorder)).await?;
+    recorder.read_all_back().await
+}
+
+async fn change_and_probe(stage: &Stage, recorder: &Recorder) -> Verdict {
     let disk = stage.world.disk(stage.present_master(0));
     let [plain, half] =
         STORED.map(|number| disk.ledger().records.iter().rfind(|it| it.message == number).map_or(0, |it| it.position));
@@ -61,7 +68,7 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
         for _ in 0..ROUNDS {
             // The last change has to hold after whatever has happened since.
             trial.probe().await?;
-            trial.change().await;
+            trial.change(recorder).await;
             trial.probe().await?;
             let pause_ms = if stage.phase() == Phase::Faults { trial.random.below(2_000) } else { 0 };
             stage.world.sleep(Duration::from_millis(pause_ms)).await;
@@ -82,7 +89,7 @@ struct Trial<'a> {
 }
 
 impl Trial<'_> {
-    async fn change(&mut self) {
+    async fn change(&mut self, recorder: &Recorder) {
         let stage = self.stage;
         let world = &self.stage.world;
         let new = || User { name: format!("user-{}", world.next_message() % 10_000), ..User::default() };
@@ -91,7 +98,11 @@ impl Trial<'_> {
         // A master vouches only for the slaves that it knows, and forgets them when it restarts.
         let mut is_copied = stage.phase() == Phase::Settled;
         for broker in 0..stage.members.len() {
-            let Some(answer) = stage.ask_master(broker, request.clone()).await else { return };
+            let call = recorder.begin(broker);
+            recorder.with_model(|model| model.write_user(&call, broker, &user));
+            let answer = stage.ask_master(broker, request.clone()).await;
+            recorder.end(broker, call, answer.is_some());
+            let Some(answer) = answer else { return };
             is_copied &= answer.remark.is_none();
         }
         self.user = Some((user, is_copied));

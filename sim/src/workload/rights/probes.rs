@@ -6,11 +6,11 @@ use metaq::proto::message::system::{TIMER_TOPIC, TRANS_HALF_TOPIC};
 use metaq::proto::remoting::{own_request, request, Command};
 use serde_json::json;
 
-use super::model::{Need, SUPER_USER};
 use crate::client::body_of;
 use crate::client::sdk::Sdk;
 use crate::kit::requests::{self, Pop, Pull, SendMessage};
 use crate::kit::{calls, users};
+use crate::workload::generated::model::rights::{Need, SUPER_USER};
 
 pub(super) const TOPIC: &str = "vault";
 pub(super) const OTHER_TOPIC: &str = "lobby";

@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
-use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::{response, Command};
 
-use super::book::{Book, Queue, Records};
-use crate::client::Remote;
-use crate::kit::requests::Pull;
+use crate::checkers::Violation;
+use crate::client::{body_of, Remote};
+use crate::faults::REPEATED;
+use crate::kit::requests::{Pull, SendMessage};
 use crate::stage::Stage;
+use crate::workload::generated::model::archive::{records, Queue, Records};
+use crate::workload::generated::model::{Fact, Hold, Place, Sent, Values, NEVER};
+use crate::workload::generated::read_back::{Modelled, Recorder};
 use crate::world::NodeId;
 
 /// For what needs a healed bucket. A request that the outage has swallowed takes 10 s to fail, and a job pauses for 15 s.
@@ -50,22 +53,68 @@ impl Caller {
         self.call(request).await.filter(|answer| answer.code == response::SUCCESS)
     }
 
+    /// [`Caller::get`] for a request that writes these facts.
+    pub(super) async fn change(
+        &mut self,
+        recorder: &Recorder,
+        request: Command,
+        writes: &[(Fact, Values, Hold)],
+    ) -> Option<Command> {
+        let may_repeat = REPEATED.contains(&request.code) && self.stage.plan.has_fault("duplicate_requests");
+        let call = recorder.begin(0);
+        for (fact, values, hold) in writes.iter().cloned() {
+            recorder.with_model(|model| model.write(&call, fact, values, hold));
+        }
+        let answer = self.get(request).await;
+        recorder.end(0, call, answer.is_some());
+        if may_repeat {
+            recorder.with_model(|model| model.calls[call.id].ended = NEVER);
+        }
+        answer
+    }
+
+    /// Sends a new message, and returns its offset if it is acknowledged.
+    pub(super) async fn send(
+        &mut self,
+        recorder: &Recorder,
+        (topic, queue): Queue,
+        bytes: usize,
+    ) -> Result<Option<u64>, Violation> {
+        let message = self.stage.world.next_message();
+        let call = recorder.begin(0);
+        let sent = Sent { call: call.id, broker: Some(0), queue: Some(queue), ..Sent::default() };
+        recorder.with_model(|model| model.messages.insert((topic.name, message), sent.clone()));
+        let answer = self.get(SendMessage::new(topic.name, queue as i32).command(body_of(message, bytes))).await;
+        let call = recorder.end(0, call, answer.is_some());
+        let Some(answer) = answer else { return Ok(None) };
+
+        let id = answer.ext("msgId").unwrap_or_default();
+        let position = u64::from_str_radix(&id[id.len() - 16..], 16).expect("an offset id ends in its position");
+        let offset = number(&answer, "queueOffset");
+        recorder.with_model(|model| {
+            model.messages.insert((topic.name, message), Sent { position: Some(position), ..sent });
+            model.saw_message(&call, topic.name, message, Place { broker: 0, queue, offset })
+        })?;
+        Ok(Some(offset))
+    }
+
     /// All that a queue has, from offset 0 on.
-    pub(super) async fn read_all(&mut self, book: &Book, (topic, id): Queue) -> Result<Records, String> {
+    pub(super) async fn read_all(&mut self, recorder: &Recorder, (topic, id): Queue) -> Result<Records, String> {
         let mut all = Records::new();
         let mut from = 0;
         let deadline = self.stage.world.now() + PATIENCE;
         loop {
-            let answer = self.call(Pull::new("readers", topic, id, from).command()).await;
+            let answer = self.call(Pull::new("readers", topic.name, id, from).command()).await;
             match &answer {
                 Some(it) if [response::PULL_NOT_FOUND, response::TOPIC_NOT_EXIST].contains(&it.code) => return Ok(all),
                 Some(answer) if number(answer, "nextBeginOffset") > from => {
-                    all.extend(records(answer));
+                    all.extend(records(&answer.body));
                     from = number(answer, "nextBeginOffset");
                 }
                 _ if self.stage.world.now() > deadline => {
                     let said = answer.map(|answer| (answer.code, answer.remark));
-                    return Err(format!("{} cannot be read: {said:?}", book.words((topic, id), from)));
+                    let place = recorder.with_model(|model| model.place_in_words((topic, id), from));
+                    return Err(format!("{place} cannot be read: {said:?}"));
                 }
                 _ => self.stage.world.sleep(PAUSE).await,
             }
@@ -76,8 +125,4 @@ impl Caller {
 /// 0 if the response lacks the field.
 pub(super) fn number(answer: &Command, field: &str) -> u64 {
     answer.ext(field).and_then(|text| text.parse().ok()).unwrap_or(0)
-}
-
-pub(super) fn records(answer: &Command) -> Records {
-    iterate(&answer.body, BodyCrc::Verify).flatten().map(|it| (it.queue_offset().0, it.bytes().to_vec())).collect()
 }

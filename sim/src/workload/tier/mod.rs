@@ -1,11 +1,9 @@
 //! All brokers have a bucket. A producer fills topics of the first one, and a consumer reads them from offset 0 again and again.
 //! At the end, backups are restored on other machines.
 
-mod book;
 mod caller;
 pub(crate) mod restores;
 
-use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -14,10 +12,12 @@ use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::{response, Command};
 
-use self::book::{Book, Queue, Sent};
-pub(crate) use self::book::{KEPT, SAME, STAYS};
 use self::caller::{number, Caller};
-pub(crate) use self::restores::{COMPLETE, RESTORED};
+pub(crate) use self::restores::COMPLETE;
+use super::generated::model::archive::{records, Queue};
+pub(crate) use super::generated::model::archive::{KEPT, RESTORED, SAME};
+use super::generated::model::{exactly, Fact, Hold, Model, Name, ABSENT};
+use super::generated::read_back::{Modelled, Recorder};
 use super::{Tiering, Work};
 use crate::checkers::Violation;
 use crate::client::{body_of, message_of};
@@ -29,12 +29,19 @@ use crate::sometimes;
 use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 
+/// INV-TIER-3.
+pub(crate) const STAYS: &str = "a failing bucket moves no offset";
+
 /// These outlive the run in the bucket. The group commits each offset of the first as soon as it is acknowledged.
-const YEARLY: [Queue; 2] = [("yearly", 0), ("yearly", 1)];
+const YEARLY: [Queue; 2] = [(named("yearly"), 0), (named("yearly"), 1)];
 /// It is deleted and created again.
-const RENEWED: Queue = ("renewed", 0);
+const RENEWED: Queue = (named("renewed"), 0);
 /// It expires with the local log.
-const HOURLY: Queue = ("hourly", 0);
+const HOURLY: Queue = (named("hourly"), 0);
+/// These get messages only before the run. Later the first is only in the bucket, and of the second only the length is left.
+const DORMANT: [Queue; 2] = [(named("dormant"), 0), (HOURLY.0, 1)];
+const TOPICS: [Name; 4] = [YEARLY[0].0, RENEWED.0, HOURLY.0, DORMANT[0].0];
+const YEAR_HOURS: i64 = 8_760;
 const GROUP: &str = "historians";
 /// With [`Tiering::Aging`], all clocks gain two hours so often.
 const AGE_EVERY: Duration = Duration::from_secs(4);
@@ -55,28 +62,46 @@ pub(crate) fn settings(plan: &Plan) -> String {
     )
 }
 
-fn make_topic(topic: &str, attributes: &str) -> Command {
-    let attributes = Some(attributes.into());
-    requests::put_topic(&UpdateAndCreateTopic { attributes, ..requests::topic_header(topic, 2) })
+const fn named(name: &'static str) -> Name {
+    Name { broker: 0, name }
+}
+
+/// With 0 `hours` it has the broker's retention.
+fn make_topic(topic: Name, hours: i64) -> Command {
+    let attributes = (hours > 0).then(|| format!("+reserve.time={hours}").into());
+    requests::put_topic(&UpdateAndCreateTopic { attributes, ..requests::topic_header(topic.name, 2) })
+}
+
+async fn set_retention(caller: &mut Caller, recorder: &Recorder, topic: Name, hours: i64) {
+    caller.change(recorder, make_topic(topic, hours), &[(Fact::Retention(topic), exactly(hours), Hold::Saved)]).await;
 }
 
 pub(super) async fn prepare(stage: &Stage) -> Verdict {
-    for topic in [YEARLY[0].0, RENEWED.0] {
-        stage.insist(0, make_topic(topic, "+reserve.time=8760")).await?;
+    let recorder = Recorder::new(stage, 0..1, Model::default());
+    for topic in TOPICS {
+        let hours = if topic == HOURLY.0 { 0 } else { YEAR_HOURS };
+        let call = recorder.begin(0);
+        recorder.with_model(|model| model.write(&call, Fact::Retention(topic), exactly(hours), Hold::Saved));
+        stage.insist(0, make_topic(topic, hours)).await?;
+        recorder.end(0, call, true);
     }
-    stage.insist(0, make_topic(HOURLY.0, "")).await?;
     stage.insist(0, requests::make_group(GROUP)).await?;
     // The workload `retention` lets these leave the local log.
     let mut caller = Caller::of_master(stage);
-    for (topic, id) in [YEARLY; 8].concat() {
-        caller.call(SendMessage::new(topic, id as i32).command(body_of(stage.world.next_message(), 1_500))).await;
+    for queue in [DORMANT; 2].concat() {
+        caller.send(&recorder, queue, 20).await?;
     }
+    for queue in [YEARLY; 8].concat() {
+        caller.send(&recorder, queue, 1_500).await?;
+    }
+    stage.progress().tier = recorder.into_model();
     Ok(())
 }
 
 pub(super) async fn run(stage: &Stage, tiering: Tiering) -> Verdict {
     let world = &stage.world;
-    let book = RefCell::<Book>::default();
+    let model = std::mem::take(&mut stage.progress().tier);
+    let recorder = &Recorder::new(stage, 0..1, model);
     let until = world.began() + Duration::from_millis(stage.plan.rest_ms);
     if tiering == Tiering::Aging {
         leave_owed(stage).await;
@@ -87,27 +112,42 @@ pub(super) async fn run(stage: &Stage, tiering: Tiering) -> Verdict {
             world.nodes_by_name().into_values().for_each(|node| world.shift_clock(node, AGE_MS));
         }
     };
-    let ((), read, (), ()) =
-        join4(produce(stage, &book, until), consume(stage, &book), age, shorten(stage, tiering)).await;
-    read?;
-    let mut book = book.into_inner();
+    let work = join4(produce(recorder, until), consume(recorder), age, shorten(recorder, tiering));
+    let (sent, read, (), ()) = recorder.watch(work).await;
+    let skipped = sent.and(read)?;
     let mut caller = Caller::of_master(stage);
-    for queue in YEARLY.into_iter().chain(book.knows_renewed.then_some(RENEWED)) {
-        let records = caller.read_all(&book, queue).await.map_err(|finding| Violation::new(KEPT, finding))?;
-        book.on_last_reading(queue, records)?;
+    read_queues(&mut caller, recorder).await?;
+    // Only now is it known that the message was not lost.
+    if let Some(place) = skipped {
+        return Err(Violation::new(STAYS, format!("a reader was moved past {place}")));
     }
-    book.nothing_was_skipped()?;
     if tiering == Tiering::Aging {
-        pop_all(stage, &mut caller, &book).await?;
+        pop_all(&mut caller, recorder).await?;
     }
     if let Some(finding) = world.bucket().seen().wrong_upload {
         return Err(Violation::new(SAME, finding));
     }
     sometimes!(tiering == Tiering::Unreachable, "brokers served without ever reaching their bucket");
     match tiering {
-        Tiering::Unreachable => Ok(()),
-        _ => restores::judge(stage, &mut caller, &book).await,
+        Tiering::Unreachable => recorder.read_all_back().await,
+        _ => restores::judge(&mut caller, recorder).await,
     }
+}
+
+/// Those that surely outlive the run.
+async fn read_queues(caller: &mut Caller, recorder: &Recorder) -> Verdict {
+    let look = recorder.look_at(0);
+    let is_renewed = recorder.with_model(|it| it.is_surely(&Fact::Retention(RENEWED.0), &exactly(YEAR_HOURS), &look));
+    for queue in YEARLY.into_iter().chain([DORMANT[0]]).chain(is_renewed.then_some(RENEWED)) {
+        let call = recorder.begin(0);
+        let records = caller.read_all(recorder, queue).await.map_err(|finding| Violation::new(KEPT, finding))?;
+        let call = recorder.end(0, call, true);
+        recorder.with_model(|model| {
+            model.saw_queue(&recorder.look_at(0), queue, &records, u64::MAX)?;
+            model.saw_records(&call, queue, &records)
+        })?;
+    }
+    Ok(())
 }
 
 /// Their segments expire while they wait. The ledger sees whether they are moved on first.
@@ -120,7 +160,8 @@ async fn leave_owed(stage: &Stage) {
 }
 
 /// INV-TIER-7: less than a day passes in a run, so the topic has to stay whole. The bucket has to know it first.
-async fn shorten(stage: &Stage, tiering: Tiering) {
+async fn shorten(recorder: &Recorder, tiering: Tiering) {
+    let stage = recorder.stage();
     if tiering != Tiering::Aging || stage.world.random("shortening").chance(500) {
         return;
     }
@@ -131,10 +172,11 @@ async fn shorten(stage: &Stage, tiering: Tiering) {
             return;
         }
     }
-    caller.call(make_topic(YEARLY[0].0, "+reserve.time=1")).await;
+    set_retention(&mut caller, recorder, YEARLY[0].0, 1).await;
 }
 
-async fn produce(stage: &Stage, book: &RefCell<Book>, until: Duration) {
+async fn produce(recorder: &Recorder, until: Duration) -> Verdict {
+    let stage = recorder.stage();
     let world = &stage.world;
     let mut caller = Caller::of_master(stage);
     let mut random = stage.world.random("tier sends");
@@ -142,33 +184,33 @@ async fn produce(stage: &Stage, book: &RefCell<Book>, until: Duration) {
     while world.now() < until {
         world.sleep(Duration::from_millis(random.between(20, 200))).await;
         if renews_at.take_if(|at| world.now() > *at).is_some() {
-            renew(&mut caller, book).await;
+            renew(&mut caller, recorder).await;
         }
         let queue = *random.pick(&[YEARLY[0], YEARLY[0], YEARLY[1], RENEWED, HOURLY]);
-        let message = world.next_message();
-        let body = body_of(message, random.between(20, 2_000) as usize);
-        let Some(answer) = caller.get(SendMessage::new(queue.0, queue.1 as i32).command(body)).await else { continue };
-        let id = answer.ext("msgId").unwrap_or_default();
-        let position = u64::from_str_radix(&id[id.len() - 16..], 16).expect("an offset id ends in its position");
-        let offset = number(&answer, "queueOffset");
-        book.borrow_mut().sent.insert((queue, offset), Sent { message, position });
-        if queue == YEARLY[0] {
-            caller.call(requests::commit(GROUP, queue.0, queue.1, offset + 1)).await;
+        let offset = caller.send(recorder, queue, random.between(20, 2_000) as usize).await?;
+        if let Some(offset) = offset.filter(|_| queue == YEARLY[0]) {
+            let (topic, id) = queue;
+            let write = (Fact::Offset(named(GROUP), topic.name, id), exactly(offset + 1), Hold::Lazy);
+            caller.change(recorder, requests::commit(GROUP, topic.name, id, offset + 1), &[write]).await;
         }
+    }
+    Ok(())
+}
+
+async fn renew(caller: &mut Caller, recorder: &Recorder) {
+    let topic = RENEWED.0;
+    // A send may create it again, without the attribute.
+    let writes =
+        [(Fact::Deletion(topic), exactly(ABSENT), Hold::Saved), (Fact::Retention(topic), ABSENT..=0, Hold::Saved)];
+    if caller.change(recorder, requests::delete_topic(topic.name), &writes).await.is_some() {
+        set_retention(caller, recorder, topic, YEAR_HOURS).await;
     }
 }
 
-/// A request without a response can still arrive, so nothing is known of the topic after one.
-async fn renew(caller: &mut Caller, book: &RefCell<Book>) {
-    let is_deleted = caller.get(requests::delete_topic(RENEWED.0)).await.is_some();
-    let is_known = is_deleted && caller.get(make_topic(RENEWED.0, "+reserve.time=8760")).await.is_some();
-    let Book { sent, deleted, knows_renewed, .. } = &mut *book.borrow_mut();
-    deleted.extend(sent.iter().filter(|((queue, _), _)| *queue == RENEWED).map(|(_, sent)| sent.message));
-    sent.retain(|(queue, _), _| *queue != RENEWED);
-    *knows_renewed = is_known;
-}
-
-async fn consume(stage: &Stage, book: &RefCell<Book>) -> Verdict {
+/// Returns the first place that a pull has passed without its message.
+async fn consume(recorder: &Recorder) -> Result<Option<String>, Violation> {
+    let stage = recorder.stage();
+    let mut skipped = None;
     let mut caller = Caller::of_master(stage);
     let mut random = stage.world.random("tier reads");
     let mut next = [0; 2];
@@ -177,13 +219,19 @@ async fn consume(stage: &Stage, book: &RefCell<Book>) -> Verdict {
         let which = random.below(2) as usize;
         let queue = YEARLY[which];
         let from = next[which];
-        let pull = Pull { most: random.between(1, 32) as u32, ..Pull::new("readers", queue.0, queue.1, from) };
+        let pull = Pull { most: random.between(1, 32) as u32, ..Pull::new("readers", queue.0.name, queue.1, from) };
+        let call = recorder.begin(0);
         let Some(answer) = caller.call(pull.command()).await else { continue };
+        let call = recorder.end(0, call, true);
         next[which] = match answer.code {
             response::PULL_NOT_FOUND => 0,
             response::SUCCESS | response::PULL_OFFSET_MOVED | response::PULL_RETRY_IMMEDIATELY => {
                 let next = number(&answer, "nextBeginOffset");
-                book.borrow_mut().on_pull(queue, from..next, caller::records(&answer))?;
+                let records = records(&answer.body);
+                recorder.with_model(|model| model.saw_records(&call, queue, &records))?;
+                if let Some(offset) = (from..next).find(|offset| !records.contains_key(offset)) {
+                    skipped.get_or_insert_with(|| recorder.with_model(|model| model.place_in_words(queue, offset)));
+                }
                 next
             }
             code => {
@@ -192,19 +240,20 @@ async fn consume(stage: &Stage, book: &RefCell<Book>) -> Verdict {
             }
         };
     }
-    Ok(())
+    Ok(skipped)
 }
 
 /// A new POP group begins in the bucket.
-async fn pop_all(stage: &Stage, caller: &mut Caller, book: &Book) -> Verdict {
-    let owed = book.sent.iter().filter(|((queue, _), _)| YEARLY.contains(queue)).map(|(_, sent)| sent.message);
-    let mut owed = owed.collect::<BTreeSet<_>>();
+async fn pop_all(caller: &mut Caller, recorder: &Recorder) -> Verdict {
+    let stage = recorder.stage();
+    let look = recorder.look_at(0);
+    let mut owed = recorder.with_model(|model| BTreeSet::from_iter(model.owed(YEARLY[0].0, &look).map(|it| it.0)));
     let deadline = stage.world.now() + caller::PATIENCE;
     while let Some(message) = owed.first() {
         if stage.world.now() > deadline {
             return Err(Violation::new(KEPT, format!("a new POP group does not get #{message}")));
         }
-        let pop = Pop { poll_ms: 1_000, ..Pop::new("poppers", YEARLY[0].0, 600_000) };
+        let pop = Pop { poll_ms: 1_000, ..Pop::new("poppers", YEARLY[0].0.name, 600_000) };
         let body = caller.get(pop.command()).await.map(|answer| answer.body).unwrap_or_default();
         for message in iterate(&body, BodyCrc::Verify).flatten().filter_map(|record| message_of(&record).ok()) {
             owed.remove(&message);

@@ -13,25 +13,30 @@ use metaq::proto::remoting::{own_request, Command};
 use metaq::{Backups, FoundBackup};
 use serde_json::Value;
 
-use super::book::Book;
 use super::caller::{Caller, PATIENCE};
-use super::{GROUP, YEARLY};
+use super::{DORMANT, GROUP, RESTORED, TOPICS, YEARLY};
 use crate::bucket::{Content, Seen};
 use crate::checkers::Violation;
+use crate::client::Remote;
 use crate::cluster::{BROKER_PORT, STOP_LIMIT, STORE};
 use crate::scenarios::Verdict;
 use crate::stage::Stage;
+use crate::workload::generated::model::archive::as_restored;
+use crate::workload::generated::model::{Call, Reading, Server};
+use crate::workload::generated::read_back::{read_back, Modelled, Recorder};
 use crate::world::{Life, NodeId};
 use crate::{security, sometimes};
 
 /// INV-TIER-4. It is asked of the newest backup, and of the oldest that a broker deletes later. Others may be orphans.
 pub(crate) const COMPLETE: &str = "a kept backup has all its objects";
-/// INV-TIER-5.
-pub(crate) const RESTORED: &str = "a backup restores all up to its end, and no offset beyond";
 
 /// Takes the bucket as it was right after some deletions, and as it is after a last flush.
-pub(super) async fn judge(stage: &Stage, master: &mut Caller, book: &Book) -> Verdict {
+pub(super) async fn judge(master: &mut Caller, recorder: &Recorder) -> Verdict {
+    let stage = recorder.stage();
+    let (read, before) = recorder.read_master_back(0).await?;
     flush(stage, master).await?;
+    let last = recorder.look_at(0);
+    let flushed = Call { answered: last.answered, master: read.master.filter(|_| read.master == last.master), ..read };
     let seen = stage.world.bucket().seen();
     let mut machines = 0;
     for (content, is_last) in seen.samples.iter().map(|it| (it, false)).chain([(&seen.content, true)]) {
@@ -47,8 +52,12 @@ pub(super) async fn judge(stage: &Stage, master: &mut Caller, book: &Book) -> Ve
         for backup in oldest.into_iter().chain([newest]) {
             machines += 1;
             let node = stage.world.add_node(&format!("restored-{machines}"));
-            let end = if is_last && backup.name() == newest.name() { u64::MAX } else { backup.end };
-            let verdict = restore(stage, node, (content, backup), book, end).await;
+            let is_flushed = is_last && backup.name() == newest.name();
+            let end = if is_flushed { u64::MAX } else { backup.end };
+            let verdict = restore(recorder, node, (content, backup), end).await.and_then(|reading| match is_flushed {
+                true => recorder.with_model(|model| model.saw_flushed_backup(&flushed, &before, &reading)),
+                false => Ok(()),
+            });
             verdict.map_err(|it| Violation::new(it.checker, format!("backup {}: {}", backup.name(), it.finding)))?;
             sometimes!(backup.start > 0, "a restored broker read its backlog from the bucket");
         }
@@ -99,19 +108,32 @@ fn settings(stage: &Stage) -> BrokerSettings {
 }
 
 /// The store has to have what was acknowledged below the log position `end`.
-async fn restore(stage: &Stage, node: NodeId, backup: (&Content, &FoundBackup), book: &Book, end: u64) -> Verdict {
+async fn restore(
+    recorder: &Recorder,
+    node: NodeId,
+    backup: (&Content, &FoundBackup),
+    end: u64,
+) -> Result<Reading, Violation> {
+    let stage = recorder.stage();
     let restored = Restored::start(stage, node, backup).await?;
+    let reading = restored.read_back(stage).await?;
+    let look = recorder.look_at(0);
+    recorder.with_model(|model| model.saw_backup(&look, &reading, &TOPICS, end))?;
     let mut caller = Caller::of(stage, node);
-    for queue in YEARLY {
-        let records = caller.read_all(book, queue).await.map_err(|finding| Violation::new(COMPLETE, finding))?;
-        book.has_all(queue, &records, end).map_err(|finding| Violation::new(RESTORED, finding))?;
-        book.on_copy(queue, &records)?;
+    for queue in YEARLY.into_iter().chain([DORMANT[0]]) {
+        let call = recorder.begin(0);
+        let records = caller.read_all(recorder, queue).await.map_err(|finding| Violation::new(COMPLETE, finding))?;
+        let call = recorder.end(0, call, true);
+        recorder.with_model(|model| {
+            model.saw_queue(&look, queue, &records, end).map_err(as_restored)?;
+            model.saw_records(&call, queue, &records)
+        })?;
         let committed = restored.committed;
         if queue == YEARLY[0] && committed > records.len() as u64 {
             return Err(Violation::new(RESTORED, format!("the group is at {committed} of {}", records.len())));
         }
     }
-    restored.stop().await
+    restored.stop().await.map(|()| reading)
 }
 
 /// Restores the first broker's newest backup on a new machine.
@@ -166,6 +188,12 @@ impl Restored {
         }
     }
 
+    pub(crate) async fn read_back(&self, stage: &Stage) -> Result<Reading, Violation> {
+        let mut remote = Remote::new(stage.world.env(stage.clients.admin), stage.address(self.node));
+        let reading = read_back(&mut remote, Server::Restored(0)).await;
+        reading.map_err(|why| Violation::new(RESTORED, format!("the restored broker cannot be read back: {why}")))
+    }
+
     pub(crate) async fn stop(self) -> Verdict {
         drop(self.stop);
         self.process.await.expect("no fault reaches this machine").map_err(failed(RESTORED))
@@ -176,7 +204,7 @@ impl Restored {
 fn committed(file: &[u8]) -> u64 {
     let file = serde_json::from_slice::<Value>(file).expect("a store has this file");
     let (topic, id) = YEARLY[0];
-    file["offsetTable"][format!("{topic}@{GROUP}")][id.to_string()].as_u64().unwrap_or(0)
+    file["offsetTable"][format!("{}@{GROUP}", topic.name)][id.to_string()].as_u64().unwrap_or(0)
 }
 
 fn failed(checker: &'static str) -> impl Fn(anyhow::Error) -> Violation {

@@ -8,7 +8,7 @@ use super::{Call, Model};
 pub(crate) const RECORDED: &str = "the record has every acknowledged change";
 
 /// A change that was acknowledged as recorded.
-pub(in super::super) struct Change {
+pub(crate) struct Change {
     pub call: usize,
     pub broker: usize,
     pub request: &'static str,

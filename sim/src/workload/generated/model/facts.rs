@@ -16,27 +16,31 @@ pub(crate) const FACTS: &str = "a response shows the last acknowledged change, o
 pub(crate) const VALID: &str = "exactly the invalid requests are refused";
 
 /// The value of a fact that was never written, or is deleted.
-pub(in super::super) const ABSENT: i64 = -1;
-pub(in super::super) const PRESENT: Values = 0..=i64::MAX;
-pub(in super::super) const ANY: Values = ABSENT..=i64::MAX;
+pub(crate) const ABSENT: i64 = -1;
+pub(crate) const PRESENT: Values = 0..=i64::MAX;
+pub(crate) const ANY: Values = ABSENT..=i64::MAX;
 /// A broker drops a member after 120 s without a heartbeat.
 const MEMBERSHIP: Duration = Duration::from_secs(100);
 
 /// One of these values.
-pub(in super::super) type Values = RangeInclusive<i64>;
+pub(crate) type Values = RangeInclusive<i64>;
 
-pub(in super::super) fn exactly(value: impl TryInto<i64>) -> Values {
+pub(crate) fn exactly(value: impl TryInto<i64>) -> Values {
     let value = value.try_into().unwrap_or(i64::MAX);
     value..=value
 }
 
 /// Those that are true or false have the values 1 and 0.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in super::super) enum Fact {
+pub(crate) enum Fact {
     /// How many a topic has.
     Queues(Name),
     RefusesSends(Name),
     RefusesReads(Name),
+    /// A topic's `reserve.time`; 0 without that attribute.
+    Retention(Name),
+    /// The checksum of the record at this queue and offset. The first read writes it.
+    Record(Name, u32, u64),
     /// Each write drops the topic's messages.
     Deletion(Name),
     /// A group's `retryMaxTimes`.
@@ -70,13 +74,15 @@ pub(in super::super) enum Fact {
     Right(Name),
     /// That user's send rate at a broker.
     SendRate(usize),
+    /// Which of [`Model::users`] a broker has under this name.
+    User(usize, String),
     /// The one key-value entry of this NameServer's machine.
     Entry(NodeId),
 }
 
 /// How long an acknowledged write holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in super::super) enum Hold {
+pub(crate) enum Hold {
     /// It may not have happened.
     Perhaps,
     /// A send has created the topic, if that was deleted before.
@@ -106,7 +112,17 @@ impl Model {
         self.facts.get_mut(fact).into_iter().for_each(|writes| writes.retain(|write| write.call != call.id));
     }
 
-    /// The facts that were ever written.
+    /// A fact is read back from now on, also if nobody writes it.
+    pub fn declare(&mut self, fact: Fact) {
+        self.facts.entry(fact).or_default();
+    }
+
+    /// Whether a write of the fact was ever refused.
+    pub(super) fn was_refused(&self, fact: &Fact) -> bool {
+        self.facts.get(fact).into_iter().flatten().any(|write| self.calls[write.call].outcome == Outcome::Refused)
+    }
+
+    /// The facts that were ever written or declared.
     pub fn facts(&self) -> impl Iterator<Item = &Fact> {
         self.facts.keys()
     }
@@ -211,6 +227,7 @@ fn default_of(fact: &Fact) -> Option<i64> {
         Fact::Retries(_) => Some(DEFAULT_RETRIES),
         // A queue that is added gives its topic's groups the offset 0.
         Fact::Offset(..) | Fact::IsDisabled(_) | Fact::IsBanned(..) | Fact::Pops(..) | Fact::Right(_) => Some(0),
+        Fact::IsDrained(_) => Some(0),
         _ => None,
     }
 }

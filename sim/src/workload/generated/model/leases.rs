@@ -12,15 +12,15 @@ pub(crate) const LEASES: &str = "a POP message comes again only when its lease i
 /// INV-ORD-1. A refusal is judged only until the first loss of a master.
 pub(crate) const LOCKS: &str = "a lock is granted exactly if no other client may hold it";
 
-pub(in super::super) const DEFAULT_RETRIES: i64 = 16;
+pub(crate) const DEFAULT_RETRIES: i64 = 16;
 /// A deadline that one master's clock fixed comes this much sooner by another's.
 const CLOCKS_DIFFER: Duration = Duration::from_secs(1);
 /// A client trusts a lock for so long, and a broker keeps it for twice as long.
-const LOCK_TRUST: Duration = Duration::from_secs(30);
+pub(super) const LOCK_TRUST: Duration = Duration::from_secs(30);
 
 /// One message in the response to a receive.
 #[derive(Clone, Debug)]
-pub(in super::super) struct Delivery {
+pub(crate) struct Delivery {
     pub call: Call,
     pub group: Name,
     pub topic: &'static str,

@@ -27,14 +27,14 @@ pub(in super::super) fn tag_of(message: Message) -> &'static str {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in super::super) struct Place {
+pub(crate) struct Place {
     pub broker: usize,
     pub queue: u32,
     pub offset: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in super::super) enum Kind {
+pub(crate) enum Kind {
     #[default]
     Plain,
     /// Its producer sends it again after a failure.
@@ -49,7 +49,7 @@ pub(in super::super) enum Kind {
 
 /// A message that was sent.
 #[derive(Clone, Debug, Default)]
-pub(in super::super) struct Sent {
+pub(crate) struct Sent {
     pub call: usize,
     pub kind: Kind,
     /// `None` if the client has left the choice to others.
@@ -65,7 +65,7 @@ pub(in super::super) struct Sent {
 }
 
 /// The response to a pull.
-pub(in super::super) struct Pulled {
+pub(crate) struct Pulled {
     pub queue: u32,
     /// The offsets that it has passed. It ends at `u64::MAX` if the broker said that there is no more.
     pub passed: std::ops::Range<u64>,

@@ -9,12 +9,23 @@
 //! - [`leases`]: POP deliveries and queue locks
 //! - [`lite`]: what lite groups are given
 //! - [`changes`]: the record of changes
+//! - [`rights`]: what a user may do
+//! - [`archive`]: the bucket, and restored backups
+//! - [`replica_groups`]: commands for the whole cluster
+//! - [`reading`] and [`shown`]: all that a server shows, and where each fact is in that
 
+pub(crate) mod archive;
 mod changes;
 mod facts;
 mod leases;
 mod lite;
 mod messages;
+mod reading;
+#[cfg(test)]
+mod reading_tests;
+mod replica_groups;
+pub(crate) mod rights;
+mod shown;
 mod starts;
 #[cfg(test)]
 mod tests;
@@ -25,22 +36,24 @@ use std::time::Duration;
 pub(super) use self::changes::Change;
 pub(crate) use self::changes::RECORDED;
 use self::facts::Write;
-pub(super) use self::facts::{exactly, Fact, Hold, Values, ABSENT, ANY, PRESENT};
+pub(crate) use self::facts::{exactly, Fact, Hold, Values, ABSENT, ANY, PRESENT};
 pub(crate) use self::facts::{FACTS, VALID};
-pub(super) use self::leases::{Delivery, DEFAULT_RETRIES};
+pub(crate) use self::leases::{Delivery, DEFAULT_RETRIES};
 pub(crate) use self::leases::{LEASES, LOCKS};
 pub(crate) use self::lite::{CHOSEN, IN_TURN};
-pub(super) use self::messages::{tag_of, Kind, Place, Pulled, Sent};
-pub(crate) use self::messages::{KEPT, SHOWN, TOLD};
+pub(super) use self::messages::{tag_of, Kind, Pulled};
+pub(crate) use self::messages::{Place, Sent, KEPT, SHOWN, TOLD};
+pub(crate) use self::reading::{items, Reading, Server, Table, UNCHANGED};
+pub(crate) use self::replica_groups::Edit;
 pub(crate) use self::starts::BEGUN;
 use crate::history::Message;
 
 /// A time that never comes.
-pub(super) const NEVER: Duration = Duration::MAX;
+pub(crate) const NEVER: Duration = Duration::MAX;
 
 /// A topic or a consumer group at one broker.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Name {
+pub(crate) struct Name {
     pub broker: usize,
     pub name: &'static str,
 }
@@ -53,7 +66,7 @@ impl std::fmt::Debug for Name {
 
 /// What a client knows of a request's effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub(crate) enum Outcome {
     /// It is under way, or has failed in a way that says nothing.
     Unknown,
     Done,
@@ -63,7 +76,7 @@ pub(super) enum Outcome {
 
 /// One request.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Call {
+pub(crate) struct Call {
     /// Its place in [`Model::calls`].
     pub id: usize,
     pub asked: Duration,
@@ -80,6 +93,20 @@ pub(super) struct Call {
 }
 
 impl Call {
+    /// What a read at a master would know now, without a request.
+    pub fn look(now: Duration, master: Option<u64>, calm_since: Option<Duration>) -> Call {
+        Call {
+            id: usize::MAX,
+            asked: now,
+            answered: now,
+            ended: now,
+            outcome: Outcome::Done,
+            master: master.or(Some(u64::MAX)),
+            calm_since,
+            is_saved: false,
+        }
+    }
+
     /// The response shows the state of some moment between this time and [`Call::answered`].
     pub fn shows_from(&self) -> Duration {
         if self.master.is_some() {
@@ -92,11 +119,13 @@ impl Call {
 
 /// All that clients have asked and seen.
 #[derive(Default)]
-pub(super) struct Model {
+pub(crate) struct Model {
     pub calls: Vec<Call>,
     facts: BTreeMap<Fact, Vec<Write>>,
     /// By the name of their topic. A message that is sent back has a second entry, under the retry topic.
     pub messages: BTreeMap<(&'static str, Message), Sent>,
+    /// Each state that a user was given.
+    users: Vec<rights::User>,
     pub deliveries: Vec<Delivery>,
     pub changes: Vec<Change>,
     /// A master has ended or was replaced.

@@ -66,7 +66,7 @@ pub async fn read_groups(c: &mut Client) -> Taken {
     read_all_groups(c).await
 }
 
-pub async fn read_all_groups(c: &mut Client) -> Taken {
+async fn read_all_groups(c: &mut Client) -> Taken {
     let (call, answer) = c.ask(Intent::new(), Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await?;
     let table = body::<SubscriptionGroupWrapper>(&answer)?.subscription_group_table;
     Ok(GROUPS.into_iter().try_for_each(|name| saw_group(c, &call, Name { name, ..c.topic }, table.get(name)))?)

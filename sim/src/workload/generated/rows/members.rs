@@ -17,7 +17,7 @@ use crate::manual::RECOVERY;
 use crate::plan::broker_name;
 
 pub const MEMBERS: &str = "members";
-const LOCKERS: &str = "lockers";
+pub const LOCKERS: &str = "lockers";
 /// The group of gRPC's clients that only come and go.
 pub const VISITORS: &str = "visitors";
 /// A broker has noticed a closed connection after so long.

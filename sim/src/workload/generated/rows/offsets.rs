@@ -54,7 +54,7 @@ pub async fn read_offsets(c: &mut Client) -> Taken {
     query(c, group, queue).await.map(drop)
 }
 
-pub async fn read_all_offsets(c: &mut Client) -> Taken {
+async fn read_all_offsets(c: &mut Client) -> Taken {
     let (call, answer) = c.ask(Intent::new(), Command::request(request::GET_ALL_CONSUMER_OFFSET)).await?;
     let table = body::<ConsumerOffsetSerializeWrapper>(&answer)?.offset_table;
     for (topic, queue) in c.run.topics(c.topic.broker).flat_map(|topic| (0..QUEUES).map(move |queue| (topic, queue))) {

@@ -14,6 +14,7 @@ use metaq::proto::remoting::{response, Command};
 use super::super::client::{Client, Stop, Taken, IN_TIME};
 use super::super::intent::{Intent, To};
 use super::super::model::{Call, Fact, Kind, Name, Outcome, ANY, KEPT, NEVER};
+use super::super::read_back::Modelled;
 use super::super::{LOOK_EVERY, QUEUES, TOPICS};
 use super::{body, lite, reading, POPPERS};
 use crate::checkers::Violation;
@@ -77,10 +78,15 @@ fn note_saved(c: &Client) {
 
 /// The master ends in any way that the layout promises to survive, and starts again.
 pub async fn restart(c: &mut Client) -> Taken {
+    let plan = &c.run.stage.plan;
+    let survives_all = plan.failover.is_some() || plan.is_sync_flush();
+    let end = *c.dice.pick(&End::ALL[..if survives_all { 4 } else { 2 }]);
+    restart_after(c, end).await
+}
+
+pub async fn restart_after(c: &mut Client, end: End) -> Taken {
     disturb(c, async |c| {
         let stage = c.run.stage.clone();
-        let survives_all = stage.plan.failover.is_some() || stage.plan.is_sync_flush();
-        let end = *c.dice.pick(&End::ALL[..if survives_all { 4 } else { 2 }]);
         let machine = stage.world.name(stage.present_master(c.topic.broker));
         let down_us = c.dice.between(1, 2_000_000);
         let outage = Fault::Outage(OutageFault::Outage { machine, end, disk: DiskFate::Kept, down_us });
@@ -244,12 +250,15 @@ pub async fn restore(c: &mut Client) -> Taken {
     }
     operate(c, async |c| {
         c.topic.broker = 0;
+        let (_, before) = c.run.read_master_back(0).await?;
         let (flush, _) = c.command(Intent::new(), "tier flush", "").await?;
         c.run.shared().has_restored = true;
         let stage = c.run.stage.clone();
         let restored = tier::restores::start_newest(&stage).await?;
         let mut remote = Remote::new(stage.world.env(c.node), stage.address(restored.node));
         let read = Call { answered: c.now(), ..flush };
+        let reading = restored.read_back(&stage).await?;
+        c.model(|model| model.saw_flushed_backup(&read, &before, &reading))?;
         for topic in c.run.topics(0).chain([Name { broker: 0, name: lite::PARENT }]) {
             let found = match topic.name {
                 lite::PARENT => read_restored_names(&mut remote).await?,

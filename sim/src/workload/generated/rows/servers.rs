@@ -15,6 +15,9 @@ use crate::world::NodeId;
 /// No run comes near any of its values here.
 pub const SETTING: &str = "popOpenMax";
 pub const SETTING_BASE: i64 = 700_000;
+/// The one key-value entry of each NameServer.
+pub const NAMESPACE: &str = "generated";
+pub const ENTRY: &str = "key";
 
 /// What a machine has saved is gone with its disk.
 pub fn is_damaged(c: &Client, node: NodeId) -> bool {
@@ -88,7 +91,7 @@ pub async fn entry(c: &mut Client) -> Taken {
     let node = c.run.stage.controllers[index];
     let fact = Fact::Entry(node);
     let intent = Intent::new().to(To::NameServer(index));
-    let about = |code| Command::request(code).with("namespace", "generated").with("key", "key");
+    let about = |code| Command::request(code).with("namespace", NAMESPACE).with("key", ENTRY);
     match c.dice.below(5) {
         0 => c.ask(intent.sets(fact, ABSENT), about(request::DELETE_KV_CONFIG)).await.map(drop),
         1 | 2 => {

@@ -1,10 +1,16 @@
 //! What docs/access-control.md says a user may do. It shares no code with the product.
 
+use std::collections::BTreeSet;
+
 use serde_json::{json, Value};
+
+use super::{exactly, items, Call, Fact, Hold, Model, FACTS};
+use crate::checkers::Violation;
+use crate::scenarios::Verdict;
 
 /// An entry of a policy.
 #[derive(Clone, Debug)]
-pub(super) struct Entry {
+pub(crate) struct Entry {
     pub is_custom: bool,
     pub resource: &'static str,
     pub actions: &'static [&'static str],
@@ -14,13 +20,13 @@ pub(super) struct Entry {
 }
 
 /// One of these actions on a resource.
-pub(super) type Need = (&'static [&'static str], &'static str);
+pub(crate) type Need = (&'static [&'static str], &'static str);
 
 /// No entry grants this.
-pub(super) const SUPER_USER: Need = (&[], "");
+pub(crate) const SUPER_USER: Need = (&[], "");
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct User {
+pub(crate) struct User {
     pub name: String,
     /// The newest first.
     pub secrets: Vec<String>,
@@ -104,6 +110,49 @@ impl User {
             .filter(|entry| entry.matches(action, resource))
             .max_by_key(|entry| (entry.rank(), !entry.allows))
     }
+}
+
+impl Model {
+    /// Enters a change, after which a broker has this user. One without a secret is deleted.
+    pub fn write_user(&mut self, call: &Call, broker: usize, user: &User) {
+        self.write(call, Fact::User(broker, user.name.clone()), exactly(self.users.len()), Hold::Saved);
+        self.users.push(user.clone());
+    }
+
+    /// Users and policies are listed by two requests, so each may show another of the possible states.
+    pub(super) fn saw_user(&self, read: &Call, fact: &Fact, row: &Value) -> Verdict {
+        let state = |index: i64| self.users.get(usize::try_from(index).ok()?).filter(|user| !user.secrets.is_empty());
+        let states = Vec::from_iter(self.values(fact, read).iter().map(|index| state(*index.start())));
+        let status = row["userStatus"].as_str().map(|status| (status == "disable", row["rotating"] == true));
+        let has_status = |user: &Option<&User>| user.map(|it| (it.is_disabled, it.secrets.len() == 2)) == status;
+        let has_rules = |user: &Option<&User>| {
+            let policies = user.iter().flat_map(|user| &user.entries).map(Entry::to_policy).collect();
+            rules(&policies) == rules(&row["policies"])
+        };
+        match states.iter().any(has_status) && states.iter().any(has_rules) {
+            true => Ok(()),
+            false => Err(Violation::new(FACTS, format!("{fact:?} is {row}, and can only be one of {states:?}"))),
+        }
+    }
+}
+
+/// What a listed user's entry for exactly this resource decides.
+pub(super) fn allows(user: &Value, resource: &str) -> Option<bool> {
+    let mut entries = items(&user["policies"]).flat_map(|policy| items(&policy["entries"]));
+    entries.find(|entry| entry["resource"] == resource).map(|entry| entry["decision"] == "Allow")
+}
+
+/// One line for each action of each entry, so that order and grouping do not count.
+fn rules(policies: &Value) -> BTreeSet<String> {
+    let mut rules = BTreeSet::new();
+    for policy in items(policies) {
+        for entry in items(&policy["entries"]) {
+            let from = Vec::from_iter(items(&entry["sourceIps"]));
+            let rule = format!("{} {} {} {from:?}", policy["policyType"], entry["resource"], entry["decision"]);
+            rules.extend(items(&entry["actions"]).map(|action| format!("{rule} {action}")));
+        }
+    }
+    rules
 }
 
 #[cfg(test)]
