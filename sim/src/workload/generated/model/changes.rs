@@ -11,7 +11,7 @@ pub(crate) const RECORDED: &str = "the record has every acknowledged change";
 const CHANGES_TOPIC: &str = "rmq_sys_changes";
 
 /// A change that was acknowledged as recorded.
-pub(in super::super) struct Change {
+pub(crate) struct Change {
     pub call: usize,
     pub broker: usize,
     pub request: &'static str,
