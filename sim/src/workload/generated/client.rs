@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::intent::{Intent, To, REFUSALS};
 use super::model::{Call, Change, Model, Name, Outcome, NEVER, VALID};
-use super::read_back::master_process;
+use super::read_back::{master_process, Modelled};
 use super::{table, Run, Step, TOPICS};
 use crate::checkers::Violation;
 use crate::client::sdk::Sdk;
@@ -349,9 +349,7 @@ impl Client {
 
     /// Shows the model to `rule`.
     pub fn model<T>(&self, rule: impl FnOnce(&mut Model) -> T) -> T {
-        let model = &mut self.run.shared().model;
-        model.take_losses(self.run.stage.losses());
-        rule(model)
+        self.run.with_model(rule)
     }
 
     /// One of the candidates, and mostly one of the last.

@@ -187,7 +187,9 @@ impl Modelled for Run {
     }
 
     fn with_model<T>(&self, rule: impl FnOnce(&mut Model) -> T) -> T {
-        rule(&mut self.shared().model)
+        let model = &mut self.shared().model;
+        model.take_losses(self.stage.losses());
+        rule(model)
     }
 }
 

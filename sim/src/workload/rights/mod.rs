@@ -7,6 +7,7 @@ mod probes;
 mod waiting;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use metaq::env::Credentials;
@@ -62,8 +63,15 @@ async fn change_and_probe(stage: &Stage, recorder: &Recorder) -> Verdict {
         STORED.map(|number| disk.ledger().records.iter().rfind(|it| it.message == number).map_or(0, |it| it.position));
     let stored = Stored { plain, half };
     let random = stage.world.random("rights");
-    let mut trial =
-        Trial { stage, stored, probes: probes::remoting(stored), random, user: None, connections: BTreeMap::new() };
+    let mut trial = Trial {
+        stage,
+        stored,
+        probes: probes::remoting(stored),
+        random,
+        user: None,
+        changed: Range::default(),
+        connections: BTreeMap::new(),
+    };
     for phase in [Phase::Faults, Phase::Settled] {
         stage.reach(phase).await;
         for _ in 0..ROUNDS {
@@ -86,12 +94,26 @@ struct Trial<'a> {
     random: Stream,
     /// With whether every slave had its last change. One whose change has failed is given up: that may yet take effect.
     user: Option<(User, bool)>,
+    /// From the request of that user's first change to the response to its last.
+    changed: Range<Duration>,
     /// They stay open across changes.
     connections: BTreeMap<NodeId, (Remote, Sdk)>,
 }
 
 impl Trial<'_> {
+    /// Gives the user up if a forced election may have undone one of its changes.
+    fn forget_undone(&mut self) {
+        let losses = self.stage.losses();
+        if (0..self.stage.members.len()).any(|broker| losses.may_undo_change(broker, self.changed.clone())) {
+            self.user = None;
+        }
+    }
+
     async fn change(&mut self, recorder: &Recorder) {
+        self.forget_undone();
+        if self.user.is_none() {
+            self.changed.start = self.stage.world.now();
+        }
         let stage = self.stage;
         let world = &self.stage.world;
         let new = || User { name: format!("user-{}", world.next_message() % 10_000), ..User::default() };
@@ -107,11 +129,13 @@ impl Trial<'_> {
             let Some(answer) = answer else { return };
             is_copied &= answer.remark.is_none();
         }
+        self.changed.end = world.now();
         self.user = Some((user, is_copied));
     }
 
     async fn probe(&mut self) -> Verdict {
-        let Trial { stage, stored, probes, random, user: Some((user, is_copied)), connections } = self else {
+        self.forget_undone();
+        let Trial { stage, stored, probes, random, user: Some((user, is_copied)), connections, .. } = self else {
             return Ok(());
         };
         let world = &stage.world;
@@ -126,6 +150,9 @@ impl Trial<'_> {
         }
         let connect = || (Remote::new(world.env(admin), stage.address(member)), Sdk::new(world, admin, "", &[member]));
         let (remote, sdk) = connections.entry(member).or_insert_with(connect);
+        // Another record, which needs other rights, may lie where a lost one did.
+        let losses = stage.losses();
+        let is_stored_lost = STORED.into_iter().any(|message| losses.took(TOPIC, message));
         for turn in 0..24 {
             let is_wrong = user.secrets.is_empty() || random.chance(150);
             let secret = if is_wrong { &user.wrong_secret } else { random.pick(&user.secrets) };
@@ -133,10 +160,17 @@ impl Trial<'_> {
             let (what, needs, is_served) = if turn % 4 == 0 {
                 sdk.user = signer;
                 sdk.name = format!("prober-{}", random.draw());
-                let (name, needs, code) = probes::grpc(sdk, random.below(GRPC_CALLS), *stored).await;
+                let number = random.below(GRPC_CALLS);
+                if is_stored_lost && probes::GRPC_BY_POSITION.contains(&number) {
+                    continue;
+                }
+                let (name, needs, code) = probes::grpc(sdk, number, *stored).await;
                 (format!("{name} got {code:?}"), needs, code.and_then(probes::is_served))
             } else if stage.members[0].contains(&member) {
                 let (request, needs) = random.pick(probes);
+                if is_stored_lost && probes::BY_POSITION.contains(&request.code) {
+                    continue;
+                }
                 remote.user = signer;
                 let Ok(answer) = remote.call(request.clone(), CALL_LIMIT).await else { continue };
                 let is_clear = ![response::SYSTEM_ERROR, response::SYSTEM_BUSY].contains(&answer.code);

@@ -37,6 +37,10 @@ pub(super) struct Stored {
     pub half: u64,
 }
 
+/// The requests whose needs follow from a record that [`Stored`] names.
+pub(super) const BY_POSITION: [i32; 3] =
+    [request::VIEW_MESSAGE_BY_ID, request::CONSUMER_SEND_MSG_BACK, request::END_TRANSACTION];
+
 pub(super) fn remoting(Stored { plain, half }: Stored) -> Vec<(Command, Vec<Need>)> {
     let send = |topic| SendMessage::new(topic, 0);
     let pull = |topic| Pull { most: 1, ..Pull::new(GROUP, topic, 0, 0) }.command();
@@ -109,6 +113,8 @@ pub(super) fn remoting(Stored { plain, half }: Stored) -> Vec<(Command, Vec<Need
 }
 
 pub(super) const GRPC_CALLS: u64 = 12;
+/// [`BY_POSITION`] among those.
+pub(super) const GRPC_BY_POSITION: [u64; 2] = [4, 9];
 
 /// Makes the gRPC call of this number. Returns its name, its needs and the code of its response.
 pub(super) async fn grpc(sdk: &mut Sdk, number: u64, stored: Stored) -> (&'static str, &'static [Need], Option<i32>) {

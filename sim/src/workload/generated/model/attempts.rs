@@ -12,7 +12,7 @@ pub(super) const COUNTED: &str = "each delivery counts as one attempt, and nothi
 
 /// What a receive asks for.
 #[derive(Clone, Copy)]
-pub(in super::super) struct Source {
+pub(crate) struct Source {
     pub group: &'static str,
     pub topic: &'static str,
     /// It may go to any broker, and need not report that one has failed.

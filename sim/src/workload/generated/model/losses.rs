@@ -16,6 +16,10 @@ impl Model {
             return;
         }
         losses.0[self.losses.0.len()..].iter().for_each(|loss| self.lower_offsets(loss));
+        self.facts.retain(|fact, _| match *fact {
+            Fact::Record(topic, queue, offset) => !losses.took_offset(topic.broker, topic.name, queue, offset),
+            _ => true,
+        });
         self.losses = losses;
 
         let mut undone = BTreeSet::new();

@@ -26,6 +26,7 @@ impl Recorder {
     /// Enters a request to a broker's master before it is sent.
     pub fn begin(&self, broker: usize) -> Call {
         let call = self.with_model(|model| model.begin(self.stage.world.now()));
+        self.with_model(|model| model.brokers.insert(call.id, broker));
         Call { master: master_process(&self.stage, broker), calm_since: self.look_at(broker).calm_since, ..call }
     }
 
@@ -60,6 +61,8 @@ impl Modelled for Recorder {
     }
 
     fn with_model<T>(&self, rule: impl FnOnce(&mut Model) -> T) -> T {
-        rule(&mut self.model.borrow_mut())
+        let model = &mut *self.model.borrow_mut();
+        model.take_losses(self.stage.losses());
+        rule(model)
     }
 }
