@@ -18,6 +18,8 @@ use super::rows::servers::NAMESPACE;
 use crate::client::Remote;
 
 const CALL_LIMIT: Duration = Duration::from_secs(4);
+/// Requests in one write. They fit the smallest `inFlightBytesPerSession` that a plan draws.
+const AT_ONCE: usize = 6;
 /// Codes that say that there is nothing to show.
 const NOTHING: [i32; 3] = [response::TOPIC_NOT_EXIST, response::CONSUMER_NOT_ONLINE, response::QUERY_NOT_FOUND];
 
@@ -107,10 +109,11 @@ async fn read_ends(remote: &mut Remote, reading: &mut Reading) -> Result<(), Str
     Ok(())
 }
 
-/// Sends all requests in one write.
 async fn ask(remote: &mut Remote, requests: &mut [Command]) -> Result<Vec<Command>, String> {
     let mut answers = vec![None; requests.len()];
-    remote.call_all(requests, &mut answers, CALL_LIMIT).await.map_err(|error| format!("no response: {error}"))?;
+    for (requests, answers) in requests.chunks_mut(AT_ONCE).zip(answers.chunks_mut(AT_ONCE)) {
+        remote.call_all(requests, answers, CALL_LIMIT).await.map_err(|error| format!("no response: {error}"))?;
+    }
     let check = |(request, answer): (&Command, Command)| match answer.code {
         code if code == response::SUCCESS || NOTHING.contains(&code) => Ok(answer),
         code => Err(format!("request {} gets {code} {:?}", request.code, answer.remark)),
