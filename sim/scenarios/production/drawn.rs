@@ -47,8 +47,9 @@ pub const ALLOWED_LOSS: Scenario =
             bucket(d);
         }
         let at_us = random.between(2_000_000, 7_000_000);
-        if random.chance(600) {
-            d.draw("flushIntervalCommitLog", &[1_000, 3_000]);
+        if d.plan().seed % 2 == 1 {
+            // In some runs one disk keeps everything all the same.
+            d.draw("flushIntervalCommitLog", &[3_000, 10_000]);
             for member in d.plan().members_of(0) {
                 d.push(at_us, None, outage(member, End::PowerCut, DiskFate::Kept, random.between(1, 1_000_000)));
             }

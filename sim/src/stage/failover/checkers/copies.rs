@@ -15,6 +15,7 @@ use crate::exemptions::{Loss, LostRecord};
 use crate::history::{Event, Message, Place, Timed};
 use crate::ledger::Record;
 use crate::plan::broker_name;
+use crate::replicas::log_index::segments;
 use crate::replicas::parked_on;
 use crate::scenarios::Verdict;
 use crate::sometimes;
@@ -149,16 +150,29 @@ impl Stage {
 
     /// Bit rot is mended when it is found, so a disk that has it counts too. Nobody has to hold an expired record.
     pub(in crate::stage) fn holds(&self, node: NodeId, record: &Record) -> bool {
-        self.holds_intact(node, record) || self.world.disk(node).is_spoiled()
+        self.has_bytes(node, record) || self.world.disk(node).is_spoiled() || self.has_expired(node, record)
     }
 
-    fn holds_intact(&self, node: NodeId, record: &Record) -> bool {
+    /// Whether a record is gone, and not by retention, which takes only the oldest segments.
+    fn lacks(&self, node: NodeId, record: &Record) -> bool {
+        let is_deleted = || segments(&self.world.disk(node)).first().is_some_and(|oldest| record.position < *oldest);
+        !(self.has_bytes(node, record) || self.has_expired(node, record) && is_deleted())
+    }
+
+    fn has_bytes(&self, node: NodeId, record: &Record) -> bool {
         let disk = self.world.disk(node);
-        let has = if self.plan.is_sync_flush() { record.is_on_device(&disk) } else { record.is_cached(&disk) };
+        if self.plan.is_sync_flush() {
+            record.is_on_device(&disk)
+        } else {
+            record.is_cached(&disk)
+        }
+    }
+
+    fn has_expired(&self, node: NodeId, record: &Record) -> bool {
         // A member whose clock is ahead goes by the controllers' (INV-CLK-1).
         let now =
             self.world.env(node).clock.now().min(self.world.env(self.clients.admin).clock.now().plus(CLOCKS_DIFFER_MS));
-        has || record.has_expired(now, &self.clients.config)
+        record.has_expired(now, &self.clients.config)
     }
 
     /// Whether a fault has destroyed data that counts as held.
@@ -180,7 +194,7 @@ impl Stage {
         let mut lacked = BTreeMap::new();
         for node in &self.members[broker] {
             let records = self.world.disk(*node).ledger().records.clone();
-            for record in records.into_iter().filter(|record| !self.holds_intact(master, record)) {
+            for record in records.into_iter().filter(|record| self.lacks(master, record)) {
                 let first: &mut Record =
                     lacked.entry((key(&record), record.store_time)).or_insert_with(|| record.clone());
                 first.written_at = first.written_at.min(record.written_at);
@@ -188,8 +202,7 @@ impl Stage {
         }
         let mut lost = Vec::new();
         for ((key, _), record) in lacked {
-            let has_lost =
-                |node: &NodeId| !self.holds_intact(*node, &record) && self.has_lost_data(*node, record.written_at);
+            let has_lost = |node: &NodeId| self.lacks(*node, &record) && self.has_lost_data(*node, record.written_at);
             if !is_risk && !set.iter().all(has_lost) {
                 continue;
             }
