@@ -79,7 +79,7 @@ pub(super) async fn judge(c: &mut Client) -> Verdict {
     c.run.read_all_back().await?;
     try_out(c).await?;
     c.run.subscribers_get_all().await?;
-    if Setting::Alone.fits(&c.run.stage.plan, &c.run.script) && c.dice.chance(800) {
+    if Setting::Alone.fits(&c.run.stage.plan, &c.run.script) && c.dice.chance(900) {
         end_first_master(c).await?;
         await_due(c).await;
         try_out(c).await?;
@@ -102,11 +102,12 @@ pub(super) async fn judge(c: &mut Client) -> Verdict {
 
 async fn end_first_master(c: &mut Client) -> Verdict {
     c.topic.broker = 0;
-    if c.dice.chance(600) {
+    let has_failover = c.run.stage.plan.failover.is_some();
+    if c.dice.chance(if has_failover { 850 } else { 500 }) {
         return hand_over::changes_nothing(c).await;
     }
     // Controllers make waiting dear.
-    if c.run.stage.plan.failover.is_none() {
+    if !has_failover {
         c.sleep(operator::save_time(c) + super::LOOK_EVERY).await;
     }
     c.insist(operator::restart).await?;

@@ -83,8 +83,9 @@ impl Model {
         for (queue, end) in before.table(Table::Ends) {
             let topic = queue.split(' ').next().unwrap_or_default();
             let is_same = |table| before.get(table, topic) == restored.get(table, topic);
-            let own = restored.get(Table::Ends, queue);
-            if own.as_u64() < end.as_u64() && is_same(Table::Topics) && is_same(Table::Deletions) {
+            // Clients may resize a topic during either reading.
+            let Some(own) = restored.get(Table::Ends, queue).as_u64() else { continue };
+            if Some(own) < end.as_u64() && is_same(Table::Topics) && is_same(Table::Deletions) {
                 return Err(Violation::new(RESTORED, format!("queue `{queue}` ended at {end}, and now at {own}")));
             }
         }

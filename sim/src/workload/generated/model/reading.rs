@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::{Call, Model};
+use super::{Call, Fact, Model, Outcome};
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 use crate::world::NodeId;
 
-/// A row is exempt while a request without a response may still change it.
+/// A row is exempt if the outcome of a change to it is unknown. The model judges its facts.
 pub(crate) const UNCHANGED: &str = "a clean restart or a switch-over changes nothing that the API shows";
 
 /// The parts of a row's key are separated by spaces.
@@ -91,7 +91,11 @@ impl Reading {
 impl Model {
     /// A master has stopped in order or has handed over between two readings, while only consumers were at work.
     pub fn saw_hand_over(&self, (first, before): &(Call, Reading), (second, after): &(Call, Reading)) -> Verdict {
-        let unsettled = self.facts().filter(|fact| self.may_change(fact, first.asked, second.answered));
+        let is_open = |fact: &&Fact| {
+            let has_failed = self.writers(fact).last().is_some_and(|(call, _)| call.outcome == Outcome::Unknown);
+            has_failed || self.may_change(fact, first.asked, second.answered)
+        };
+        let unsettled = self.facts().filter(is_open);
         let unsettled = Vec::from_iter(unsettled.filter_map(|fact| before.server.row_of(fact)));
         for (table, key) in before.rows.keys().chain(after.rows.keys()).filter(|row| !unsettled.contains(row)) {
             let old = before.get(*table, key);

@@ -142,6 +142,10 @@ fn a_hand_over_keeps_rows_that_the_model_does_not_know() {
     model.calls[unanswered.id].ended = NEVER;
     assert_eq!(compare(model, Table::Topics, MASTER, json!(4)), None);
     assert_eq!(compare(model, Table::Groups, MASTER, json!(4)), Some(UNCHANGED));
+    for (outcome, verdict) in [(Outcome::Unknown, None), (Outcome::Done, Some(UNCHANGED))] {
+        model.calls[unanswered.id] = Call { outcome, ..unanswered };
+        assert_eq!(compare(model, Table::Topics, MASTER, json!(4)), verdict);
+    }
 }
 
 #[test]
