@@ -12,6 +12,7 @@ use super::routes::CALL_LIMIT;
 use super::Remote;
 use crate::checkers::Violation;
 use crate::cluster::{AUDITORS, BROKER_PORT, GROUP};
+use crate::exemptions::may_be_corrupt;
 use crate::history::Queue;
 use crate::inspect::{Lookups, Record, Sight, LOOKED_UP};
 use crate::kit::requests;
@@ -72,7 +73,7 @@ impl Seeker {
     pub async fn find_some(&mut self, queue: &Queue, random: &mut Stream) -> Result<(), Violation> {
         let deadline = self.world.now() + INDEXED_WITHIN;
         for per_mille in [1_000, random.below(1_000), 0] {
-            while !self.world.has_spoiled_data() {
+            while !may_be_corrupt(&self.world, &queue.broker) {
                 let is_found = match self.range(queue).await {
                     Some((min, max)) if min < max => {
                         self.look(queue, min + (max - 1 - min) * per_mille / 1_000).await?
@@ -101,7 +102,7 @@ impl Seeker {
         let found = self.said.0.look(&sight);
         sometimes!(matches!(found, Ok(false)), "a message was looked for before it was indexed");
         match found {
-            Err(_) if self.world.has_spoiled_data() => Ok(false),
+            Err(_) if may_be_corrupt(&self.world, &queue.broker) => Ok(false),
             found => found,
         }
     }
