@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use metaq::actors::failover::Phase as MemberPhase;
 use metaq::client::ClientOptions;
 use metaq::proto::grpc::{code, Rpc};
 use metaq::proto::remoting::{own_request, request, response, Command};
@@ -13,6 +12,7 @@ use serde_json::Value;
 
 use super::intent::{Intent, To, REFUSALS};
 use super::model::{Call, Change, Model, Name, Outcome, NEVER, VALID};
+use super::read_back::{master_process, Modelled};
 use super::{table, Run, Step, TOPICS};
 use crate::checkers::Violation;
 use crate::client::sdk::Sdk;
@@ -79,6 +79,8 @@ pub(super) struct Client {
     pub dice: Stream,
     /// A repeated step goes only to members that are well.
     is_repeating: bool,
+    /// It has waited through an extended lease.
+    pub has_extended: bool,
     connections: BTreeMap<Connection, Remote>,
     channels: BTreeMap<(NodeId, u64), Sdk>,
     /// By broker: the client id of its session, and the connection that it belongs to.
@@ -93,6 +95,7 @@ impl Client {
             topic: Name { broker: 0, name: TOPICS[0] },
             dice: run.stage.world.random("ending"),
             is_repeating: false,
+            has_extended: false,
             connections: BTreeMap::new(),
             channels: BTreeMap::new(),
             sessions: BTreeMap::new(),
@@ -131,7 +134,7 @@ impl Client {
                 Err(Stop::Failed { what, patience }) => (what, patience),
             };
             self.tell(&format!("failed: {what}"));
-            let Some(patience) = patience.filter(|_| !self.run.stage.may_have_lost()) else { return Ok(None) };
+            let Some(patience) = patience else { return Ok(None) };
             let since = began.max(self.run.calm_since().unwrap_or(NEVER));
             if self.now() > since.saturating_add(patience) {
                 return Err(Violation::new(IN_TIME, format!("after {} s, still {what}", patience.as_secs())));
@@ -275,6 +278,10 @@ impl Client {
         let call = {
             let model = &mut self.run.shared().model;
             let call = model.begin(self.now());
+            if !matches!(intent.to, To::NameServer(_)) {
+                model.brokers.insert(call.id, self.topic.broker);
+            }
+            model.receives.extend(intent.receives.map(|source| (call.id, source)));
             intent
                 .writes
                 .iter()
@@ -342,7 +349,7 @@ impl Client {
 
     /// Shows the model to `rule`.
     pub fn model<T>(&self, rule: impl FnOnce(&mut Model) -> T) -> T {
-        rule(&mut self.run.shared().model)
+        self.run.with_model(rule)
     }
 
     /// One of the candidates, and mostly one of the last.
@@ -433,29 +440,12 @@ fn changed_by(request: &Command) -> Option<String> {
 impl Run {
     /// A number for the process that is a broker's master now.
     pub fn master(&self, broker: usize) -> Option<u64> {
-        let stage = &self.stage;
-        let node = stage.present_master(broker);
-        let is_master = stage.plan.failover.is_none() || stage.status(node)?.standing.phase == MemberPhase::Master;
-        let epoch = stage.group(broker).map_or(0, |group| group.epoch as u64);
-        let process = (epoch << 40) + (u64::from(node.0) << 20) + stage.world.incarnation(node);
-        (is_master && stage.world.is_alive(node)).then_some(process)
+        master_process(&self.stage, broker)
     }
 
     /// What a read at a broker's master would know now, without a request.
     pub fn look(&self, broker: usize) -> Call {
-        let now = self.stage.world.now();
-        let master = self.master(broker).or(Some(u64::MAX));
-        let calm_since = self.calm_since();
-        Call {
-            id: usize::MAX,
-            asked: now,
-            answered: now,
-            ended: now,
-            outcome: Outcome::Done,
-            master,
-            calm_since,
-            is_saved: false,
-        }
+        Call::look(self.stage.world.now(), self.master(broker), self.calm_since())
     }
 
     /// Since when a healthy majority has been left alone.
@@ -483,9 +473,16 @@ impl Run {
         RECOVERY + Bounds::of(&self.stage.plan).registered
     }
 
+    /// Tells the model which masters have changed, and what they may lack.
     pub fn note_masters(&self) {
         let masters = Vec::from_iter((0..self.stage.members.len()).map(|broker| self.master(broker)));
         let shared = &mut *self.shared();
-        shared.model.has_lost_a_master |= masters != shared.first_masters;
+        for (broker, master) in masters.iter().enumerate() {
+            if master.is_none() || *master != shared.masters[broker] {
+                shared.model.master_lost_at.insert(broker, self.stage.world.now());
+            }
+        }
+        shared.masters = masters;
+        shared.model.take_losses(self.stage.losses());
     }
 }

@@ -4,8 +4,10 @@
 mod client;
 mod draw;
 mod ending;
+mod hand_over;
 mod intent;
-mod model;
+pub(crate) mod model;
+pub(crate) mod read_back;
 mod rows;
 mod table;
 
@@ -18,8 +20,11 @@ use serde::{Deserialize, Serialize};
 use self::client::Client;
 pub(crate) use self::client::IN_TIME;
 pub(crate) use self::draw::{focus_of, Choice};
-use self::model::{Model, Name};
-pub(crate) use self::model::{BEGUN, CHOSEN, FACTS, IN_TURN, KEPT, LEASES, LOCKS, RECORDED, SHOWN, TOLD, VALID};
+use self::model::{Call, Model, Name};
+pub(crate) use self::model::{
+    BEGUN, CHOSEN, FACTS, IN_TURN, KEPT, LEASES, LOCKS, RECORDED, SHOWN, TOLD, UNCHANGED, VALID,
+};
+use self::read_back::Modelled;
 use self::rows::library::Subscriber;
 pub(crate) use self::rows::library::OWED;
 pub(crate) use self::table::Setting;
@@ -86,8 +91,8 @@ struct Shared {
     has_restored: bool,
     /// When an operator last stopped a master. It is [`model::NEVER`] until the broker works again.
     disturbed_until: Duration,
-    /// The first master of each broker.
-    first_masters: Vec<Option<u64>>,
+    /// The master of each broker, as last seen.
+    masters: Vec<Option<u64>>,
     is_over: bool,
 }
 
@@ -132,8 +137,8 @@ pub(super) async fn prepare(stage: &Stage, script: Script) -> Result<Prepared, c
     let shared = Arc::new(Mutex::new(Shared { progress, ..Shared::default() }));
     let run = Run { stage: stage.clone(), script: Arc::new(script), shared };
     run.script.machines().iter().for_each(|name| _ = stage.world.add_node(name));
-    let first_masters = (0..stage.members.len()).map(|broker| run.master(broker)).collect();
-    run.shared().first_masters = first_masters;
+    let masters = (0..stage.members.len()).map(|broker| run.master(broker)).collect();
+    run.shared().masters = masters;
     ending::set_up(&mut Client::new(&run, stage.clients.admin)).await?;
     Ok(Prepared(run))
 }
@@ -156,15 +161,36 @@ pub(super) async fn run(Prepared(run): Prepared) -> Verdict {
         });
         world.run_program(node);
     }
-    while !run.shared().progress.iter().all(|(_, is_through)| *is_through) && !run.stage.may_have_lost() {
-        world.sleep(LOOK_EVERY).await;
-    }
-    let verdict = match run.stage.may_have_lost() {
-        true => Ok(()),
-        false => ending::judge(&mut Client::new(&run, run.stage.clients.admin)).await,
+    let steps = async {
+        while !run.shared().progress.iter().all(|(_, is_through)| *is_through) {
+            world.sleep(LOOK_EVERY).await;
+        }
     };
+    run.watch(steps).await;
+    let verdict = ending::judge(&mut Client::new(&run, run.stage.clients.admin)).await;
     run.shared().is_over = true;
     verdict
+}
+
+impl Modelled for Run {
+    fn stage(&self) -> &Stage {
+        &self.stage
+    }
+
+    fn modelled_brokers(&self) -> std::ops::Range<usize> {
+        self.brokers()
+    }
+
+    fn look_at(&self, broker: usize) -> Call {
+        self.note_masters();
+        self.look(broker)
+    }
+
+    fn with_model<T>(&self, rule: impl FnOnce(&mut Model) -> T) -> T {
+        let model = &mut self.shared().model;
+        model.take_losses(self.stage.losses());
+        rule(model)
+    }
 }
 
 impl Run {

@@ -96,6 +96,7 @@ rows! {
         "receive_grpc", 8, Any, ["send", "ack"], popping::receive_grpc;
         "ack", 10, Any, [], popping::ack;
         "hide", 5, Any, ["receive"], popping::hide;
+        "extend", 4, Any, ["send"], popping::extend;
         "peek", 3, Any, ["receive"], popping::peek;
     }
     "lite" {
@@ -248,7 +249,7 @@ pub const UNDRAWN: &[(&str, &str)] = &[
          RESET_MASTER_FLUSH_OFFSET, POP_ROLLBACK, PullMessage, UpdateOffset, GetOffset, QueryOffset",
     ),
     (
-        "the workload `rights` changes users and policies, and has its own model of them",
+        "the workload `rights` changes users and policies",
         "AUTH_*, ROTATE_SECRET, user *, acl grant, acl revoke, acl delete",
     ),
     (

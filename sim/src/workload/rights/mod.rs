@@ -1,20 +1,23 @@
 //! An administrator [changes](edits) a user again and again. After each change the user [tries](probes) requests at any
-//! member and on both protocols, and gets exactly what the [`model`] allows.
+//! member and on both protocols, and gets exactly what the [model](super::generated::model::rights) allows.
 
 mod edits;
-mod model;
+mod members;
 mod probes;
 mod waiting;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use metaq::env::Credentials;
 use metaq::proto::message::properties::{PRODUCER_GROUP, TRANSACTION_PREPARED, UNIQ_KEY};
 use metaq::proto::remoting::{response, Command};
 
-use self::model::{Need, User};
 use self::probes::{Stored, GROUP, GRPC_CALLS, OTHER_TOPIC, TOPIC};
+use super::generated::model::rights::{Need, User};
+use super::generated::model::Model;
+use super::generated::read_back::{Modelled, Recorder};
 use crate::checkers::Violation;
 use crate::client::sdk::Sdk;
 use crate::client::{body_of, Remote};
@@ -49,25 +52,39 @@ pub(super) async fn prepare(stage: &Stage) -> Verdict {
 }
 
 pub(super) async fn run(stage: &Stage) -> Verdict {
+    let recorder = Recorder::new(stage, 0..stage.members.len(), Model::default());
+    recorder.watch(change_and_probe(stage, &recorder)).await?;
+    recorder.read_all_back().await
+}
+
+async fn change_and_probe(stage: &Stage, recorder: &Recorder) -> Verdict {
     let disk = stage.world.disk(stage.present_master(0));
     let [plain, half] =
         STORED.map(|number| disk.ledger().records.iter().rfind(|it| it.message == number).map_or(0, |it| it.position));
     let stored = Stored { plain, half };
     let random = stage.world.random("rights");
-    let mut trial =
-        Trial { stage, stored, probes: probes::remoting(stored), random, user: None, connections: BTreeMap::new() };
+    let mut trial = Trial {
+        stage,
+        stored,
+        probes: probes::remoting(stored),
+        random,
+        user: None,
+        changed: Range::default(),
+        connections: BTreeMap::new(),
+    };
     for phase in [Phase::Faults, Phase::Settled] {
         stage.reach(phase).await;
         for _ in 0..ROUNDS {
             // The last change has to hold after whatever has happened since.
             trial.probe().await?;
-            trial.change().await;
+            trial.change(recorder).await;
             trial.probe().await?;
             let pause_ms = if stage.phase() == Phase::Faults { trial.random.below(2_000) } else { 0 };
             stage.world.sleep(Duration::from_millis(pause_ms)).await;
         }
     }
-    waiting::gets_nothing_without_the_right(stage, &mut trial.random).await
+    waiting::gets_nothing_without_the_right(stage, &mut trial.random).await?;
+    members::go_with_their_right(stage, &mut trial.random).await
 }
 
 struct Trial<'a> {
@@ -77,12 +94,26 @@ struct Trial<'a> {
     random: Stream,
     /// With whether every slave had its last change. One whose change has failed is given up: that may yet take effect.
     user: Option<(User, bool)>,
+    /// From the request of that user's first change to the response to its last.
+    changed: Range<Duration>,
     /// They stay open across changes.
     connections: BTreeMap<NodeId, (Remote, Sdk)>,
 }
 
 impl Trial<'_> {
-    async fn change(&mut self) {
+    /// Gives the user up if a forced election may have undone one of its changes.
+    fn forget_undone(&mut self) {
+        let losses = self.stage.losses();
+        if (0..self.stage.members.len()).any(|broker| losses.may_undo_change(broker, self.changed.clone())) {
+            self.user = None;
+        }
+    }
+
+    async fn change(&mut self, recorder: &Recorder) {
+        self.forget_undone();
+        if self.user.is_none() {
+            self.changed.start = self.stage.world.now();
+        }
         let stage = self.stage;
         let world = &self.stage.world;
         let new = || User { name: format!("user-{}", world.next_message() % 10_000), ..User::default() };
@@ -91,14 +122,20 @@ impl Trial<'_> {
         // A master vouches only for the slaves that it knows, and forgets them when it restarts.
         let mut is_copied = stage.phase() == Phase::Settled;
         for broker in 0..stage.members.len() {
-            let Some(answer) = stage.ask_master(broker, request.clone()).await else { return };
+            let call = recorder.begin(broker);
+            recorder.with_model(|model| model.write_user(&call, broker, &user));
+            let answer = stage.ask_master(broker, request.clone()).await;
+            recorder.end(broker, call, answer.is_some());
+            let Some(answer) = answer else { return };
             is_copied &= answer.remark.is_none();
         }
+        self.changed.end = world.now();
         self.user = Some((user, is_copied));
     }
 
     async fn probe(&mut self) -> Verdict {
-        let Trial { stage, stored, probes, random, user: Some((user, is_copied)), connections } = self else {
+        self.forget_undone();
+        let Trial { stage, stored, probes, random, user: Some((user, is_copied)), connections, .. } = self else {
             return Ok(());
         };
         let world = &stage.world;
@@ -113,6 +150,9 @@ impl Trial<'_> {
         }
         let connect = || (Remote::new(world.env(admin), stage.address(member)), Sdk::new(world, admin, "", &[member]));
         let (remote, sdk) = connections.entry(member).or_insert_with(connect);
+        // Another record, which needs other rights, may lie where a lost one did.
+        let losses = stage.losses();
+        let is_stored_lost = STORED.into_iter().any(|message| losses.took(TOPIC, message));
         for turn in 0..24 {
             let is_wrong = user.secrets.is_empty() || random.chance(150);
             let secret = if is_wrong { &user.wrong_secret } else { random.pick(&user.secrets) };
@@ -120,10 +160,17 @@ impl Trial<'_> {
             let (what, needs, is_served) = if turn % 4 == 0 {
                 sdk.user = signer;
                 sdk.name = format!("prober-{}", random.draw());
-                let (name, needs, code) = probes::grpc(sdk, random.below(GRPC_CALLS), *stored).await;
+                let number = random.below(GRPC_CALLS);
+                if is_stored_lost && probes::GRPC_BY_POSITION.contains(&number) {
+                    continue;
+                }
+                let (name, needs, code) = probes::grpc(sdk, number, *stored).await;
                 (format!("{name} got {code:?}"), needs, code.and_then(probes::is_served))
             } else if stage.members[0].contains(&member) {
                 let (request, needs) = random.pick(probes);
+                if is_stored_lost && probes::BY_POSITION.contains(&request.code) {
+                    continue;
+                }
                 remote.user = signer;
                 let Ok(answer) = remote.call(request.clone(), CALL_LIMIT).await else { continue };
                 let is_clear = ![response::SYSTEM_ERROR, response::SYSTEM_BUSY].contains(&answer.code);

@@ -6,11 +6,11 @@ use metaq::proto::message::system::{TIMER_TOPIC, TRANS_HALF_TOPIC};
 use metaq::proto::remoting::{own_request, request, Command};
 use serde_json::json;
 
-use super::model::{Need, SUPER_USER};
 use crate::client::body_of;
 use crate::client::sdk::Sdk;
 use crate::kit::requests::{self, Pop, Pull, SendMessage};
 use crate::kit::{calls, users};
+use crate::workload::generated::model::rights::{Need, SUPER_USER};
 
 pub(super) const TOPIC: &str = "vault";
 pub(super) const OTHER_TOPIC: &str = "lobby";
@@ -36,6 +36,10 @@ pub(super) struct Stored {
     /// Its transaction stays open.
     pub half: u64,
 }
+
+/// The requests whose needs follow from a record that [`Stored`] names.
+pub(super) const BY_POSITION: [i32; 3] =
+    [request::VIEW_MESSAGE_BY_ID, request::CONSUMER_SEND_MSG_BACK, request::END_TRANSACTION];
 
 pub(super) fn remoting(Stored { plain, half }: Stored) -> Vec<(Command, Vec<Need>)> {
     let send = |topic| SendMessage::new(topic, 0);
@@ -109,6 +113,8 @@ pub(super) fn remoting(Stored { plain, half }: Stored) -> Vec<(Command, Vec<Need
 }
 
 pub(super) const GRPC_CALLS: u64 = 12;
+/// [`BY_POSITION`] among those.
+pub(super) const GRPC_BY_POSITION: [u64; 2] = [4, 9];
 
 /// Makes the gRPC call of this number. Returns its name, its needs and the code of its response.
 pub(super) async fn grpc(sdk: &mut Sdk, number: u64, stored: Stored) -> (&'static str, &'static [Need], Option<i32>) {

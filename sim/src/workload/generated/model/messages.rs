@@ -9,7 +9,7 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-/// A delayed message may come twice after the loss of a master.
+/// A delayed message may come twice if its broker loses a master after the send.
 pub(crate) const SHOWN: &str = "a queue shows only what was sent to it, is due, and was not taken back or deleted";
 /// A message that waits gets [`LATE`] after its time, or after the last fault.
 pub(crate) const KEPT: &str = "a queue shows all that was acknowledged, each at its one offset";
@@ -27,14 +27,14 @@ pub(in super::super) fn tag_of(message: Message) -> &'static str {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in super::super) struct Place {
+pub(crate) struct Place {
     pub broker: usize,
     pub queue: u32,
     pub offset: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in super::super) enum Kind {
+pub(crate) enum Kind {
     #[default]
     Plain,
     /// Its producer sends it again after a failure.
@@ -49,7 +49,7 @@ pub(in super::super) enum Kind {
 
 /// A message that was sent.
 #[derive(Clone, Debug, Default)]
-pub(in super::super) struct Sent {
+pub(crate) struct Sent {
     pub call: usize,
     pub kind: Kind,
     /// `None` if the client has left the choice to others.
@@ -65,7 +65,7 @@ pub(in super::super) struct Sent {
 }
 
 /// The response to a pull.
-pub(in super::super) struct Pulled {
+pub(crate) struct Pulled {
     pub queue: u32,
     /// The offsets that it has passed. It ends at `u64::MAX` if the broker said that there is no more.
     pub passed: std::ops::Range<u64>,
@@ -124,7 +124,8 @@ impl Model {
             }
         };
         let is_here = sent.broker.is_none_or(|broker| broker == topic.broker);
-        has_come && is_here && !self.may_change(&Fact::Deletion(topic), send.asked, read.answered)
+        let is_kept = !self.losses.took(topic.name, number);
+        has_come && is_here && is_kept && !self.may_change(&Fact::Deletion(topic), send.asked, read.answered)
     }
 
     /// The messages that `read` has to show of a topic at its broker.
@@ -178,7 +179,7 @@ impl Model {
         if let Some(why) = self.objection(at, number, sent, read) {
             return object(SHOWN, why);
         }
-        if sent.places.contains(&place) {
+        if sent.places.contains(&place) || self.losses.took(topic, number) {
             return Ok(());
         }
         if sent.queue.is_some_and(|queue| queue != place.queue) {
@@ -285,6 +286,9 @@ impl Model {
     }
 
     fn may_repeat(&self, sent: &Sent) -> bool {
-        sent.kind == Kind::Retried || matches!(sent.kind, Kind::Delayed(_)) && self.has_lost_a_master
+        let is_later = |(broker, at): (&usize, &Duration)| {
+            sent.broker.is_none_or(|own| own == *broker) && self.calls[sent.call].asked <= *at
+        };
+        sent.kind == Kind::Retried || matches!(sent.kind, Kind::Delayed(_)) && self.master_lost_at.iter().any(is_later)
     }
 }
