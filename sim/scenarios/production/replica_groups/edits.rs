@@ -1,6 +1,8 @@
 //! The rows that the operator edits in all replica groups: their commands, and their facts.
 
-use crate::workload::generated::model::{Edit, Fact, Name};
+use crate::checkers::Violation;
+use crate::scenarios::Verdict;
+use crate::workload::generated::model::{exactly, Call, Edit, Fact, Model, Name, Reading, Table, ABSENT, FACTS};
 
 /// A topic, whose value is its `reserve.time`, or a consumer group, whose value is its number of retries.
 #[derive(Clone, Copy, Debug)]
@@ -16,6 +18,16 @@ impl Row {
         match self {
             Row::Topic(name) => Fact::Retention(Name { broker, name }),
             Row::Group(name) => Fact::Retries(Name { broker, name }),
+        }
+    }
+
+    /// The model lets a consumer create a deleted consumer group anew. These have no consumers.
+    pub fn stays_deleted(self, model: &Model, read: &Call, reading: &Reading) -> Verdict {
+        let (Row::Group(name), Some(broker)) = (self, reading.server.broker()) else { return Ok(()) };
+        let is_deleted = model.is_surely(&self.fact(broker), &exactly(ABSENT), read);
+        match is_deleted && !reading.get(Table::Groups, name).is_null() {
+            true => Err(Violation::new(FACTS, format!("replica group {broker} still has the consumer group {name}"))),
+            false => Ok(()),
         }
     }
 

@@ -227,7 +227,10 @@ impl Operator {
         });
         let readings = readings.await?;
         let read = self.model.instant(self.hosts.world.now());
-        let verdict = readings.iter().try_for_each(|reading| self.model.saw_all(&read, reading, false));
+        let verdict = readings.iter().try_for_each(|reading| {
+            self.model.saw_all(&read, reading, false)?;
+            ROWS.iter().try_for_each(|row| row.stays_deleted(&self.model, &read, reading))
+        });
         verdict.map_err(|violation| Violation::new(REACHES_ALL, violation.finding))
     }
 

@@ -129,7 +129,10 @@ impl Model {
         for name in BTreeSet::from_iter(self.messages.keys().map(|(topic, _)| *topic)) {
             let topic = Name { broker, name };
             if name != lite::PARENT {
-                let mut ends = (0..QUEUES).filter_map(|queue| Some((queue, reading.end(name, queue)?)));
+                // A queue that has to exist and is not listed counts as empty.
+                let exists = |queue| self.is_surely(&Fact::Queues(topic), &(i64::from(queue) + 1..=i64::MAX), read);
+                let end = |queue: u32| reading.end(name, queue).or_else(|| exists(queue).then_some(0));
+                let mut ends = (0..QUEUES).filter_map(|queue| Some((queue, end(queue)?)));
                 ends.try_for_each(|(queue, end)| self.saw_end(read, topic, queue, end))?;
                 continue;
             }

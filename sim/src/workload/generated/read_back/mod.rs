@@ -1,4 +1,4 @@
-//! [`read_back`] reads all that a server shows. A [`Modelled`] workload does so after each start and election, and at its end.
+//! [`read_back`] reads the tables and queue ends of a server. A [`Modelled`] workload does so after each start and election, and at its end.
 
 mod modelled;
 mod recorder;
