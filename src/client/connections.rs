@@ -293,3 +293,26 @@ impl Drop for InFlight<'_> {
         self.0.in_flight.fetch_sub(1, Ordering::Relaxed);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_above_the_limit_is_refused_and_takes_no_room() {
+        let link = Link {
+            address: "b:1".to_owned(),
+            handle: Mutex::default(),
+            connecting: tokio::sync::Mutex::default(),
+            in_flight: AtomicUsize::new(0),
+            heard_at: AtomicU64::new(0),
+            heard_at_before: AtomicU64::new(0),
+            has_failed: AtomicBool::new(false),
+            abandoned: Changes::default(),
+        };
+        let mut waiting: Vec<_> = (0..IN_FLIGHT_MAX).map(|_| InFlight::enter(&link).unwrap()).collect();
+        assert!(matches!(InFlight::enter(&link), Err(Error::Busy { .. })));
+        waiting.pop();
+        assert!(InFlight::enter(&link).is_ok());
+    }
+}

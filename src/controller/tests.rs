@@ -3,6 +3,7 @@
 use super::*;
 use crate::env::{Canaries, Millis};
 use crate::proto::controller::{Alter, Application, Fitness, Group, Heartbeat, HeartbeatAnswer, Member, Order, Report};
+use crate::proto::marks::Row;
 
 const NAME: &str = "broker-a";
 
@@ -302,4 +303,56 @@ fn a_master_whose_switch_over_has_failed_hears_a_new_request() {
     }
     is_asked.dedup();
     assert_eq!(is_asked, [true, false, true]);
+}
+
+#[test]
+fn under_async_flush_two_crashed_slaves_wait_for_the_log_of_their_master() {
+    let mut bench = Bench::settled();
+    let epoch = bench.group().epoch;
+    (1..=3).for_each(|store| bench.kill(store));
+    bench.start(2, 20, None);
+    bench.start(3, 30, None);
+    bench.brokers[0].report.misses_master = true;
+    bench.pass(5_000);
+    assert_eq!((bench.group().master, bench.group().epoch, &bench.group().doubted), (Some(1), epoch, &[2, 3].into()));
+    bench.start(1, 10, None);
+    bench.brokers[2].report.end = 500;
+    bench.pass(3_000);
+    assert_eq!(bench.group().master, Some(1));
+    assert!(bench.group().epoch > epoch);
+}
+
+#[test]
+fn a_copy_of_a_running_store_is_refused() {
+    let mut bench = Bench::settled();
+    let before = bench.group().clone();
+    bench.start(1, 10, None);
+    // `Bench::pass` would send its heartbeats over the original's connection.
+    let mut copy = bench.brokers.pop().unwrap();
+    copy.application.as_mut().unwrap().member.address = "copy:1".into();
+    for _ in 0..30_000 / TICK_MS {
+        bench.judge.on_heartbeat(10, &copy, bench.now.plus(TICK_MS as i64)).unwrap();
+        bench.pass(TICK_MS);
+    }
+    let refusal = bench.judge.answer(&bench.groups, &copy, true, bench.now).refusal.unwrap();
+    assert!(refusal.contains("the broker at m1:1 runs on a copy of this store"), "{refusal}");
+    assert_eq!(bench.group(), &before);
+}
+
+#[test]
+fn a_group_that_returns_from_retirement_has_to_copy_all_users() {
+    let mut bench = Bench::settled();
+    let group = bench.group().clone();
+    for (name, step) in [
+        ("broker-b", Step::Adopt(Box::new(Group { id: group.id + 1, ..group.clone() }))),
+        (NAME, Step::Retire { id: group.id, forced: false }),
+        (NAME, Step::Reinstate { version: group.version + 1, copies_users: true }),
+    ] {
+        bench.groups.apply(&Change { name: name.into(), step }, &Canaries::default()).unwrap();
+    }
+    let returned = bench.group();
+    assert_eq!((returned.retired, returned.marks.len()), (false, 1));
+    let pending = &returned.marks[0];
+    assert_eq!(pending.row, Row::AllUsers);
+    assert!(pending.creates && pending.overwrites && pending.holders.contains("broker-b"), "{pending:?}");
 }

@@ -449,4 +449,17 @@ mod tests {
         set.on_group(Arc::new(Group { epoch: 6, master: Some(2), ..group(2, &[2]) }));
         assert_eq!(set.counted().collect::<Vec<_>>(), [1, 2, 3]);
     }
+
+    #[test]
+    fn a_learner_that_has_caught_up_neither_joins_nor_holds_up_sends() {
+        let mut set = master_of(&[1, 2]);
+        let mut with_learner = group(2, &[1, 2]);
+        with_learner.members.get_mut(&3).unwrap().learner = true;
+        set.on_group(Arc::new(with_learner));
+        report(&mut set, 2, 100);
+        report(&mut set, 3, 100);
+        assert_eq!(desired_set(&mut set, 0), None);
+        report(&mut set, 2, 200);
+        assert_eq!(set.replicated(200), 200);
+    }
 }

@@ -86,4 +86,14 @@ mod tests {
         assert_eq!(doubts(1, &log(100), &others, &group(1)), []);
         assert_eq!(doubts(1, &log(100), &others, &group(2)), [Doubt::Absent { ids: vec![3] }]);
     }
+
+    #[test]
+    fn a_newer_epoch_ranks_above_a_longer_log() {
+        let longer = Epochs::decode(b"1\n0\n1000-0\n").unwrap().up_to(PhysicalOffset(200));
+        let newer = Epochs::decode(b"2\n0\n1000-0\n2000-50\n").unwrap().up_to(PhysicalOffset(100));
+        let other = |log: &Lineage| [Asked { log: Some(log.clone()), ..slave(2, None) }];
+        let group = ReplicaGroup::default();
+        assert_eq!(doubts(1, &longer, &other(&newer), &group), [Doubt::NewerLog { address: "s2".into(), end: 100 }]);
+        assert_eq!(doubts(1, &newer, &other(&longer), &group), []);
+    }
 }

@@ -139,3 +139,13 @@ fn og_11_a_new_master_gets_topics_groups_offsets_and_users_with_their_secrets() 
     server.tools.connection = login("shop");
     server.until("send Orders x --queue broker-b/0", |ran| ran.code == Some(0));
 }
+
+#[test]
+fn topics_in_which_brokers_differ_are_exported_only_from_one_broker() {
+    let server = Server::with(&["--groups", "2"]);
+    server.done("topic create T -q 1");
+    server.done("topic update T -q 2 -b broker-b");
+    let refused = server.exits("cluster export topics", 1, "the brokers differ in topic `T`");
+    assert!(refused.out.is_empty() && refused.says("--broker NAME"), "{refused:?}");
+    assert_eq!(server.json("cluster export topics -b broker-b")[0]["writeQueueNums"], 2);
+}

@@ -55,3 +55,12 @@ fn gp_4_health_names_the_keys_that_an_interrupted_retirement_has_left() {
     server.exits("broker retire broker-b --yes", 0, "the keys of Fifo move without a pause");
     server.done("cluster health");
 }
+
+#[test]
+fn a_group_with_keys_is_not_retired() {
+    let server = Server::with(&["--groups", "2"]);
+    server.done("topic create Fifo -q 2 --type fifo");
+    server.exits("broker retire broker-b --yes", 1, "broker-b has keys of Fifo");
+    assert_eq!(server.rows("cluster groups", "{broker}:{state}"), "broker-a:up|broker-b:up");
+    assert_eq!(server.rows("topic order Fifo", "{broker}:{queues}"), "broker-a:2|broker-b:2");
+}

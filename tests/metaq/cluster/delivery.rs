@@ -7,7 +7,7 @@ use futures::future::join;
 use metaq::actors::broker::saved::Saved;
 use metaq::proto::body::DelayOffsetSerializeWrapper;
 use metaq::proto::remoting::requests::PullHeader;
-use metaq::proto::remoting::Command;
+use metaq::proto::remoting::{request, response, Command};
 
 use crate::support::{bodies, eventually, heartbeat, messages, pull_command, update_settings, Broker};
 
@@ -170,4 +170,24 @@ async fn small_and_large_messages_in_turn_stay_whole_over_segments_and_restarts(
         came.extend(client.wait_messages("cg", "Orders", came.len() as i64).await);
     }
     assert!(bodies(&came) == sent, "the bodies differ");
+}
+
+#[tokio::test]
+async fn a_pull_above_parked_pulls_max_does_not_wait_and_the_waiting_one_is_woken() {
+    let broker = Broker::start("parkedPullsMax=1\n").await;
+    let consumer = broker.client().await;
+    let other = broker.client().await;
+    other.send("Orders", "a", &[]).await;
+    consumer.wait_messages("cg", "Orders", 0).await;
+    let (woken, ()) = join(consumer.wait_messages("cg", "Orders", 1), async {
+        eventually(async || {
+            let info = other.get(Command::request(request::GET_BROKER_RUNTIME_INFO)).await;
+            serde_json::from_slice::<serde_json::Value>(&info.body).unwrap()["table"]["parkedPulls"] == "1"
+        })
+        .await;
+        assert_eq!(other.pull("cg", "Orders", 1, Duration::from_secs(3_600)).await.code, response::PULL_NOT_FOUND);
+        other.send("Orders", "b", &[]).await;
+    })
+    .await;
+    assert_eq!(bodies(&woken), ["b"]);
 }

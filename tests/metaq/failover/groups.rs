@@ -237,6 +237,7 @@ fn a_cluster_of_version_7_keeps_its_groups_marks_and_queues_of_keys() {
         node.until("cluster groups --format {broker}:{state}:{lacks}", |ran| ran.out == expected);
     };
     await_groups("broker-a:up:\nbroker-b:up:\nbroker-d:down:topic Missed\n");
+    node.until("cluster health", |ran| ran.says("has missed changes of topic Missed"));
     assert_eq!(node.rows("topic order Fifo", "{broker}:{queues}"), "broker-a:2|broker-b:2|broker-d:2");
     node.exits("broker retire broker-c --undo --dry-run", 0, "let the members of broker-c return");
 

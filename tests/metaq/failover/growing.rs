@@ -116,6 +116,8 @@ fn cu_3_members_of_two_histories_keep_their_tables_through_a_forced_election() {
     trio.start_node(0);
     trio.until(&["cluster", "health"], |ran| ran.out.contains("nothing in common") && ran.out.contains("empty folder"));
 
+    trio.exits(&["broker", "promote", NAME, "--id", &id, "--yes"], 1, "not known to have every acknowledged message");
+    assert_ne!(trio.master(), 0);
     trio.done(&["broker", "promote", NAME, "--id", &id, "--force", "--yes"]);
     trio.until(&["cluster", "health"], |ran| {
         let refuses =

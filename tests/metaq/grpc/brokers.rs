@@ -141,3 +141,18 @@ async fn a_slave_forwards_everything_to_its_master() {
     let got = scene.receive(&scene.receiving()).await;
     assert_eq!((bodies(&got), scene.code(&acking(&got)).await), (vec!["a", "b"], code::OK));
 }
+
+#[tokio::test]
+async fn a_message_group_stays_with_a_master_that_other_sends_avoid() {
+    let scene = Scene::start(Topics::Both, "").await;
+    scene.topic("Wide", 4, "").await;
+    let grouped = |body| to("Wide", message(body, |system| system.message_group = Some("order-1".into())));
+    scene.send(grouped("before")).await;
+    scene.cluster.broker(0).client().await.get(update_settings("rejectTransactionMessage=true")).await;
+    eventually(async || scene.code(&sending(to("Wide", half("refused")))).await != code::OK).await;
+    for _ in 0..8 {
+        scene.send(to("Wide", plain("elsewhere"))).await;
+    }
+    scene.send(grouped("after")).await;
+    assert_eq!(bodies(&scene.receive(&receiving("Wide", "broker-a")).await), ["before", "after"]);
+}
