@@ -3,13 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join;
+use futures::future::join3;
 use futures::FutureExt;
+use metaq::proto::remoting::{response, Command};
 
-use super::caller::{commit, is_granted, lock, reset, Caller};
+use super::caller::{commit, is_granted, lock, reset, Caller, GROUP, TOPIC};
 use super::drafts::cluster;
 use crate::checkers::Violation;
 use crate::faults::{Fault, NetFault};
+use crate::kit::requests;
 use crate::net::LinkSettings;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
@@ -29,6 +31,7 @@ pub const ORDER: Scenario = Scenario {
 };
 
 pub const LEASED: &str = "a cut-off master grants locks only within its lease";
+const IN_DOUBT: &str = "a master in doubt calls no handle stale";
 const HOLDER: &str = "a lock has one holder";
 const NO_PAUSE: &str = "consumers in order go on at the next master";
 
@@ -57,8 +60,10 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     // The next renewal needs a probe, and the slaves have no offsets to fetch before they confirm it.
     world.sleep(Duration::from_millis(7_000 + random.below(2_000))).await;
 
-    let ((), trusted_until) = join(cut_off_behind_a_probe(&caller, old), renew_at(&caller, old)).await;
+    let ((), trusted_until, doubted) =
+        join3(cut_off_behind_a_probe(&caller, old), renew_at(&caller, old), ack_after_lease(&caller, old)).await;
     let trusted_until = trusted_until?;
+    doubted?;
     caller.await_successor(old).await?;
     let elected = world.now();
     caller.insist_until(lock("moves", 1), is_granted).await?;
@@ -81,6 +86,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         let finding = format!("a queue was granted {:?} before its holder distrusts it", trusted_until - world.now());
         return Err(Violation::new(HOLDER, finding));
     }
+    caller.insist(stale_ack()).await?;
     stage.heal(&workload).await?;
     stage.judge(&workload).await
 }
@@ -100,6 +106,21 @@ async fn cut_off_behind_a_probe(caller: &Caller, master: NodeId) {
         clog(peer, master).apply(world);
         world.network().degrade(peer, master, None);
     }
+}
+
+/// For a message that the group has never received.
+fn stale_ack() -> Command {
+    requests::ack(GROUP, TOPIC, 0, 0, "0 1 1000 1000 0 broker-0 0 0")
+}
+
+/// The old master has to fail the ack, so that the client repeats it at the next one.
+async fn ack_after_lease(caller: &Caller, old: NodeId) -> Verdict {
+    let world = &caller.stage.world;
+    world.sleep(LEASE + Duration::from_millis(100)).await;
+    if caller.call(old, stale_ack()).await.is_some_and(|answer| answer.code == response::SUCCESS) {
+        return Err(Violation::new(IN_DOUBT, format!("{} took a stale ack after its lease", world.name(old))));
+    }
+    Ok(())
 }
 
 /// Renews a lock at the old master for longer than its lease. Returns until when the client trusts the lock.
