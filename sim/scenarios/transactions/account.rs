@@ -17,7 +17,7 @@ pub(super) const PROGRESS: &str = "transaction progress is behind the durable lo
 pub(super) enum Record {
     /// A half message as its producer sent it.
     Half { message: Message, offset: u64, queue: i32, immunity_ms: Option<i64> },
-    /// The copy of a half message that the broker writes for a back-check.
+    /// The copy of a half message that the broker writes for a back-check, or to move it to the end of its queue.
     Check { message: Message, offset: u64, count: u32 },
     /// The message in its real topic.
     Commit { message: Message, queue: i32 },
@@ -40,7 +40,10 @@ pub(super) struct Transaction {
     /// The time of its op.
     pub ended_at: Option<i64>,
     pub queue: i32,
+    pub first_half: u64,
     pub newest_half: u64,
+    /// The offset of its first copy that counts no back-check at all.
+    pub moved_to: Option<u64>,
     /// A start may read from the retried half message on, and then counts from 1 again.
     pub was_resent: bool,
 }
@@ -79,7 +82,7 @@ impl Account {
                 } else {
                     self.by_message.insert(message, self.transactions.len());
                     let new = Transaction { message, prepared_at: at, immunity_ms, queue, ..Transaction::default() };
-                    self.transactions.push(new);
+                    self.transactions.push(Transaction { first_half: offset, ..new });
                 }
                 self.add_half(message, offset);
             }
@@ -87,12 +90,16 @@ impl Account {
                 let transaction = self.undecided(message, "a back-check")?;
                 let before = transaction.count();
                 // A back-check that could not be sent is repeated under its number.
-                let least = if transaction.was_resent { 1 } else { before.max(1) };
+                let least = if transaction.was_resent { 0 } else { before };
                 if count > checks_max || !(least..=before + 1).contains(&count) {
                     let finding = format!("{message} has back-check {count} after {before}, at most {checks_max}");
                     return Err(Violation::new(COUNTED, finding));
                 }
-                transaction.checks.push((at, count));
+                if count == 0 {
+                    transaction.moved_to.get_or_insert(offset);
+                } else {
+                    transaction.checks.push((at, count));
+                }
                 self.add_half(message, offset);
             }
             Record::Commit { message, queue } => {
@@ -119,6 +126,14 @@ impl Account {
             }
         }
         Ok(())
+    }
+
+    /// Before its first back-check, a half message is copied only if it is `distance` entries behind the end of its queue.
+    pub fn moves_only_from(&self, distance: u64) -> Verdict {
+        let is_near = |it: &&Transaction| it.moved_to.is_some_and(|to| to < it.first_half + distance);
+        let Some(near) = self.transactions.iter().find(is_near) else { return Ok(()) };
+        let finding = format!("{} has a copy without a back-check within {distance} entries", near.message);
+        Err(Violation::new(COUNTED, finding))
     }
 
     /// The newest transaction of a message.
@@ -185,15 +200,18 @@ mod tests {
             };
             account.add(0, record)?;
         }
+        account.moves_only_from(2)?;
         Ok(account)
     }
 
     #[test]
     fn a_transaction_ends_once_and_after_the_right_number_of_checks() {
-        for bad in ["c", "hcc", "hoc", "ho1", "hc1", "h2", "h0", "h123", "h121", "h1g", "hq", "h12gog"] {
+        for bad in
+            ["c", "hcc", "hoc", "ho1", "hc1", "h2", "h0", "h10", "hh02", "hh00g", "h123", "h121", "h1g", "hq", "h12gog"]
+        {
             assert!(account(bad).is_err(), "{bad}");
         }
-        for good in ["hco", "ho", "hh1co", "h12h1o", "h112go", "h12ggo", "h12gco", "h12gohco"] {
+        for good in ["hco", "ho", "hh1co", "hh01co", "h12h1o", "h112go", "h12ggo", "h12gco", "h12gohco"] {
             assert_eq!(account(good).unwrap().open().count(), 0, "{good}");
         }
     }

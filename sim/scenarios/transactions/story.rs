@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use metaq::broker::transaction::ROLL_DISTANCE;
 use metaq::config::broker::FlushDiskType;
+use metaq::env::Threshold;
 use metaq::proto::remoting::{request, Command};
 
 use super::account::Account;
@@ -77,9 +79,11 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
     faults::heal(&world);
     routes_are_true(&cluster, Bounds::of(&plan).registered).await?;
 
+    let distance = plan.thresholds.get(&Threshold::HalfDistance).map_or(ROLL_DISTANCE, |small| small.get() as u64);
     let mut stored = BTreeSet::new();
     for (index, broker) in cluster.brokers.iter().enumerate() {
         let account = settled(&cluster, index).await?;
+        account.moves_only_from(distance)?;
         stored.extend(account.transactions.iter().map(|transaction| transaction.message));
         reach_marks(&world, *broker, &account);
         judge_checks(&cluster, *broker, &account, &database, has_schedule)?;
