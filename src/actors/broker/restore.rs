@@ -38,12 +38,14 @@ pub(super) fn read_patiently<'a>(
     position: PhysicalOffset,
     bytes: &'a mut Vec<u8>,
 ) -> Result<RecordView<'a>, Unmoved> {
+    let is_repaired_soon = |why: &DueError| {
+        matches!(why, DueError::Damaged) && log.store.note_damage(position) || log.store.awaits_repair(position)
+    };
     read(log, position, bytes).map_err(|unmoved| match unmoved {
-        Unmoved::Ever(DueError::Damaged) if log.store.note_damage(position) => {
+        Unmoved::Ever(why) if is_repaired_soon(&why) => {
             crate::sometimes!("a due message waited for the repair of its record");
             Unmoved::Now(StoreError::Damaged { at: position })
         }
-        Unmoved::Ever(_) if log.store.awaits_repair(position) => Unmoved::Now(StoreError::Damaged { at: position }),
         unmoved => unmoved,
     })
 }
