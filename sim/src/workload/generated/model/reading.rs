@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use metaq::proto::message::system::TRANS_CONSUMER_GROUP;
 use serde_json::Value;
 
 use super::{Call, Fact, Model, Outcome};
@@ -100,7 +101,10 @@ impl Model {
         for (table, key) in before.rows.keys().chain(after.rows.keys()).filter(|row| !unsettled.contains(row)) {
             let old = before.get(*table, key);
             let new = after.get(*table, key);
+            let is_progress = *table == Table::DelayProgress || key.contains(TRANS_CONSUMER_GROUP);
             let is_kept = match table {
+                // A slave takes these only once its own log bears them out, and a new master reads on from there.
+                Table::Offsets | Table::DelayProgress if is_progress && before.server != after.server => true,
                 Table::Bans | Table::Modes | Table::Users | Table::Entries => old == new,
                 // A consumer creates its group and its retry topic.
                 Table::Topics | Table::Groups => old == new || old.is_null(),

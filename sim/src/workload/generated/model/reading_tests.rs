@@ -149,6 +149,23 @@ fn a_hand_over_keeps_rows_that_the_model_does_not_know() {
 }
 
 #[test]
+fn only_another_machine_may_be_behind_with_transactions_and_delays() {
+    let model = &mut Model::default();
+    for (table, key, at_another) in [
+        (Table::Offsets, "RMQ_SYS_TRANS_HALF_TOPIC@CID_RMQ_SYS_TRANS 0", None),
+        (Table::DelayProgress, "1", None),
+        (Table::Offsets, "apples@pullers 0", Some(UNCHANGED)),
+    ] {
+        let before = (next(model), reading(MASTER, table, key, json!(5)));
+        let verdicts = [MASTER, Server::Master(0, NodeId(2))].map(|server| {
+            let after = (next(model), reading(server, table, key, json!(4)));
+            rejecter(model.saw_hand_over(&before, &after))
+        });
+        assert_eq!(verdicts, [Some(UNCHANGED), at_another], "{key}");
+    }
+}
+
+#[test]
 fn a_flushed_backup_has_the_length_of_every_queue_that_was_not_deleted() {
     let model = &mut Model::default();
     let flush = next(model);
