@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use metaq::proto::message::properties::REAL_TOPIC;
 
-use crate::history::{Event, Message, Place, Queue};
+use crate::client::LOCK_TRUST;
+use crate::history::{Event, Message, Place, Queue, Timed};
 use crate::ledger::Record;
 use crate::plan::broker_name;
 
@@ -20,6 +21,7 @@ pub(crate) struct LostRecord {
     pub real_topic: Option<String>,
     pub queue: u32,
     pub offset: u64,
+    pub position: u64,
     pub written_at: Duration,
 }
 
@@ -31,6 +33,7 @@ impl From<&Record> for LostRecord {
             real_topic: record.property(REAL_TOPIC).map(str::to_owned),
             queue: record.queue_id,
             offset: record.offset,
+            position: record.position,
             written_at: record.written_at,
         }
     }
@@ -119,6 +122,21 @@ impl Losses {
         history
     }
 
+    /// The history without the grants of locks that a forced master has missed.
+    pub fn without_lost_locks(&self, mut history: Vec<Timed>) -> Vec<Timed> {
+        history.retain(|(at, event)| {
+            let Event::Locked(_, _, queue, until) = event else { return true };
+            let mut here = self.0.iter().filter(|loss| broker_name(loss.broker) == *queue.broker);
+            !here.any(|loss| self.may_undo_change(loss.broker, until.saturating_sub(LOCK_TRUST)..*at))
+        });
+        history
+    }
+
+    /// The log position from which a broker has had more than one history.
+    pub fn fork(&self, broker: usize) -> Option<u64> {
+        self.of(broker).flat_map(|loss| &loss.records).map(|record| record.position).min()
+    }
+
     fn of(&self, broker: usize) -> impl Iterator<Item = &Loss> {
         self.0.iter().filter(move |loss| loss.broker == broker)
     }
@@ -137,7 +155,7 @@ impl Losses {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checkers::{all_delivered, nothing_skipped};
+    use crate::checkers::{all_delivered, nothing_skipped, one_lock_holder};
 
     fn second(at: u64) -> Range<Duration> {
         Duration::from_secs(at)..Duration::from_secs(at + 1)
@@ -158,6 +176,31 @@ mod tests {
         losses.0[0].left_set_at = Some(Duration::from_secs(5));
         assert_eq!([3, 6, 11].map(|at| losses.may_undo_change(0, second(at))), [false, true, false]);
         assert!(!losses.may_undo_change(1, second(6)));
+    }
+
+    #[test]
+    fn only_a_lock_that_the_forced_master_has_missed_may_get_a_second_holder() {
+        let mut losses = Losses::of_one("orders", 0, 0);
+        losses.0[0].left_set_at = Some(Duration::from_secs(5));
+        for (broker, at, is_allowed) in [(0, 6, true), (0, 3, false), (0, 11, false), (1, 6, false)] {
+            let history = [("first", at), ("second", 12)].map(|(client, at)| {
+                let at = Duration::from_secs(at);
+                let queue = Queue::new(&broker_name(broker), "orders", 0);
+                (at, Event::Locked("group".into(), client.into(), queue, at + LOCK_TRUST))
+            });
+            assert_eq!(
+                one_lock_holder(&losses.without_lost_locks(history.into())).is_ok(),
+                is_allowed,
+                "{broker} at {at}"
+            );
+        }
+    }
+
+    #[test]
+    fn only_the_log_that_has_lost_a_record_forks() {
+        let mut losses = Losses::of_one("orders", 0, 0);
+        losses.0[0].records[0].position = 700;
+        assert_eq!([losses.fork(0), losses.fork(1)], [Some(700), None]);
     }
 
     #[test]

@@ -140,7 +140,7 @@ impl Stage {
             all = self.losses().without_lost_offsets(all);
         }
         judge_promised(plan, world, &all, promised, workload.acknowledged())?;
-        world.history().shown_to(one_lock_holder)?;
+        one_lock_holder(&self.losses().without_lost_locks(world.history().timed()))?;
         match self.elections() {
             1.. if plan.expect.contains(&Expect::NoElection) => {
                 Err(Violation::new(STAYS, "there was an election, but no fault befell the master"))

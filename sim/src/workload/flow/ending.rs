@@ -173,7 +173,7 @@ fn check(app: &App) -> Verdict {
     judge_book(app)?;
     let shared = &mut *app.shared();
     match flow.consumes {
-        Consumes::Orderly => app.stage.world.history().shown_to(one_lock_holder),
+        Consumes::Orderly => one_lock_holder(&app.stage.losses().without_lost_locks(app.stage.world.history().timed())),
         Consumes::Pull => match shared.book.dead.values().find(|dead| !is_hopeless(**dead)) {
             Some(dead) => Err(Violation::new(checkers::ATTEMPTS, format!("{dead} is dead, and failed once at most"))),
             None => Ok(()),

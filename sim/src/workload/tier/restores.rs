@@ -47,13 +47,15 @@ pub(super) async fn judge(master: &mut Caller, recorder: &Recorder) -> Verdict {
         if backups.all.is_empty() && !is_last {
             continue;
         }
-        let newest = backups.choose(None, None).map_err(failed(COMPLETE))?;
+        let newest = newest(stage, &backups)?;
         let oldest = backups.all.iter().find(|it| is_deleted_later(&seen, content, it) && it.name() != newest.name());
         for backup in oldest.into_iter().chain([newest]) {
             machines += 1;
             let node = stage.world.add_node(&format!("restored-{machines}"));
             let is_flushed = is_last && backup.name() == newest.name();
-            let end = if is_flushed { u64::MAX } else { backup.end };
+            // Beyond the fork, an earlier backup may hold the history that was lost.
+            let fork = stage.losses().fork(0).unwrap_or(u64::MAX);
+            let end = if is_flushed { u64::MAX } else { backup.end.min(fork) };
             let verdict = restore(recorder, node, (content, backup), end).await.and_then(|reading| match is_flushed {
                 true => recorder.with_model(|model| model.saw_flushed_backup(&flushed, &before, &reading)),
                 false => Ok(()),
@@ -63,6 +65,12 @@ pub(super) async fn judge(master: &mut Caller, recorder: &Recorder) -> Verdict {
         }
     }
     Ok(())
+}
+
+/// After an allowed loss the bucket may have two histories, between which an operator has to choose.
+fn newest<'a>(stage: &Stage, backups: &'a Backups) -> Result<&'a FoundBackup, Violation> {
+    let chosen = backups.all.last().filter(|_| stage.losses().fork(0).is_some());
+    backups.choose(None, None).or_else(|error| chosen.ok_or(error)).map_err(failed(COMPLETE))
 }
 
 fn is_deleted_later(seen: &Seen, content: &Content, backup: &FoundBackup) -> bool {
@@ -142,7 +150,7 @@ pub(crate) async fn start_newest(stage: &Stage) -> Result<Restored, Violation> {
     let env = env_with(stage, stage.clients.admin, &content);
     let settings = settings(stage);
     let backups = Backups::find(&env, &settings).await.map_err(failed(COMPLETE))?;
-    let newest = backups.choose(None, None).map_err(failed(COMPLETE))?;
+    let newest = newest(stage, &backups)?;
     Restored::start(stage, stage.world.add_node("restored"), (&content, newest)).await
 }
 
