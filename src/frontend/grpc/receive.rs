@@ -98,6 +98,7 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
     let covers_all = !request.auto_renew
         && (manner == Manner::Lite || asked_ms > 0 && all_masters::are_several(call, of.topic).await);
 
+    let substitute = call.client.lost_attempts.substitute_of([of.group, of.topic, broker_name], request.attempt_id());
     let left_ms = call.deadline.map_or(u64::MAX, |deadline| deadline.since(call.node().now()));
     let wanted = ReceiveRequest {
         group: of.group,
@@ -109,7 +110,7 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
         from_first: false,
         expression,
         is_ordered: manner != Manner::Plain,
-        attempt_id: request.attempt_id.as_deref(),
+        attempt_id: substitute.as_deref().or(request.attempt_id.as_deref()),
     };
     if let Some(attempt_id) = wanted.attempt_id {
         call.client.renewals.end_attempt(of, broker_name, attempt_id);
@@ -140,13 +141,15 @@ pub(super) async fn from_one(
             continue;
         }
         let again = ReceiveRequest { wait_ms: 0, attempt_id: Some(&attempt_id), ..wanted.clone() };
-        match Box::pin(attempt(call, of, (&again, manner), (broker_name, place), responder)).await {
-            Ok(()) => return Ok(()),
-            Err(status) if status.code == code::MESSAGE_NOT_FOUND => {}
-            Err(status) => {
-                lost.note(call, of, broker_name, &attempt_id);
-                return Err(status);
-            }
+        let source = [of.group, of.topic, broker_name];
+        lost.substitute(source, wanted.attempt_id, &attempt_id);
+        let Err(status) = Box::pin(attempt(call, of, (&again, manner), (broker_name, place), responder)).await else {
+            return Ok(());
+        };
+        lost.cancel_substitute(source, wanted.attempt_id, &attempt_id);
+        if status.code != code::MESSAGE_NOT_FOUND {
+            lost.note(call, of, broker_name, &attempt_id);
+            return Err(status);
         }
     }
     attempt(call, of, (wanted, manner), (broker_name, place), responder).await
