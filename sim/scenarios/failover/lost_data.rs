@@ -76,6 +76,8 @@ fn damaged(draft: &mut Draft) {
     let master = MASTER.to_owned();
     match random.below(3) {
         0 => {
+            // Without the record of changes, the log begins with a client's message.
+            draft.set(crate::plan::RECORD_HOURS, 0);
             // No checkpoint covers the record yet.
             let rots = Fault::Group(GroupFault::FirstRecordRots { machine: master, down_us });
             after(draft, (0, 1_000), Moment::Acknowledged, random.between(1, 4) as u32, 1_000, rots);

@@ -13,6 +13,9 @@ use crate::replicas::{disk_of, LOG};
 use crate::world::{NodeId, World};
 use crate::{marks, sometimes};
 
+/// The system topics whose first record may rot. Most logs begin with one of the record of changes.
+const REPAIRED: [&str; 3] = [TIMER_TOPIC, SCHEDULE_TOPIC, "rmq_sys_changes"];
+
 /// A process that has not ended so long after SIGTERM is killed, as by a service manager.
 const STOP_GRACE: Duration = Duration::from_secs(3);
 
@@ -192,7 +195,7 @@ impl DiskFate {
         };
         match self {
             DiskFate::FirstRecordRots => {
-                first_topic(0).is_some_and(|it| !is_system_topic(&it) || [TIMER_TOPIC, SCHEDULE_TOPIC].contains(&&*it))
+                first_topic(0).is_some_and(|it| !is_system_topic(&it) || REPAIRED.contains(&&*it))
             }
             DiskFate::OldestSegmentLost => first_topic(1).is_some(),
             _ => true,
