@@ -89,9 +89,12 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let connections = BTreeMap::new();
     let mut run = Lockstep { world: world.clone(), cluster, model, random, connections, accepted: 0, processes };
     run.connect().await?;
-    // The real broker may have claimed its name before it died: one namespace and one key.
-    let claims = Command::request(request::GET_KVLIST_BY_NAMESPACE).with("namespace", "METAQ_BROKER_NAMES");
-    run.model.other_entries = if run.call(0, claims).await?.code == SUCCESS { 2 } else { 0 };
+    // A NameServer remembers the first broker name some time after its registration: one namespace and one key. The real broker
+    // may have died before that, so its name is entered here.
+    let name = Command::request(request::PUT_KV_CONFIG).with("namespace", "METAQ_BROKER_NAMES");
+    let entered = run.call(0, name.with("key", "broker-0").with("value", "DefaultCluster")).await?;
+    same("the code for a broker's name", entered.code, SUCCESS)?;
+    run.model.other_entries = 2;
     run.wait_for_service().await?;
     for _ in (0..STEPS).take_while(|_| world.now() < SPAN) {
         if run.random.chance(80) {

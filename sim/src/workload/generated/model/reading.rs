@@ -44,6 +44,7 @@ pub(crate) enum Table {
 pub(crate) type Row = (Table, String);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[expect(clippy::enum_variant_names, reason = "NameServer is its name")]
 pub(crate) enum Server {
     /// Of this broker, on this machine.
     Master(usize, NodeId),
