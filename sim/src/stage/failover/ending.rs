@@ -120,6 +120,7 @@ impl Stage {
         self.routes_name_masters().await?;
         // What is missing after that is for the checkers to name.
         let _ = self.wait(DELIVERY, LIVELY, || self.all_is_consumed()).await;
+        self.empty_learner_of_a_lost_log();
         let logs = || (0..self.members.len()).try_for_each(|broker| self.logs_are_equal(broker));
         let limit = WHOLE_WITHIN + if self.watch().damaged.is_some() { REPAIR_AGAIN } else { Duration::ZERO };
         self.wait(limit, "slaves get their master's log", logs).await?;
@@ -146,6 +147,22 @@ impl Stage {
                 Err(Violation::new(STAYS, "there was an election, but no fault befell the master"))
             }
             _ => Ok(()),
+        }
+    }
+
+    /// If all other members have lost the log from its first record on, a learner keeps the only copy and follows nobody
+    /// (INV-HA-6). The operator then starts it on an empty folder.
+    fn empty_learner_of_a_lost_log(&self) {
+        let has_learner = self.plan.failover.as_ref().is_some_and(|layout| layout.learner);
+        let Some(&learner) = self.members[0].last().filter(|_| has_learner) else { return };
+        let disk = self.world.disk(learner);
+        let first = disk.ledger().records.iter().rfind(|record| record.position == 0).cloned();
+        let Some(first) = first.filter(|record| record.is_cached(&disk)) else { return };
+        let is_lost = self.losses().records().any(|lost| lost.position == 0);
+        if is_lost && self.master(0).is_some_and(|master| !self.holds(master, &first)) {
+            self.world.kill(learner);
+            faults::DiskFate::Emptied.damage(&self.world, learner);
+            self.world.later(LOOK_EVERY, move |world| world.boot(learner));
         }
     }
 
