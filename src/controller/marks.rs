@@ -294,4 +294,12 @@ mod tests {
             );
         }
     }
+
+    #[test]
+    fn a_missed_creation_outlasts_a_missed_update() {
+        let mut groups = groups();
+        add(&mut groups, &change("T", Edit::Add, "ac", "b")).unwrap();
+        add(&mut groups, &change("T", Edit::Update, "ac", "b")).unwrap();
+        assert!(groups["b"].marks[0].creates, "b still has to create the topic");
+    }
 }

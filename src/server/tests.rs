@@ -3,25 +3,30 @@
 use std::cell::RefCell;
 use std::future::poll_fn;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::pin::pin;
 use std::task::Poll;
 use std::thread::LocalKey;
 use std::time::Duration;
 
 use super::BrokerHandle;
+use crate::actors::broker::timed::TimerStatus;
 use crate::actors::log_writer::Durability;
 use crate::broker::flow::SessionFlow;
 use crate::broker::pull::{flag, PullRequest};
 use crate::broker::send::SendRequest;
+use crate::broker::timer::DueSecond;
+use crate::broker::BrokerError;
 use crate::config::broker::BrokerSettings;
 use crate::env::{real, ConnectionId, Millis};
 use crate::frontend::Backend;
 use crate::ops::admin::changes;
 use crate::ops::offsets::{self, GroupQueue};
 use crate::ops::pull::{Attempt, Lookups, Pull, PullParameters};
+use crate::ops::recall::{recall, Recall};
 use crate::ops::send::{Message, ReplyToken, Sends, Session, Spare, Taken};
 use crate::proto::body::TopicConfig;
-use crate::proto::message::{parse, BodyCrc, Parsed};
+use crate::proto::message::{parse, BodyCrc, Parsed, RecallHandle};
 use crate::proto::QueueOffset;
 
 const CONNECTION: ConnectionId = ConnectionId(1);
@@ -112,14 +117,19 @@ fn begin_pull(backend: &Backend) -> Pull {
     Pull::begin(backend.reader(), lookups, &wanted).unwrap()
 }
 
+async fn start(root: &Path) -> BrokerHandle {
+    let mut settings = BrokerSettings::default();
+    settings.config.store_path_root_dir = root.display().to_string();
+    settings.config.recall_message_enable = true;
+    settings.apply(super::embedded::SMALL).unwrap();
+    settings.set("diskSpaceEnoughBytes", "1").unwrap();
+    BrokerHandle::start_with(&real::env(), settings, peer()).await.unwrap()
+}
+
 #[tokio::test]
 async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket() {
     let data = tempfile::tempdir().unwrap();
-    let mut settings = BrokerSettings::default();
-    settings.config.store_path_root_dir = data.path().display().to_string();
-    settings.apply(super::embedded::SMALL).unwrap();
-    settings.set("diskSpaceEnoughBytes", "1").unwrap();
-    let broker = BrokerHandle::start_with(&real::env(), settings, peer()).await.unwrap();
+    let broker = start(data.path()).await;
     let backend = &*broker.backend();
     let Backend { node, log, tables, long_polls, .. } = backend;
     changes::update_topics(node, tables, None, vec![TopicConfig::new("Orders", 1, 6)]).await.unwrap();
@@ -141,5 +151,31 @@ async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket()
     let queue = GroupQueue { group: "billing", topic: "Orders", queue_id: 0 };
     offsets::commit(node, log, tables, queue, pulled.answer.next, CONNECTION).unwrap();
     assert_eq!(offsets::query(log, tables, &lane, queue, false).await, Ok(1));
+    broker.stop(Duration::from_secs(30)).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_recall_fails_if_the_second_begins_while_its_marker_is_stored() {
+    let data = tempfile::tempdir().unwrap();
+    let broker = start(data.path()).await;
+    let backend = &*broker.backend();
+    let Backend { node, log, tables, .. } = backend;
+    changes::update_topics(node, tables, None, vec![TopicConfig::new("Orders", 1, 6)]).await.unwrap();
+    let deliver_at = node.wall().plus(600_000);
+    let name = node.settings().config.broker_name.clone();
+    let handle = RecallHandle { topic: "Orders".into(), broker: name, deliver_at, unique_key: "K".into() }.encode();
+    let request = Recall { topic: "Orders", handle: &handle, producer_group: "pg", peer: peer() };
+    let timer = TimerStatus::default();
+
+    // The log writer may answer within the first poll. Such a recall was in time, so try another.
+    let overtaken = loop {
+        let mut recalling = Box::pin(recall(node, log, tables, &timer, &request));
+        match futures::poll!(recalling.as_mut()) {
+            Poll::Ready(in_time) => assert_eq!(in_time.unwrap(), "K"),
+            Poll::Pending => break recalling,
+        }
+    };
+    timer.begin(DueSecond::at(deliver_at));
+    assert_eq!(overtaken.await, Err(BrokerError::RecallIllegal { what: "recall failed, the message is already due" }));
     broker.stop(Duration::from_secs(30)).await.unwrap();
 }

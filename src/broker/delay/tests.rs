@@ -248,3 +248,13 @@ proptest::proptest! {
         proptest::prop_assert_eq!(delivered.len(), stored.len(), "all in the end");
     }
 }
+
+#[test]
+fn a_message_of_a_removed_level_keeps_its_time() {
+    let (mut scheduler, _) = level_3_of(&DelayLevels::parse("1s 5s").unwrap(), 0, range(0, 1));
+    let entries = [entry(0, 60_000)];
+    for ms in [0, 5_000, 59_999] {
+        assert_eq!(due_offsets(&mut scheduler, at(ms), range(0, 1), &entries), NONE, "early at {ms} ms");
+    }
+    assert_eq!(due_offsets(&mut scheduler, at(60_000), range(0, 1), &entries), [0]);
+}

@@ -89,3 +89,12 @@ fn the_earlier_of_two_timers_counts() {
     assert_eq!(all.take(&reader("a"), 9, Millis(20)), [name]);
     assert_eq!(all.next_timer(&reader("a")), None);
 }
+
+#[test]
+fn a_member_that_displaced_another_keeps_the_name_with_its_next_whole_set() {
+    let mut all = Subscriptions::default();
+    change(&mut all, "a", Action::Add, 0..1, EXCLUSIVE).unwrap();
+    change(&mut all, "b", Action::Add, 0..1, EXCLUSIVE).unwrap();
+    assert!(change(&mut all, "b", Action::Replace, 0..1, EXCLUSIVE).unwrap().notices.is_empty());
+    assert_eq!(BTreeSet::from_iter(all.take(&reader("b"), 9, NOW)), names(0..1));
+}

@@ -230,3 +230,11 @@ fn halves_of_one_transaction_are_bounded() {
     ledger.on_read_to(QueueOffset(1_000));
     assert_eq!((ledger.open(), ledger.progress().half), (0, QueueOffset(1_000)));
 }
+
+#[test]
+fn a_decision_may_name_the_original_after_recovery_from_a_rewritten_half_message() {
+    let mut ledger = HalfLedger::new(Progress { half: QueueOffset(5), ..START }, Canaries::default());
+    ledger.on_half(Half { first: Some(QueueOffset(2)), ..half("a", 5, 0) });
+    assert_eq!(ledger.on_end(&end("a", 2), Millis(0)), Verdict::Decide(QueueOffset(5)));
+    assert_eq!(ledger.on_end(&end("a", 1), Millis(0)), Verdict::Ended(None), "an earlier transaction with this id");
+}

@@ -143,3 +143,17 @@ async fn a_consumer_without_settings_begins_at_its_route_query_and_is_a_member_a
     let members = Command::request(request::GET_CONSUMER_LIST_BY_GROUP).with("consumerGroup", GROUP);
     eventually(async || master.ask(members.clone()).await.body == br#"{"consumerIdList":["c1"]}"#).await;
 }
+
+/// Otherwise a crash would move the group's start past what was sent meanwhile.
+#[tokio::test]
+async fn first_offsets_are_saved_with_the_subscription_though_the_last_queue_is_empty() {
+    let broker = Broker::start(&format!("{OLD_LOG}\nflushConsumerOffsetInterval=600000")).await;
+    let client = broker.client().await;
+    client.get(create_topic(TOPIC, 2, "")).await;
+    client.send(TOPIC, "old", &[]).await;
+    join_as(&client, member_of(GROUP), 1).await;
+
+    let file = std::fs::read(broker.directory().join("config/consumerOffset.json")).unwrap();
+    let saved: serde_json::Value = serde_json::from_slice(&file).unwrap();
+    assert_eq!(saved["offsetTable"][format!("{TOPIC}@{GROUP}")]["0"], 1, "{saved}");
+}

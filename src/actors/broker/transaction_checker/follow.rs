@@ -272,3 +272,63 @@ fn find_committed(log: &Log, ledger: &mut HalfLedger) -> Result<(), StoreError> 
     }
     Ok(())
 }
+
+#[cfg(all(test, feature = "tokio"))]
+mod tests {
+    use std::net::SocketAddr;
+    use std::time::Duration;
+
+    use super::*;
+    use crate::broker::transaction::OP_PROPERTIES;
+    use crate::config::broker::BrokerSettings;
+    use crate::env::{real, Point};
+    use crate::proto::message::NewRecord;
+    use crate::server::BrokerHandle;
+
+    const SMALL: &str = "brokerName=broker-a\nbrokerIP1=127.0.0.1\nmappedFileSizeCommitLog=16777216\n\
+                         mappedFileSizeConsumeQueue=20000\nmaxHashSlotNum=1000\nmaxIndexNum=4000\ndiskSpaceEnoughBytes=1\n";
+
+    async fn append(node: &Node, log: &Log, topic: &str, body: &[u8], properties: &str) {
+        let record = NewRecord {
+            topic,
+            queue_id: 0,
+            flag: 0,
+            sys_flag: 0,
+            born_timestamp: node.wall(),
+            born_host: node.advertised,
+            store_host: node.advertised,
+            reconsume_times: 0,
+            prepared_transaction_offset: 0,
+            body,
+            properties,
+            edits: &[],
+        };
+        let mut batch = AppendBatch::default();
+        let group = batch.next_group();
+        restore::push((node, log), &mut QueueCache::default(), &mut batch, group, &record, 0).unwrap();
+        log.append_one(Point::Transaction, batch).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn recovery_keeps_a_decision_that_is_stored_but_not_confirmed() {
+        let data = tempfile::tempdir().unwrap();
+        let mut settings = BrokerSettings::default();
+        settings.config.store_path_root_dir = data.path().display().to_string();
+        settings.apply(SMALL).unwrap();
+        let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
+        let broker = BrokerHandle::start_with(&real::env(), settings, any_port).await.unwrap();
+        let backend = broker.watched().upgrade().unwrap();
+        let (node, log) = (&backend.node, &backend.log);
+        let open_after_recovery = || loaded(node, log, &backend.tables, &mut QueueCache::default()).unwrap().open();
+
+        append(node, log, system::TRANS_HALF_TOPIC, b"a", "PGROUP\x01pg\x02UNIQ_KEY\x01K\x02").await;
+        assert_eq!(open_after_recovery(), 1);
+        append(node, log, system::TRANS_OP_HALF_TOPIC, b"0,", OP_PROPERTIES).await;
+        // A new master has the op record, but has not confirmed it yet.
+        let ops = log.queue(system::TRANS_OP_HALF_TOPIC, 0).unwrap();
+        ops.lower_max(0);
+        assert_eq!(open_after_recovery(), 0);
+        ops.publish(1);
+        broker.stop(Duration::from_secs(30)).await.unwrap();
+    }
+}
