@@ -424,6 +424,16 @@ mod tests {
     }
 
     #[test]
+    fn a_reset_during_a_rotation_revokes_both_secrets() {
+        let mut table = Table::default();
+        table.create_user(&info("bob", Some("first"), ""), true).unwrap();
+        table.rotate_secret(&info("bob", Some("second"), ""), true).unwrap();
+        assert_eq!(table.users["bob"].secrets().count(), 2);
+        table.update_user(&info("bob", Some("third"), ""), true).unwrap();
+        assert_eq!(table.users["bob"].secrets().map(Secret::reveal).collect::<Vec<_>>(), ["third"]);
+    }
+
+    #[test]
     fn a_restart_does_not_bring_a_deleted_initial_user_back() {
         let mut table = Table::default();
         let initial = Credentials::new("admin", "first");

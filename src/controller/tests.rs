@@ -94,6 +94,21 @@ fn the_set_changes_at_the_present_version_and_keeps_its_minimum() {
 }
 
 #[test]
+fn a_member_of_the_set_is_not_forgotten_even_if_it_is_doubted() {
+    let mut bench = Bench::settled();
+    bench.kill(3);
+    bench.start(3, 30, None);
+    bench.pass(1_000);
+    assert_eq!((&bench.group().set, &bench.group().doubted), (&[1, 2, 3].into(), &[3].into()));
+    for id in [2, 3] {
+        let step = Step::Forget { version: bench.group().version, id };
+        let result = bench.groups.apply(&Change { name: NAME.into(), step }, &Canaries::default());
+        assert!(matches!(&result, Err(Refusal::Because(why)) if why.contains("is in the in-sync set")), "{result:?}");
+        assert!(bench.group().members.contains_key(&id));
+    }
+}
+
+#[test]
 fn a_forgotten_store_does_not_join_again() {
     let mut bench = Bench::settled();
     bench.kill(3);

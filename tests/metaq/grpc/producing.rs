@@ -195,3 +195,13 @@ async fn without_priority_order_asc_the_lowest_number_comes_first() {
     }
     assert_eq!(bodies(&scene.receive(&receiving("Jobs", scene.holder())).await), ["0", "1", "2", "9"]);
 }
+
+#[tokio::test]
+async fn a_send_to_a_sync_master_without_its_slave_is_not_ok() {
+    for topics in BOTH_WAYS {
+        let scene = Scene::start(topics, "brokerRole=SYNC_MASTER").await;
+        let status = scene.call(&sending(plain("alone"))).await.entries.remove(0).status.unwrap();
+        assert_eq!(status.code, code::HA_NOT_AVAILABLE, "{topics:?}: {status:?}");
+        assert!(status.message.contains("not at enough slaves"), "{topics:?}: {status:?}");
+    }
+}

@@ -1,7 +1,10 @@
 //! What else changes a group's ledgers: resets, deletions, pulls.
 
+use std::sync::atomic::Ordering;
+
 use super::*;
 use crate::released::unpack;
+use crate::store::support::failing_world;
 use crate::support::{bodies, eventually, Broker};
 
 const HOUR: u64 = 3_600_000;
@@ -121,4 +124,19 @@ async fn a_store_of_version_4_opens_with_its_pop_state() {
     assert_eq!(client.wait_messages("reader", "%DLQ%hopeless", 0).await.len(), 1);
     let modes = client.get(Command::request(request::GET_ALL_MESSAGE_REQUEST_MODE)).await;
     assert!(String::from_utf8_lossy(&modes.body).contains(r#""mode":"POP""#));
+}
+
+#[tokio::test]
+async fn a_change_of_the_invisible_time_fails_if_its_fsync_does() {
+    let (env, faults) = failing_world();
+    let broker = Broker::start_in(env, "flushDiskType=SYNC_FLUSH\nsyncFlushTimeout=600000\n").await;
+    let client = broker.client().await;
+    send_many(&client, 1, &[]).await;
+    let received = receive(&client, pop(1, HOUR, 0)).await;
+    client.get(change(&received[0], 600_000)).await;
+    // Once this send is answered, no earlier fsync is left to fail.
+    send_many(&client, 1, &[]).await;
+    faults.syncs_fail.store(true, Ordering::Relaxed);
+    let answer = client.ask(change(&received[0], 900_000)).await;
+    assert!(![response::SUCCESS, response::NO_MESSAGE].contains(&answer.code), "{answer:?}");
 }

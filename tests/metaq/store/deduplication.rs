@@ -44,10 +44,14 @@ fn window_of(topic: &str) -> i64 {
 }
 
 async fn open(world: &World) -> Running {
+    open_with(world, KEYS_MAX).await
+}
+
+async fn open_with(world: &World, keys_max: usize) -> Running {
     let mut running = world.open().await;
     let now = world.env().clock.now();
     let windows = deduplication::Windows { of: window_of, longest_ms: WINDOW_MS };
-    let table = deduplication::rebuild(&running.store, &windows, KEYS_MAX, now).unwrap();
+    let table = deduplication::rebuild(&running.store, &windows, keys_max, now).unwrap();
     running.writer.set_deduplication(table);
     running
 }
@@ -211,4 +215,25 @@ async fn what_waits_is_known_after_a_restart() {
         assert_eq!(result.repeated.map(|_| result.physical), known, "{key}");
     }
     assert_ne!(UniqueSend::half("pg", "orders", "9", WINDOW_MS, 0), UniqueSend::new("orders", "9", WINDOW_MS, 0));
+}
+
+#[tokio::test]
+async fn every_key_of_a_long_queue_is_known_after_a_restart() {
+    // More than the 1,024 entries that a rebuild reads at a time.
+    const KEYS: usize = 1_100;
+    let mut world = World::new(FlushMode::Async);
+    world.options.segment_size = 1 << 20;
+    world.options.queue_file_size = 40_000;
+    world.options.index_entries = 2_000;
+    let attempts: Vec<_> = (0..KEYS as u64).map(|key| Attempt { topic: "orders", key, queue_id: 0 }).collect();
+    let mut running = open_with(&world, KEYS).await;
+    for attempt in &attempts {
+        send(&mut running, &[*attempt]).await;
+    }
+    drop(running);
+    let mut running = open_with(&world, KEYS).await;
+    for attempt in attempts {
+        assert_eq!(send(&mut running, &[attempt]).await[0].queue_offset.0, attempt.key, "the first copy's offset");
+    }
+    assert_eq!(running.bodies("orders", 0).len(), KEYS);
 }
