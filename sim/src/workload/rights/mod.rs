@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use metaq::env::Credentials;
 use metaq::proto::message::properties::{PRODUCER_GROUP, TRANSACTION_PREPARED, UNIQ_KEY};
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::remoting::Command;
 
 use self::probes::{Stored, GROUP, GRPC_CALLS, OTHER_TOPIC, TOPIC};
 use super::generated::model::rights::{Need, User};
@@ -173,9 +173,8 @@ impl Trial<'_> {
                 }
                 remote.user = signer;
                 let Ok(answer) = remote.call(request.clone(), CALL_LIMIT).await else { continue };
-                let is_clear = ![response::SYSTEM_ERROR, response::SYSTEM_BUSY].contains(&answer.code);
                 let what = format!("request {} got {} {:?}", request.code, answer.code, answer.remark);
-                (what, &needs[..], is_clear.then_some(answer.code != response::NO_PERMISSION))
+                (what, &needs[..], probes::is_served_over_remoting(answer.code, answer.remark.as_deref()))
             } else {
                 continue;
             };

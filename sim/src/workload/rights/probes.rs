@@ -3,7 +3,7 @@
 use metaq::proto::grpc::{code, Resource};
 use metaq::proto::message::properties::{TIMER_DELAY_MS, TIMER_DEL_UNIQKEY};
 use metaq::proto::message::system::{TIMER_TOPIC, TRANS_HALF_TOPIC};
-use metaq::proto::remoting::{own_request, request, Command};
+use metaq::proto::remoting::{own_request, request, response, Command};
 use serde_json::json;
 
 use crate::client::body_of;
@@ -147,9 +147,27 @@ pub(super) fn is_served(code: i32) -> Option<bool> {
     (code < code::INTERNAL_SERVER_ERROR && !unclear.contains(&code)).then_some(code != code::UNAUTHORIZED)
 }
 
+/// `None` if the response does not tell. A new master refuses a user until it knows that no change of that user is pending.
+pub(super) fn is_served_over_remoting(code: i32, remark: Option<&str>) -> Option<bool> {
+    match code {
+        response::SYSTEM_ERROR | response::SYSTEM_BUSY => None,
+        response::SERVICE_NOT_AVAILABLE if remark.is_some_and(|it| it.contains("has yet to learn whether user")) => {
+            None
+        }
+        _ => Some(code != response::NO_PERMISSION),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_wait_for_a_users_change_comes_before_the_check_of_rights() {
+        let is_served = |remark| is_served_over_remoting(response::SERVICE_NOT_AVAILABLE, Some(remark));
+        assert_eq!(is_served("this broker has yet to learn whether user `a` was changed; try again"), None);
+        assert_eq!(is_served("the disk is full"), Some(true));
+    }
 
     #[test]
     fn a_refusal_of_rights_and_a_served_call_are_told_apart() {
