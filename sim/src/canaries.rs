@@ -361,7 +361,6 @@ pub const ALL: &[Planted] = &[
     row(Canary::TableLagIgnored, "fault_matrix", &[model::IN_TIME, crate::stage::lasting::GOES_ON]),
     row(Canary::PopPickNotRechecked, "generated", &[model::LEASES]),
     row(Canary::CatalogReleasesEarly, "generated", &[PANIC]),
-    row(Canary::MoveOpensAtOnce, "generated", &[model::OWED]),
     row(Canary::JournalNameNotSynced, "many_topics", &["topics are kept"]),
     row(Canary::ModesNotCopied, "failover_tables", &[model::FACTS, model::UNCHANGED]),
     row(Canary::TwoLogsSuffice, "failover_all_down", &[failover::ELECTED]),

@@ -26,7 +26,6 @@ pub(crate) use self::model::{
 };
 use self::read_back::Modelled;
 use self::rows::library::Subscriber;
-pub(crate) use self::rows::library::OWED;
 pub(crate) use self::table::Setting;
 pub use self::table::{served, UNDRAWN};
 use crate::plan::{is_default, Plan};

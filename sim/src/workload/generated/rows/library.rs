@@ -20,7 +20,7 @@ use crate::world::NodeId;
 
 /// It counts from when the consumer has all queues, and only in a topic that no client has changed since its start.
 /// With a spare broker, the topic must never have refused reads. A message at the offset of a lost one is exempt.
-pub(crate) const OWED: &str = "a push consumer gets every message that is sent while it runs";
+const OWED: &str = "a push consumer gets every message that is sent while it runs";
 
 /// The library gives no attempt up sooner.
 const ONE_ATTEMPT: Duration = Duration::from_millis(500);
