@@ -1,5 +1,7 @@
 """The marks that a unit test or a test over TCP reaches."""
 
+import difflib
+import re
 import sys
 
 from .runs import ROOT, all_tests
@@ -32,6 +34,10 @@ def check(jobs: int) -> None:
 
 def find(mark: str, only: str, jobs: int) -> None:
     """Prints lines for sim/marks.txt, that of the quickest test first."""
+    known = re.findall(r'^ +"(.*)",$', (ROOT / "src/env/marks/list.rs").read_text(), re.MULTILINE)
+    if mark not in known:
+        [nearest] = difflib.get_close_matches(mark, known, n=1, cutoff=0)
+        sys.exit(f'error: the product has no mark "{mark}"; the nearest is "{nearest}"')
     tests = [test for test in all_tests().values() if test.folder == ROOT and only in test.name]
     found = reaching(mark, trace(tests, jobs))
     if not found:

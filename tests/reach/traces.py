@@ -37,7 +37,7 @@ def trace(tests: Iterable[Test], jobs: int) -> dict[Test, Trace]:
     tests = list(tests)
     kept = {name: Trace(**it) for name, it in json.loads(KEPT.read_text()).items()} if KEPT.exists() else {}
     stale = [test for test in tests if test.name not in kept or kept[test.name].build != _build(test)]
-    print(f"tracing {len(stale)} of {len(tests)} tests", file=sys.stderr)
+    print(f"tracing {len(stale)} tests; {len(tests) - len(stale)} more are known", file=sys.stderr)
 
     def passes(test: Test) -> bool:
         outcome = test.run()

@@ -233,6 +233,10 @@ impl Stage {
         let earlier = self.losses();
         loss.records.retain(|record| !earlier.records().any(|known| known == record));
         if !loss.records.is_empty() || loss.left_set_at.is_some() {
+            for LostRecord { topic, queue, offset, .. } in &loss.records {
+                let broker = broker_name(loss.broker);
+                tracing::info!(target: "metaq", "allowed loss: offset {offset} of {broker}/{topic}/{queue}");
+            }
             Arc::make_mut(&mut self.watch().losses).0.push(loss);
         }
     }

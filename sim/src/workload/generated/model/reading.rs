@@ -116,7 +116,9 @@ impl Model {
                 Table::Locks | Table::Members | Table::Deletions => true,
             };
             if !is_kept {
-                return Err(Violation::new(UNCHANGED, format!("`{key}` in {table:?} was {old}, and is {new}")));
+                let change = if before.server == after.server { "a clean restart" } else { "a change of the master" };
+                let finding = format!("the row `{key}` of the table {table:?} was {old}, and is {new} after {change}");
+                return Err(Violation::new(UNCHANGED, finding));
             }
         }
         Ok(())

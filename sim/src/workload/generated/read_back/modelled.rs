@@ -142,6 +142,9 @@ async fn read(workload: &impl Modelled, server: Server) -> Result<(Call, Reading
 }
 
 fn judge(workload: &impl Modelled, call: &Call, reading: &Reading) -> Verdict {
+    if let Server::Master(_, node) | Server::NameServer(node) = reading.server {
+        tracing::info!(target: "metaq", "read back {} rows of {}", reading.rows.len(), workload.stage().world.name(node));
+    }
     let damaged = workload.stage().watch().damaged;
     let has_lost_files =
         matches!(reading.server, Server::Master(_, node) | Server::NameServer(node) if damaged == Some(node));
