@@ -273,7 +273,8 @@ fn find_committed(log: &Log, ledger: &mut HalfLedger) -> Result<(), StoreError> 
     Ok(())
 }
 
-#[cfg(all(test, feature = "tokio"))]
+#[cfg(feature = "tokio")]
+#[cfg(test)]
 mod tests {
     use std::net::SocketAddr;
     use std::time::Duration;
