@@ -245,8 +245,10 @@ fn nameserver_rows(
     best: Option<&ClusterInfo>,
     controllers: Option<&Controllers>,
 ) -> Vec<HealthCheck> {
-    // A cluster with failover is made to run without one of its nodes.
-    let if_one_fails = if controllers.is_some_and(Controllers::have_majority) { State::Warning } else { State::Failed };
+    // A cluster with failover is made to run without one of its nodes. But some NameServer has to list the brokers: the
+    // controllers are asked separately, so they can respond although none has.
+    let can_lose_one = best.is_some() && controllers.is_some_and(Controllers::have_majority);
+    let if_one_fails = if can_lose_one { State::Warning } else { State::Failed };
     let finding = |answer: &Result<ClusterInfo, Error>| match answer {
         Err(error) => (if_one_fails, reported(error)),
         Ok(info) if processes(info) == 0 => (State::Failed, sentence!("no broker is registered")),

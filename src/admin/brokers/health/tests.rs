@@ -171,6 +171,22 @@ fn the_routes_of_a_deposed_master_are_not_believed() {
     assert_eq!(best_informed(&answers, None), answers[0].1.as_ref().ok());
 }
 
+#[test]
+fn a_silent_nameserver_is_a_warning_only_if_another_lists_the_brokers() {
+    let controllers = nodes(&["a", "b", "c"]);
+    let states = |answers: &Answers| {
+        let rows = nameserver_rows(answers, best_informed(answers, Some(&controllers)), Some(&controllers));
+        Vec::from_iter(rows.iter().map(|row| row.state))
+    };
+    let broker = BrokerData { broker_addrs: [(0, "a:10911".to_owned())].into(), ..BrokerData::default() };
+    let routes = ClusterInfo { broker_addr_table: [(NAME.to_owned(), broker)].into(), ..ClusterInfo::default() };
+    let refused = Error::NoNameServer { reason: "connection refused".to_owned() };
+    let answers = [("a:9871".to_owned(), Err(refused)), ("b:9872".to_owned(), Ok(routes))];
+
+    assert_eq!(states(&answers), [State::Warning, State::Ok]);
+    assert_eq!(states(&answers[..1]), [State::Failed]);
+}
+
 fn settings(text: &str) -> Settings {
     let mut settings = BrokerSettings::default();
     assert_eq!(settings.apply(text), Ok(Vec::new()));
