@@ -11,6 +11,8 @@ from .runs import ROOT, Test
 
 FOLDER = ROOT / "target" / "reach"
 KEPT = FOLDER / "traces.json"
+# Of a failing test's output. Its panic comes before the backtrace and its servers' logs.
+LAST_LINES = 300
 
 
 @dataclass(frozen=True)
@@ -44,7 +46,8 @@ def trace(tests: Iterable[Test], jobs: int) -> dict[Test, Trace]:
         if outcome.passed:
             kept[test.name] = Trace(_build(test), outcome.seconds, sorted(outcome.reached))
         else:
-            print(f"{test.name} fails: {save_log(test.name, outcome.output)}", file=sys.stderr)
+            end = "\n".join(outcome.output.splitlines()[-LAST_LINES:])
+            print(f"{end}\n{test.name} fails: {save_log(test.name, outcome.output)}", file=sys.stderr)
         return outcome.passed
 
     try:
