@@ -66,14 +66,6 @@ def stale_names(move: Callable[[Deployment], None]) -> Callable[[Deployment, Nod
     return fault
 
 
-def restart_in_turn(deployment: Deployment, master: Node) -> None:
-    """As the manual says: one node at a time, the master last."""
-    for node in sorted(deployment.nodes.values(), key=lambda node: node is master):
-        node.stop()
-        node.start(deployment.plan.binary)
-        deployment.await_whole()
-
-
 def _stop_all(deployment: Deployment) -> None:
     for node in deployment.nodes.values():
         node.stop()
@@ -98,7 +90,7 @@ _EITHER_WAY = {
     "cut-off-slave": Case(cut_off_slave, hold_seconds=160),
     "killed-master": Case(lambda _, master: master.kill()),
     "full-disk": Case(fill_disk, hold_seconds=35, prepare=send_unread_segments),
-    "rolling-restart": Case(restart_in_turn, hold_seconds=35),
+    "rolling-restart": Case(Deployment.restart_in_turn, hold_seconds=35),
 }
 CASES = {
     **_EITHER_WAY,
@@ -108,7 +100,7 @@ CASES = {
     "stale-names-service": Case(stale_names(Deployment.renew_addresses), hold_seconds=0, service_address=True),
     "short-names-service": Case(short_names, hold_seconds=0, service_address=True),
     "rotated-names": Case(stale_names(Deployment.rotate_addresses), hold_seconds=0),
-    "rolling-upgrade": Case(restart_in_turn, hold_seconds=35, starts_with_old_binary=True),
+    "rolling-upgrade": Case(Deployment.restart_in_turn, hold_seconds=35, starts_with_old_binary=True),
 }
 SHORT = ["silent-master-service", "cut-off-master-service"]
 MANUAL = [f"{fault}-master{way}" for way in ("-service", "") for fault in ("killed", "silent", "cut-off")]

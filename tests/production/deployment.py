@@ -12,7 +12,7 @@ from harness import toolchain
 from harness.process import wait_until
 
 from . import names
-from .network import START_SECONDS, Network, address
+from .network import COMMAND_SECONDS, START_SECONDS, Network, address
 from .node import Node
 
 NODES = ("a", "b", "c")
@@ -116,6 +116,17 @@ class Deployment:
     def metaq(self, *words: str) -> str:
         """Runs a command on the client host, as the super user."""
         return self.client.run("metaq", *words)
+
+    def restart_in_turn(self, master: Node) -> None:
+        """As docs/upgrading.md says: one node at a time, the master last."""
+        for node in sorted(self.nodes.values(), key=lambda node: node is master):
+            # The command has to give its objections before it is killed.
+            self.metaq("cluster", "may-stop", node.name, "--wait", f"{COMMAND_SECONDS - 10}s")
+            if self.plan.groups > 1:
+                self.metaq("cluster", "vacate", node.name)
+            node.stop()
+            node.start(self.plan.binary)
+        self.await_whole()
 
     # The group's state
 

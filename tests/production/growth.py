@@ -23,7 +23,7 @@ def play(plan: Plan, report: Report, directory: Path) -> None:
         cluster = Growth(deployment)
         steps: dict[str, list[Callable[[], object]]] = {
             "starts": [deployment.start, cluster.create_topics, traffic.start],
-            "upgrades": [lambda: cluster.restart_in_turn(groups=1)],
+            "upgrades": [lambda: deployment.restart_in_turn(deployment.master())],
             "grows": [lambda: cluster.restart_in_turn(groups=3), cluster.fill_new_groups, cluster.await_spread],
             "loses-a-machine": [cluster.silence_a_node],
             "gets-it-back": [deployment.heal, cluster.await_healthy, cluster.await_spread],
