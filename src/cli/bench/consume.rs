@@ -1,11 +1,15 @@
 //! The pull workload: each request slot of a connection reads one queue from end to end.
 
-use anyhow::{bail, Result};
+use anyhow::{bail, ensure, Result};
 
 use super::client::{Link, Load};
 use super::frames::{Answer, Numbers, Template};
 use super::measured::Measured;
+use crate::proto::message::{record, BodyCrc};
 use crate::proto::remoting::response;
+
+/// The error code for a successful response whose records are not the ones asked for.
+const WRONG_RECORDS: i32 = -1;
 
 /// What a reader does at the end of its queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,13 +92,17 @@ impl Load for Consume {
         since: u64,
         now: u64,
     ) -> Result<()> {
-        if self.stopped {
-            return Ok(());
-        }
         let next = answer.field("nextBeginOffset").unwrap_or_default().max(0) as u64;
         let start = self.start(answer.slot);
+        let queue = self.queue(answer.slot);
         let place = &mut self.places[number][answer.slot as usize];
+        if answer.code == response::SUCCESS {
+            if let Err(error) = check_records(answer.body, queue, *place, next) {
+                self.measured.error(WRONG_RECORDS, || error.to_string());
+            }
+        }
         match answer.code {
+            response::SUCCESS | response::PULL_NOT_FOUND if self.stopped => {}
             response::SUCCESS => {
                 let records = answer.records().count() as u64;
                 *place = next;
@@ -114,7 +122,9 @@ impl Load for Consume {
             }
             code => bail!("a pull was refused with code {code}: {}", answer.remark()),
         }
-        self.pull(number, link, now);
+        if !self.stopped {
+            self.pull(number, link, now);
+        }
         Ok(())
     }
 
@@ -129,6 +139,20 @@ impl Load for Consume {
     fn stop(&mut self) {
         self.stopped = true;
     }
+}
+
+/// Fails unless `body` holds the records of `queue` from offset `first` up to `end`, with intact bodies.
+fn check_records(body: &[u8], queue: u32, first: u64, end: u64) -> Result<()> {
+    let mut expected = first;
+    for record in record::iterate(body, BodyCrc::Verify) {
+        let record = record?;
+        let offset = record.queue_offset().0;
+        ensure!(record.queue_id() == queue as i32, "pulled from queue {}, not {queue}", record.queue_id());
+        ensure!(offset == expected, "pulled offset {offset}, not {expected}");
+        expected += 1;
+    }
+    ensure!(end == expected, "the next offset is {end}, not {expected}");
+    Ok(())
 }
 
 /// Sends over the first links and pulls over the others, at once.

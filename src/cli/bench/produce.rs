@@ -116,19 +116,19 @@ impl Load for Produce {
 
     fn answered(&mut self, (_, link): (usize, &mut Link), answer: &Answer<'_>, since: u64, now: u64) -> Result<()> {
         // At a given rate every request counts that was due in time, however late its answer comes.
-        if self.stopped && self.pace.is_none() {
-            return Ok(());
-        }
+        let counts = !self.stopped || self.pace.is_some();
         match answer.code {
             // An echo comes back with the request's code.
             response::SUCCESS | request::SEND_MESSAGE_V2 | request::SEND_BATCH_MESSAGE => {
-                self.measured.messages += u64::from(self.messages_each);
-                self.measured.bytes += self.payload_each;
-                self.measured.latency.record(now.saturating_sub(since), u64::from(self.messages_each));
+                if counts {
+                    self.measured.messages += u64::from(self.messages_each);
+                    self.measured.bytes += self.payload_each;
+                    self.measured.latency.record(now.saturating_sub(since), u64::from(self.messages_each));
+                }
             }
             code => self.measured.error(code, || answer.remark()),
         }
-        if self.pace.is_none() {
+        if self.pace.is_none() && !self.stopped {
             self.send(link, now);
         }
         Ok(())
