@@ -19,6 +19,8 @@ QUEUES = 4
 PAUSE_SECONDS = 1.0
 DELAY_SECONDS = 1
 DELIVERY_SECONDS = 300
+# `metaq bench` does not count the messages that are in flight when a turn ends.
+UNCOUNTED_MAX = 1024
 
 
 @dataclass(frozen=True)
@@ -38,6 +40,7 @@ PARALLEL = Load("send 64 x 1", "produce", "--connections 64 --in-flight 1")
 LONE = Load("lone send", "produce", "--connections 1 --in-flight 1")
 SENDS = [PIPELINED, PARALLEL, LONE]
 BATCH = Load("batch of 32", "produce", "--connections 1 --in-flight 8 --batch 32")
+PARALLEL_BATCHES = Load("batch of 32, 4 x 4", "produce", "--connections 4 --in-flight 4 --batch 32", sends_max=800_000)
 PULL = Load("pull 32", "consume", "--connections 1 --in-flight 4 --batch 32", "Pulled")
 PRELOAD = replace(BATCH, topic=PULL.topic, sends_max=200_000)
 SMALL = replace(PIPELINED, name="128 B, 1 x 64", size=128, sends_max=1_000_000)
@@ -105,7 +108,8 @@ class Side:
         words += {"produce": ["--warmup", "0", "--messages", str(load.sends_max)], "consume": ["--warmup", "0"]}.get(
             load.work, []
         )
-        stored = self._delivered() if load is TIMED else 0
+        is_counted = bool(self.master) and load.work in ("produce", "transactions")
+        stored = self.stored(load.topic) if is_counted else 0
         began, meter = time.monotonic(), CpuMeter(self.servers)
         argv = [str(self.cli.binary), *words, *self.cli.flags]
         measured = generate(argv, f"{load.name} on {self.name}", self.cli.env)
@@ -113,9 +117,11 @@ class Side:
         if measured["errors"] or not messages:
             raise RuntimeError(f"{load.name} on {self.name}: {messages} messages, error codes {measured['errors']}")
         if load is TIMED:
-            wait_until(lambda: self._delivered() >= stored + messages, DELIVERY_SECONDS, "the timed messages")
+            wait_until(lambda: self.stored(load.topic) >= stored + messages, DELIVERY_SECONDS, "the timed messages")
             span = max(span, time.monotonic() - began - DELAY_SECONDS)
         cpu_micros = meter.micros_per_message(messages, seconds)
+        if is_counted:
+            self._check_stored(load, stored + messages)
         if load.work == "pop":
             # Up to a thousand messages are under way at its start and end, so only it knows which time to count.
             cpu_micros = measured["serverCpuMicrosPerMessage"]
@@ -125,6 +131,12 @@ class Side:
         statuses = (Path(f"/proc/{pid}/status").read_text() for pid in self.servers)
         return sum(int(status.partition("RssAnon:")[2].split()[0]) for status in statuses) * 1024 / 1e6
 
-    def _delivered(self) -> int:
-        stored: int = remoting.stored(self.master, TIMED.topic, QUEUES)
+    def stored(self, topic: str) -> int:
+        stored: int = remoting.stored(self.master, topic, QUEUES)
         return stored
+
+    def _check_stored(self, load: Load, expected: int) -> None:
+        what = f"{self.name} to store all acknowledged messages of `{load.name}`"
+        wait_until(lambda: self.stored(load.topic) >= expected, DELIVERY_SECONDS, what)
+        if (extra := self.stored(load.topic) - expected) > UNCOUNTED_MAX:
+            raise RuntimeError(f"{load.name} on {self.name}: {extra} more messages are stored than were acknowledged")

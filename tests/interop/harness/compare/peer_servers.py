@@ -93,10 +93,10 @@ class Peer:
 
 
 class Metaq(Peer):
-    name = "metaq"
     protocol = "rocketmq"
 
-    def __init__(self, ground: Ground) -> None:
+    def __init__(self, ground: Ground, name: str) -> None:
+        self.name = name
         nameserver = cluster.MetaqNameServer(ground.metaq, ground.directory / "nameserver")
         ground.start(nameserver)
         broker = metaq_broker(ground, nameserver.address)

@@ -13,9 +13,11 @@ from typing import Protocol
 
 from .loads import Load, Turn
 
-# The JVMs are warm after a turn of this length in which their compilers used less than this share of one core.
+# A turn of the warm-up is quiet if the JVMs' compilers used less than this share of one core.
 WARMUP_TURN_SECONDS = 4.0
 COMPILING_SHARE_MAX = 0.1
+# A rate still rises if it exceeds that of the earlier quiet turns by this factor.
+RISING_FACTOR = 1.05
 FIGURES = {"rate": "messages/s", "p99_micros": "p99, µs", "cpu_micros": "server CPU, µs"}
 
 
@@ -40,22 +42,35 @@ def compiler_seconds(servers: list[int]) -> float:
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
-def warm_up_jvms(side: Contender, load: Load, limit: float, before_turn: Callable[[], None] = lambda: None) -> None:
-    """No fixed time will do: the first load takes the compilers over 20 s of CPU, and they share the cores with it."""
+def warm_up_jvms(
+    side: Contender, load: Load, limit: float, before_turn: Callable[[], None] = lambda: None, quiet_turns: int = 1
+) -> None:
+    """Runs the load until so many turns in a row are quiet, and their rate no longer rises.
+
+    No fixed time will do: the first load takes the compilers over 20 s of CPU, and they share the cores with it.
+    """
     deadline = time.monotonic() + limit
+    quiet_rates: list[float] = []
     while time.monotonic() < deadline:
         before_turn()
         before = compiler_seconds(side.servers)
-        seconds = side.run(load, min(WARMUP_TURN_SECONDS, limit)).seconds
-        if compiler_seconds(side.servers) - before < COMPILING_SHARE_MAX * seconds:
+        turn = side.run(load, min(WARMUP_TURN_SECONDS, limit))
+        share = (compiler_seconds(side.servers) - before) / turn.seconds
+        tell(f"  {side.name}: {number(turn.rate)} messages/s, compilers at {share:.0%} of a core")
+        is_rising = turn.rate > RISING_FACTOR * max(quiet_rates, default=turn.rate)
+        quiet_rates = [*quiet_rates, turn.rate] if share < COMPILING_SHARE_MAX else []
+        if len(quiet_rates) >= quiet_turns and not is_rising:
             return
-    tell(f"warning: the JVMs still compile after {limit:g} s, so `{load.name}` understates {side.name}; raise --warmup")
+    tell(f"warning: the JVMs are not warm after {limit:g} s, so `{load.name}` understates {side.name}; raise --warmup")
 
 
-def take_turns(sides: Sequence[Contender], load: Load, rounds: int, seconds: float) -> list[list[Turn]]:
+def take_turns(
+    sides: Sequence[Contender], load: Load, rounds: int, seconds: float, before_round: Callable[[], None] = lambda: None
+) -> list[list[Turn]]:
     """The turns of each side. Each round begins with another side."""
     turns: list[list[Turn]] = [[] for _ in sides]
     for count in range(rounds):
+        before_round()
         for step in range(len(sides)):
             index = (count + step) % len(sides)
             turns[index].append(sides[index].run(load, seconds))
@@ -72,7 +87,14 @@ def number(value: float) -> str:
 
 def by_rounds(ours: list[float], theirs: list[float]) -> str:
     """The median of each round's own ratio, which a machine's changing speed affects less."""
-    return number(statistics.median(our / their for our, their in zip(ours, theirs, strict=True)))
+    # A very short turn can take less CPU time than the kernel counts.
+    if not all(theirs):
+        return "–"
+    return f"{statistics.median(our / their for our, their in zip(ours, theirs, strict=True)):.2f}"
+
+
+def ratio_of_medians(ours: list[float], theirs: list[float]) -> str:
+    return by_rounds([statistics.median(ours)], [statistics.median(theirs)])
 
 
 def print_row(cells: Iterable[str]) -> None:

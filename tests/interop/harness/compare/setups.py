@@ -85,15 +85,20 @@ def metaq_broker(ground: Ground, nameserver: str, **settings: str) -> cluster.Me
     return broker
 
 
+def metaq_node(ground: Ground, **settings: str) -> Side:
+    nameserver = cluster.MetaqNameServer(ground.metaq, ground.directory / "nameserver-1")
+    ground.start(nameserver)
+    metaq = metaq_broker(ground, nameserver.address, **settings)
+    grpc = f"127.0.0.1:{metaq.settings['grpcServerPort']}"
+    return Side("metaq", Cli(ground.metaq, nameserver.address), [ground.start(metaq)], metaq.address, grpc)
+
+
 def one_node(ground: Ground, with_proxy: bool = False, **settings: str) -> tuple[Side, Side]:
     """Each broker has a NameServer of its own, which takes no part in the loads."""
-    first, second = (cluster.MetaqNameServer(ground.metaq, ground.directory / f"nameserver-{n}") for n in (1, 2))
-    for nameserver in (first, second):
-        ground.start(nameserver)
     classpath = toolchain.apache()
-    metaq = metaq_broker(ground, first.address, **settings)
-    grpc = f"127.0.0.1:{metaq.settings['grpcServerPort']}"
-    ours = Side("metaq", Cli(ground.metaq, first.address), [ground.start(metaq)], metaq.address, grpc)
+    ours = metaq_node(ground, **settings)
+    second = cluster.MetaqNameServer(ground.metaq, ground.directory / "nameserver-2")
+    ground.start(second)
     apache = cluster.ApacheBroker(classpath, ground.directory / "apache", [second.address], **SEGMENT, **settings)
     theirs = Side("Apache", Cli(ground.metaq, second.address), [ground.start_optimized(apache)], apache.address)
     if with_proxy:
@@ -160,7 +165,9 @@ class Setup:
 
 
 SETUPS = {
-    "node": Setup(one_node, [loads.PIPELINED, loads.PARALLEL, loads.BATCH, loads.PULL, loads.LONE]),
+    "node": Setup(
+        one_node, [loads.PIPELINED, loads.PARALLEL, loads.BATCH, loads.PARALLEL_BATCHES, loads.PULL, loads.LONE]
+    ),
     "kinds": Setup(one_node, [loads.SMALL, loads.LARGE, loads.TIMED, loads.TRANSACTIONS]),
     "sync": Setup(lambda ground: one_node(ground, flushDiskType="SYNC_FLUSH"), loads.SENDS),
     "pop": Setup(lambda ground: one_node(ground, with_proxy=True), [loads.POP, loads.GRPC]),

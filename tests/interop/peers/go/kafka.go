@@ -25,6 +25,7 @@ const (
 	// Positions in a record batch.
 	batchLengthAt   = 8
 	batchChecksumAt = 17
+	batchCountAt    = 57
 	batchRecordsAt  = 61
 )
 
@@ -123,12 +124,16 @@ func (k *kafka) pull(queue, offset int) {
 	k.endLength(frame)
 }
 
-func (k *kafka) receive() (slot, messages int) {
+func (k *kafka) receive() (slot, queue, messages int) {
 	frame := k.frame()
 	slot = int32At(frame, 0)
 	if !k.pulls {
-		checkKafkaError(k.partitionOf(frame[4:]))
-		return slot, k.counts[slot]
+		// | error 2 | base offset 8 |
+		partition := k.partitionOf(frame[4:])
+		checkKafkaError(partition)
+		queue = k.queueOf(frame[4:])
+		k.acknowledged[queue].add(int64At(partition, 2), k.counts[slot])
+		return slot, queue, k.counts[slot]
 	}
 
 	// | error 2 | high watermark 8 | last stable offset 8 | aborted transactions: none, 4 | length 4 | batches |
@@ -138,16 +143,15 @@ func (k *kafka) receive() (slot, messages int) {
 	if len(batch) < batchRecordsAt || batchLengthAt+4+int32At(batch, batchLengthAt) != len(batch) {
 		fail("fetched %d bytes, which are not one batch", len(batch))
 	}
-	if offset := int64At(batch, 0); offset != k.offsets[slot] {
-		fail("fetched offset %d, not %d", offset, k.offsets[slot])
-	}
+	expect("offset", int64At(batch, 0), k.offsets[slot])
 	for records := batch[batchRecordsAt:]; len(records) > 0; messages++ {
 		length, lengthBytes := binary.Varint(records)
 		end := lengthBytes + int(length)
 		k.checkBody(records[end-1-len(k.body) : end-1]) // only the count of headers follows it
 		records = records[end:]
 	}
-	return slot, messages
+	expect("record count", int32At(batch, batchCountAt), messages)
+	return slot, k.queueOf(frame[8:]), messages
 }
 
 func createKafkaTopic(l *load) {
@@ -218,6 +222,9 @@ func (k *kafka) putPartition(queue int) {
 
 // topicOf returns what follows the name in a list of one topic.
 func (k *kafka) topicOf(topics []byte) []byte { return topics[4+2+len(k.topic):] }
+
+// queueOf returns the partition's number in a list of one topic with one partition.
+func (k *kafka) queueOf(topics []byte) int { return int32At(k.topicOf(topics), 4) }
 
 // partitionOf returns what follows the partition's number in a list of one topic with one partition.
 func (k *kafka) partitionOf(topics []byte) []byte { return k.topicOf(topics)[4+4:] }

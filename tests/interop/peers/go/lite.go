@@ -68,11 +68,17 @@ func serveLite(l *load, names int) {
 
 // pipeline makes so many sends, with load.inFlight of them in flight.
 func (g *lite) pipeline(count int, send func(number int)) {
+	isAnswered := make([]bool, count)
 	for sent, answered := 0, 0; answered < count; answered++ {
 		for ; sent < min(count, answered+g.inFlight); sent++ {
 			send(sent)
 		}
-		g.receive()
+		slot, header, _ := g.success()
+		if slot >= sent || isAnswered[slot] {
+			fail("a response to no request: %d", slot)
+		}
+		isAnswered[slot] = true
+		expect("message count", countIDs(header), 1)
 	}
 }
 
@@ -99,9 +105,8 @@ func (g *lite) subscribe() {
 		g.putText(`"]}]}`)
 		g.endLength(frame)
 
-		if code, _, header, _ := g.response(); code != 0 {
-			fail("a subscription was refused: %s", header)
-		}
+		slot, _, _ := g.success()
+		expect("request number", slot, member)
 	}
 }
 

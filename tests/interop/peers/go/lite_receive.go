@@ -31,8 +31,9 @@ type receiver struct {
 	turns  []int
 	queued []bool
 	asked  []int
-	// By their slots. Any other response is that to an ack.
+	// The requests in flight, by their slots.
 	askings  map[int]asking
+	acks     map[int]bool
 	nextSlot int
 	// Messages that are asked for, or whose ack is in flight.
 	open     int
@@ -46,6 +47,7 @@ func receiveAll(g *lite, batchMax int) int {
 	members := len(g.waiting)
 	r := receiver{lite: g, batchMax: batchMax, queued: make([]bool, members), asked: make([]int, members)}
 	r.askings, r.progress = map[int]asking{}, time.Now()
+	r.acks = map[int]bool{}
 	for member := range members {
 		r.enqueue(member)
 	}
@@ -95,6 +97,10 @@ func (r *receiver) takeResponse() {
 		fail("refused: %s", header)
 	}
 	if !isReceive {
+		if !r.acks[slot] {
+			fail("a response to no request: %d", slot)
+		}
+		delete(r.acks, slot)
 		r.open--
 		return
 	}
@@ -135,6 +141,7 @@ func (r *receiver) accept(member int, header, record []byte) {
 	}
 
 	r.nextSlot++
+	r.acks[r.nextSlot] = true
 	r.open++
 	field := func(name string) int { return decimal(after(header, `"`+name+`":"`)) }
 	frame := r.beginHeader(ackMessage)

@@ -23,6 +23,8 @@ type load struct {
 	// Sends end after so many messages. Pulls start over after so many, which have to be stored.
 	messages int
 	pulls    bool
+	// For each queue. The sessions of all connections add to it.
+	acknowledged []acknowledged
 }
 
 // A session speaks one protocol on one connection. A slot is a number below load.inFlight that names a request until
@@ -33,8 +35,8 @@ type session interface {
 	send(slot, queue, room int) int
 	// pull adds a request for load.batch messages. The queue is its slot. The offset is 0, or follows the last pull.
 	pull(queue, offset int)
-	// receive reads and checks the whole response to one request, and returns its slot and number of messages.
-	receive() (slot, messages int)
+	// receive reads and checks the whole response to one request, and returns its slot, queue and number of messages.
+	receive() (slot, queue, messages int)
 }
 
 var protocols = map[string]func(*load, *connection) session{
@@ -64,6 +66,7 @@ func main() {
 	l.body = make([]byte, *size)
 	rand.New(rand.NewSource(1)).Read(l.body)
 	l.pulls = *work == "consume"
+	l.acknowledged = make([]acknowledged, l.queues)
 
 	open, known := protocols[*protocol]
 	switch {
@@ -89,6 +92,12 @@ func main() {
 func fail(format string, arguments ...any) {
 	fmt.Fprintf(os.Stderr, format+"\n", arguments...)
 	os.Exit(1)
+}
+
+func expect(what string, got, wanted int) {
+	if got != wanted {
+		fail("a response with %s %d, not %d", what, got, wanted)
+	}
 }
 
 func check(err error) {

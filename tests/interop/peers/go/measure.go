@@ -16,7 +16,8 @@ type result struct {
 }
 
 type request struct {
-	sent time.Duration
+	sent  time.Duration
+	queue int
 	// Zero while the slot is free.
 	messages int
 }
@@ -99,6 +100,9 @@ func measure(l *load, open func(*load, *connection) session) result {
 	if t.answered == 0 {
 		fail("no messages")
 	}
+	for queue := range l.acknowledged {
+		l.acknowledged[queue].checkConsecutive(queue)
+	}
 	slices.Sort(t.latencies)
 	percentile := func(percent int) float64 { return float64(t.latencies[len(t.latencies)*percent/100]) / 1e3 }
 	return result{t.answered, t.now.Seconds(), percentile(50), percentile(99), cpu.Seconds() / t.now.Seconds()}
@@ -107,11 +111,12 @@ func measure(l *load, open func(*load, *connection) session) result {
 // serve takes the responses that have come, at least one, and replaces their requests.
 func (t *turn) serve(w *window) {
 	for more := true; more; more = w.messages > 0 && w.connection.in.Buffered() > 0 {
-		slot, messages := w.session.receive()
+		slot, queue, messages := w.session.receive()
 		t.now = time.Since(t.began)
 		if slot < 0 || slot >= len(w.requests) || w.requests[slot].messages == 0 {
 			fail("a response to no request: %d", slot)
 		}
+		expect("queue", queue, w.requests[slot].queue)
 		// A pull may return fewer messages than it asks for. Only those count.
 		asked := w.requests[slot].messages
 		if t.pulls && 0 < messages && messages <= asked {
@@ -147,14 +152,16 @@ func (t *turn) fill(w *window) {
 
 		slot := w.freeSlots[len(w.freeSlots)-1]
 		w.freeSlots = w.freeSlots[:len(w.freeSlots)-1]
+		queue := slot
 		messages := t.batch
 		if t.pulls {
-			w.session.pull(slot, t.nextOffset(slot))
+			w.session.pull(queue, t.nextOffset(queue))
 		} else {
-			messages = w.session.send(slot, t.sends%t.queues, room)
+			queue = t.sends % t.queues
+			messages = w.session.send(slot, queue, room)
 			t.sends++
 		}
-		w.requests[slot] = request{t.now, messages}
+		w.requests[slot] = request{t.now, queue, messages}
 		w.messages += messages
 		t.requested += messages
 		t.pending++

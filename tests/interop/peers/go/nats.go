@@ -16,6 +16,11 @@ type nats struct {
 	payload []byte
 	// For each slot, the acknowledgements or messages that have come.
 	arrived []int
+	// For each slot, the queue of its send or the offset of its pull.
+	sentTo  []int
+	offsets []int
+	// The first line of the last message.
+	head []byte
 	// For each queue, the whole request for the next messages of its consumer.
 	nexts []string
 	// Creates consumers while pulls are in flight.
@@ -32,6 +37,8 @@ func openNats(l *load, c *connection) session {
 
 func greetNats(l *load, c *connection) *nats {
 	n := &nats{load: l, connection: c, arrived: make([]int, l.inFlight), nexts: make([]string, l.queues)}
+	n.sentTo = make([]int, l.inFlight)
+	n.offsets = make([]int, l.inFlight)
 	n.payload = fmt.Appendf(nil, " %d\r\n%s\r\n", len(l.body), l.body)
 	for queue := range l.queues {
 		n.streams = append(n.streams, fmt.Sprintf("%s-%d", l.topic, queue))
@@ -70,6 +77,7 @@ func apiRequest(subject, inbox, body string) string {
 
 // A batch is so many asynchronous publications, each with its own acknowledgement.
 func (n *nats) send(slot, queue, _ int) int {
+	n.sentTo[slot] = queue
 	for range n.batch {
 		n.putText("PUB ")
 		n.putText(n.streams[queue])
@@ -82,6 +90,7 @@ func (n *nats) send(slot, queue, _ int) int {
 
 // A consumer cannot go back, so each pass over a stream has a new one. The server removes it when it is idle.
 func (n *nats) pull(queue, offset int) {
+	n.offsets[queue] = offset
 	if offset == 0 {
 		const create = `{"stream_name":%q,"config":{"name":%q,"deliver_policy":"all","ack_policy":"none","mem_storage":true}}`
 		stream, consumer := n.streams[queue], fmt.Sprintf("c%x", time.Now().UnixNano())
@@ -92,22 +101,46 @@ func (n *nats) pull(queue, offset int) {
 	n.putText(n.nexts[queue])
 }
 
-func (n *nats) receive() (int, int) {
+func (n *nats) receive() (int, int, int) {
 	for {
 		slot, payload := n.message()
+		queue := slot
 		if n.pulls {
-			n.checkBody(payload)
-		} else if bytes.Contains(payload, []byte(`"error"`)) || decimal(after(payload, `"seq":`)) == 0 {
-			fail("refused: %s", payload)
+			n.checkDelivery(queue, payload)
+		} else {
+			queue = n.sentTo[slot]
+			n.checkAcknowledgement(queue, payload)
 		}
 
 		n.arrived[slot]++
 		if n.arrived[slot] == n.batch {
 			n.arrived[slot] = 0
-			return slot, n.batch
+			return slot, queue, n.batch
 		}
 	}
 }
+
+func (n *nats) checkAcknowledgement(queue int, payload []byte) {
+	if bytes.Contains(payload, []byte(`"error"`)) {
+		fail("refused: %s", payload)
+	}
+	expect("queue", n.queueOf(after(payload, `"stream":"`)), queue)
+	n.acknowledged[queue].add(decimal(after(payload, `"seq":`))-1, 1)
+}
+
+// A delivery's reply subject begins with `$JS.ACK.stream.consumer.deliveries.sequence`. Sequences begin at 1.
+func (n *nats) checkDelivery(queue int, payload []byte) {
+	reply := after(n.head, "$JS.ACK.")
+	expect("queue", n.queueOf(reply), queue)
+	for range 3 {
+		reply = after(reply, ".")
+	}
+	expect("offset", decimal(reply)-1, n.offsets[queue]+n.arrived[queue])
+	n.checkBody(payload)
+}
+
+// queueOf reads the name of a stream that the text begins with.
+func (n *nats) queueOf(text []byte) int { return decimal(text[len(n.topic)+1:]) }
 
 // message reads up to the next `MSG subject subscription [reply] length` and its payload.
 func (n *nats) message() (slot int, payload []byte) {
@@ -115,6 +148,7 @@ func (n *nats) message() (slot int, payload []byte) {
 		line := n.line()
 		switch {
 		case bytes.HasPrefix(line, []byte("MSG ")):
+			n.head = append(n.head[:0], line...)
 			slot = decimal(after(line[len("MSG "):], " "))
 			length := decimal(line[bytes.LastIndexByte(line, ' ')+1:])
 			return slot, n.take(length + 2)[:length]

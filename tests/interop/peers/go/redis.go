@@ -1,6 +1,10 @@
 package main
 
-import "fmt"
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+)
 
 // redis speaks RESP 2. A queue is a stream, and a message is an entry with one field.
 type redis struct {
@@ -8,7 +12,9 @@ type redis struct {
 	*connection
 	// The slots in flight, in the order in which Redis answers.
 	slots chan int
-	// For each queue: the whole XADD command, the start of XRANGE, and the id of the last entry pulled.
+	// For each slot, the queue of its send.
+	sentTo []int
+	// For each queue: the whole XADD command, the start of XRANGE, and the id of the last entry added or pulled.
 	adds    [][]byte
 	ranges  []string
 	lastIDs [][]byte
@@ -18,6 +24,7 @@ type redis struct {
 
 func openRedis(l *load, c *connection) session {
 	r := &redis{load: l, connection: c, slots: make(chan int, l.inFlight), lastIDs: make([][]byte, l.queues)}
+	r.sentTo = make([]int, l.inFlight)
 	r.rangeEnd = "\r\n" + bulk("+") + bulk("COUNT") + bulk(fmt.Sprint(l.batch))
 	for queue := range l.queues {
 		key := bulk(fmt.Sprintf("%s-%d", l.topic, queue))
@@ -32,6 +39,7 @@ func bulk(text string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(text), t
 // Redis has no command for a batch, so its clients pipeline one.
 func (r *redis) send(slot, queue, _ int) int {
 	r.slots <- slot
+	r.sentTo[slot] = queue
 	for range r.batch {
 		r.putBytes(r.adds[queue])
 	}
@@ -52,25 +60,38 @@ func (r *redis) pull(queue, offset int) {
 	r.putText(r.rangeEnd)
 }
 
-func (r *redis) receive() (slot, messages int) {
+func (r *redis) receive() (slot, queue, messages int) {
 	slot = <-r.slots
 	if !r.pulls {
 		for range r.batch {
-			r.bulkString() // the new entry's id
+			r.nextID(r.sentTo[slot])
 		}
-		return slot, r.batch
+		return slot, r.sentTo[slot], r.batch
 	}
 
 	messages = r.length('*')
 	for range messages {
 		r.pair()
-		r.lastIDs[slot] = append(r.lastIDs[slot][:0], r.bulkString()...)
+		r.nextID(slot)
 		r.pair()
 		r.bulkString() // the field's name
 		r.checkBody(r.bulkString())
 	}
-	return slot, messages
+	return slot, slot, messages
 }
+
+// nextID reads an entry's id, `milliseconds-sequence`. A stream has no offsets, but its ids must rise.
+func (r *redis) nextID(queue int) {
+	id := r.bulkString()
+	millis, sequence, isID := bytes.Cut(id, []byte("-"))
+	lastMillis, lastSequence, _ := bytes.Cut(r.lastIDs[queue], []byte("-"))
+	if !isID || cmp.Or(compareDecimals(millis, lastMillis), compareDecimals(sequence, lastSequence)) <= 0 {
+		fail("id %q after %q", id, r.lastIDs[queue])
+	}
+	r.lastIDs[queue] = append(r.lastIDs[queue][:0], id...)
+}
+
+func compareDecimals(a, b []byte) int { return cmp.Or(len(a)-len(b), bytes.Compare(a, b)) }
 
 func (r *redis) length(kind byte) int {
 	line := r.line()

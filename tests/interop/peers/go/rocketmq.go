@@ -12,6 +12,7 @@ const (
 	sendBatchMessage = 320
 
 	// Positions in a stored record with IPv4 addresses.
+	recordQueueAt       = 12
 	recordQueueOffsetAt = 20
 	recordBodyLengthAt  = 84
 
@@ -140,22 +141,35 @@ func (r *rocketMQ) response() (code, slot int, header, body []byte) {
 	return decimal(after(header, `"code":`)), decimal(after(header, `"opaque":`)), header, body
 }
 
-func (r *rocketMQ) receive() (slot, messages int) {
-	code, slot, header, records := r.response()
+// success reads the next frame, which must not be a refusal.
+func (r *rocketMQ) success() (slot int, header, body []byte) {
+	code, slot, header, body := r.response()
 	if code != 0 {
 		fail("refused: %s", header)
 	}
+	return slot, header, body
+}
 
+func countIDs(header []byte) int {
+	ids, _, _ := bytes.Cut(after(header, `"msgId":"`), []byte(`"`))
+	return bytes.Count(ids, []byte(",")) + 1
+}
+
+func (r *rocketMQ) receive() (slot, queue, messages int) {
+	slot, header, records := r.success()
 	if !r.pulls {
-		ids, _, _ := bytes.Cut(after(header, `"msgId":"`), []byte(`"`))
-		return slot, bytes.Count(ids, []byte(",")) + 1
+		queue = decimal(after(header, `"queueId":"`))
+		messages = countIDs(header)
+		r.acknowledged[queue].add(decimal(after(header, `"queueOffset":"`)), messages)
+		return slot, queue, messages
 	}
+
 	for ; len(records) > 0; records = records[int32At(records, 0):] {
-		if offset := int64At(records, recordQueueOffsetAt); offset != r.offsets[slot]+messages {
-			fail("pulled offset %d, not %d", offset, r.offsets[slot]+messages)
-		}
+		expect("queue", int32At(records, recordQueueAt), slot)
+		expect("offset", int64At(records, recordQueueOffsetAt), r.offsets[slot]+messages)
 		r.checkBody(records[recordBodyLengthAt+4:][:int32At(records, recordBodyLengthAt)])
 		messages++
 	}
-	return slot, messages
+	expect("next offset", decimal(after(header, `"nextBeginOffset":"`)), r.offsets[slot]+messages)
+	return slot, slot, messages
 }
