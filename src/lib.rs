@@ -33,6 +33,7 @@
 //! then `src/actors/mod.rs`.
 
 // The modules are in layers: each uses only those above it. tests/tidy.rs checks that.
+mod maps;
 pub mod env;
 pub mod proto;
 #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "some private items serve only the command line"))]

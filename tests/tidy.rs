@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
     // Each may use those before it.
     let server = [
+        "maps",
         "env",
         "proto",
         "config",

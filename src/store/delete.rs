@@ -12,6 +12,7 @@ use super::error::StoreError;
 use super::handle::Store;
 use super::{paths, trash};
 use crate::env::{BoxFuture, Canary};
+use crate::maps::NameMap;
 use crate::proto::message::system;
 use crate::proto::PhysicalOffset;
 
@@ -165,7 +166,7 @@ impl Store {
         &self,
         removals: Vec<BoxFuture<'static, io::Result<()>>>,
         ends: &[(&str, u64)],
-        lite_names: Vec<BTreeMap<Arc<str>, u64>>,
+        lite_names: Vec<NameMap<u64>>,
     ) -> Result<(), StoreError> {
         let remove = async {
             let mut files_gone = Ok(());

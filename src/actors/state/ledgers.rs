@@ -123,8 +123,8 @@ impl Ledgers {
 
     /// A lite topic may have a message for `only` that group, or for all.
     pub(super) fn wake_lite(&self, parent: &Arc<str>, only: Option<&str>, name: &Arc<str>) {
-        let readers = self.subscriptions().on_change(parent, only, name);
-        readers.iter().for_each(|reader| self.lines.wake(&reader.line()));
+        let lines = self.subscriptions().on_change(parent, only, name);
+        lines.iter().for_each(|line| self.lines.wake(line));
     }
 
     /// Completes when all changes so far are as safe as an acknowledged send, whoever made them.

@@ -4,6 +4,7 @@
 //! docs/internals/lite.md explains the design.
 
 mod ready;
+mod subscribers;
 mod subscriptions;
 #[cfg(test)]
 mod tests;

@@ -1,11 +1,14 @@
 //! Each consumer's subscribed lite topics, and which of them may have messages. This is kept only in memory.
 //!
-//! A method that may have made a lite topic ready returns the reader to wake.
+//! A method that may have made a lite topic ready says whom to wake.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use smallvec::SmallVec;
+
 use super::ready::Ready;
+use super::subscribers::Subscribers;
 use crate::broker::pop::Holder;
 use crate::broker::BrokerError;
 use crate::env::{ConnectionId, Millis};
@@ -62,11 +65,12 @@ pub(crate) struct Changed {
     pub notices: Vec<(Arc<str>, Contact)>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Member {
     /// A wildcard group has none.
     contact: Option<Contact>,
-    names: Names,
+    /// [`Reader::line`], which each message needs.
+    line: Arc<str>,
     ready: Ready,
     /// Monotonic.
     seen: Millis,
@@ -77,7 +81,7 @@ struct Member {
 #[derive(Debug, Default)]
 struct Group {
     members: BTreeMap<Option<Holder>, Member>,
-    by_name: BTreeSet<(Arc<str>, Option<Holder>)>,
+    by_name: Subscribers,
 }
 
 #[derive(Debug, Default)]
@@ -95,24 +99,30 @@ impl Reader {
 }
 
 impl Member {
-    fn count(&self) -> usize {
-        self.names.len().max(1)
+    fn new(reader: &Reader, now: Millis) -> Member {
+        let is_wildcard = reader.member.is_none();
+        Member {
+            contact: None,
+            line: reader.line(),
+            ready: Ready::new(is_wildcard),
+            seen: now,
+            unvisited: is_wildcard.then_some(0),
+        }
     }
 
-    fn wants(&self, reader: &Reader, name: &str) -> bool {
-        reader.member.is_none() || self.names.contains(name)
+    fn count(&self) -> usize {
+        self.ready.set_len().max(1)
     }
 }
 
 impl Group {
-    fn subscribers<'a>(&'a self, name: &'a Arc<str>) -> impl Iterator<Item = Option<Holder>> + 'a {
-        let named = self.by_name.range((Arc::clone(name), None)..).take_while(move |(other, _)| other == name);
-        named.map(|(_, member)| *member).chain(self.members.contains_key(&None).then_some(None))
+    fn subscribers(&self, name: &str) -> impl Iterator<Item = Option<Holder>> + '_ {
+        self.by_name.of(name).map(Some).chain(self.members.contains_key(&None).then_some(None))
     }
 
     /// The other members that have subscribed to a name.
-    fn rivals<'a>(&'a self, of: &'a Reader, name: &'a Arc<str>) -> impl Iterator<Item = Option<Holder>> + 'a {
-        self.subscribers(name).filter(|member| member.is_some() && *member != of.member)
+    fn rivals<'a>(&'a self, of: &'a Reader, name: &str) -> impl Iterator<Item = Holder> + 'a {
+        self.by_name.of(name).filter(|member| Some(*member) != of.member)
     }
 
     /// Takes `names` from all other members. Returns how many fewer subscriptions those count as.
@@ -123,13 +133,12 @@ impl Group {
         }
         let mut fewer = 0;
         for (rival, names) in lost {
-            let Some(member) = self.members.get_mut(&rival) else { continue };
+            let Some(member) = self.members.get_mut(&Some(rival)) else { continue };
             let before = member.count();
             member.ready.remove(&names);
             for name in names {
                 crate::sometimes!("a subscriber of a lite topic was displaced");
-                member.names.remove(&name);
-                self.by_name.remove(&(Arc::clone(&name), rival));
+                self.by_name.remove(&name, rival);
                 changed.notices.extend(member.contact.clone().map(|contact| (Arc::clone(&name), contact)));
                 changed.taken.insert(name);
             }
@@ -152,22 +161,25 @@ impl Subscriptions {
         terms: Terms,
         now: Millis,
     ) -> Result<Changed, BrokerError> {
-        let none = Names::new();
         let known = self.member(reader);
         let mut changed = Changed { had_set: known.is_some(), ..Changed::default() };
-        let own = known.map_or(&none, |member| &member.names);
-        let (added, removed): (BTreeSet<_>, BTreeSet<_>) = match action {
-            Action::Add => (names.iter().filter(|name| !own.contains(*name)).cloned().collect(), none.clone()),
-            Action::Remove => (none.clone(), names.iter().filter(|name| own.contains(*name)).cloned().collect()),
+        let own_len = known.map_or(0, |member| member.ready.set_len());
+        let is_own = |name: &&Arc<str>| known.is_some_and(|member| member.ready.wants(name));
+        let (added, removed): (Vec<_>, Names) = match action {
+            Action::Add => (names.iter().filter(|name| !is_own(name)).collect(), Names::new()),
+            Action::Remove => (Vec::new(), names.iter().filter(is_own).cloned().collect()),
             Action::Replace => {
-                let held = if terms.is_exclusive { self.held_by_others(reader, names) } else { none.clone() };
+                let held = if terms.is_exclusive { self.held_by_others(reader, names) } else { Names::new() };
                 changed.notices.extend(held.iter().map(|name| (Arc::clone(name), contact.clone())));
-                let names = names - &held;
-                (&names - own, own - &names)
+                let (kept, added): (Vec<_>, _) = names.iter().filter(|name| !held.contains(*name)).partition(is_own);
+                let own = known.into_iter().flat_map(|member| member.ready.unordered_set());
+                // The count spares the search when a client only repeats its set.
+                let removed = own.filter(|name| kept.binary_search(name).is_err()).take(own_len - kept.len());
+                (added, removed.cloned().collect())
             }
         };
-        let len = own.len() + added.len() - removed.len();
-        if len > own.len().max(terms.quota.saturating_add(BEYOND_QUOTA)) {
+        let len = own_len + added.len() - removed.len();
+        if len > own_len.max(terms.quota.saturating_add(BEYOND_QUOTA)) {
             return Err(BrokerError::LiteSubscriptionsFull { limit: terms.quota, setting: super::CLIENT_QUOTA });
         }
         let count = self.count + len.max(1) - known.map_or(0, Member::count);
@@ -180,18 +192,14 @@ impl Subscriptions {
         if terms.is_exclusive && action == Action::Add {
             self.count -= group.displace(reader, names, &mut changed);
         }
-        let member = group.members.entry(reader.member).or_default();
+        let member = group.members.entry(reader.member).or_insert_with(|| Member::new(reader, now));
         member.contact = Some(contact);
         member.seen = now;
         member.ready.remove(&removed);
-        for name in &removed {
-            member.names.remove(name);
-            group.by_name.remove(&(Arc::clone(name), reader.member));
-        }
-        for name in added {
-            member.ready.push(&name);
-            member.names.insert(Arc::clone(&name));
-            group.by_name.insert((name, reader.member));
+        added.iter().for_each(|name| member.ready.add(Arc::clone(name)));
+        if let Some(holder) = reader.member {
+            removed.iter().for_each(|name| group.by_name.remove(name, holder));
+            added.iter().for_each(|name| group.by_name.insert(name, holder));
         }
         Ok(Changed { removed, ..changed })
     }
@@ -205,21 +213,26 @@ impl Subscriptions {
     pub(crate) fn on_receive(&mut self, reader: &Reader, now: Millis) -> bool {
         if reader.member.is_none() && self.member(reader).is_none() {
             let groups = self.groups.entry(Arc::clone(&reader.parent)).or_default();
-            let all = Member { unvisited: Some(0), ..Member::default() };
-            groups.entry(Arc::clone(&reader.group)).or_default().members.insert(None, all);
+            groups.entry(Arc::clone(&reader.group)).or_default().members.insert(None, Member::new(reader, now));
             self.count += 1;
         }
         self.member_mut(reader).map(|member| member.seen = now).is_some()
     }
 
-    /// A name has something new for `only` that group, or for all.
-    pub(crate) fn on_change(&mut self, parent: &Arc<str>, only: Option<&str>, name: &Arc<str>) -> Vec<Reader> {
-        let mut woken = Vec::new();
+    /// A name has something new for `only` that group, or for all. Returns the [lines](Reader::line) to wake.
+    pub(crate) fn on_change(
+        &mut self,
+        parent: &Arc<str>,
+        only: Option<&str>,
+        name: &Arc<str>,
+    ) -> SmallVec<[Arc<str>; 2]> {
+        let mut woken = SmallVec::new();
         let groups = self.groups.get_mut(parent).into_iter().flatten();
-        for (group, subscribed) in groups.filter(|(group, _)| only.is_none_or(|only| only == &***group)) {
-            for member in Vec::from_iter(subscribed.subscribers(name)) {
-                if subscribed.members.get_mut(&member).is_some_and(|member| member.ready.push(name)) {
-                    woken.push(Reader { parent: Arc::clone(parent), group: Arc::clone(group), member });
+        for (_, group) in groups.filter(|(group, _)| only.is_none_or(|only| only == &***group)) {
+            for holder in group.by_name.of_shared(name).map(Some).chain([None]) {
+                let Some(member) = group.members.get_mut(&holder) else { continue };
+                if member.ready.push(name) {
+                    woken.push(Arc::clone(&member.line));
                 }
             }
         }
@@ -254,12 +267,10 @@ impl Subscriptions {
         let Some(member) = self.member_mut(reader) else { return false };
         let mut wakes = !unseen.is_empty();
         for name in unseen.into_iter().rev() {
-            if member.wants(reader, &name) {
-                member.ready.push_front(name);
-            }
+            member.ready.push_front(name);
         }
         for (name, at) in later {
-            wakes |= member.wants(reader, &name) && member.ready.push_at(name, at);
+            wakes |= member.ready.push_at(name, at);
         }
         wakes
     }
@@ -279,7 +290,7 @@ impl Subscriptions {
 
     /// Whether the reader may get messages of this name (INV-LITE-3).
     pub(crate) fn wants(&self, reader: &Reader, name: &str) -> bool {
-        self.member(reader).is_some_and(|member| member.wants(reader, name))
+        self.member(reader).is_some_and(|member| member.ready.wants(name))
     }
 
     /// Whether any member of the group has subscribed to the name; `None` if it has no members.
@@ -317,7 +328,9 @@ impl Subscriptions {
             for holder in Vec::from_iter(ended.map(|(holder, _)| *holder)) {
                 let Some(member) = group.members.remove(&holder) else { continue };
                 self.count -= member.count();
-                member.names.into_iter().for_each(|name| _ = group.by_name.remove(&(name, holder)));
+                if let Some(holder) = holder {
+                    member.ready.unordered_set().for_each(|name| group.by_name.remove(name, holder));
+                }
             }
         }
         self.groups.values_mut().for_each(|groups| groups.retain(|_, group| !group.members.is_empty()));

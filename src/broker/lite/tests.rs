@@ -68,8 +68,8 @@ fn a_name_is_ready_once_and_only_for_its_subscribers() {
     change(&mut all, "a", Action::Add, 0..1, SHARED).unwrap();
     change(&mut all, "b", Action::Replace, 1..2, SHARED).unwrap();
     assert_eq!(all.take(&reader("a"), 9, NOW), std::slice::from_ref(&name));
-    assert_eq!(all.on_change(&"Chat".into(), None, &name), [reader("a")]);
-    assert_eq!(all.on_change(&"Chat".into(), None, &name), []);
+    assert_eq!(all.on_change(&"Chat".into(), None, &name)[..], [reader("a").line()]);
+    assert_eq!(all.on_change(&"Chat".into(), None, &name)[..], []);
 
     let taken = all.take(&reader("a"), 9, NOW);
     change(&mut all, "a", Action::Remove, 0..1, SHARED).unwrap();

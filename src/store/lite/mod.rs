@@ -13,9 +13,9 @@ mod save;
 mod table;
 mod table_file;
 
-use std::collections::BTreeMap;
+use std::collections::BinaryHeap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 pub(crate) use ends::Ends;
 pub(super) use load::forget_table;
@@ -25,6 +25,7 @@ use table::Table;
 pub(crate) use table::{Change, IncarnationView};
 
 use super::handle::Store;
+use crate::maps::NameMap;
 use crate::proto::message::lite::{self, LitePlace};
 use crate::proto::message::system::LITE_ENDS_TOPIC;
 use crate::proto::message::{parse, BodyCrc, Parsed, RecordView};
@@ -116,10 +117,10 @@ impl Lite {
     }
 
     /// Ends the incarnations that a topic had below `position`. [`Store::release_incarnations`] frees their memory.
-    pub(super) fn delete_parent(&self, topic: &str, position: u64) -> BTreeMap<Arc<str>, u64> {
+    pub(super) fn delete_parent(&self, topic: &str, position: u64) -> NameMap<u64> {
         match self.is_used() {
             true => self.table().take_names(topic, position),
-            false => BTreeMap::new(),
+            false => NameMap::default(),
         }
     }
 
@@ -145,10 +146,8 @@ impl Store {
         let Some(LitePlace { name, .. }) = lite::place_of(&record) else { return self.enter_lite(&record) };
         let position = record.physical_offset().0;
         let mut table = self.lite.table_for(position);
-        let (incarnation, offset) = table
-            .incarnation(&record.topic(), name)
-            .map_or((position, 0), |incarnation| (incarnation.id, incarnation.next));
-        let change = table.enter(&record, LitePlace { name, incarnation, offset });
+        let place @ LitePlace { incarnation, offset, .. } = table.next_place(&record.topic(), name, position);
+        let change = table.enter(&record, place);
         lite::fill(bytes, incarnation, offset);
         Some(change)
     }
@@ -166,9 +165,17 @@ impl Store {
     }
 
     /// Frees what [`Lite::delete_parent`] has taken out, without holding up the thread.
-    pub(super) async fn release_incarnations(&self, mut names: BTreeMap<Arc<str>, u64>) {
-        while !names.is_empty() {
-            self.lite.table().remove(std::iter::from_fn(|| Some(names.pop_first()?.1)).take(PIECE));
+    pub(super) async fn release_incarnations(&self, names: NameMap<u64>) {
+        // Other tasks see the table between two pieces, so the ids are put in order first.
+        let mut ids = BinaryHeap::with_capacity(names.len());
+        for id in names.into_unordered_values() {
+            if !ids.is_empty() && ids.len().is_multiple_of(PIECE) {
+                self.env.clock.yield_now().await;
+            }
+            ids.push(id);
+        }
+        while !ids.is_empty() {
+            self.lite.table().remove(std::iter::from_fn(|| ids.pop()).take(PIECE));
             self.env.clock.yield_now().await;
         }
     }

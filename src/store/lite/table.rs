@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::run::{Entry, Run};
 use super::Ends;
 use crate::env::Millis;
+use crate::maps::{NameMap, PackedMap};
 use crate::proto::message::lite::LitePlace;
 use crate::proto::message::RecordView;
 
@@ -84,7 +85,7 @@ struct Incarnation {
 pub(super) struct Tail {
     pub log: Range<u64>,
     /// Position and size by incarnation and offset.
-    pub entries: BTreeMap<(u64, u64), (u64, u32)>,
+    pub entries: PackedMap<(u64, u64), (u64, u32)>,
     /// Its entries and the incarnations that it has ended.
     changes: usize,
 }
@@ -93,9 +94,9 @@ pub(super) struct Table {
     segment_size: u64,
     changes_max: usize,
     /// By parent and name: the incarnation that has not ended.
-    names: BTreeMap<Arc<str>, BTreeMap<Arc<str>, u64>>,
+    names: BTreeMap<Arc<str>, NameMap<u64>>,
     name_count: usize,
-    incarnations: BTreeMap<u64, Incarnation>,
+    incarnations: PackedMap<u64, Incarnation>,
     tail: Tail,
     /// Earlier tails, the oldest first. Each becomes a run once it is confirmed and synced.
     closed: VecDeque<Arc<Tail>>,
@@ -118,7 +119,7 @@ impl Table {
             changes_max,
             names: BTreeMap::new(),
             name_count: 0,
-            incarnations: BTreeMap::new(),
+            incarnations: PackedMap::default(),
             tail: Tail::default(),
             closed: VecDeque::new(),
             runs: BTreeMap::new(),
@@ -168,6 +169,14 @@ impl Table {
         Some(self.incarnations.get(&id)?.view(id))
     }
 
+    /// The place of a name's next message, if that lies at `position`.
+    pub(super) fn next_place<'a>(&self, parent: &str, name: &'a str, position: u64) -> LitePlace<'a> {
+        let id = self.names.get(parent).and_then(|names| names.get(name));
+        let known = id.and_then(|id| Some((*id, self.incarnations.get(id)?.next)));
+        let (incarnation, offset) = known.unwrap_or((position, 0));
+        LitePlace { name, incarnation, offset }
+    }
+
     pub(super) fn next_offset(&self, id: u64) -> Option<u64> {
         self.incarnations
             .get(&id)
@@ -177,7 +186,7 @@ impl Table {
 
     pub(super) fn incarnations_from(&self, from: u64) -> impl Iterator<Item = IncarnationView> + '_ {
         self.incarnations
-            .range(from..)
+            .range(from..=u64::MAX)
             .filter(|(_, incarnation)| incarnation.ended_at.is_none())
             .map(|(id, incarnation)| incarnation.view(*id))
     }
@@ -189,15 +198,16 @@ impl Table {
         self.tail.entries.insert((place.incarnation, place.offset), (position, record.total_size()));
         self.tail.changes += 1;
         let last = Last { position, stored: record.store_timestamp(), queue_id: record.queue_id() };
-        if self.next_offset(place.incarnation).is_none() {
-            let parent = record.topic().into();
-            let name = place.name.into();
-            self.insert(
-                SavedIncarnation { id: place.incarnation, parent, name, last, in_runs: InRuns::default() },
-                position,
-            );
-        }
-        let incarnation = self.incarnations.get_mut(&place.incarnation).expect("it was there, or has been inserted");
+        let id = place.incarnation;
+        let incarnation = match self.incarnations.get_mut(&id) {
+            Some(incarnation) if incarnation.ended_at.is_none() => incarnation,
+            _ => {
+                let parent = record.topic().into();
+                let name = place.name.into();
+                self.insert(SavedIncarnation { id, parent, name, last, in_runs: InRuns::default() }, position);
+                self.incarnations.get_mut(&id).expect("it has been inserted")
+            }
+        };
         incarnation.next = place.offset.saturating_add(1);
         incarnation.last = last;
         Change::Message { parent: Arc::clone(&incarnation.parent), name: Arc::clone(&incarnation.name) }
@@ -212,7 +222,9 @@ impl Table {
         let parent = self.names.get_key_value(&parent).map_or(parent, |(known, _)| Arc::clone(known));
         match self.names.entry(Arc::clone(&parent)).or_default().insert(Arc::clone(&name), id) {
             Some(earlier) => {
-                self.incarnations.entry(earlier).and_modify(|incarnation| incarnation.ended_at = Some(position));
+                if let Some(incarnation) = self.incarnations.get_mut(&earlier) {
+                    incarnation.ended_at = Some(position);
+                }
             }
             None => self.name_count += 1,
         }
@@ -252,14 +264,19 @@ impl Table {
     }
 
     /// Takes out the names of a topic whose incarnations began below `position`.
-    pub(super) fn take_names(&mut self, parent: &str, position: u64) -> BTreeMap<Arc<str>, u64> {
-        let Some((parent, mut names)) = self.names.remove_entry(parent) else { return BTreeMap::new() };
+    pub(super) fn take_names(&mut self, parent: &str, position: u64) -> NameMap<u64> {
+        let Some((parent, mut names)) = self.names.remove_entry(parent) else { return NameMap::default() };
         // At a slave, a later topic of that name may be here already.
         let later = self
             .incarnations
-            .range(position..)
+            .range(position..=u64::MAX)
             .filter(|(_, incarnation)| incarnation.ended_at.is_none() && incarnation.parent == parent);
-        let kept: BTreeMap<_, _> = later.filter_map(|(_, incarnation)| names.remove_entry(&incarnation.name)).collect();
+        let mut kept = NameMap::default();
+        for (_, Incarnation { name, .. }) in later {
+            if let Some(id) = names.remove(name) {
+                kept.insert(Arc::clone(name), id);
+            }
+        }
         if !kept.is_empty() {
             self.names.insert(parent, kept);
         }
@@ -306,7 +323,9 @@ impl Table {
     pub(super) fn on_written(&mut self, run: u64, entries: &[Entry]) {
         for entry in entries {
             let in_runs = InRuns { next: entry.offset.saturating_add(1), below: run + 1 };
-            self.incarnations.entry(entry.incarnation).and_modify(|incarnation| incarnation.in_runs = in_runs);
+            if let Some(incarnation) = self.incarnations.get_mut(&entry.incarnation) {
+                incarnation.in_runs = in_runs;
+            }
         }
     }
 
@@ -320,7 +339,7 @@ impl Table {
     pub(super) fn piece_to_save(&mut self, from: u64, count: usize) -> (Vec<SavedIncarnation>, Option<u64>) {
         let mut saved = Vec::new();
         let mut ended = Vec::new();
-        let mut incarnations = self.incarnations.range(from..);
+        let mut incarnations = self.incarnations.range(from..=u64::MAX);
         for (&id, Incarnation { parent, name, last, in_runs, ended_at, .. }) in incarnations.by_ref().take(count) {
             if ended_at.is_some_and(|at| at < self.sealed_to) {
                 ended.push(id);
@@ -330,6 +349,7 @@ impl Table {
             }
         }
         let next = incarnations.next().map(|(id, _)| *id);
+        drop(incarnations);
         self.remove(ended.into_iter());
         (saved, next)
     }
