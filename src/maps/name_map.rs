@@ -1,4 +1,4 @@
-//! A hash map for names that users choose. A large one has shards, so that no insertion rehashes all of it.
+//! A hash map for names that users choose. The index of a large one has shards, so that no insertion rehashes all of it.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, RandomState};
 use std::sync::Arc;
@@ -15,40 +15,40 @@ const UNSHARDED_LEN_MAX: usize = 4096;
 /// A map with fewer names has one.
 const SHARDED_LEN_MIN: usize = 512;
 
-type Shard<V> = HashTable<(Arc<str>, V)>;
+/// Places in `entries`. A hash table is about half empty, which costs little with such small buckets.
+type Shard = HashTable<u32>;
 
-/// Its hash has a random key, so the order of its entries must not reach the outside.
+/// The order of its entries follows from the calls alone, and never from the hash.
 #[derive(Debug)]
 pub(crate) struct NameMap<V> {
+    entries: Vec<(Arc<str>, V)>,
     hasher: Option<RandomState>,
-    shards: SmallVec<[Shard<V>; 1]>,
-    len: usize,
+    shards: SmallVec<[Shard; 1]>,
 }
 
 impl<V> Default for NameMap<V> {
     fn default() -> NameMap<V> {
-        NameMap { hasher: None, shards: smallvec![Shard::new()], len: 0 }
+        NameMap { entries: Vec::new(), hasher: None, shards: smallvec![Shard::new()] }
     }
 }
 
 impl<V> NameMap<V> {
     pub(crate) fn len(&self) -> usize {
-        self.len
+        self.entries.len()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.len == 0
+        self.entries.is_empty()
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&V> {
-        let (shard, hash) = self.locate(name);
-        self.shards[shard].find(hash, |(key, _)| **key == *name).map(|(_, value)| value)
+        self.find(name).map(|at| &self.entries[at].1)
     }
 
     /// The map keeps `name` in place of its own copy, so that maps with the same name come to share one allocation.
     pub(crate) fn get_mut(&mut self, name: &Arc<str>) -> Option<&mut V> {
-        let (shard, hash) = self.locate(name);
-        let (key, value) = self.shards[shard].find_mut(hash, |(key, _)| key == name)?;
+        let at = self.find(name)?;
+        let (key, value) = &mut self.entries[at];
         if !Arc::ptr_eq(key, name) {
             *key = Arc::clone(name);
         }
@@ -60,37 +60,42 @@ impl<V> NameMap<V> {
         if let Some(known) = self.get_mut(&name) {
             return Some(std::mem::replace(known, value));
         }
-        self.place(name, value);
-        self.len += 1;
-        if self.len > UNKEYED_LEN_MAX && self.hasher.is_none() {
+        self.entries.push((name, value));
+        self.index(self.len() - 1);
+        if self.len() > UNKEYED_LEN_MAX && self.hasher.is_none() {
             self.hasher = Some(RandomState::new());
-            self.reshard(1);
-        } else if self.len > UNSHARDED_LEN_MAX && self.shards.len() == 1 {
-            self.reshard(SHARDS);
+            self.reindex(1);
+        } else if self.len() > UNSHARDED_LEN_MAX && self.shards.len() == 1 {
+            self.reindex(SHARDS);
         }
         None
     }
 
+    /// The last entry takes its place.
     pub(crate) fn remove(&mut self, name: &str) -> Option<V> {
-        let (shard, hash) = self.locate(name);
-        let shard = &mut self.shards[shard];
-        let ((_, value), _) = shard.find_entry(hash, |(key, _)| **key == *name).ok()?.remove();
-        if shard.len() < shard.num_buckets() / 8 {
-            shard.shrink_to(2 * shard.len(), |(key, _)| hash_of(self.hasher.as_ref(), key));
+        let at = self.unindex(name)?;
+        let (_, value) = self.entries.swap_remove(at);
+        if let Some((moved, _)) = self.entries.get(at) {
+            let (shard, hash) = self.locate(moved);
+            let place = self.shards[shard].find_mut(hash, |place| *place as usize == self.entries.len());
+            *place.expect("each entry is in the index") = at as u32;
         }
-        self.len -= 1;
-        if self.len < SHARDED_LEN_MIN && self.shards.len() > 1 {
-            self.reshard(1);
+
+        if self.len() < self.entries.capacity() / 4 {
+            self.entries.shrink_to(2 * self.len());
+        }
+        if self.len() < SHARDED_LEN_MIN && self.shards.len() > 1 {
+            self.reindex(1);
         }
         Some(value)
     }
 
-    pub(crate) fn unordered_names(&self) -> impl Iterator<Item = &Arc<str>> {
-        self.shards.iter().flatten().map(|(name, _)| name)
+    pub(crate) fn names(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.entries.iter().map(|(name, _)| name)
     }
 
-    pub(crate) fn into_unordered_values(self) -> impl Iterator<Item = V> {
-        self.shards.into_iter().flatten().map(|(_, value)| value)
+    pub(crate) fn into_values(self) -> impl ExactSizeIterator<Item = V> {
+        self.entries.into_iter().map(|(_, value)| value)
     }
 
     /// A name's shard and hash.
@@ -106,17 +111,32 @@ impl<V> NameMap<V> {
         (shard, hash)
     }
 
-    /// For a name that no shard has.
-    fn place(&mut self, name: Arc<str>, value: V) {
-        let (shard, hash) = self.locate(&name);
-        self.shards[shard].insert_unique(hash, (name, value), |(key, _)| hash_of(self.hasher.as_ref(), key));
+    fn find(&self, name: &str) -> Option<usize> {
+        let (shard, hash) = self.locate(name);
+        self.shards[shard].find(hash, |at| *self.entries[*at as usize].0 == *name).map(|at| *at as usize)
     }
 
-    fn reshard(&mut self, count: usize) {
-        let empty = std::iter::repeat_with(Shard::new).take(count).collect();
-        for (name, value) in std::mem::replace(&mut self.shards, empty).into_iter().flatten() {
-            self.place(name, value);
+    fn index(&mut self, at: usize) {
+        let (shard, hash) = self.locate(&self.entries[at].0);
+        let at = u32::try_from(at).expect("a map has fewer than 2^32 names");
+        self.shards[shard].insert_unique(hash, at, |at| hash_of(self.hasher.as_ref(), &self.entries[*at as usize].0));
+    }
+
+    /// Returns the place that the index had for the name.
+    fn unindex(&mut self, name: &str) -> Option<usize> {
+        let (shard, hash) = self.locate(name);
+        let shard = &mut self.shards[shard];
+        let name_at = |at: &u32| &*self.entries[*at as usize].0;
+        let (at, _) = shard.find_entry(hash, |at| name_at(at) == name).ok()?.remove();
+        if shard.len() < shard.num_buckets() / 8 {
+            shard.shrink_to(2 * shard.len(), |at| hash_of(self.hasher.as_ref(), name_at(at)));
         }
+        Some(at as usize)
+    }
+
+    fn reindex(&mut self, shards: usize) {
+        self.shards = smallvec![Shard::new(); shards];
+        (0..self.len()).for_each(|at| self.index(at));
     }
 }
 
@@ -153,11 +173,12 @@ mod tests {
             }
             assert_eq!(map.shards.len(), shards);
             assert!(map.hasher.is_some());
-            assert!(BTreeSet::from_iter(map.unordered_names()).into_iter().eq(model.keys()));
+            assert!(BTreeSet::from_iter(map.names()).into_iter().eq(model.keys()));
         }
 
         model.keys().for_each(|name| _ = map.remove(name));
-        assert!(map.shards.iter().map(Shard::capacity).sum::<usize>() < 8, "an empty map keeps its memory");
+        assert!(map.entries.capacity() < 8, "an empty map keeps the memory of its entries");
+        assert!(map.shards[0].capacity() < 8, "an empty map keeps the memory of its index");
     }
 
     #[test]

@@ -46,8 +46,8 @@ impl Ready {
         }
     }
 
-    pub(super) fn unordered_set(&self) -> impl Iterator<Item = &Arc<str>> {
-        self.names.unordered_names().take(self.set_len())
+    pub(super) fn set(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.names.names().take(self.set_len())
     }
 
     /// Adds a name that the set lacks. It is ready at once.

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use sha1::{Digest, Sha1};
 use smallvec::SmallVec;
 
 use super::ready::Ready;
@@ -19,6 +20,7 @@ pub(super) const SILENCE_MS_MAX: u64 = 180_000;
 const BEYOND_QUOTA: usize = 300;
 
 pub(crate) type Names = BTreeSet<Arc<str>>;
+type SetDigest = [u8; 20];
 
 /// Who receives: one member of a group, or all members of a wildcard group as one.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,6 +74,9 @@ struct Member {
     /// [`Reader::line`], which each message needs.
     line: Arc<str>,
     ready: Ready,
+    /// Of its set, unless that has changed since it was last sent whole. Clients repeat their sets every 30 s, and the
+    /// digest spares a cache miss for each name.
+    digest: Option<SetDigest>,
     /// Monotonic.
     seen: Millis,
     /// Of a wildcard group: it has yet to look at the incarnations from this id on.
@@ -105,6 +110,7 @@ impl Member {
             contact: None,
             line: reader.line(),
             ready: Ready::new(is_wildcard),
+            digest: None,
             seen: now,
             unvisited: is_wildcard.then_some(0),
         }
@@ -112,6 +118,14 @@ impl Member {
 
     fn count(&self) -> usize {
         self.ready.set_len().max(1)
+    }
+
+    /// What to add to its set and what to remove, so that it has just `wanted`, which is sorted.
+    fn difference<'a>(&self, wanted: &[&'a Arc<str>]) -> (Vec<&'a Arc<str>>, Names) {
+        let added = Vec::from_iter(wanted.iter().copied().filter(|name| !self.ready.wants(name)));
+        let surplus = self.ready.set_len() + added.len() - wanted.len();
+        let removed = self.ready.set().filter(|name| wanted.binary_search(name).is_err()).take(surplus);
+        (added, removed.cloned().collect())
     }
 }
 
@@ -135,6 +149,7 @@ impl Group {
         for (rival, names) in lost {
             let Some(member) = self.members.get_mut(&Some(rival)) else { continue };
             let before = member.count();
+            member.digest = None;
             member.ready.remove(&names);
             for name in names {
                 crate::sometimes!("a subscriber of a lite topic was displaced");
@@ -165,17 +180,20 @@ impl Subscriptions {
         let mut changed = Changed { had_set: known.is_some(), ..Changed::default() };
         let own_len = known.map_or(0, |member| member.ready.set_len());
         let is_own = |name: &&Arc<str>| known.is_some_and(|member| member.ready.wants(name));
+        let mut digest = None;
         let (added, removed): (Vec<_>, Names) = match action {
             Action::Add => (names.iter().filter(|name| !is_own(name)).collect(), Names::new()),
             Action::Remove => (Vec::new(), names.iter().filter(is_own).cloned().collect()),
             Action::Replace => {
                 let held = if terms.is_exclusive { self.held_by_others(reader, names) } else { Names::new() };
                 changed.notices.extend(held.iter().map(|name| (Arc::clone(name), contact.clone())));
-                let (kept, added): (Vec<_>, _) = names.iter().filter(|name| !held.contains(*name)).partition(is_own);
-                let own = known.into_iter().flat_map(|member| member.ready.unordered_set());
-                // The count spares the search when a client only repeats its set.
-                let removed = own.filter(|name| kept.binary_search(name).is_err()).take(own_len - kept.len());
-                (added, removed.cloned().collect())
+                let wanted = Vec::from_iter(names.iter().filter(|name| !held.contains(*name)));
+                digest = Some(digest_of(&wanted));
+                match known {
+                    Some(member) if member.digest == digest => (Vec::new(), Names::new()),
+                    Some(member) => member.difference(&wanted),
+                    None => (wanted, Names::new()),
+                }
             }
         };
         let len = own_len + added.len() - removed.len();
@@ -195,6 +213,7 @@ impl Subscriptions {
         let member = group.members.entry(reader.member).or_insert_with(|| Member::new(reader, now));
         member.contact = Some(contact);
         member.seen = now;
+        member.digest = digest;
         member.ready.remove(&removed);
         added.iter().for_each(|name| member.ready.add(Arc::clone(name)));
         if let Some(holder) = reader.member {
@@ -325,11 +344,13 @@ impl Subscriptions {
     fn end_where(&mut self, ends: impl Fn(&str, Option<Holder>, &Member) -> bool) {
         for (name, group) in self.groups.values_mut().flatten() {
             let ended = group.members.iter().filter(|(holder, member)| ends(name, **holder, member));
-            for holder in Vec::from_iter(ended.map(|(holder, _)| *holder)) {
+            let ended = Vec::from_iter(ended.map(|(holder, _)| *holder));
+            let group_stays = ended.len() < group.members.len();
+            for holder in ended {
                 let Some(member) = group.members.remove(&holder) else { continue };
                 self.count -= member.count();
-                if let Some(holder) = holder {
-                    member.ready.unordered_set().for_each(|name| group.by_name.remove(name, holder));
+                if let Some(holder) = holder.filter(|_| group_stays) {
+                    member.ready.set().for_each(|name| group.by_name.remove(name, holder));
                 }
             }
         }
@@ -348,4 +369,14 @@ impl Subscriptions {
     fn member_mut(&mut self, reader: &Reader) -> Option<&mut Member> {
         self.groups.get_mut(&reader.parent)?.get_mut(&reader.group)?.members.get_mut(&reader.member)
     }
+}
+
+fn digest_of(names: &[&Arc<str>]) -> SetDigest {
+    let mut digest = Sha1::new();
+    for name in names {
+        digest.update(name.as_bytes());
+        // No UTF-8 text has this byte.
+        digest.update([0xff]);
+    }
+    digest.finalize().into()
 }

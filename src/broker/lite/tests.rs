@@ -98,3 +98,16 @@ fn a_member_that_displaced_another_keeps_the_name_with_its_next_whole_set() {
     assert!(change(&mut all, "b", Action::Replace, 0..1, EXCLUSIVE).unwrap().notices.is_empty());
     assert_eq!(BTreeSet::from_iter(all.take(&reader("b"), 9, NOW)), names(0..1));
 }
+
+#[test]
+fn a_repeated_whole_set_brings_back_a_name_that_was_removed_or_lost_in_between() {
+    let mut all = Subscriptions::default();
+    change(&mut all, "a", Action::Replace, 0..2, EXCLUSIVE).unwrap();
+    for client in ["a", "b"] {
+        change(&mut all, client, Action::Add, 0..1, EXCLUSIVE).unwrap();
+        change(&mut all, client, Action::Remove, 0..1, EXCLUSIVE).unwrap();
+        assert!(!all.wants(&reader("a"), "n0"));
+        change(&mut all, "a", Action::Replace, 0..2, EXCLUSIVE).unwrap();
+        assert!(all.wants(&reader("a"), "n0"));
+    }
+}

@@ -96,7 +96,7 @@ impl Store {
         let mut table = self.lite.table();
         for (topic, position) in deleted {
             let names = table.take_names(&topic, position.0);
-            table.remove(names.into_unordered_values());
+            table.remove(names.into_values());
         }
         table.is_loading = false;
         Ok(())

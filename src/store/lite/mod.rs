@@ -13,7 +13,6 @@ mod save;
 mod table;
 mod table_file;
 
-use std::collections::BinaryHeap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
@@ -166,16 +165,9 @@ impl Store {
 
     /// Frees what [`Lite::delete_parent`] has taken out, without holding up the thread.
     pub(super) async fn release_incarnations(&self, names: NameMap<u64>) {
-        // Other tasks see the table between two pieces, so the ids are put in order first.
-        let mut ids = BinaryHeap::with_capacity(names.len());
-        for id in names.into_unordered_values() {
-            if !ids.is_empty() && ids.len().is_multiple_of(PIECE) {
-                self.env.clock.yield_now().await;
-            }
-            ids.push(id);
-        }
-        while !ids.is_empty() {
-            self.lite.table().remove(std::iter::from_fn(|| ids.pop()).take(PIECE));
+        let mut ids = names.into_values();
+        while ids.len() > 0 {
+            self.lite.table().remove(ids.by_ref().take(PIECE));
             self.env.clock.yield_now().await;
         }
     }

@@ -1,8 +1,10 @@
 //! The in-memory part of the lite index: each lite topic's incarnation, the newest entries, and the list of runs. It
 //! does no I/O.
 
+use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
+use std::num::NonZeroU64;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -71,14 +73,21 @@ pub(super) struct SavedIncarnation {
 }
 
 struct Incarnation {
-    parent: Arc<str>,
+    parent: Parent,
     name: Arc<str>,
     next: u64,
     last: Last,
     in_runs: InRuns,
-    /// Where the record lies that has ended it. It stays in the table until a run ends behind that, which may be cut off.
-    ended_at: Option<u64>,
+    /// The record that has ended it begins just below this. It stays in the table until a run ends behind that record,
+    /// which may be cut off.
+    ended_below: Option<NonZeroU64>,
 }
+
+const _: () = assert!(size_of::<Incarnation>() <= 80);
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[allow(clippy::redundant_allocation, reason = "each incarnation has one, and it is half the size of an `Arc<str>`")]
+struct Parent(Arc<Arc<str>>);
 
 /// The entries of a part of the log, within one segment.
 #[derive(Default)]
@@ -94,7 +103,7 @@ pub(super) struct Table {
     segment_size: u64,
     changes_max: usize,
     /// By parent and name: the incarnation that has not ended.
-    names: BTreeMap<Arc<str>, NameMap<u64>>,
+    names: BTreeMap<Parent, NameMap<u64>>,
     name_count: usize,
     incarnations: PackedMap<u64, Incarnation>,
     tail: Tail,
@@ -180,14 +189,14 @@ impl Table {
     pub(super) fn next_offset(&self, id: u64) -> Option<u64> {
         self.incarnations
             .get(&id)
-            .filter(|incarnation| incarnation.ended_at.is_none())
+            .filter(|incarnation| incarnation.ended_below.is_none())
             .map(|incarnation| incarnation.next)
     }
 
     pub(super) fn incarnations_from(&self, from: u64) -> impl Iterator<Item = IncarnationView> + '_ {
         self.incarnations
             .range(from..=u64::MAX)
-            .filter(|(_, incarnation)| incarnation.ended_at.is_none())
+            .filter(|(_, incarnation)| incarnation.ended_below.is_none())
             .map(|(id, incarnation)| incarnation.view(*id))
     }
 
@@ -200,7 +209,7 @@ impl Table {
         let last = Last { position, stored: record.store_timestamp(), queue_id: record.queue_id() };
         let id = place.incarnation;
         let incarnation = match self.incarnations.get_mut(&id) {
-            Some(incarnation) if incarnation.ended_at.is_none() => incarnation,
+            Some(incarnation) if incarnation.ended_below.is_none() => incarnation,
             _ => {
                 let parent = record.topic().into();
                 let name = place.name.into();
@@ -210,7 +219,7 @@ impl Table {
         };
         incarnation.next = place.offset.saturating_add(1);
         incarnation.last = last;
-        Change::Message { parent: Arc::clone(&incarnation.parent), name: Arc::clone(&incarnation.name) }
+        Change::Message { parent: incarnation.parent.name(), name: Arc::clone(&incarnation.name) }
     }
 
     /// It takes the place of an earlier incarnation of its name, which ends at `position`.
@@ -219,16 +228,18 @@ impl Table {
         SavedIncarnation { id, parent, name, last, in_runs }: SavedIncarnation,
         position: u64,
     ) {
-        let parent = self.names.get_key_value(&parent).map_or(parent, |(known, _)| Arc::clone(known));
-        match self.names.entry(Arc::clone(&parent)).or_default().insert(Arc::clone(&name), id) {
+        let parent =
+            self.names.get_key_value(&*parent).map_or_else(|| Parent(Arc::new(parent)), |(known, _)| known.clone());
+        match self.names.entry(parent.clone()).or_default().insert(Arc::clone(&name), id) {
             Some(earlier) => {
                 if let Some(incarnation) = self.incarnations.get_mut(&earlier) {
-                    incarnation.ended_at = Some(position);
+                    incarnation.end_at(position);
                 }
             }
             None => self.name_count += 1,
         }
-        self.incarnations.insert(id, Incarnation { parent, name, next: in_runs.next, last, in_runs, ended_at: None });
+        self.incarnations
+            .insert(id, Incarnation { parent, name, next: in_runs.next, last, in_runs, ended_below: None });
     }
 
     pub(super) fn end(&mut self, record: &RecordView<'_>, Ends(ends): &Ends) -> Change {
@@ -236,17 +247,17 @@ impl Table {
         let mut incarnations = Vec::new();
         for &(id, next) in ends {
             crate::sometimes!(
-                self.incarnations.get(&id).is_some_and(|it| it.ended_at.is_none() && it.next > next),
+                self.incarnations.get(&id).is_some_and(|it| it.ended_below.is_none() && it.next > next),
                 "a lite topic got a message between the idle scan and its end"
             );
             let Some(incarnation) = self
                 .incarnations
                 .get_mut(&id)
-                .filter(|incarnation| incarnation.ended_at.is_none() && incarnation.next == next)
+                .filter(|incarnation| incarnation.ended_below.is_none() && incarnation.next == next)
             else {
                 continue;
             };
-            incarnation.ended_at = Some(record.physical_offset().0);
+            incarnation.end_at(record.physical_offset().0);
             incarnations.push(incarnation.view(id));
             let Some(names) =
                 self.names.get_mut(&incarnation.parent).filter(|names| names.get(&incarnation.name) == Some(&id))
@@ -270,7 +281,7 @@ impl Table {
         let later = self
             .incarnations
             .range(position..=u64::MAX)
-            .filter(|(_, incarnation)| incarnation.ended_at.is_none() && incarnation.parent == parent);
+            .filter(|(_, incarnation)| incarnation.ended_below.is_none() && incarnation.parent == parent);
         let mut kept = NameMap::default();
         for (_, Incarnation { name, .. }) in later {
             if let Some(id) = names.remove(name) {
@@ -340,11 +351,11 @@ impl Table {
         let mut saved = Vec::new();
         let mut ended = Vec::new();
         let mut incarnations = self.incarnations.range(from..=u64::MAX);
-        for (&id, Incarnation { parent, name, last, in_runs, ended_at, .. }) in incarnations.by_ref().take(count) {
-            if ended_at.is_some_and(|at| at < self.sealed_to) {
+        for (&id, Incarnation { parent, name, last, in_runs, ended_below, .. }) in incarnations.by_ref().take(count) {
+            if ended_below.is_some_and(|below| below.get() <= self.sealed_to) {
                 ended.push(id);
             } else if in_runs.below > 0 {
-                let parent = Arc::clone(parent);
+                let parent = parent.name();
                 saved.push(SavedIncarnation { id, parent, name: Arc::clone(name), last: *last, in_runs: *in_runs });
             }
         }
@@ -368,11 +379,27 @@ impl Table {
     }
 }
 
+impl Parent {
+    fn name(&self) -> Arc<str> {
+        Arc::clone(&*self.0)
+    }
+}
+
+impl Borrow<str> for Parent {
+    fn borrow(&self) -> &str {
+        &self.0
+    }
+}
+
 impl Incarnation {
+    fn end_at(&mut self, position: u64) {
+        self.ended_below = NonZeroU64::new(position + 1);
+    }
+
     fn view(&self, id: u64) -> IncarnationView {
         IncarnationView {
             id,
-            parent: Arc::clone(&self.parent),
+            parent: self.parent.name(),
             name: Arc::clone(&self.name),
             next: self.next,
             last: self.last,
