@@ -39,6 +39,8 @@ mod nameserver;
 mod pop;
 #[cfg(feature = "tokio")]
 mod released;
+#[cfg(feature = "tokio")]
+mod released_unfinished;
 mod rules;
 #[cfg(feature = "tokio")]
 mod security;

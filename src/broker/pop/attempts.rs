@@ -62,4 +62,15 @@ mod tests {
         assert!((0..200).all(|end| many.starts_with(&decode(&text[..end]))));
         assert_eq!(encode(&[], usize::MAX), "");
     }
+
+    /// A stored folder cannot show this, because its leases run out.
+    #[test]
+    fn the_released_property_is_read() {
+        let value = include_str!("../../../tests/released/8/attempts.txt").trim_end();
+        let attempts = decode(&format!("ATTEMPTS\u{1}{value}\u{2}"));
+        assert_eq!(attempts.len(), 1);
+        assert_eq!(attempts[0].number, 0);
+        assert_eq!(attempts[0].id, 0x719b_50b9_a4f0_e9f3);
+        assert_eq!(attempts[0].runs, [Run { first: 0, count: 2, attempts: 0 }]);
+    }
 }
