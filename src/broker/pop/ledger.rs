@@ -462,6 +462,11 @@ impl Ledger {
         }
         debug_invariant!(self.deadlines.len() <= self.open.len(), "INV-POP-10: a deadline outlives its message");
         debug_invariant!(self.suspects.len() <= self.open.len(), "INV-POP-10: a suspect outlives its message");
+        if self.open.is_empty() && !self.is_of_queue() {
+            // An emptied B-tree keeps a node, and very many ledgers of lite topics can wait for their compaction.
+            self.open = BTreeMap::new();
+            self.deadlines = BTreeSet::new();
+        }
         let (Moment::Live { now, .. } | Moment::Replayed { now, .. }) = moment;
         let done = self.next.saturating_sub(self.open.len() as u64) as i64;
         match (&mut self.pace, moment) {
