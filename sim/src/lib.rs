@@ -53,6 +53,8 @@ mod contract;
 #[cfg(test)]
 mod crash_images;
 #[cfg(test)]
+mod fast_log;
+#[cfg(test)]
 mod testing;
 pub mod thresholds;
 pub mod trace;

@@ -266,6 +266,13 @@ pub trait Mapping: Send + Sync + 'static {
     /// byte.
     fn prefault(&self, _at: usize, _len: usize) {}
 
+    /// Has another thread bring a range that will soon be written into the page cache, in place of
+    /// [`File::make_pages`]. It changes no byte, so writes need not wait for it. A later call replaces what is left of
+    /// this one. Returns `false` if this system cannot do it.
+    fn prepare(&self, _at: usize, _len: usize) -> bool {
+        false
+    }
+
     /// Starts writeback of a range that will not change again, so that the next fsync has less to do. It promises no
     /// durability, and blocks only on the device's queue or the file system's journal. The next fsync reports a
     /// failure.

@@ -305,7 +305,7 @@ impl<S: Service> Running<S> {
         let budget = &mut self.session.budget;
         // One message can wake thousands of long polls, which the budget has not seen yet.
         let held = (!held.is_empty() && !budget.poll_full(cx)).then_some(held);
-        for answers in std::iter::once(pending).chain(held) {
+        for answers in std::iter::once(pending).chain(held).filter(|answers| !answers.is_empty()) {
             while bytes.len() - *written < budget.unwritten_max() {
                 let Poll::Ready(Some(answer)) = answers.poll_next_unpin(cx) else { break };
                 progress = true;

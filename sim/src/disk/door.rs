@@ -384,6 +384,11 @@ impl Mapping for SimMapping {
         self.check(at, len);
     }
 
+    fn prepare(&self, at: usize, len: usize) -> bool {
+        self.check(at, len);
+        true
+    }
+
     fn write_back(&self, at: usize, len: usize) {
         // A crash may keep any of what is unsynced anyway.
         self.check(at, len);

@@ -18,15 +18,22 @@ const PAGE: usize = 4096;
 /// A shared, writable mapping of the first bytes of a file.
 pub(super) struct SharedMapping {
     raw: Arc<MmapRaw>,
-    /// The file, for starting writeback. The reference is weak, so that a mapping keeps no descriptor open.
+    /// The file, for writeback and new pages. The reference is weak, so that a mapping keeps no descriptor open.
     file: Weak<File>,
+    #[cfg(target_os = "linux")]
+    page_maker: super::page_maker::PageMaker,
 }
 
 impl SharedMapping {
     pub(super) fn new(file: &Arc<File>, len: u64) -> io::Result<Self> {
         let len = usize::try_from(len).map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))?;
         let raw = Arc::new(MmapOptions::new().len(len).map_raw(&**file)?);
-        Ok(SharedMapping { raw, file: Arc::downgrade(file) })
+        Ok(SharedMapping {
+            raw,
+            file: Arc::downgrade(file),
+            #[cfg(target_os = "linux")]
+            page_maker: Default::default(),
+        })
     }
 
     /// Address of `at`, after checking that `len` bytes from it are mapped.
@@ -44,7 +51,7 @@ impl Mapping for SharedMapping {
 
     fn cached_len(&self, at: usize, len: usize) -> usize {
         self.range(at, len);
-        super::page_cache::cached_len(&self.raw, at, len)
+        super::residency::cached_len(&self.raw, at, len)
     }
 
     fn read(&self, at: usize, into: &mut [u8]) {
@@ -75,6 +82,12 @@ impl Mapping for SharedMapping {
     fn prefault(&self, at: usize, len: usize) {
         self.range(at, len);
         populate(&self.raw, at, at + len);
+    }
+
+    #[cfg(target_os = "linux")]
+    fn prepare(&self, at: usize, len: usize) -> bool {
+        self.range(at, len);
+        self.file.upgrade().is_some_and(|file| self.page_maker.prepare(file, at..at + len))
     }
 
     fn write_back(&self, at: usize, len: usize) {

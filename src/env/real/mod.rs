@@ -8,10 +8,15 @@ mod disk;
 mod mapping;
 mod net;
 mod page_cache;
+#[cfg(target_os = "linux")]
+mod page_maker;
 pub mod poll;
 pub mod process;
+mod residency;
 mod rng;
 mod thread;
+#[cfg(target_os = "linux")]
+mod wanted;
 mod zone;
 
 use std::sync::{Arc, LazyLock};

@@ -109,6 +109,10 @@ pub(super) fn message<'a>(
 
 /// Writes the responses of the batches that the log writer is done with; `false` if there is none.
 pub(super) fn respond(node: &Node, sends: &mut Sends<ReplyTo>, cx: &mut Context<'_>, output: &mut Output) -> bool {
+    // A session asks again after each submit, so an idle one needs no waker in the inbox.
+    if sends.is_idle() {
+        return false;
+    }
     let out = &mut output.bytes;
     let batches = MESSAGE_IDS.with_borrow_mut(|ids| {
         sends.poll(node, cx, |reply, settings, sent| write(out, ids, node, settings, reply, sent))

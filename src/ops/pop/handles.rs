@@ -160,3 +160,14 @@ pub(crate) fn holder_gone(PopContext { node, tables, .. }: PopContext<'_>, holde
         let _ = tables.ledgers.change(|book| book.on_holder_gone(holder, HIDDEN_AFTER_TERMINATION_MS, node.now()));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The hash is stored. If a new Rust changes `DefaultHasher`, take SipHash-1-3 with a zero key from a crate.
+    #[test]
+    fn an_attempt_has_its_released_hash() {
+        assert_eq!(attempt_of(Some("attempt-1")), Some(10_182_457_597_172_076_010));
+    }
+}

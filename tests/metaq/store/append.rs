@@ -29,6 +29,24 @@ async fn what_is_sent_is_read_in_order() {
     }
 }
 
+#[tokio::test]
+async fn records_stay_whole_while_a_second_thread_makes_their_pages() {
+    let mut world = World::new(FlushMode::Async);
+    world.options.segment_size = 9 << 20;
+    let mut running = world.open().await;
+    let bodies: Vec<_> = (1..=240u8).map(|n| vec![n; if n % 2 == 0 { 128 << 10 } else { 300 }]).collect();
+    for (number, body) in bodies.iter().enumerate() {
+        running.send("T", 0, body).await.unwrap();
+        // The log is slow for a while.
+        if (70..75).contains(&number) {
+            running.sync().await.unwrap();
+        }
+    }
+    assert!(running.bodies("T", 0) == bodies);
+    running.close().await;
+    assert!(world.open().await.bodies("T", 0) == bodies);
+}
+
 /// STO-1: a consumer got a message that was not on disk yet.
 #[tokio::test]
 async fn sto_1_under_sync_flush_nothing_is_seen_before_its_sync() {

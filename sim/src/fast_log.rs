@@ -1,0 +1,44 @@
+//! A log that grows fast enough to leave its new pages to a second thread. The scenarios' logs are too short for that.
+
+use metaq::store::{open, FlushMode, Opened};
+
+use crate::scenarios::store::store_crash::read_one;
+use crate::small_store::{append, options, KEY};
+use crate::testing::simulate;
+
+/// The disk also asserts that no pages of zeros are made over a record, or beyond the file.
+#[test]
+fn synced_messages_in_prepared_pages_survive_a_truncation_and_a_power_cut() {
+    simulate(1, |world| async move {
+        let mut options = options();
+        options.segment_size = 5 << 20;
+        options.max_message_size = 1 << 20;
+        options.flush = FlushMode::Async;
+        let len = |message: u64| if message.is_multiple_of(2) { 256 << 10 } else { 100 };
+        let node = world.add_node("broker");
+        let env = world.env(node);
+        let Opened { mut writer, .. } = open(&env, options.clone()).await.unwrap();
+
+        // Those from number 33 on begin in the segment's third chunk, which is prepared.
+        let mut ends = Vec::new();
+        for message in 0..37 {
+            ends.push(append(&env, &mut writer, message, len(message), KEY).await.unwrap().end);
+        }
+        writer.unconfirm(ends[33]).unwrap();
+        writer.truncate(ends[33]).await.unwrap();
+        writer.set_confirm_limit(None);
+        for message in 34..42 {
+            append(&env, &mut writer, message, len(message), KEY).await.unwrap();
+        }
+        let sync = writer.start_sync().expect("something to sync");
+        writer.finish_sync(sync.await).unwrap();
+
+        world.power_cut(node);
+        world.restart(node);
+        let Opened { store, .. } = open(&world.env(node), options).await.unwrap();
+        for message in 0..42 {
+            assert_eq!(read_one(&store, 0, message).unwrap(), Some((message, message)));
+        }
+        assert_eq!(read_one(&store, 0, 42).unwrap(), None);
+    });
+}
