@@ -1,25 +1,47 @@
 //! A log that grows fast enough to leave its new pages to a second thread. The scenarios' logs are too short for that.
 
-use metaq::store::{open, FlushMode, Opened};
+use metaq::store::{open, FlushMode, Opened, StoreOptions};
 
 use crate::scenarios::store::store_crash::read_one;
-use crate::small_store::{append, options, KEY};
+use crate::small_store::{self, append, KEY};
 use crate::testing::simulate;
+
+fn options() -> StoreOptions {
+    let mut options = small_store::options();
+    options.segment_size = 5 << 20;
+    options.max_message_size = 1 << 20;
+    options.flush = FlushMode::Async;
+    options
+}
+
+/// Large and small bodies in turn. Those from number 31 on begin in the segment's third chunk, which is prepared.
+fn len(message: u64) -> usize {
+    [256 << 10, 100][message as usize % 2]
+}
+
+#[test]
+fn a_small_write_to_prepared_pages_of_a_failing_disk_is_refused() {
+    simulate(1, |world| async move {
+        let node = world.add_node("broker");
+        let env = world.env(node);
+        let Opened { mut writer, .. } = open(&env, options()).await.unwrap();
+        for message in 0..33 {
+            append(&env, &mut writer, message, len(message), KEY).await.unwrap();
+        }
+        world.disk(node).fail_writes(2);
+        let refusal = append(&env, &mut writer, 33, len(33), KEY).await.unwrap_err();
+        assert!(refusal.to_string().contains("cannot write to the commit log"), "{refusal}");
+    });
+}
 
 /// The disk also asserts that no pages of zeros are made over a record, or beyond the file.
 #[test]
 fn synced_messages_in_prepared_pages_survive_a_truncation_and_a_power_cut() {
     simulate(1, |world| async move {
-        let mut options = options();
-        options.segment_size = 5 << 20;
-        options.max_message_size = 1 << 20;
-        options.flush = FlushMode::Async;
-        let len = |message: u64| if message.is_multiple_of(2) { 256 << 10 } else { 100 };
         let node = world.add_node("broker");
         let env = world.env(node);
-        let Opened { mut writer, .. } = open(&env, options.clone()).await.unwrap();
+        let Opened { mut writer, .. } = open(&env, options()).await.unwrap();
 
-        // Those from number 33 on begin in the segment's third chunk, which is prepared.
         let mut ends = Vec::new();
         for message in 0..37 {
             ends.push(append(&env, &mut writer, message, len(message), KEY).await.unwrap().end);
@@ -35,7 +57,7 @@ fn synced_messages_in_prepared_pages_survive_a_truncation_and_a_power_cut() {
 
         world.power_cut(node);
         world.restart(node);
-        let Opened { store, .. } = open(&world.env(node), options).await.unwrap();
+        let Opened { store, .. } = open(&world.env(node), options()).await.unwrap();
         for message in 0..42 {
             assert_eq!(read_one(&store, 0, message).unwrap(), Some((message, message)));
         }

@@ -1,6 +1,8 @@
 //! The pull workload: each request slot of a connection reads one queue from end to end.
 
-use anyhow::{bail, ensure, Result};
+use std::ops::Range;
+
+use anyhow::{bail, ensure, Context, Result};
 
 use super::client::{Link, Load};
 use super::frames::{Answer, Numbers, Template};
@@ -8,8 +10,8 @@ use super::measured::Measured;
 use crate::proto::message::{record, BodyCrc};
 use crate::proto::remoting::response;
 
-/// The error code for a successful response whose records are not the ones asked for.
-const WRONG_RECORDS: i32 = -1;
+/// The error code for a response that leaves out offsets. That ends no run, since a compacted topic has gaps.
+const GAP: i32 = -1;
 
 /// What a reader does at the end of its queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,15 +98,16 @@ impl Load for Consume {
         let start = self.start(answer.slot);
         let queue = self.queue(answer.slot);
         let place = &mut self.places[number][answer.slot as usize];
+        let mut records = 0;
         if answer.code == response::SUCCESS {
-            if let Err(error) = check_records(answer.body, queue, *place, next) {
-                self.measured.error(WRONG_RECORDS, || error.to_string());
+            records = count_records(answer.body, queue, *place..next)?;
+            if *place + records != next {
+                self.measured.error(GAP, || format!("pulled {records} messages between offsets {place} and {next}"));
             }
         }
         match answer.code {
             response::SUCCESS | response::PULL_NOT_FOUND if self.stopped => {}
             response::SUCCESS => {
-                let records = answer.records().count() as u64;
                 *place = next;
                 self.measured.messages += records;
                 self.measured.bytes += answer.body.len() as u64;
@@ -141,18 +144,18 @@ impl Load for Consume {
     }
 }
 
-/// Fails unless `body` holds the records of `queue` from offset `first` up to `end`, with intact bodies.
-fn check_records(body: &[u8], queue: u32, first: u64, end: u64) -> Result<()> {
-    let mut expected = first;
+/// Fails unless the records in `body` are intact, are of `queue`, and rise within `offsets`.
+fn count_records(body: &[u8], queue: u32, mut offsets: Range<u64>) -> Result<u64> {
+    let mut count = 0;
     for record in record::iterate(body, BodyCrc::Verify) {
-        let record = record?;
+        let record = record.context("a pulled message is corrupt")?;
         let offset = record.queue_offset().0;
         ensure!(record.queue_id() == queue as i32, "pulled from queue {}, not {queue}", record.queue_id());
-        ensure!(offset == expected, "pulled offset {offset}, not {expected}");
-        expected += 1;
+        ensure!(offsets.contains(&offset), "pulled offset {offset}, not one of {offsets:?}");
+        offsets.start = offset + 1;
+        count += 1;
     }
-    ensure!(end == expected, "the next offset is {end}, not {expected}");
-    Ok(())
+    Ok(count)
 }
 
 /// Sends over the first links and pulls over the others, at once.

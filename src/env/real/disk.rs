@@ -237,13 +237,18 @@ fn is_copy_on_write(file: &fs::File) -> bool {
     const ZFS: u32 = 0x2FC1_2FC1;
     const BCACHEFS: u32 = 0xCA45_1A4E;
     const NILFS: u32 = 0x3434;
+    matches!(file_system(file), None | Some(BTRFS | ZFS | BCACHEFS | NILFS))
+}
+
+/// The magic number of the file's file system.
+#[cfg(target_os = "linux")]
+pub(super) fn file_system(file: &fs::File) -> Option<u32> {
     // SAFETY: the descriptor is open for the whole call, and the kernel fills the `statfs` we own; an all-zero one is a
     // valid value.
-    let kind = unsafe {
+    unsafe {
         let mut stat: libc::statfs = std::mem::zeroed();
         (libc::fstatfs(file.as_raw_fd(), &mut stat) == 0).then_some(stat.f_type as u32)
-    };
-    matches!(kind, None | Some(BTRFS | ZFS | BCACHEFS | NILFS))
+    }
 }
 
 /// Assumes copy-on-write, which is right for APFS and safe for any other file system.

@@ -80,8 +80,12 @@ impl Mapping for SharedMapping {
     }
 
     fn prefault(&self, at: usize, len: usize) {
+        self.try_prefault(at, len);
+    }
+
+    fn try_prefault(&self, at: usize, len: usize) -> bool {
         self.range(at, len);
-        populate(&self.raw, at, at + len);
+        populate(&self.raw, at, at + len)
     }
 
     #[cfg(target_os = "linux")]
@@ -154,12 +158,14 @@ fn unmap(raw: &MmapRaw, at: usize, len: usize) {
 /// Prefaults a range for writing with one system call. Before Linux 5.14 the call fails, and the writer takes one page
 /// fault for each page.
 #[cfg(target_os = "linux")]
-fn populate(raw: &MmapRaw, from: usize, to: usize) {
+fn populate(raw: &MmapRaw, from: usize, to: usize) -> bool {
     const MADV_POPULATE_WRITE: libc::c_int = 23;
     let first = from / PAGE * PAGE;
     // SAFETY: the range is mapped (checked by the caller) for as long as `raw` lives, and this advice changes no byte.
-    let _ = unsafe { libc::madvise(raw.as_mut_ptr().add(first).cast(), to - first, MADV_POPULATE_WRITE) };
+    unsafe { libc::madvise(raw.as_mut_ptr().add(first).cast(), to - first, MADV_POPULATE_WRITE) == 0 }
 }
 
 #[cfg(not(target_os = "linux"))]
-fn populate(_: &MmapRaw, _: usize, _: usize) {}
+fn populate(_: &MmapRaw, _: usize, _: usize) -> bool {
+    false
+}

@@ -94,7 +94,11 @@ impl Pages {
             return segment.file()?.write_at(at - base, bytes);
         };
         if let Some((from, len)) = missing(&mut self.mapped) {
-            mapping.prefault(from as usize, len as usize);
+            // Zeros would have met a failing disk. In prepared pages, this does.
+            if !mapping.try_prefault(from as usize, len as usize) && is_prepared {
+                self.mapped = base + from;
+                return segment.file()?.write_at(at - base, bytes);
+            }
         }
         mapping.write((at - base) as usize, bytes);
         let left_behind = |position: u64| (position - base).saturating_sub(LAG) / WRITTEN_BACK;
@@ -109,6 +113,7 @@ impl Pages {
     fn prepare_after(&mut self, segment: &Segment, write: Range<u64>, has_spare_core: bool) {
         let base = segment.base();
         let Some(wanted) = self.lookahead.on_write(base..segment.end(), write, has_spare_core) else { return };
+        crate::sometimes!("the log grew fast enough for a second thread to make its pages");
         let Some(Ok(mapping)) = (self.copy_on_write == Some(false)).then(|| segment.mapping()) else { return };
         if mapping.prepare((wanted.start - base) as usize, (wanted.end - wanted.start) as usize) {
             let start = if self.prepared.end < wanted.start { wanted.start } else { self.prepared.start };
