@@ -11,10 +11,10 @@ use memmap2::MmapRaw;
 
 use super::page_cache;
 
-/// Bytes that one call covers for a reader that goes on near its last read.
-const WINDOW: usize = 512 << 10;
+/// Bytes by which an answer is extended for a read near its end. They fit one call, wherever they begin.
+const WINDOW: usize = 508 << 10;
 /// How long an answer is used.
-const FRESH: Duration = Duration::from_millis(2);
+const FRESH: Duration = Duration::from_millis(5);
 
 /// The kernel's last answer: these addresses were cached.
 struct Answer {
@@ -28,21 +28,34 @@ thread_local! {
 
 /// See [`Mapping::cached_len`](crate::env::Mapping::cached_len). The range is within the mapping.
 pub(super) fn cached_len(raw: &MmapRaw, at: usize, len: usize) -> usize {
-    let start = raw.as_ptr() as usize + at;
-    let ask = |len: usize| page_cache::cached_len(raw, at, len.min(raw.len() - at));
-    LAST.with_borrow_mut(|last| look_up(last, start..start + len, Instant::now(), ask))
+    let base = raw.as_ptr() as usize;
+    // The last answer may be about a neighbouring mapping.
+    let ask = |address: usize, len: usize| {
+        address.checked_sub(base).map_or(0, |at| page_cache::cached_len(raw, at, len.min(raw.len() - at)))
+    };
+    LAST.with_borrow_mut(|last| look_up(last, base + at..base + at + len, Instant::now(), ask))
 }
 
-/// `ask` tells how many of so many bytes are cached, from the start of `read` on.
-fn look_up(last: &mut Option<Answer>, read: Range<usize>, now: Instant, ask: impl FnOnce(usize) -> usize) -> usize {
-    let asked = match last.as_ref().filter(|last| now < last.until).map(|last| &last.cached) {
-        Some(cached) if cached.start <= read.start && read.end <= cached.end => return read.len(),
-        Some(cached) if read.start.abs_diff(cached.end) <= WINDOW => read.len().max(WINDOW),
-        _ => read.len(),
-    };
-    let cached = ask(asked);
+/// `ask` tells how many of so many bytes are cached, from an address on.
+fn look_up(
+    last: &mut Option<Answer>,
+    read: Range<usize>,
+    now: Instant,
+    mut ask: impl FnMut(usize, usize) -> usize,
+) -> usize {
+    if let Some(last) = last.as_mut().filter(|last| now < last.until && last.cached.start <= read.start) {
+        // Its start stays: the pulls of several queues do not come in the log's order.
+        let end = &mut last.cached.end;
+        if *end < read.end && read.end <= *end + WINDOW {
+            *end += ask(*end, WINDOW);
+        }
+        if read.end <= *end {
+            return read.len();
+        }
+    }
+    let cached = ask(read.start, read.len());
     *last = Some(Answer { cached: read.start..read.start + cached, until: now + FRESH });
-    cached.min(read.len())
+    cached
 }
 
 #[cfg(test)]
@@ -50,21 +63,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_near_and_prompt_read_shares_a_call() {
+    fn only_near_and_prompt_reads_share_a_call() {
         let (mut last, began) = (None, Instant::now());
-        // Reads 100 bytes while those below `end` are cached. Returns how many of them are, and what was asked.
+        // Reads 100 bytes while those below `end` are cached. Returns how many of them are, and how many were asked for.
         let mut read = |at: usize, after: Duration, end: usize| {
             let mut asked = 0;
-            let cached = look_up(&mut last, at..at + 100, began + after, |len| {
-                asked = len;
-                len.min(end.saturating_sub(at))
+            let cached = look_up(&mut last, at..at + 100, began + after, |from, len| {
+                asked += len;
+                len.min(end.saturating_sub(from))
             });
             (cached, asked)
         };
         assert_eq!(read(0, Duration::ZERO, 350), (100, 100));
-        assert_eq!(read(100, Duration::ZERO, 350), (100, WINDOW));
-        assert_eq!(read(200, Duration::ZERO, 350), (100, 0));
-        assert_eq!(read(300, Duration::ZERO, 350), (50, WINDOW));
+        assert_eq!(read(200, Duration::ZERO, 350), (100, WINDOW));
+        assert_eq!(read(100, Duration::ZERO, 350), (100, 0), "another queue is a little behind");
+        assert_eq!(read(300, Duration::ZERO, 350), (50, WINDOW + 100));
         assert_eq!(read(300, Duration::ZERO, 900), (100, WINDOW), "a missing page is asked for again");
         assert_eq!(read(400, FRESH, 0), (0, 100), "an eviction is noticed");
         assert_eq!(read(2 * WINDOW, FRESH, 0), (0, 100));
