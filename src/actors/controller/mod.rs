@@ -199,19 +199,37 @@ impl ControllerHandle {
 
     async fn carry_out(&self, order: &Order) -> Result<Group, Declined> {
         let judge = || self.actor.ask(|reply| Message::Order(order.clone(), reply));
-        let mut ordered = judge().await??;
-        if let Ordered::First(change) = ordered {
-            self.consensus.propose(change).await?;
-            let first = self.group(order.name())?;
-            self.clock.sleep(FIRST_STEP_PAUSE).await;
-            // The election that follows an adoption may have done what the order wants.
-            let group = self.group(order.name())?;
-            let is_wanted = |master| matches!(*order, Order::Promote { id, .. } if id.is_none_or(|id| id == master));
-            if group.epoch > first.epoch && group.master.is_some_and(is_wanted) {
-                return Ok(group);
-            }
-            ordered = judge().await??;
+        match judge().await?? {
+            Ordered::First(change) => self.consensus.propose(change).await?,
+            ordered => return self.finish(order, ordered).await,
         }
+        let first = self.group(order.name())?;
+        self.clock.sleep(FIRST_STEP_PAUSE).await;
+        // The election that follows an adoption may do what the order wants: before the second step, in a race with it, or
+        // once a slow member is ready.
+        let is_wanted = |master| matches!(*order, Order::Promote { id, .. } if id.is_none_or(|id| id == master));
+        let is_done = |group: &Group| group.epoch > first.epoch && group.master.is_some_and(is_wanted);
+        let group = self.group(order.name())?;
+        if is_done(&group) {
+            return Ok(group);
+        }
+        let second_step = async { self.finish(order, judge().await??).await };
+        let declined = match second_step.await {
+            Ok(group) => return Ok(group),
+            Err(declined) => declined,
+        };
+        let mut retry = Retry::every(&self.clock, Duration::from_millis(20)).within(HAND_OVER_LIMIT - FIRST_STEP_PAUSE);
+        while !is_done(&self.group(order.name())?) {
+            if retry.is_over() {
+                return Err(declined);
+            }
+            retry.pause().await;
+        }
+        self.group(order.name())
+    }
+
+    /// Takes the last step of an order.
+    async fn finish(&self, order: &Order, ordered: Ordered) -> Result<Group, Declined> {
         match ordered {
             Ordered::Propose(change) => self.consensus.propose(change).await?,
             Ordered::First(_) => return Err(Refusal::Stale.into()),

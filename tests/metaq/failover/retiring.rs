@@ -50,8 +50,7 @@ fn gp_10_vacate_takes_the_name_of_a_peer_and_warns_of_an_outage() {
     let port = free_port();
     let flags = format!("--nameserver 127.0.0.1:{port} --peers localhost:{port} --set minInSyncReplicas=1");
     let server = Server::with(&Vec::from_iter(flags.split(' ')));
-    // On a slow machine, the election can follow a try that has failed.
-    server.until("broker promote broker-a --force --yes", |ran| ran.code == Some(0) || ran.says("no slave"));
+    server.until("broker promote broker-a --force --yes", |ran| ran.code == Some(0));
     server.until("send T x", |ran| ran.code == Some(0));
     let vacating = Process::spawn(server.command("cluster vacate localhost"));
     vacating.wait_for("127.0.0.1 may not stop now: sends to broker-a need 1 member");
