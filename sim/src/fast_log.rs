@@ -25,6 +25,7 @@ fn a_small_write_to_prepared_pages_of_a_failing_disk_is_refused() {
         let node = world.add_node("broker");
         let env = world.env(node);
         let Opened { mut writer, .. } = open(&env, options()).await.unwrap();
+        writer.assume_spare_core();
         for message in 0..33 {
             append(&env, &mut writer, message, len(message), KEY).await.unwrap();
         }
@@ -41,6 +42,7 @@ fn synced_messages_in_prepared_pages_survive_a_truncation_and_a_power_cut() {
         let node = world.add_node("broker");
         let env = world.env(node);
         let Opened { mut writer, .. } = open(&env, options()).await.unwrap();
+        writer.assume_spare_core();
 
         let mut ends = Vec::new();
         for message in 0..37 {

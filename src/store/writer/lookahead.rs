@@ -1,8 +1,8 @@
 //! Decides when a second thread makes the page cache pages ahead of the log writer.
 //!
 //! That thread works in *chunks* of one huge page, and keeps a core for up to 3 ms for each. On a machine without a
-//! spare core, the sends in flight may wait meanwhile. A batch takes about as long anyway, and of lone sends it hits
-//! fewer than one in a thousand. Of many small sends at once it hits several in a hundred, so they get no help there.
+//! spare core, the sends in flight may wait meanwhile. That hits about one in a thousand of small lone sends, but
+//! several in a hundred of batches and concurrent sends, so those get no help there.
 //!
 //! Time is counted in fsyncs. Each writes a dirty huge page whole, so only a log that fills a chunk between two of them
 //! is fast enough.
@@ -13,8 +13,8 @@ use std::ops::Range;
 const CHUNK: u64 = 2 << 20;
 /// Bytes that are wanted beyond the writer's chunk.
 const AHEAD: u64 = 4 * CHUNK;
-/// A write of so many bytes holds batches or large messages: a session reads less than this of small sends at once.
-const BULK: u64 = 96 << 10;
+/// Bytes of a small lone send, at most.
+const LONE_MAX: u64 = 4 << 10;
 
 /// What the writer has done in its current chunk. Positions are those of the log.
 #[derive(Default)]
@@ -24,8 +24,8 @@ pub(super) struct Lookahead {
     syncs: u32,
     /// Bytes that were written since then.
     written: u64,
-    /// Of these, the bytes of bulk writes and lone sends.
-    suited: u64,
+    /// Of these, the bytes of small lone sends.
+    lone: u64,
     last_len: u64,
 }
 
@@ -40,13 +40,11 @@ impl Lookahead {
     ) -> Option<Range<u64>> {
         self.last_len = write.end - write.start;
         self.written += self.last_len;
-        if has_spare_core || self.last_len >= BULK {
-            self.suited += self.last_len;
-        }
         if write.end <= self.chunk_end {
             return None;
         }
-        let pays = self.syncs == 0 && self.written >= CHUNK / 2 && self.suited >= CHUNK / 4;
+        let suited = if has_spare_core { self.written } else { self.lone };
+        let pays = self.syncs == 0 && suited >= CHUNK / 2;
         let chunk_end = segment.end.min(segment.start + (write.end - segment.start).next_multiple_of(CHUNK));
         *self = Lookahead { chunk_end, ..Lookahead::default() };
         Some(chunk_end..segment.end.min(chunk_end + AHEAD)).filter(|wanted| pays && !wanted.is_empty())
@@ -55,7 +53,9 @@ impl Lookahead {
     /// The last write was the only send that waited.
     #[inline]
     pub(super) fn on_lone_send(&mut self) {
-        self.suited += std::mem::take(&mut self.last_len);
+        if self.last_len <= LONE_MAX {
+            self.lone += std::mem::take(&mut self.last_len);
+        }
     }
 
     pub(super) fn on_synced(&mut self) {
@@ -89,13 +89,13 @@ mod tests {
     }
 
     #[test]
-    fn batches_and_lone_sends_get_pages_up_to_the_end_of_their_segment() {
-        assert_eq!(wanted(128 << 10, false, |_| {}), ALL);
+    fn small_lone_sends_get_pages_up_to_the_end_of_their_segment() {
+        assert_eq!(wanted(128 << 10, false, Lookahead::on_lone_send), []);
         assert_eq!(wanted(1 << 10, false, Lookahead::on_lone_send), ALL);
     }
 
     #[test]
-    fn many_small_sends_get_pages_only_from_a_spare_core() {
+    fn other_sends_get_pages_only_from_a_spare_core() {
         assert_eq!(wanted(64 << 10, false, |_| {}), []);
         assert_eq!(wanted(64 << 10, true, |_| {}), ALL);
     }

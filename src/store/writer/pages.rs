@@ -128,6 +128,12 @@ impl LogWriter {
         self.has_spare_core = has_spare_core;
     }
 
+    /// For tests of the store without a broker: has a second thread make the pages for all writes of a fast log.
+    #[cfg(feature = "sim")]
+    pub fn assume_spare_core(&mut self) {
+        self.set_spare_core(true);
+    }
+
     /// The last append was the only send that waited.
     #[inline]
     pub(crate) fn on_lone_send(&mut self) {
