@@ -175,10 +175,18 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
             row.add((State::Warning, reported(warning)));
         }
     }
-    if let Some(Err(Error::Invalid(two_clusters))) = &known {
-        rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, reported(two_clusters))));
-        reach.peers.clear();
-    }
+    let unjudged = match &known {
+        Some(Err(Error::Invalid(two_clusters))) => {
+            reach.peers.clear();
+            Some(reported(two_clusters))
+        }
+        Some(Err(error)) => Some(sentence!("cannot list the replica groups: {0}", reported(error))),
+        Some(Ok(known)) if known.controllers.is_some() && survey.controllers.is_none() => {
+            Some(sentence!("a request to the controllers failed; repeat the check"))
+        }
+        _ => None,
+    };
+    rows.extend(unjudged.map(|why| HealthCheck::new("cluster", None, "-", (State::Failed, why))));
     rows.extend(surveyed_rows(&survey, &reach));
     rows.extend(unrouted);
     rows.extend(services);

@@ -210,6 +210,8 @@ export const FINDINGS = new Map([
     "据 {0} 所知，没有控制器获得多数派支持；若持续如此，说明它连不上 {1}，而本命令可以连上：请检查它们之间的网络，并用 -n 向后者查询"],
   ["the controller {0}", "控制器 {0}"],
   ["the controllers", "控制器"],
+  ["a request to the controllers failed; repeat the check", "向控制器发出的请求失败，请重新检查"],
+  ["cannot list the replica groups: {0}", "无法列出副本组：{0}"],
   ["runs, but its heartbeats do not reach {0}: check the network between them",
     "正在运行，但其心跳到不了{0}：请检查两者之间的网络"],
   ["one more time-out", "下一次超时"],

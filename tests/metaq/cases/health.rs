@@ -5,6 +5,7 @@ mod escaping;
 mod figures;
 mod groups;
 mod states;
+mod unanswered;
 
 use metaq::env::Env;
 use serde_json::Value;
