@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use clap::Args;
 
+use crate::admin::each_broker::only_master;
 use crate::admin::{record, Cluster, Failure};
 use crate::broker::lite::is_lite_parent;
 use crate::client::Error;
@@ -68,7 +69,7 @@ pub async fn show(cluster: Cluster, args: ShowLite) -> Result<LiteTopics> {
         lite_topic: name.as_ref().map(Into::into),
         group: group.as_ref().map(Into::into),
     };
-    let brokers = cluster.route(topic).await?.broker_datas;
+    let brokers = Vec::from_iter(cluster.route(topic).await?.broker_datas.iter().map(only_master));
     let reports = cluster.ask_all(&brokers, |broker| cluster.admin.lite_report(broker, &header)).await?;
 
     let mut names = 0;

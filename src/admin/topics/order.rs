@@ -69,6 +69,7 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
     if !args.fix.is_empty() {
         let queues = args.fix.into_iter().collect();
         warn_if_keys_move(&cluster, &args.topic, &route, &queues);
+        warn_of_missing_queues(&cluster, &args.topic, &route, &queues);
         fix(&cluster, &args.topic, queues).await?;
         return Ok(None);
     }
@@ -85,6 +86,19 @@ fn warn_if_keys_move(cluster: &Cluster, topic: &str, route: &TopicRouteData, to:
     let from = key_queues::in_route(route);
     if !from.is_empty() && from != *to {
         note!(cluster, "warning: the keys of {topic} move to other queues, so their messages can overtake once");
+    }
+}
+
+/// Not a refusal: a list may name a broker that is down, or come before its topic.
+fn warn_of_missing_queues(cluster: &Cluster, topic: &str, route: &TopicRouteData, listed: &KeyQueues) {
+    for (broker, wanted) in listed {
+        let routed = route.queue_datas.iter().find(|queues| queues.broker_name == *broker);
+        let lack = match routed.map(|queues| queues.write_queue_nums) {
+            None => format!("no running broker {broker} has a topic {topic}"),
+            Some(present) if present < *wanted => format!("{broker} has only {present} of these {wanted} queues"),
+            Some(_) => continue,
+        };
+        note!(cluster, "warning: {lack}; sends to a missing key queue fail");
     }
 }
 

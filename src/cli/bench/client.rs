@@ -1,5 +1,6 @@
 //! The bench's client: one thread, any number of connections, as little work per message as possible.
 
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,6 +9,7 @@ use anyhow::{bail, Context, Result};
 use super::frames::Answer;
 use super::target::Target;
 use super::wire::{Channel, Wire};
+use crate::admin::Failure;
 use crate::env::real::poll::Poller;
 use crate::env::real::process;
 use crate::env::Clock;
@@ -65,7 +67,7 @@ impl Link {
             self.unsigned.clear();
         }
         while self.written < self.out.len() {
-            match self.socket.write(&self.out[self.written..]).context("the server closed a connection")? {
+            match self.socket.write(&self.out[self.written..]).map_err(closed)? {
                 Some(bytes) => self.written += bytes,
                 None => return Ok(()),
             }
@@ -185,11 +187,11 @@ impl Client {
     fn take_answers(&mut self, number: usize, load: &mut dyn Load) -> Result<()> {
         loop {
             let link = &mut self.links[number];
-            let Some(read) = link.socket.read(&mut self.buffer).context("the server closed a connection")? else {
+            let Some(read) = link.socket.read(&mut self.buffer).map_err(closed)? else {
                 return Ok(());
             };
             if read == 0 {
-                bail!("the server closed a connection");
+                return Err(closed(io::ErrorKind::UnexpectedEof.into()).into());
             }
             let now = self.clock.monotonic().as_nanos() as u64;
             if link.partial.is_empty() {
@@ -209,6 +211,10 @@ impl Client {
             link.flush()?;
         }
     }
+}
+
+fn closed(error: io::Error) -> Failure {
+    Failure::unreachable(format!("the server closed a connection: {error}"))
 }
 
 /// Hands over the answers in `bytes`; returns how many bytes they took.

@@ -4,7 +4,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::forms::short_or_long;
-use crate::support::{run, set_flags, text, Ended, SMALL_FILES};
+use crate::support::{run, set_flags, text, Ended, Process, Server, SMALL_FILES};
 
 /// Runs a benchmark of one round in a folder below `parent`, which it has to leave empty.
 fn bench(parent: &str, words: &str) -> Ended {
@@ -64,4 +64,15 @@ fn neighbour_refuses_a_backlog_that_stays_in_memory() {
     let ended = bench("/dev/shm", "neighbour --only backlog --messages 100");
     assert_eq!(ended.code, Some(1), "{ended:?}");
     assert!(ended.says("the data is not cold: 100 % of the backlog"), "{ended:?}");
+}
+
+#[test]
+fn produce_exits_with_3_when_its_broker_dies() {
+    let server = Server::start();
+    server.done("topic create B -q 4");
+    let bench = Process::spawn(server.command("bench produce --topic B --rate 20 --size 10 --seconds 600"));
+    server.until("tail B --from begin", |ran| !ran.out.is_empty());
+    server.end(libc::SIGKILL);
+    let ended = bench.ended();
+    assert!(ended.code == Some(3) && ended.says("the server closed a connection"), "{ended:?}");
 }

@@ -1,9 +1,9 @@
 //! What the command line knows of lite topics.
 
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{request, response, Command, Response};
 use serde_json::{json, Value};
 
-use crate::support::{bodies, eventually, lite, messages, set_flags, Server};
+use crate::support::{bodies, eventually, lite, messages, route, set_flags, ScriptedServer, Server, Tools};
 
 const FILE: &str = "\
 topics:
@@ -207,4 +207,13 @@ async fn lt_7_reports_show_names_without_a_subscriber() {
     assert_eq!(server.json("group show web")["liteParent"], "Chat");
     assert!(server.run("group forget web Chat --dry-run").says("cannot be undone"));
     assert!(!server.exits("group forget web Chat --yes", 0, "dropped").says("--undo"));
+}
+
+#[tokio::test]
+async fn a_replica_group_without_a_master_is_unreachable() {
+    let slave = ScriptedServer::start(|_| Some(Response::error(response::SLAVE_NOT_AVAILABLE, "not the master"))).await;
+    let routed = route([("broker-a", 1, slave.address.as_str())].into_iter());
+    let nameserver = ScriptedServer::nameserver_saying("Chat", move |_| routed.clone()).await;
+    let ran = Tools::new(&nameserver.address).run_async("topic lite Chat").await;
+    assert!(ran.code == Some(3) && ran.says("broker-a"), "{ran:?}");
 }

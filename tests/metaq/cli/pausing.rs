@@ -192,3 +192,18 @@ async fn lt_3_a_pause_waits_for_lite_topics_without_a_subscriber() {
     client.get(lite::ack("web", "offline", 0, &client.get(lite::receive("web", 1)).await)).await;
     assert_eq!(pausing.ended().code, Some(0));
 }
+
+#[test]
+fn key_queues_that_do_not_exist_get_a_warning() {
+    let server = Server::start();
+    server.done("topic create T -q 2");
+    for (list, warning) in [
+        ("Typo --fix broker-a:2", "no running broker broker-a has a topic Typo"),
+        ("T --fix broker-z:2", "no running broker broker-z has a topic T"),
+        ("T --fix broker-a:3", "broker-a has only 2 of these 3 queues"),
+    ] {
+        let ran = server.run(&format!("topic order {list}"));
+        assert!(ran.says(warning), "{ran:?}");
+    }
+    assert!(!server.run("topic order T --fix broker-a:2").says("missing key queue"));
+}

@@ -45,7 +45,7 @@ pub struct RunArgs {
     /// How long to send
     #[arg(long, value_name = "DURATION", default_value_t = 10.0, value_parser = seconds_f64)]
     seconds: f64,
-    /// Maximum messages per second for each producer
+    /// Maximum sends per second for each producer; a batch counts as one
     #[arg(long, value_name = "N")]
     rate: Option<f64>,
     /// Maximum body size; each body has a random size from 1 byte up to this
