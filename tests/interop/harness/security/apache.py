@@ -106,7 +106,7 @@ class Scene:
         self.cli(USER, "wrong").refused("check signature failed", "send", TOPIC, "a wrong secret")
         self.user.refused("no permission", "send", "Other", "no right")
         self.user.refused("no permission", "tail", "Other", "--from", "begin")
-        self.user.refused("no permission", "user", "create", "mallory")
+        self.user.refused("no permission", "user", "create", "mallory", METAQ_NEW_SECRET=secret("mallory"))
         # Shows that the rest went over TLS. No send: Apache closes a plain connection, but runs its first request.
         Cli(self.binary, self.nameserver.address, ADMIN).refused(self.master.address, "user", "list")
         expect_equal([["a book"], ["kept"]], [self.admin.bodies(topic) for topic in (TOPIC, "Other")])

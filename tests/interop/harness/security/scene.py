@@ -67,9 +67,9 @@ class Cli:
         expect(done.returncode == 0, f"metaq {' '.join(words)} ended with {done.returncode}: {done.stderr}")
         return done.stdout
 
-    def refused(self, reason: str, *words: str) -> None:
+    def refused(self, reason: str, *words: str, **env: str) -> None:
         """The command has to fail, give this reason, and print no result."""
-        done = self.attempt(*words)
+        done = self.attempt(*words, **env)
         holds = done.returncode != 0 and reason in done.stderr and not done.stdout
         expect(holds, f"metaq {' '.join(words)} ended with {done.returncode}: {done.stdout} {done.stderr}")
 
