@@ -97,7 +97,7 @@ class Parts:
         nginx = Nginx(self.directory / "one/nginx", [up.site.endpoint])
         self.start(up, nginx)
         side_by_side(
-            *self.plays("one", up.site, [self.agents["node"]], leases.UNREADABLE),
+            *self.plays("one", up.site, [self.agents["node"]], [*leases.UNREADABLE, leases.large_as_gzip]),
             *self.plays("nginx", up.site, self.pushing, [leases.fld_2_slow_listener, leases.as_3_retry], nginx),
             *self.plays("nginx", up.site, [self.agents["python"]], [leases.fld_2_killed_consumer], nginx),
         )
@@ -113,7 +113,7 @@ class Parts:
         held = [leases.fld_2_slow_listener, leases.as_3_retry]
         simple = [messages.normal, messages.invisible_time, messages.transactions, messages.simple_fifo_dlq]
         side_by_side(
-            *self.plays("slave", site, [self.agents["node"]], leases.UNREADABLE),
+            *self.plays("slave", site, [self.agents["node"]], [*leases.UNREADABLE, leases.large_as_gzip]),
             *self.plays("split", site, self.pushing, held, split),
             *self.plays("spread", site, self.pushing, [*held, *simple, messages.retry_dlq, messages.fifo], spread),
             *self.plays("spread", site, [self.agents["python"]], [leases.fld_2_killed_consumer], spread),

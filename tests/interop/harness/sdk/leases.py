@@ -20,6 +20,8 @@ RETRY_SECONDS = 30
 PATIENCE_SECONDS = (RETRIES + 2) * LEASE_SECONDS
 # The broker allows such a body, and the SDK for Node takes no larger response.
 LARGE_BYTES = 4 << 20
+# A compressed body that unpacks to so much is not converted to gzip.
+BEYOND_GZIP_BYTES = 65 << 20
 SEND_MESSAGE = 10
 COMPRESSED = 1
 
@@ -119,11 +121,24 @@ def as_1_large_in_fifo(scene: Scene) -> None:
 
 
 def as_1_compressed(scene: Scene) -> None:
-    unreadable(scene, zlib.compress(b"x" * (5 << 20)), COMPRESSED)
+    unreadable(scene, zlib.compress(b"x" * BEYOND_GZIP_BYTES), COMPRESSED)
 
 
 def as_1_compressed_in_backlog(scene: Scene) -> None:
-    unreadable(scene, zlib.compress(b"x" * (5 << 20)), COMPRESSED, backlog=True)
+    unreadable(scene, zlib.compress(b"x" * BEYOND_GZIP_BYTES), COMPRESSED, backlog=True)
+
+
+def large_as_gzip(scene: Scene) -> None:
+    """A body that unpacks to more than `maxMessageSize` arrives whole."""
+    scene.make_group(RETRIES)
+    scene.make_topic(queues=1)
+    body = "x" * (5 << 20)
+    store(scene, zlib.compress(body.encode()), COMPRESSED)
+    consumer = scene.start("push")
+    consumer.await_told(1, LEASE_SECONDS)
+    scene.await_settled()
+    got = bodies(consumer.told)
+    expect(got == [body], f"the bodies have {[len(it) for it in got]} bytes")
 
 
 UNREADABLE = [as_1_large, as_1_large_in_backlog, as_1_large_in_fifo, as_1_compressed, as_1_compressed_in_backlog]
