@@ -55,6 +55,16 @@ async fn a_store_of_version_7_that_was_killed_opens_whole() {
     opens_whole(7, "killed").await;
 }
 
+#[tokio::test]
+async fn a_store_of_version_8_that_was_stopped_opens_whole() {
+    opens_whole(8, "stopped").await;
+}
+
+#[tokio::test]
+async fn a_store_of_version_8_that_was_killed_opens_whole() {
+    opens_whole(8, "killed").await;
+}
+
 async fn opens_whole(version: u32, ending: &str) {
     let folder = unpack(&format!("{version}/{ending}.tar.gz"));
     let data = folder.path().to_str().unwrap();

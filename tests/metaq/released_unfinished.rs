@@ -55,3 +55,23 @@ fn a_cluster_of_version_8_keeps_its_group_settings_and_pending_changes() {
     let _returned = Process::spawn(serve::broker(&folder.path().join("b"), &flags));
     node.until("topic list -b broker-b --format {topic}:{queues}:{perm}", |ran| ran.out == "Kept:3:r\nShared:1:rw\n");
 }
+
+#[test]
+fn an_unfinished_restore_of_version_8_refuses_a_start_and_can_be_finished() {
+    let folder = unpack(FIXTURE);
+    let data = folder.path().join("restoring");
+    let url = format!("tieredStoreUrl=file://{}", folder.path().join("bucket").display());
+    let settings = [set_flags(&SETTINGS), vec!["--set", &url]].concat();
+
+    // The first replica group's store is whole, so only `restoringGroups` keeps it from starting.
+    let refused = Process::spawn(serve::broker(&data, &settings)).ended();
+    assert!(refused.says("was not finished"), "{refused:?}");
+
+    // The marker holds these flags, and the line is refused if they differ.
+    let line = ["store", "restore", text(&data), "--groups", "2", "--at", "4102444800000"];
+    let repeated = run(&[&line[..], &settings].concat());
+    assert!(repeated.code == Some(0) && repeated.says("broker-a stays"), "{repeated:?}");
+
+    let server = Server::in_directory(&data, &[vec!["--groups", "2"], settings].concat());
+    server.until("tail Orders --from begin", |ran| ran.says("at broker-a") && ran.says("at broker-b"));
+}

@@ -172,6 +172,14 @@ def fill(server: Server, data: Path) -> None:
     server.tool("group", "create", "rewound")
     broker.call(15, consumerGroup="rewound", topic="Orders", queueId=0, commitOffset=90)
     server.tool("group", "reset", "rewound", "Orders", "--queue", "0", "--to", "10", "--yes")
+
+    # These can take a minute, so they come before the lock and the waiting messages, which last only that long.
+    topic = {"defaultTopic": "TBW102", "readQueueNums": 1, "writeQueueNums": 1, "perm": 6, "order": "false"}
+    for n in range(TOPICS):
+        broker.call(17, topic=f"Many{n}", topicFilterType="SINGLE_TAG", **topic)
+    for n in range(GROUPS):
+        broker.call(200, json.dumps({"groupName": f"many{n}"}).encode())
+
     queue = {"topic": "Orders", "brokerName": "broker-a", "queueId": 1}
     # A promoted broker grants no lock for 41 s.
     time.sleep(45)
@@ -191,16 +199,13 @@ def fill(server: Server, data: Path) -> None:
     recalled = broker.send("Later", "timer, recalled", TIMER_DELAY_SEC=60, UNIQ_KEY="RECALLED")
     broker.call(370, producerGroup="pg", topic="Later", recallHandle=recalled["recallHandle"])
 
-    topic = {"defaultTopic": "TBW102", "readQueueNums": 1, "writeQueueNums": 1, "perm": 6, "order": "false"}
-    for n in range(TOPICS):
-        broker.call(17, topic=f"Many{n}", topicFilterType="SINGLE_TAG", **topic)
-    for n in range(GROUPS):
-        broker.call(200, json.dumps({"groupName": f"many{n}"}).encode())
     # Offsets and delay progress are saved, and the slave has copied them.
     time.sleep(3)
     broker.call(17, topic="Last", topicFilterType="SINGLE_TAG", **topic)
     server.tool("group", "create", "last", "--retries", "5")
     broker.send("Last", "last", KEYS="last")
+    if broker.call(30, topic="Later", queueId=0)["offset"] != "2":
+        raise RuntimeError("a message that should wait was delivered")
 
 
 def without_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:

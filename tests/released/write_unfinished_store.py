@@ -2,19 +2,22 @@
 
 Usage: write_unfinished_store.py METAQ OUT_DIR
 
-Writes unfinished.tar.gz, with three folders:
+Writes unfinished.tar.gz, with five folders:
 
 - `plain` is of `metaq up --groups 3`, killed. A replacement of broker-a has paused the topic Fifo. The retirement of
   broker-c and a reset are unfinished too.
 - `a` is of the only controller and of broker-a, whose maxMessageSize a request has changed.
 - `b` is of broker-b. It has missed 257 changes. The first makes the topic Kept read-only, of which it has more queues
   than broker-a. The last creates the topic Shared.
+- `bucket` has backups of two replica groups, each with one message of the topic Orders.
+- `restoring` is of a `store restore --groups 2` from that bucket, which has restored only the first group.
 
 Also writes attempts.txt, the property ATTEMPTS of a lease of the offsets 0 and 1.
 """
 
 import json
 import re
+import shutil
 import subprocess
 import sys
 import tarfile
@@ -91,6 +94,27 @@ def write_failover(metaq: str, folder: Path) -> None:
         raise RuntimeError("the controller's log lacks a step")
 
 
+def write_restoring(metaq: str, folder: Path) -> None:
+    bucket = ["--set", f"tieredStoreUrl=file://{folder}/bucket"]
+    with running(metaq, folder / "lost", *UP, "--groups", "2", *bucket) as server:
+        server.tool("topic", "create", "Orders", "--queues", "1")
+        for name in ("broker-a", "broker-b"):
+            server.tool("send", "Orders", f"at {name}", "-b", name)
+        server.tool("tier", "flush")
+        server.stop()
+    # The restore fails at the missing objects.
+    (tail,) = folder.glob("bucket/*/broker-b/*/tail")
+    aside = tail.rename(folder / "aside")
+    line = [metaq, "store", "restore", str(folder / "restoring"), "--groups", "2", "--at", "4102444800000"]
+    subprocess.run([*line, *bucket, *SETTINGS], check=False)
+    aside.rename(tail)
+    # A half-restored store holds its absolute path, so no test could finish it elsewhere.
+    # Without that store, the folder is as after a kill between the two groups.
+    shutil.rmtree(folder / "restoring/group-2")
+    if not (folder / "restoring/restoringGroups").exists():
+        raise RuntimeError("the restore has left no marker")
+
+
 def attempts(metaq: str, data: Path) -> bytes:
     with running(metaq, data, *UP) as server:
         broker = Connection(server.printed["broker"])
@@ -108,8 +132,9 @@ def main(metaq: str, out: Path) -> None:
         (out / "attempts.txt").write_bytes(attempts(metaq, folder / "pop") + b"\n")
         write_plain(metaq, folder)
         write_failover(metaq, folder)
+        write_restoring(metaq, folder)
         with tarfile.open(out / "unfinished.tar.gz", "w:gz") as archive:
-            for name in ("plain", "a", "b"):
+            for name in ("plain", "a", "b", "bucket", "restoring"):
                 archive.add(folder / name, name, filter=without_owner)
 
 
