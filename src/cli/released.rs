@@ -2,17 +2,17 @@
 //!
 //! A line of a list is a command with what it requires, then after each ` | ` more arguments that it took.
 
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
 use clap::{Arg, Command, CommandFactory};
 
 use super::Cli;
 use crate::env::{real, OpenMode};
 
-const RELEASES: [&str; 4] = [
-    include_str!("../../tests/released/1/commands.txt"),
-    include_str!("../../tests/released/5/commands.txt"),
-    include_str!("../../tests/released/6/commands.txt"),
-    include_str!("../../tests/released/7/commands.txt"),
-];
+/// The folders in tests/released that have a list. Each list has only what is new in its release.
+const RELEASES: [&str; 5] = ["1", "5", "6", "7", "8"];
+const LIST_BYTES_MAX: usize = 1 << 20;
 /// An argument without a list of values gets each of these that it takes, or only the first if it takes any text.
 const SAMPLES: [&str; 18] = [
     "x",
@@ -43,28 +43,56 @@ fn check(root: &mut Command, line: &str) -> Result<(), clap::Error> {
     }
 }
 
+/// The command lines of these releases, each with at most one of its further arguments.
+fn released_lines<'a>(releases: impl IntoIterator<Item = &'a str>) -> BTreeSet<String> {
+    let mut lines = BTreeSet::new();
+    for release in releases {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(release).join("commands.txt");
+        let list = String::from_utf8(real::env().disk.read_to_end(&path, LIST_BYTES_MAX).unwrap()).unwrap();
+        for line in list.lines() {
+            let mut parts = line.split(" | ");
+            let command = parts.next().expect("a line has a command");
+            lines.insert(command.to_owned());
+            lines.extend(parts.map(|more| format!("{command} {more}")));
+        }
+    }
+    lines
+}
+
+/// The part of a list that is not among the `earlier` command lines.
+fn new_part(list: &str, earlier: &BTreeSet<String>) -> String {
+    let mut text = String::new();
+    for line in list.lines() {
+        let mut parts = line.split(" | ");
+        let command = parts.next().expect("a line has a command");
+        let new = parts.filter(|more| !earlier.contains(&format!("{command} {more}")));
+        let new: String = new.map(|more| format!(" | {more}")).collect();
+        if !new.is_empty() || !earlier.contains(command) {
+            text += &format!("{command}{new}\n");
+        }
+    }
+    text
+}
+
 #[test]
 fn every_released_command_and_flag_parses() {
     let mut root = Cli::command();
     let mut broken = Vec::new();
-    for line in RELEASES.iter().flat_map(|list| list.lines()) {
-        let mut parts = line.split(" | ");
-        let command = parts.next().expect("a line has a command");
-        for line in std::iter::once("").chain(parts).map(|more| format!("{command} {more}")) {
-            broken.extend(check(&mut root, &line).err().map(|error| format!("{line}: {error}")));
-        }
+    for line in released_lines(RELEASES) {
+        broken.extend(check(&mut root, &line).err().map(|error| format!("{line}: {error}")));
     }
     assert!(broken.is_empty(), "{}", broken.join("\n"));
 }
 
-/// `METAQ_WRITE_RELEASED=DIR` writes the list into that folder.
+/// `METAQ_WRITE_RELEASED=DIR` writes what the earlier releases lack into that folder.
 #[test]
 fn every_present_flag_can_be_listed_for_a_release() {
     let mut list = List { root: Cli::command(), text: String::new(), unlisted: Vec::new() };
     list.add(&Cli::command(), "metaq");
-    if let Some(folder) = std::env::var_os("METAQ_WRITE_RELEASED") {
-        let path = std::path::Path::new(&folder).join("commands.txt");
-        real::env().disk.open(&path, OpenMode::Truncate).unwrap().write_at(0, list.text.as_bytes()).unwrap();
+    if let Some(folder) = std::env::var_os("METAQ_WRITE_RELEASED").map(PathBuf::from) {
+        let earlier = released_lines(RELEASES.into_iter().take_while(|release| !folder.ends_with(release)));
+        let file = real::env().disk.open(&folder.join("commands.txt"), OpenMode::Truncate).unwrap();
+        file.write_at(0, new_part(&list.text, &earlier).as_bytes()).unwrap();
     }
     assert_eq!(list.unlisted, [""; 0], "add a value to SAMPLES");
 }

@@ -10,13 +10,22 @@
     reason = "the generated code names everything and runs nothing"
 )]
 
-/// The program of one release.
+/// Declares a user's type that implements our traits.
+macro_rules! theirs {
+    () => {
+        #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
+        struct Theirs;
+    };
+}
+
+// The first release with a trait implements it, and later ones call its new methods.
+theirs!();
+
+/// What one release adds to the program.
 macro_rules! release {
     ($name:ident, $file:literal) => {
         mod $name {
-            /// A user's type that implements our traits.
-            #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
-            pub struct Theirs;
+            use super::Theirs;
 
             include!($file);
         }
@@ -27,3 +36,4 @@ release!(commit_47131a2, "1/api.rs");
 release!(commit_761a9389, "5/api.rs");
 release!(commit_21962a4a, "6/api.rs");
 release!(commit_17a5a553, "7/api.rs");
+release!(commit_1754328c, "8/api.rs");

@@ -1,23 +1,26 @@
-"""Writes a Rust program that uses the whole public API of a release.
+"""Writes a Rust program that uses what a release adds to the public API.
 
 Usage, in a checkout of the release:
 
     RUSTC_BOOTSTRAP=1 cargo rustdoc --lib -- -Z unstable-options --output-format json --document-hidden-items
-    write_api.py target/doc/metaq.json > api.rs
+    python3 tests/released/write_api.py target/doc/metaq.json tests/released/N
 
-The program imports every path, calls every function with its signature, builds and matches every
-exhaustive type, implements every trait, and requires the standard traits that each type has.
+Writes N/api.rs. Together with those in the other folders, it imports every path, calls every function with its
+signature, builds and matches every exhaustive type, implements every trait, and requires the standard traits that
+each type has.
 Written for version 57 of rustdoc's JSON format.
 """
 
 import json
 import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
 Json = Any
+
+HEADER = "// Written by tests/released/write_api.py. Do not edit: if this does not compile, a released program broke."
 
 # Where rustdoc names a private module of another crate.
 PUBLIC_MODULES = {
@@ -284,16 +287,8 @@ class Api:
                     yield lambda c=callee, f=function: self.call(c, f, inner["generics"])
 
 
-def main(source: str) -> None:
-    api = Api(json.loads(Path(source).read_text()))
-    print("// Written by tests/released/write_api.py. Do not edit: if this does not compile, a released program broke.")
-    modules: dict[str, list[str]] = {}
-    for path in sorted(api.paths):
-        module, name = path.rsplit("::", 1)
-        modules.setdefault(module, []).append(f"{name} as _")
-    for module, names in modules.items():
-        print(f"use {module}::{{{', '.join(names)}}};")
-    count = 0
+def all_lines(api: Api) -> Iterator[str]:
+    """Every use but the imports. `@` stands for a function's name."""
     for number, path in sorted(api.best.items(), key=lambda pair: pair[1]):
         for use in api.uses(path, api.index[number]) if number in api.index else []:
             try:
@@ -302,9 +297,54 @@ def main(source: str) -> None:
                 print(f"a use of {path} is left out: it has a type without a public path", file=sys.stderr)
                 continue
             if line:
-                count += 1
-                print(line.replace("@", f"_{count}", 1))
+                yield line
+
+
+class Earlier:
+    """What the programs of the earlier releases have."""
+
+    def __init__(self, files: Iterable[Path]) -> None:
+        self.paths: set[str] = set()
+        self.lines: set[str] = set()
+        for line in (line for file in files for line in file.read_text().splitlines()):
+            if imported := re.fullmatch(r"use (.+)::\{(.+)\};", line):
+                self.paths |= {f"{imported[1]}::{name.removesuffix(' as _')}" for name in imported[2].split(", ")}
+            elif enclosed := re.fullmatch(r"mod _\d+ \{ theirs!\(\); (.+) \}", line):
+                self.lines.add(enclosed[1])
+            else:
+                self.lines.add(re.sub(r"fn _\d+", "fn @", line, count=1))
+
+
+def imports(paths: Iterable[str]) -> Iterator[str]:
+    modules: dict[str, list[str]] = {}
+    for path in sorted(paths):
+        module, name = path.rsplit("::", 1)
+        modules.setdefault(module, []).append(f"{name} as _")
+    for module, names in modules.items():
+        yield f"use {module}::{{{', '.join(names)}}};"
+
+
+def implemented_trait(line: str) -> str | None:
+    found = re.match(r"impl.*? (metaq::[\w:]+)[^{]* for Theirs ", line)
+    return found[1] if found else None
+
+
+def new_lines(api: Api, earlier: Earlier) -> Iterator[str]:
+    yield from imports(api.paths.keys() - earlier.paths)
+    implemented = {trait for line in earlier.lines if (trait := implemented_trait(line))}
+    for number, line in enumerate((line for line in all_lines(api) if line not in earlier.lines), start=1):
+        if implemented_trait(line) in implemented:
+            # The trait requires other members now, and a type can implement it only once.
+            yield f"mod _{number} {{ theirs!(); {line} }}"
+        else:
+            yield line.replace("@", f"_{number}", 1)
+
+
+def main(source: Path, folder: Path) -> None:
+    api = Api(json.loads(source.read_text()))
+    earlier = Earlier(file for file in folder.parent.glob("*/api.rs") if file.parent != folder)
+    (folder / "api.rs").write_text("".join(f"{line}\n" for line in [HEADER, *new_lines(api, earlier)]))
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main(Path(sys.argv[1]), Path(sys.argv[2]).resolve())

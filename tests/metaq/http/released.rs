@@ -1,7 +1,7 @@
 //! The routes, parameters and JSON keys of a release still work.
 //! tests/released/README.md describes the files.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use metaq::proto::remoting::{request, Command};
@@ -9,54 +9,41 @@ use serde_json::{json, Value};
 use tempfile::TempDir;
 
 use super::openapi::Description;
-use crate::forms::short_or_long;
 use crate::released::{unpack, SETTINGS};
 use crate::support::trio::Trio;
 use crate::support::{eventually_blocking, set_flags, Ended, HttpPort, Peer, Process, Server, Tools, ANY};
 
-/// The folders in tests/released.
-const VERSION_0_2: &str = "5";
-const VERSION_0_3: &str = "6";
-const VERSION_0_4: &str = "7";
+/// The folders in tests/released, oldest first. Each has only the parameters and keys that are new in its release.
+const RELEASES: [&str; 4] = ["5", "6", "7", "8"];
 
-/// A release's tour has the steps of the earlier ones, so the short forms take only the last release's.
 #[test]
 fn released_routes_and_commands_give_their_keys() {
-    [VERSION_0_4, VERSION_0_3, VERSION_0_2].into_iter().take(short_or_long(1, 3)).for_each(tour_one_node);
-}
-
-#[test]
-fn released_routes_of_failover_give_their_keys() {
-    for release in [VERSION_0_4, VERSION_0_3, VERSION_0_2].into_iter().take(short_or_long(1, 3)) {
-        let trio = Trio::start(&[]);
-        let console = Process::start(&["console", "-n", &trio.nameservers, "--http", ANY]);
-        Tour::new(console.http_port("console"), &trio).take(release, "failover-keys.txt");
-    }
-}
-
-#[test]
-fn released_routes_of_a_bucket_and_a_second_broker_give_their_keys() {
-    [VERSION_0_4, VERSION_0_3].into_iter().take(short_or_long(1, 2)).for_each(tour_two_brokers);
-}
-
-fn tour_two_brokers(release: &str) {
-    let bucket = TempDir::new().unwrap();
-    let url = format!("tieredStoreUrl=file://{}", bucket.path().display());
-    let server = Server::with_http(&set_flags(&[&url]));
-    server.done("topic create Orders -q 2");
-    let _second = server.start_broker("new", &set_flags(&["brokerName=new"]));
-    server.until("cluster list", |ran| ran.out.contains(" new "));
-    Tour::new(server.http(), &server).take(release, "two-brokers-keys.txt");
-}
-
-fn tour_one_node(release: &str) {
     let folder = unpack("2/stopped.tar.gz");
     let flags = ["--slaves", "1", "--http", ANY, "--set", "traceTopicEnable=true"];
     let server = Server::in_directory(folder.path(), &[&flags[..], &set_flags(&SETTINGS)].concat());
     release_stored_lock(&server);
     let tour = Tour::new(server.http(), &server);
-    keeps(release, "parameters.txt", parameters(&tour.description.0));
-    tour.take(release, "keys.txt");
+    keeps_parameters(&parameters(&tour.description.0));
+    tour.take(&RELEASES, "keys.txt");
+}
+
+#[test]
+fn released_routes_of_failover_give_their_keys() {
+    let trio = Trio::start(&[]);
+    let console = Process::start(&["console", "-n", &trio.nameservers, "--http", ANY]);
+    Tour::new(console.http_port("console"), &trio).take(&RELEASES, "failover-keys.txt");
+}
+
+#[test]
+fn released_routes_of_a_bucket_and_a_second_broker_give_their_keys() {
+    let bucket = TempDir::new().unwrap();
+    let url = format!("file://{}", bucket.path().display());
+    let server = Server::with_http(&set_flags(&[&format!("tieredStoreUrl={url}")]));
+    server.done("topic create Orders -q 2");
+    let _second = server.start_broker("new", &set_flags(&["brokerName=new"]));
+    server.until("cluster list", |ran| ran.out.contains(" new "));
+    // The first release with routes had no buckets.
+    Tour { bucket: url, ..Tour::new(server.http(), &server) }.take(&RELEASES[1..], "two-brokers-keys.txt");
 }
 
 /// The store has a queue lock of `billing`, which would keep its dead letters from being redriven for 31 s.
@@ -71,18 +58,23 @@ fn released(release: &str, file: &str) -> String {
     std::fs::read_to_string(folder.join(file)).unwrap()
 }
 
-/// With `METAQ_WRITE_RELEASED=DIR`, writes a file anew if that is its release's folder.
-fn write_if_asked(release: &str, file: &str, text: &str) {
+/// With `METAQ_WRITE_RELEASED=DIR`, writes a file anew if that is the last release's folder.
+fn write_if_asked(file: &str, text: &str) {
     let folder = std::env::var_os("METAQ_WRITE_RELEASED").map(PathBuf::from);
-    if let Some(folder) = folder.filter(|folder| folder.ends_with(release)) {
+    if let Some(folder) = folder.filter(|folder| folder.ends_with(RELEASES.last().unwrap())) {
         std::fs::write(folder.join(file), text).unwrap();
     }
 }
 
-fn keeps(release: &str, file: &str, present: BTreeSet<String>) {
-    let released = released(release, file);
-    assert_eq!(released.lines().filter(|line| !present.contains(*line)).collect::<Vec<_>>(), [""; 0]);
-    write_if_asked(release, file, &present.into_iter().map(|line| line + "\n").collect::<String>());
+fn keeps_parameters(present: &BTreeSet<String>) {
+    let files = RELEASES.map(|release| released(release, "parameters.txt"));
+    let missing = files.iter().flat_map(|file| file.lines()).filter(|line| !present.contains(*line));
+    assert_eq!(Vec::from_iter(missing), [""; 0]);
+
+    let (_, earlier) = files.split_last().unwrap();
+    let earlier = BTreeSet::from_iter(earlier.iter().flat_map(|file| file.lines()));
+    let new = present.iter().filter(|line| !earlier.contains(line.as_str()));
+    write_if_asked("parameters.txt", &new.map(|line| format!("{line}\n")).collect::<String>());
 }
 
 /// `GET /topics` for each route, and `GET /topics all` for each of its parameters.
@@ -101,6 +93,27 @@ fn parameters(described: &Value) -> BTreeSet<String> {
     lines
 }
 
+/// A request or command of a tour.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Step {
+    /// The expected status or exit code, and the request or command.
+    line: String,
+    /// How many earlier steps of the tour have the same line.
+    repetition: usize,
+}
+
+/// The steps of one release's tour, each with the keys that are new in that release.
+fn steps(release: &str, file: &str) -> Vec<(Step, BTreeSet<String>)> {
+    let mut steps: Vec<(Step, BTreeSet<String>)> = Vec::new();
+    for block in released(release, file).split("\n\n") {
+        let mut lines = block.lines();
+        let line = lines.next().unwrap().to_owned();
+        let repetition = steps.iter().filter(|(step, _)| step.line == line).count();
+        steps.push((Step { line, repetition }, lines.map(|key| key.trim().to_owned()).collect()));
+    }
+    steps
+}
+
 /// Requests and commands, in their order, on one cluster.
 struct Tour<'a> {
     port: HttpPort,
@@ -108,41 +121,55 @@ struct Tour<'a> {
     tools: &'a Tools,
     /// That of the last message sent; it replaces `{id}`.
     id: String,
+    /// The bucket's URL; it replaces `{bucket}`.
+    bucket: String,
 }
 
 impl Tour<'_> {
     fn new(port: HttpPort, tools: &Tools) -> Tour<'_> {
-        Tour { description: Description::of(&port), port, tools, id: String::new() }
+        Tour { description: Description::of(&port), port, tools, id: String::new(), bucket: String::new() }
     }
 
-    fn take(mut self, release: &str, file: &str) {
-        let mut written = String::new();
-        for block in released(release, file).split("\n\n") {
-            let mut lines = block.lines();
-            let step = lines.next().unwrap();
-            let promised: Vec<&str> = lines.map(str::trim).collect();
-            let (expected, step) = step.split_once(' ').unwrap();
-            // The index, the slaves and traces follow a change a little later.
-            let present = eventually_blocking(|| {
-                let (status, result) = self.run(step);
-                let mut present = BTreeSet::new();
-                add_keys(&result, "$", &mut present);
-                let has = |key: &str| present.iter().any(|it| it == key || it.starts_with(&format!("{key} ")));
-                let missing: Vec<_> = promised.iter().filter(|key| !has(key)).collect();
-                match status == expected && missing.is_empty() {
-                    true => Ok(present),
-                    false => Err(format!("{step}: status {status}, lacks {missing:?}: {result}")),
-                }
-            });
-            let keys: String = present.iter().map(|key| format!("  {key}\n")).collect();
-            written += &format!("\n{expected} {step}\n{keys}");
+    /// Takes the steps of the last release, and checks the keys of all.
+    fn take(mut self, releases: &[&str], file: &str) {
+        let (last, earlier) = releases.split_last().unwrap();
+        let mut earlier_keys = BTreeMap::<Step, BTreeSet<String>>::new();
+        for (step, keys) in earlier.iter().flat_map(|release| steps(release, file)) {
+            earlier_keys.entry(step).or_default().extend(keys);
         }
-        write_if_asked(release, file, written.trim_start());
+
+        let mut written = String::new();
+        for (step, new_keys) in steps(last, file) {
+            let old_keys = earlier_keys.remove(&step).unwrap_or_default();
+            let present = self.await_keys(&step.line, &(&old_keys | &new_keys));
+            let keys: String = present.difference(&old_keys).map(|key| format!("  {key}\n")).collect();
+            written += &format!("\n{}\n{keys}", step.line);
+        }
+        assert!(earlier_keys.is_empty(), "{last}/{file} lacks steps of earlier releases: {:?}", earlier_keys.keys());
+        write_if_asked(file, written.trim_start());
+    }
+
+    /// Repeats a step until its result has the promised keys, and returns all of its keys.
+    fn await_keys(&mut self, line: &str, promised: &BTreeSet<String>) -> BTreeSet<String> {
+        let (expected, step) = line.split_once(' ').unwrap();
+        // The index, the slaves and traces follow a change a little later.
+        eventually_blocking(|| {
+            let (status, result) = self.run(step);
+            let mut present = BTreeSet::new();
+            add_keys(&result, "$", &mut present);
+            let has = |key: &str| present.iter().any(|it| it == key || it.starts_with(&format!("{key} ")));
+            let missing: Vec<_> = promised.iter().filter(|key| !has(key)).collect();
+            if status == expected && missing.is_empty() {
+                Ok(present)
+            } else {
+                Err(format!("{step}: status {status}, lacks {missing:?}: {result}"))
+            }
+        })
     }
 
     /// The status or exit code, and the JSON.
     fn run(&mut self, step: &str) -> (String, Value) {
-        let step = step.replace("{id}", &self.id);
+        let step = step.replace("{id}", &self.id).replace("{bucket}", &self.bucket);
         if let Some(command) = step.strip_prefix("metaq ") {
             let Ended { code, out, err } = self.tools.run(command);
             let first = serde_json::Deserializer::from_str(&out).into_iter().next();
