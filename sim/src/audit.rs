@@ -95,7 +95,7 @@ mod tests {
     fn run(line: &str, mark: &str) -> ChildRun {
         let marks = [(mark.to_owned(), 1)].into();
         let report = Report { line: line.to_owned(), simulated_us: 1_800_000_000, marks, ..Report::default() };
-        ChildRun { scenario: "s".to_owned(), seed: 1, passed: true, line: line.to_owned(), report }
+        ChildRun { scenario: "s".to_owned(), seed: 1, passed: true, interrupted: false, line: line.to_owned(), report }
     }
 
     #[test]

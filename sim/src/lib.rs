@@ -3,7 +3,7 @@
 //! Reading order: [`plan`] is a run as data, [`draft`] makes one of a seed for one of the [`scenarios`], [`stage`] plays
 //! it: a [`cluster`] and a [`workload`] in a [`world`] of [`agenda`] (time), [`net`], [`disk`] and [`clock`], with
 //! [`faults`] at their times or [`triggers`]. [`history`] records what clients did and saw, [`checkers`] judge it, [`inspect`] looks at
-//! the machines. [`runner`] runs one plan, [`sweep`] many, each in a process of its own, [`audit`] each one twice;
+//! the machines. [`runner`] runs one plan, a [`campaign`] many, each in a process of its own ([`sweep`]), [`audit`] each one twice;
 //! [`shrink`], [`why`] and [`show`] explain a failure. [`selection`] picks the runs that the tests make.
 
 pub mod agenda;

@@ -122,7 +122,7 @@ enum Action {
         #[arg(long)]
         shrink: bool,
     },
-    /// Runs a scenario, or all, with many seeds: for some minutes with seeds of the present commit, or a range of seeds.
+    /// Runs a scenario, or all, with many seeds: a range, or new ones for some minutes. Ctrl-C ends it with its summary.
     Sweep(Sweep),
     /// Measures what runs cost, reach and find, and writes the list of those that the tests make: sim/runs.txt.
     Select(Select),

@@ -96,7 +96,7 @@ pub struct Subject {
     pub name: &'static str,
     /// Its heading in `sim list`.
     pub about: &'static str,
-    /// Each scenario with the number of seeds that `.ci/full` runs; `runs.txt` has those of the tests. A sweep shares its runs out likewise.
+    /// Each scenario with the number of seeds that `.ci/full` runs; `runs.txt` has those of the tests. It is also the scenario's weight in a timed sweep.
     pub scenarios: &'static [(Scenario, u64)],
 }
 

@@ -2,16 +2,19 @@
 
 use std::collections::BTreeSet;
 use std::io::Write;
-use std::ops::Range;
+use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::Mutex;
 
 use metaq::env::Canary;
+use signal_hook::consts::{SIGINT, SIGTERM};
 
 use crate::plan::Plan;
 use crate::report::Report;
+
+/// The signals with which a user interrupts a sweep.
+pub const INTERRUPTS: [i32; 2] = [SIGINT, SIGTERM];
 
 /// A run that was made in a child process.
 #[derive(Clone, Debug)]
@@ -22,6 +25,8 @@ pub struct ChildRun {
     pub seed: u64,
     /// Whether the process ended well.
     pub passed: bool,
+    /// Whether one of [`INTERRUPTS`] ended the process.
+    pub interrupted: bool,
     /// The line it printed, or what it said instead.
     pub line: String,
     /// What it reported.
@@ -62,11 +67,13 @@ pub fn child_of_plan(binary: &Path, plan: &Plan, branch: Option<(u64, u64)>) -> 
 }
 
 fn heard(scenario: &str, seed: u64, output: std::io::Result<Output>) -> ChildRun {
+    let signal = output.as_ref().ok().and_then(|output| output.status.signal());
+    let interrupted = signal.is_some_and(|signal| INTERRUPTS.contains(&signal));
     let (passed, report) = match output {
         Ok(output) => (output.status.success(), told(&output)),
         Err(error) => (false, unheard(format!("the simulation did not start: {error}"))),
     };
-    ChildRun { scenario: scenario.to_owned(), seed, passed, line: report.line.clone(), report }
+    ChildRun { scenario: scenario.to_owned(), seed, passed, interrupted, line: report.line.clone(), report }
 }
 
 fn told(output: &Output) -> Report {
@@ -82,27 +89,6 @@ fn told(output: &Output) -> Report {
 fn unheard(finding: String) -> Report {
     let line = format!("FAIL {finding}");
     Report { line, checker: Some("the simulator".to_owned()), finding: Some(finding), ..Report::default() }
-}
-
-/// Runs all `scenarios` with all `seeds`, `jobs` at a time, and hands each run to `report` as it ends.
-pub fn sweep(
-    binary: &Path,
-    scenarios: &[&str],
-    seeds: Range<u64>,
-    jobs: usize,
-    canaries: &BTreeSet<Canary>,
-    report: &(dyn Fn(&ChildRun) + Sync),
-) {
-    let work: Vec<(&str, u64)> =
-        seeds.flat_map(|seed| scenarios.iter().map(move |scenario| (*scenario, seed))).collect();
-    let turn = Mutex::new(());
-    in_parallel(jobs, work.len(), &|index| {
-        let (scenario, seed) = work[index];
-        let run = child(binary, scenario, seed, canaries);
-        let _turn = turn.lock();
-        report(&run);
-        true
-    });
 }
 
 /// Does up to `count` pieces of work, `jobs` at a time; a job that returns false does no more.

@@ -4,18 +4,22 @@ use std::collections::BTreeSet;
 use std::io::{IsTerminal, Write};
 use std::ops::Range;
 use std::process::ExitCode;
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use anyhow::bail;
+use anyhow::ensure;
 use metaq::env::Canary;
-use sim::campaign::{seed_of, Campaign, Summary};
+use sim::campaign::{seed_of, Campaign, Extent, Summary};
 use sim::files;
 use sim::report::{commit, failure, flags, program};
 use sim::scenarios::{self, SUBJECTS};
-use sim::sweep::{sweep, ChildRun};
+use sim::sweep::{ChildRun, INTERRUPTS};
 
 use crate::{canary, find, seeds};
+
+/// The exit code of an interrupted sweep in which nothing has failed.
+const INTERRUPTED: u8 = 130;
 
 /// The command's arguments.
 #[derive(clap::Args)]
@@ -23,9 +27,12 @@ pub struct Sweep {
     /// Scenarios (`slave_lag`) or subjects (`replication/`), joined by commas, or `all`.
     #[arg(default_value = "all")]
     scenario: String,
-    /// How long, in minutes of real time. Seeds then come from the commit.
-    #[arg(long, conflicts_with = "seeds")]
+    /// How long, in minutes of real time. Seeds then come from the commit. Each scenario gets one run, even if that takes longer.
+    #[arg(long, conflicts_with_all = ["seeds", "new_seeds"])]
     minutes: Option<f64>,
+    /// Runs each scenario with this many seeds, which come from the commit.
+    #[arg(long, conflicts_with = "seeds", value_name = "COUNT")]
+    new_seeds: Option<u32>,
     /// Seeds, the last one not included.
     #[arg(long, default_value = "0..100", value_parser = seeds)]
     seeds: Range<u64>,
@@ -33,7 +40,7 @@ pub struct Sweep {
     #[arg(long, default_value_t = 2)]
     jobs: usize,
     /// Prints the summary as JSON. Progress and failures go to standard error.
-    #[arg(long, requires = "minutes")]
+    #[arg(long)]
     json: bool,
     /// Switches a planted bug on.
     #[arg(long, value_parser = canary)]
@@ -43,64 +50,74 @@ pub struct Sweep {
 impl Sweep {
     /// Sweeps.
     pub fn run(self) -> anyhow::Result<ExitCode> {
-        let scenarios = chosen(&self.scenario)?;
-        let canaries: BTreeSet<Canary> = self.canary.iter().copied().collect();
-        let good = match self.minutes {
-            Some(minutes) => self.for_minutes(minutes, turns(&scenarios), canaries)?,
-            None => self.for_seeds(&scenarios, &canaries)?,
+        let campaign = Campaign {
+            binary: std::env::current_exe()?,
+            scenarios: chosen(&self.scenario)?,
+            extent: self.extent()?,
+            jobs: self.jobs,
+            canaries: self.canary.iter().copied().collect(),
+            interrupted: catch_interrupts()?,
         };
-        Ok(if good { ExitCode::SUCCESS } else { ExitCode::FAILURE })
-    }
-
-    fn for_seeds(&self, scenarios: &[&str], canaries: &BTreeSet<Canary>) -> anyhow::Result<bool> {
-        if self.seeds.is_empty() {
-            bail!("no seeds in {}..{}", self.seeds.start, self.seeds.end);
-        }
-        let binary = std::env::current_exe()?;
-        let summary = Mutex::new(Summary::default());
-        sweep(&binary, scenarios, self.seeds.clone(), self.jobs, canaries, &|run| {
-            summary.lock().unwrap_or_else(PoisonError::into_inner).add(run, None);
-            if !run.passed {
-                println!("{} {}: {}", run.scenario, run.seed, run.line);
-                println!("    {} replay {} {}{}", program(), run.scenario, run.seed, flags(canaries));
-            }
-        });
-        let mut summary = summary.into_inner().unwrap_or_else(PoisonError::into_inner);
-        summary.finish();
-        if scenarios.contains(&"production") {
-            print!("{}", summary.pairs_table());
-        }
-        print!("{}", summary.scenario_table());
-        if self.scenario == "all" {
-            println!("settings never varied: {}", summary.never_varied.join(", "));
-        }
-        let failed = summary.failures.len() as u64;
-        let passed = summary.runs - failed;
-        println!("{passed} passed, {failed} failed");
-        Ok(failed == 0)
-    }
-
-    fn for_minutes(
-        &self,
-        minutes: f64,
-        scenarios: Vec<&'static str>,
-        canaries: BTreeSet<Canary>,
-    ) -> anyhow::Result<bool> {
-        let binary = std::env::current_exe()?;
-        let first_seed = seed_of(&commit());
-        let lasts = Duration::try_from_secs_f64(minutes * 60.0)?;
-        let campaign = Campaign { binary, scenarios, first_seed, lasts, jobs: self.jobs, canaries };
         let known = Mutex::new(BTreeSet::new());
-        let summary = campaign.run(&|run| self.report(run, &known), &progress);
+        let failed = |run: &ChildRun| match campaign.extent {
+            Extent::Time { .. } => self.report(run, &known),
+            Extent::Seeds(_) => self.report_briefly(run, &campaign.canaries),
+        };
+        let summary = campaign.run(&failed, &progress);
         if std::io::stderr().is_terminal() {
             eprintln!();
         }
-        if self.json {
-            println!("{}", serde_json::to_string_pretty(&summary)?);
-        } else {
-            print!("{}", summary.text());
+        self.print(&summary)?;
+
+        if !summary.is_good() {
+            return Ok(ExitCode::FAILURE);
         }
-        Ok(summary.is_good())
+        Ok(if summary.interrupted { ExitCode::from(INTERRUPTED) } else { ExitCode::SUCCESS })
+    }
+
+    fn extent(&self) -> anyhow::Result<Extent> {
+        if let Some(minutes) = self.minutes {
+            let lasts = Duration::try_from_secs_f64(minutes * 60.0)?;
+            return Ok(Extent::Time { first_seed: seed_of(&commit()), lasts });
+        }
+        let seeds = match self.new_seeds {
+            Some(count) => {
+                let first = seed_of(&commit());
+                first..first + u64::from(count)
+            }
+            None => self.seeds.clone(),
+        };
+        ensure!(!seeds.is_empty(), "no seeds in {}..{}", seeds.start, seeds.end);
+        Ok(Extent::Seeds(seeds))
+    }
+
+    fn print(&self, summary: &Summary) -> anyhow::Result<()> {
+        if self.json {
+            println!("{}", serde_json::to_string_pretty(summary)?);
+        } else if self.minutes.is_some() || self.new_seeds.is_some() {
+            print!("{}", summary.text());
+        } else {
+            if summary.scenarios.contains_key("production") {
+                print!("{}", summary.pairs_table());
+            }
+            print!("{}", summary.scenario_table());
+            if self.scenario == "all" {
+                println!("settings never varied: {}", summary.never_varied.join(", "));
+            }
+            print!("{}", summary.conclusion());
+        }
+        Ok(())
+    }
+
+    /// Prints a failure in one line, and the command that replays it.
+    fn report_briefly(&self, run: &ChildRun, canaries: &BTreeSet<Canary>) {
+        let ChildRun { scenario, seed, line, .. } = run;
+        let text = format!("{scenario} {seed}: {line}\n    {} replay {scenario} {seed}{}", program(), flags(canaries));
+        if self.json {
+            eprintln!("{text}");
+        } else {
+            println!("{text}");
+        }
     }
 
     /// Tells of a failure, and keeps the plan of the first one that a checker found.
@@ -132,20 +149,18 @@ fn chosen(names: &str) -> anyhow::Result<Vec<&'static str>> {
             None => chosen.push(find(name)?.name),
         }
     }
+    let mut seen = BTreeSet::new();
+    chosen.retain(|name| seen.insert(*name));
     Ok(chosen)
 }
 
-/// One round of a sweep: each scenario has as many turns as its subject lists seeds, spread evenly over the round.
-fn turns(chosen: &[&str]) -> Vec<&'static str> {
-    let all = SUBJECTS.iter().flat_map(|subject| subject.scenarios);
-    let mut turns = Vec::new();
-    for (index, (scenario, count)) in all.filter(|(scenario, _)| chosen.contains(&scenario.name)).enumerate() {
-        // A place between 0 and 1 for each scenario, so that subjects are mixed in a sweep that ends within a round.
-        let phase = (index as f64 * 0.618).fract();
-        turns.extend((0..*count).map(|turn| ((turn as f64 + phase) / *count as f64, scenario.name)));
+/// A signal sets the returned flag, so that the sweep ends with its summary.
+fn catch_interrupts() -> std::io::Result<Arc<AtomicBool>> {
+    let interrupted = Arc::new(AtomicBool::new(false));
+    for signal in INTERRUPTS {
+        signal_hook::flag::register(signal, Arc::clone(&interrupted))?;
     }
-    turns.sort_by(|a, b| a.0.total_cmp(&b.0));
-    turns.into_iter().map(|(_, name)| name).collect()
+    Ok(interrupted)
 }
 
 fn progress(summary: &Summary) {

@@ -1,5 +1,6 @@
 //! The commands that a person debugs with, run as that person runs them.
 
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
@@ -117,6 +118,35 @@ fn a_closed_pipe_is_success() {
         let errors = writer.try_clone().expect("a second handle");
         let status = command(arguments).stdin(Stdio::null()).stdout(writer).stderr(errors).status();
         assert_eq!(status.expect("the simulator starts").code(), Some(0), "sim {}", arguments.join(" "));
+    }
+}
+
+#[test]
+fn a_sweep_gives_each_scenario_its_runs() {
+    let timed = sim(&["sweep", "ping,client_expired", "--minutes", "0"]);
+    assert_in_order(&timed, &["client_expired 1 0", "ping 1 0", "fewest runs of a scenario: 1", "2 passed, 0 failed"]);
+    let counted = sim(&["sweep", "ping", "--new-seeds", "2"]);
+    assert_in_order(&counted, &["ping 2 0", "fewest runs of a scenario: 2", "2 passed, 0 failed"]);
+}
+
+/// Ctrl-C signals the whole process group, and `kill` only the sweep.
+#[test]
+fn an_interrupted_sweep_prints_its_summary() {
+    for (kill, extent) in [("kill -s INT -- -", "--minutes=5"), ("kill -s TERM ", "--seeds=0..10000")] {
+        let mut sweep = command(&["sweep", "ping", extent]);
+        let sweep = sweep.process_group(0).stdout(Stdio::piped()).spawn().expect("the simulator starts");
+        // The sweep starts its jobs after it has installed its signal handlers.
+        let status = format!("/proc/{}/status", sweep.id());
+        while std::fs::read_to_string(&status).is_ok_and(|it| it.contains("Threads:\t1\n") && !it.contains("zombie")) {
+            std::thread::yield_now();
+        }
+        let killed = Command::new("sh").args(["-c", &format!("{kill}{}", sweep.id())]).status();
+        assert!(killed.expect("a shell starts").success());
+
+        let output = sweep.wait_with_output().expect("the sweep ends");
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert_in_order(&text, &["ms/run", "fewest runs of a scenario", "interrupted after", "passed, 0 failed"]);
+        assert_eq!(output.status.code(), Some(130));
     }
 }
 

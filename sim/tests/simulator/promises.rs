@@ -11,7 +11,7 @@ use sim::files;
 use sim::plan::Plan;
 use sim::scenarios;
 use sim::shrink::{shrink, Effort};
-use sim::sweep::{child, child_of_plan, sweep, ChildRun};
+use sim::sweep::{child, child_of_plan, in_parallel, ChildRun};
 use sim::workload::generated::{served, UNDRAWN};
 
 use crate::forms::short_or_long;
@@ -25,8 +25,10 @@ fn binary() -> &'static Path {
 /// Runs a scenario with the seeds `0..count`; the runs in order of their seeds.
 fn runs(scenario: &str, count: u64) -> Vec<ChildRun> {
     let runs = Mutex::new(Vec::new());
-    sweep(binary(), &[scenario], 0..count, JOBS, &BTreeSet::new(), &|run| {
-        runs.lock().expect("no report panics").push(run.clone());
+    in_parallel(JOBS, count as usize, &|seed| {
+        let run = child(binary(), scenario, seed as u64, &BTreeSet::new());
+        runs.lock().expect("no report panics").push(run);
+        true
     });
     let mut runs = runs.into_inner().expect("no report panics");
     runs.sort_by_key(|run| run.seed);

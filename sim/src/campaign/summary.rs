@@ -1,43 +1,16 @@
-//! A sweep against the clock: new seeds for each commit, a part of them run twice, and an account of what was reached.
+//! What a sweep has found and reached, as text and as JSON.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
-use metaq::env::Canary;
 use serde::Serialize;
 
 use crate::faults;
-use crate::files::Stopwatch;
 use crate::marks;
 use crate::pairs::{Pairs, ANYTHING};
-use crate::report::commit;
 use crate::scenarios;
 use crate::settings::Varied;
-use crate::sweep::{child, in_parallel, ChildRun};
-use crate::trace::Fnv;
-
-/// One run in so many is made twice and compared. A prime, or some turns of the scenarios would never be among them.
-const AUDIT_EVERY: usize = 47;
-
-/// What to sweep.
-pub struct Campaign {
-    /// The simulator.
-    pub binary: PathBuf,
-    /// Scenarios, which take turns. One may have many turns.
-    pub scenarios: Vec<&'static str>,
-    /// The first seed; every run has the next one.
-    pub first_seed: u64,
-    /// Runs begin until this much real time has passed.
-    pub lasts: Duration,
-    /// Runs at the same time.
-    pub jobs: usize,
-    /// Planted bugs that are on.
-    pub canaries: BTreeSet<Canary>,
-}
+use crate::sweep::ChildRun;
 
 /// One scenario's part of a sweep.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -91,6 +64,10 @@ pub struct Summary {
     pub simulated_s: f64,
     /// Runs.
     pub runs: u64,
+    /// The fewest runs that any chosen scenario got.
+    pub fewest_runs: u64,
+    /// Whether a signal ended the sweep early.
+    pub interrupted: bool,
     /// Runs that were made twice.
     pub audited: u64,
     /// Those of them that differed: a bug of the simulator.
@@ -115,52 +92,13 @@ pub struct Summary {
     pairs: Pairs,
 }
 
-/// The first seed of a commit, short enough to be typed.
-pub fn seed_of(commit: &str) -> u64 {
-    let mut hash = Fnv::EMPTY;
-    hash.bytes(commit.as_bytes());
-    hash.0 >> 34
-}
-
-impl Campaign {
-    /// Sweeps until the time is up. `failed` is told of each failure at once, `progress` about once a second.
-    pub fn run(&self, failed: &(dyn Fn(&ChildRun) + Sync), progress: &(dyn Fn(&Summary) + Sync)) -> Summary {
-        let stopwatch = Stopwatch::start();
-        let summary = Mutex::new(Summary { commit: commit(), first_seed: self.first_seed, ..Summary::default() });
-        let told = Mutex::new(0);
-        let over = AtomicBool::new(false);
-        in_parallel(self.jobs, usize::MAX, &|index| {
-            if over.load(Ordering::Relaxed) || stopwatch.elapsed() >= self.lasts {
-                over.store(true, Ordering::Relaxed);
-                return false;
-            }
-            let scenario = self.scenarios[index % self.scenarios.len()];
-            let seed = self.first_seed + index as u64;
-            let run = child(&self.binary, scenario, seed, &self.canaries);
-            let again = (index % AUDIT_EVERY == 0).then(|| child(&self.binary, scenario, seed, &self.canaries));
-            if !run.passed {
-                failed(&run);
-            }
-            let mut summary = lock(&summary);
-            summary.add(&run, again.as_ref());
-            summary.wall_s = stopwatch.elapsed().as_secs_f64();
-            let second = stopwatch.elapsed().as_secs();
-            if std::mem::replace(&mut *lock(&told), second) != second {
-                progress(&summary);
-            }
-            true
-        });
-        let mut summary = summary.into_inner().unwrap_or_else(PoisonError::into_inner);
-        summary.finish();
-        summary
-    }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl Summary {
+    /// A summary without runs, which already lists each of `scenarios`.
+    pub fn new(commit: String, first_seed: u64, scenarios: &[&str]) -> Summary {
+        let scenarios = scenarios.iter().map(|name| ((*name).to_owned(), Part::default())).collect();
+        Summary { commit, first_seed, scenarios, ..Summary::default() }
+    }
+
     /// Counts a run, which was made `again` for comparison.
     pub fn add(&mut self, run: &ChildRun, again: Option<&ChildRun>) {
         let simulated_s = run.report.simulated_us as f64 / 1e6;
@@ -205,6 +143,7 @@ impl Summary {
 
     /// Fills in what no run reached or varied.
     pub fn finish(&mut self) {
+        self.fewest_runs = self.scenarios.values().map(|part| part.runs).min().unwrap_or(0);
         self.never_varied = self.varied.never();
         self.never_met = self.pairs.never_met();
         let never = marks::all().filter(|mark| !self.marks.contains_key(*mark));
@@ -235,8 +174,8 @@ impl Summary {
         );
         for (name, Part { runs, failed, simulated_s, reached, cpu_ms }) in &self.scenarios {
             let hours = simulated_s / 3_600.0;
-            let percent = reached * 100 / runs;
-            let each_ms = cpu_ms / runs;
+            let percent = (reached * 100).checked_div(*runs).unwrap_or(0);
+            let each_ms = cpu_ms.checked_div(*runs).unwrap_or(0);
             let _ = writeln!(text, "{name:<32} {runs:>6} {failed:>6} {hours:>11.2} {percent:>4} % {each_ms:>6}");
         }
         text
@@ -252,8 +191,7 @@ impl Summary {
             return String::new();
         }
         let pairs: usize = rows.iter().map(|(_, others)| others.len()).sum();
-        let mut text =
-            format!("\n{pairs} pairs never met in a run with workloads; `--minutes` with `--json` lists all:\n");
+        let mut text = format!("\n{pairs} pairs never met in a run with workloads; `--json` lists all:\n");
         rows.sort_by_key(|(_, others)| std::cmp::Reverse(others.len()));
         for (one, others) in rows.into_iter().take(ROWS) {
             let (shown, more) = others.split_at(others.len().min(SHOWN));
@@ -265,15 +203,11 @@ impl Summary {
         text
     }
 
-    /// For people.
+    /// The whole account, for people.
     pub fn text(&self) -> String {
         let mut text = String::new();
         let _ = writeln!(text, "commit {}, seeds from {} on, {:.0} s", self.commit, self.first_seed, self.wall_s);
         let _ = writeln!(text, "{}", self.progress());
-        let _ = writeln!(text, "{} made twice, {} of them differed", self.audited, self.mismatched.len());
-        for line in &self.mismatched {
-            let _ = writeln!(text, "  differs: {line}");
-        }
         let _ = write!(text, "\n{}", self.scenario_table());
         let _ = writeln!(text, "\n{:<24} {:>7} {:>9}", "fault", "fired", "mattered");
         for (name, effect) in &self.faults {
@@ -286,10 +220,26 @@ impl Summary {
         }
         let _ = writeln!(text, "\nsettings never varied: {}", self.never_varied.join(", "));
         text.push_str(&self.pairs_table());
+        text + &self.conclusion()
+    }
+
+    /// The last lines of every sweep: what failed, and how far the sweep got.
+    pub fn conclusion(&self) -> String {
+        let mut text = String::from("\n");
         for failure in &self.failures {
             let Failure { scenario, seed, checker, finding, .. } = failure;
-            let _ = writeln!(text, "\nFAIL {scenario} {seed}: {checker}: {finding}");
+            let _ = writeln!(text, "FAIL {scenario} {seed}: {checker}: {finding}\n");
         }
+        let _ = writeln!(text, "{} made twice, {} of them differed", self.audited, self.mismatched.len());
+        for line in &self.mismatched {
+            let _ = writeln!(text, "  differs: {line}");
+        }
+        let _ = writeln!(text, "fewest runs of a scenario: {}", self.fewest_runs);
+        if self.interrupted {
+            let _ = writeln!(text, "interrupted after {:.0} s", self.wall_s);
+        }
+        let failed = self.failures.len() as u64;
+        let _ = writeln!(text, "{} passed, {failed} failed", self.runs - failed);
         text
     }
 }
@@ -308,7 +258,7 @@ mod tests {
             fired: BTreeMap::from([("kill".to_owned(), 2)]),
             ..Report::default()
         };
-        ChildRun { scenario: "s".to_owned(), seed: 1, passed, line: line.to_owned(), report }
+        ChildRun { scenario: "s".to_owned(), seed: 1, passed, interrupted: false, line: line.to_owned(), report }
     }
 
     #[test]
@@ -333,8 +283,10 @@ mod tests {
     }
 
     #[test]
-    fn every_commit_has_seeds_of_its_own() {
-        assert_ne!(seed_of("a320a33"), seed_of("a320a34"));
-        assert!(seed_of("a320a33") < 1 << 30);
+    fn a_scenario_without_a_run_counts_as_the_fewest() {
+        let mut summary = Summary::new(String::new(), 0, &["s", "t"]);
+        summary.add(&run("ok 1", true), None);
+        summary.finish();
+        assert!(summary.text().contains("fewest runs of a scenario: 0\n"));
     }
 }
