@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, START_LIMIT};
+use crate::client::Routes;
+use crate::cluster::{Cluster, BROKER_PORT, START_LIMIT, TOPIC};
 use crate::sometimes;
 use crate::stage::Bounds;
 use crate::world::NodeId;
@@ -90,6 +91,25 @@ fn state(cluster: &Cluster, nameserver: usize, broker: usize) -> State {
     let hears = world.is_up(nameserver) && world.is_serving(broker) && world.is_linked(nameserver, broker);
     let lives = (world.incarnation(nameserver), world.incarnation(broker));
     State { hears, lives, breaks: world.breaks(nameserver, broker) }
+}
+
+/// Waits until the route names the first broker's present master. A promoted slave responds before it has registered.
+pub(crate) async fn master_is_routed(cluster: &Cluster) -> Result<(), Violation> {
+    let world = &cluster.world;
+    let address = format!("{}:{BROKER_PORT}", world.ip(cluster.brokers[0]));
+    let mut routes = Routes::new(world.env(cluster.admin), &cluster.nameserver_addresses());
+    let deadline = world.now() + START_LIMIT;
+    loop {
+        let route = routes.route(TOPIC).await;
+        let mut brokers = route.iter().flat_map(|route| &route.broker_datas);
+        if brokers.any(|broker| broker.broker_addrs.get(&0) == Some(&address)) {
+            return Ok(());
+        }
+        if world.now() > deadline {
+            return Err(Violation::new("routes become true", format!("no route names {address} as the master")));
+        }
+        world.sleep(Duration::from_millis(10)).await;
+    }
 }
 
 /// Every NameServer names every broker within `limit`.

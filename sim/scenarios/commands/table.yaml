@@ -186,7 +186,7 @@ families:
     views: [*permissions]
     health_names: brokerPermission
   - line: broker promote broker-0 --id 2
-    prepare: [try: broker promote broker-0 --id 1]
+    prepare: [run: broker promote broker-0 --id 1]
     views: [{command: cluster groups --broker broker-0, keys: [master]}]
     places_masters: true
   - line: cluster vacate {host}

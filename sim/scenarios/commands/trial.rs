@@ -99,7 +99,7 @@ impl<'a> Trials<'a> {
     }
 
     async fn under_traffic(&mut self, aim: Option<(Position, Mishap)>) -> Verdict {
-        self.operator.prepare(&self.case.prepare).await?;
+        self.prepare().await?;
         let may_move_keys = self.case.line.contains("--ordered pause");
         let mut traffic = Traffic::new(&self.operator.hosts, self.operator.node, may_move_keys);
         // A command waits only for consumer groups that have offsets.
@@ -117,6 +117,16 @@ impl<'a> Trials<'a> {
             Either::Right(_) => unreachable!("the traffic does not end"),
         }
         traffic.finish().await
+    }
+
+    /// A former master cannot take over until it has rejoined its in-sync set.
+    async fn prepare(&mut self) -> Verdict {
+        if !self.case.places_masters {
+            return self.operator.prepare(&self.case.prepare).await;
+        }
+        self.operator.await_whole(1).await.map_err(finding_of(WORKS))?;
+        self.operator.prepare(&self.case.prepare).await?;
+        self.operator.await_whole(1).await.map_err(finding_of(WORKS))
     }
 
     async fn undisturbed(&mut self) -> Result<()> {

@@ -143,6 +143,8 @@ pub(super) fn reset(queue_id: i32, timestamp: i64, offset: Option<u64>) -> Comma
 impl Offsets {
     async fn start(world: &World, plan: &Arc<Plan>) -> Result<Offsets, Violation> {
         let stage = Stage::without_workload(world, plan).await;
+        // A heartbeat begins its group in every queue of the topic, and `offsetsMax` has room only for those that are used.
+        stage.peer(CLIENTS[TOOL]).ask(requests::make_topic(TOPIC, QUEUES.len() as u32)).await?;
         let positions = keys().map(|key| (key, Position::default())).collect();
         let mut offsets =
             Offsets { clients: CLIENTS.map(|name| stage.peer(name)), stage, random: choices(world), positions };

@@ -23,7 +23,7 @@ use crate::kit::replication::slaves::{in_sync, offsets, promote_newest, replicat
 use crate::kit::requests::{self, Pull};
 use crate::kit::script::{restart, Script};
 use crate::plan::{broker_name, Manner, Plan, Send};
-use crate::routes::routes_are_true;
+use crate::routes::{master_is_routed, routes_are_true};
 use crate::scenarios::Verdict;
 use crate::stage::{Bounds, Stage};
 use crate::workload::pop::checkers::{self, DOCUMENTED, DRAINED};
@@ -137,12 +137,13 @@ impl PopGroup {
         started(&self.cluster, self.master()).await;
     }
 
-    /// Makes the slave the master, and returns the old one.
+    /// Makes the slave the master, waits until clients can find it, and returns the old one.
     pub async fn promote(&mut self) -> Result<NodeId, Violation> {
         let old = self.master();
         self.shared.seen().replaced = Some(old);
         promote_newest(&mut self.cluster).await?;
         *self.shared.master.lock().expect("no holder panics") = self.master();
+        master_is_routed(&self.cluster).await?;
         Ok(old)
     }
 
