@@ -18,6 +18,8 @@ pub(crate) const HAND_OVER: Duration = Duration::from_secs(9);
 pub(crate) const KEY_QUEUES_STORED: Duration = Duration::from_secs(20);
 /// A record that nobody could repair is asked for again after a minute, when scrubbing next meets it.
 pub(crate) const REPAIR_AGAIN: Duration = Duration::from_secs(70);
+/// Without failover, slaves hear how many replicas their master waits for.
+pub(crate) const QUORUM_COPIED: Duration = Duration::from_secs(3);
 
 /// The commands of the CLI. A test of the product keeps their reference up to date.
 pub(crate) fn commands() -> Vec<&'static str> {
@@ -36,6 +38,7 @@ mod tests {
     const FAILOVER: &str = include_str!("../../docs/failover.md");
     const DURABILITY: &str = include_str!("../../docs/durability.md");
     const ORDERING: &str = include_str!("../../docs/ordering.md");
+    const REPLICATION: &str = include_str!("../../docs/replication.md");
     const RETENTION: &str = include_str!("../../docs/retention.md");
 
     #[test]
@@ -47,6 +50,7 @@ mod tests {
             (GRPC_GOES_ON, FAILOVER, "| a gRPC client with Java's keep-alive sends | {} s |"),
             (REPAIR_AGAIN, DURABILITY, "within {} s in a short log"),
             (KEY_QUEUES_STORED, ORDERING, "at several within {} s"),
+            (QUORUM_COPIED, REPLICATION, "hear of a changed number within {} s"),
             (HAND_OVER, RETENTION, "and up to {} s if"),
         ] {
             let sentence = sentence.replace("{}", &bound.as_secs().to_string());

@@ -29,6 +29,8 @@ pub(crate) const REWINDS: &str = "rewinds";
 const REST_FACTOR: u64 = 10;
 /// The longest of these rests, in ms.
 const REST_MS_MAX: u64 = 60_000;
+/// How often a resting slave asks for its replica group, in ms. If it is promoted, it needs the master's current quorum.
+pub(crate) const GROUP_EVERY_MS: u64 = 500;
 
 /// How far a master's tables are: each number grows with each change and means something as long as the process runs
 /// that counts.

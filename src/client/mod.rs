@@ -68,7 +68,7 @@ mod requests;
 mod rules;
 mod scope;
 mod server_requests;
-mod silence;
+pub(crate) mod silence;
 mod simple;
 mod timing;
 mod trace;

@@ -13,7 +13,7 @@ use crate::env::{spawn, Retry};
 use crate::proto::remoting::{request, Command};
 
 /// A request that fails sooner, as at a closed port, costs too little to be avoided.
-const SLOW_FAILURE: Duration = Duration::from_secs(1);
+pub(crate) const SLOW_FAILURE: Duration = Duration::from_secs(1);
 /// The pause between two probes of a silent NameServer.
 const PROBE_PAUSE: Duration = Duration::from_millis(100);
 /// How long a failed probe counts. It outlasts the next probe, and the closing of the client that made it.

@@ -72,7 +72,8 @@ impl CheckedClock {
         let votes = state.readings.values().filter(|it| agree(it.offset, offset)).count();
         if votes >= 2 && 2 * votes > controllers {
             crate::sometimes!(differed, "the controllers' time overruled a member's clock");
-            self.agreed_offset.store(offset, Ordering::Relaxed);
+            let before = self.agreed_offset.swap(offset, Ordering::Relaxed);
+            crate::sometimes!(before == UNKNOWN, "a member first heard two controllers agree on the time");
         }
     }
 

@@ -483,6 +483,14 @@ pub enum Canary {
     SlaveKeepsSegmentSize,
     /// Brokers and commands use one of the NameServers behind a shared name.
     SharedNameIsOneServer,
+    /// The health check waits for a silent broker a second time, if NameServers list different brokers.
+    SilentBrokerAskedAgain,
+    /// A slave that rests after a slow copy of the tables does not hear that its master waits for more replicas.
+    RestHidesQuorum,
+    /// A master's hand-over fails if another change of its replica group commits first.
+    OvertakenHandOverDropped,
+    /// A new group's first offset in a young queue waits for the next periodic save.
+    YoungStartNotSaved,
 }
 
 /// Tells which planted bugs are on, for state machines that have no [`Env`](super::Env). None is on in the shipped

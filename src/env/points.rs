@@ -46,6 +46,8 @@ pub enum Point {
     Change,
     /// A slave's timer is about to scan more of the log. Only a scenario's own code pauses here.
     TimerScan,
+    /// A slave without failover is fetching its master's tables. Only a scenario's own code pauses here.
+    TableFetch,
 }
 
 #[cfg(feature = "sim")]

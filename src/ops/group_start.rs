@@ -37,8 +37,8 @@ pub(crate) async fn on_heartbeat(reader: Reader<'_>, lane: &Lane, data: &Heartbe
     }
 }
 
-/// Gives each group an offset in all queues in which it has none. Offsets above 0 are saved when this returns. If a crash takes
-/// one of the others, its queue is still young, and begins at 0 again.
+/// Gives each group an offset in all queues in which it has none. They are saved when this returns, even an offset of 0:
+/// after a crash its queue may no longer be young, and the group would begin at the end.
 pub(crate) async fn begin(
     reader: Reader<'_>,
     lane: &Lane,
@@ -65,7 +65,7 @@ pub(crate) async fn begin(
             let mut table = tables.offsets();
             if tables.topic_directory.get(topic).is_some() && tables.group_directory.get(group).is_some() {
                 table.begin_at(group, &queue, first, &mut effects);
-                needs_saving |= first > 0;
+                needs_saving |= first > 0 || !node.env.canary(Canary::YoungStartNotSaved);
             }
         }
     }

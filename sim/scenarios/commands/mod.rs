@@ -36,7 +36,7 @@ pub(crate) const NOT_STRANDED: &str = "a command strands no acknowledged message
 /// INV-OP-5.
 pub(crate) const KEYS_STAY: &str = "keys move only when asked, and behind their messages";
 pub(crate) const SAFE_TO_STOP: &str = "a host may stop only if sends go on without it";
-const ONE_TIME_OUT: &str = "a silent host costs a report one time-out";
+pub(crate) const ONE_TIME_OUT: &str = "a silent host costs a report one time-out";
 const WORKS: &str = "a healthy cluster carries out a command";
 
 pub const SUBJECT: Subject = Subject {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
+use metaq::env::Point;
 use metaq::proto::remoting::{response, Command};
 
 use crate::checkers::Violation;
@@ -16,6 +17,7 @@ use crate::kit::replication::slaves::{
 };
 use crate::kit::requests;
 use crate::kit::script::{at_step, crash, hang, kill, stop, Script, MASTER};
+use crate::manual::QUORUM_COPIED;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
 use crate::scenarios::{Scenario, Verdict};
@@ -80,6 +82,9 @@ pub const NAMESERVERS: Scenario = Scenario {
 
 /// How long a group may take to acknowledge again: well below the 60 s for which slaves avoid a master that they have left.
 const RECOVERED: Duration = Duration::from_secs(20);
+
+/// A copy of the tables that takes this long is followed by a rest of 10 s.
+const SLOW_COPY: Duration = Duration::from_secs(1);
 
 const SERVES: &str = "a master serves";
 const LISTING: &str = "the list is about to change";
@@ -173,11 +178,19 @@ async fn quorum(world: World, plan: Arc<Plan>) -> Verdict {
         world.sleep(Duration::from_millis(random.below(3_000))).await;
         cluster.ask(0, update(random.pick(&changes).to_string())).await?;
     }
+    let running = cluster.slaves.iter().find(|slave| world.is_alive(slave.node));
+    if let Some(slave) = running.filter(|_| random.chance(500)) {
+        // This slave rests during the last change, and knows the number 1 from before it.
+        world.inside().pause_once(slave.node, Point::TableFetch, SLOW_COPY);
+        cluster.ask(0, update("inSyncReplicas=1".to_owned())).await?;
+        world.sleep(2 * SLOW_COPY).await;
+    }
     cluster.ask(0, update("brokerRole=SYNC_MASTER\ninSyncReplicas=2".to_owned())).await?;
     cluster.quorum().set_needed(2);
     // A slave that has this message has all before it.
     acknowledges(&cluster, "a master takes messages").await?;
     cluster.slaves.iter().for_each(|slave| world.boot(slave.node));
+    world.sleep(QUORUM_COPIED).await;
     end_master(&cluster, &mut script).await;
     promote_newest(&mut cluster).await?;
     sometimes!("a slave was promoted after the quorum had changed");

@@ -130,20 +130,32 @@ impl ClockFault {
     }
 }
 
-/// Whether faults had set a node's clock a day or more ahead when its present process began.
-pub(crate) fn started_days_ahead(world: &World, node: NodeId) -> bool {
-    let (mut ahead_ms, mut at_start_ms) = (0, 0);
-    for event in world.noted(node, ClockEvent::of) {
+/// Whether the process that ran on a node at `at` has gone by a clock that faults had set a day or more ahead. A member goes by
+/// its own clock until it has heard two controllers agree.
+pub(crate) fn went_days_ahead(world: &World, node: NodeId, at: Duration) -> bool {
+    let mut ahead_ms = 0;
+    let mut is_checked = false;
+    let mut went_ahead = false;
+    for (time, event) in world.noted(node, |noted| Some((noted.at, ClockEvent::of(noted)?))) {
         match event {
             ClockEvent::Step(by_ms) => ahead_ms += by_ms,
-            ClockEvent::Restart => at_start_ms = ahead_ms,
+            ClockEvent::Checked => is_checked = true,
+            ClockEvent::Restart if time > at => break,
+            ClockEvent::Restart => {
+                is_checked = false;
+                went_ahead = false;
+            }
         }
+        went_ahead |= !is_checked && ahead_ms >= DAY_MS;
     }
-    at_start_ms >= DAY_MS
+    went_ahead
 }
+
+const CHECKED: &str = "a member first heard two controllers agree on the time";
 
 enum ClockEvent {
     Step(i64),
+    Checked,
     Restart,
 }
 
@@ -152,6 +164,7 @@ impl ClockEvent {
     fn of(noted: &Noted) -> Option<ClockEvent> {
         match (noted.what, &*noted.words) {
             ("clock shifted", "stepped") => Some(ClockEvent::Step(noted.numbers[0] as i64)),
+            ("mark", CHECKED) => Some(ClockEvent::Checked),
             ("restarted", _) => Some(ClockEvent::Restart),
             _ => None,
         }
@@ -174,24 +187,33 @@ mod tests {
     use crate::testing::simulate;
 
     #[test]
-    fn only_a_step_before_the_start_makes_a_process_start_days_ahead() {
+    fn sd_5_a_step_counts_only_before_a_process_has_heard_two_controllers_agree() {
         simulate(0, |world| async move {
             let node = world.add_node("broker-0");
-            let after_a_restart = || {
+            let is_ahead = || went_days_ahead(&world, node, world.now());
+            let restart = || {
                 world.kill(node);
                 world.restart(node);
-                started_days_ahead(&world, node)
             };
             world.shift_clock(node, 3 * DAY_MS);
-            assert!(!after_a_restart(), "time has passed");
+            assert!(!is_ahead(), "time has passed");
             world.step_clock(node, DAY_MS - 1);
-            assert!(!after_a_restart(), "less than a day");
+            assert!(!is_ahead(), "less than a day");
+            world.note(node, "mark", &[], CHECKED);
             world.step_clock(node, 1);
-            assert!(!started_days_ahead(&world, node), "the process was running");
-            assert!(after_a_restart());
+            assert!(!is_ahead(), "the controllers overrule the step");
+
+            let earlier = world.now();
+            world.sleep(Duration::from_secs(1)).await;
+            restart();
+            assert!(is_ahead());
+            assert!(!went_days_ahead(&world, node, earlier), "that was another process");
             world.step_clock(node, -DAY_MS);
-            assert!(started_days_ahead(&world, node), "the process began before the correction");
-            assert!(!after_a_restart());
+            assert!(is_ahead(), "the process began before the correction");
+            restart();
+            assert!(!is_ahead());
+            world.step_clock(node, DAY_MS);
+            assert!(is_ahead(), "the process has heard no controller yet");
         });
     }
 }

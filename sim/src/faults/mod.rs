@@ -30,7 +30,7 @@ use serde::{Deserialize, Serialize};
 
 pub use bucket::BucketFault;
 pub use client::ClientFault;
-pub(crate) use clock::started_days_ahead;
+pub(crate) use clock::went_days_ahead;
 pub use clock::ClockFault;
 pub use data::DataFault;
 pub(crate) use disk::restart_after_failed_write_backs;

@@ -24,13 +24,15 @@ use self::raft::Consensus;
 pub(crate) use self::raft::{address_in_cluster, Setup};
 use super::address::{Address, Stopping};
 use crate::controller::{check_size, Change, Ordered, Refusal, Step};
-use crate::env::{spawn_actor, Clock, ConnectionId, Retry};
+use crate::env::{spawn_actor, Canaries, Canary, Clock, ConnectionId, Retry};
 use crate::nameserver::ManagedGroup;
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Overview, Wish};
 use crate::proto::marks::MissedChange;
 
 /// How long an order waits for the master to hand over.
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(5);
+/// How often a hand-over is proposed again after other changes of its group have overtaken it.
+const HAND_OVER_REPEATS: u32 = 2;
 /// How long members get to act on the first step of an order.
 const FIRST_STEP_PAUSE: Duration = Duration::from_secs(1);
 
@@ -43,6 +45,7 @@ pub struct ControllerHandle {
     /// The longest wait of a heartbeat. A broker is silent for that long.
     wait_max: Duration,
     has_inner_credentials: bool,
+    canaries: Canaries,
 }
 
 /// What a controller takes from its NameServer's settings.
@@ -126,10 +129,12 @@ impl ControllerHandle {
             .await
             .with_context(|| format!("cannot use the controller's folder {}", folder.display()))?;
         let clock = Arc::clone(&env.clock);
+        let canaries = env.canaries();
         let arguments = Arguments { env, consensus: Arc::clone(&consensus), options };
         actor.bind(spawn_actor(ControllerActor, arguments, None).await?);
         let wait_max = Duration::from_millis(options.timeout_ms / 2);
-        Ok(ControllerHandle { actor, consensus, clock, wait_max, has_inner_credentials: options.has_inner_credentials })
+        let has_inner_credentials = options.has_inner_credentials;
+        Ok(ControllerHandle { actor, consensus, clock, wait_max, has_inner_credentials, canaries })
     }
 
     /// How it stands. This asks nobody.
@@ -252,13 +257,21 @@ impl ControllerHandle {
         if request.wish == Wish::Probe {
             self.consensus.catch_up().await?;
         }
-        match self.actor.ask(|reply| Message::Request(request, reply)).await?? {
-            Either::Left(change) => {
-                let name = change.name.clone();
-                self.consensus.propose(change).await?;
-                self.group(&name)
+        // A hand-over is decided for one version of the group. If another change commits first, it is decided again.
+        let mut repeats = if matches!(request.wish, Wish::HandOver(_)) { HAND_OVER_REPEATS } else { 0 };
+        if self.canaries.has(Canary::OvertakenHandOverDropped) {
+            repeats = 0;
+        }
+        loop {
+            let change = match self.actor.ask(|reply| Message::Request(request.clone(), reply)).await?? {
+                Either::Left(change) => change,
+                Either::Right(group) => return Ok(group),
+            };
+            match self.consensus.propose(change).await {
+                Ok(()) => return self.group(&request.name),
+                Err(Declined::Refused(Refusal::Stale)) if repeats > 0 => repeats -= 1,
+                Err(declined) => return Err(declined),
             }
-            Either::Right(group) => Ok(group),
         }
     }
 

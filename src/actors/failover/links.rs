@@ -209,21 +209,27 @@ impl Links {
             if link.address != *leader {
                 self.env.clock.sleep(ASK_OTHERS_AFTER).await;
             }
-            let connection = lock(&link.connection).clone().ok_or("the controllers have no leader")?;
-            self.call::<Group>(&connection, own_request::CHANGE_GROUP, request, limit).await
+            let connection = lock(&link.connection).clone();
+            let outcome = match connection {
+                Some(connection) => self.call::<Group>(&connection, own_request::CHANGE_GROUP, request, limit).await,
+                None => Err("the controllers have no leader".to_owned()),
+            };
+            (link.address == *leader, outcome)
         };
         let mut calls: FuturesUnordered<_> = self.all().into_iter().map(ask).collect();
-        let mut first_trouble = None;
-        while let Some(outcome) = calls.next().await {
+        let mut trouble = None;
+        while let Some((is_leader, outcome)) = calls.next().await {
             match outcome {
                 Ok(group) => {
                     self.take(group.clone());
                     return Ok(group);
                 }
-                Err(trouble) => first_trouble = first_trouble.or(Some(trouble)),
+                // The other controllers only point to the leader, so its reason is the one to report.
+                Err(why) if is_leader || trouble.is_none() => trouble = Some(why),
+                Err(_) => {}
             }
         }
-        Err(first_trouble.unwrap_or_default())
+        Err(trouble.unwrap_or_default())
     }
 
     async fn call<T: DeserializeOwned>(

@@ -37,6 +37,7 @@ pub use self::findings::State;
 use self::phrases::reported;
 pub use self::probe::probe;
 use self::reach::Reach;
+use super::silent::SilentBrokers;
 use super::{controllers_if_known, survey_of, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
 use crate::admin::text::{english, sentence, Sentence};
 use crate::admin::{record, Cluster};
@@ -120,16 +121,17 @@ impl Surveyed {
         cluster: &Cluster,
         table: BTreeMap<String, BrokerData>,
         controllers: impl Future<Output = Option<Controllers>>,
+        silent: &SilentBrokers,
     ) -> Surveyed {
         let began = cluster.now();
-        let survey = survey_of(cluster, &table, controllers).await;
+        let survey = survey_of(cluster, &table, controllers, silent).await;
         Surveyed { table, survey, asked: began..cluster.now() }
     }
 
     /// By the first NameServer that responds.
-    async fn ask_at_once(cluster: &Cluster) -> Surveyed {
+    async fn ask_at_once(cluster: &Cluster, silent: &SilentBrokers) -> Surveyed {
         let table = cluster.admin.clusters().await.unwrap_or_default().broker_addr_table;
-        Surveyed::ask(cluster, table, controllers_if_known(cluster)).await
+        Surveyed::ask(cluster, table, controllers_if_known(cluster), silent).await
     }
 }
 
@@ -138,11 +140,12 @@ impl Surveyed {
 /// NameServers and brokers are asked side by side, and later steps leave out those that have not responded. So a silent
 /// host costs one time-out.
 pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
-    let (answers, mut surveyed) = join(cluster.admin.each_nameserver(), Surveyed::ask_at_once(cluster)).await;
+    let silent = SilentBrokers::default();
+    let (answers, mut surveyed) = join(cluster.admin.each_nameserver(), Surveyed::ask_at_once(cluster, &silent)).await;
     let responding: Vec<&str> = answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(at, _)| &**at).collect();
     let best = best_informed(&answers, surveyed.survey.controllers.as_ref());
     if let Some(better) = best.map(|info| &info.broker_addr_table).filter(|table| **table != surveyed.table) {
-        surveyed = Surveyed::ask(cluster, better.clone(), ready(surveyed.survey.controllers)).await;
+        surveyed = Surveyed::ask(cluster, better.clone(), ready(surveyed.survey.controllers), &silent).await;
     }
     let Surveyed { survey, asked, .. } = surveyed;
     let clocks = clock_rows(&survey.all, asked);

@@ -10,6 +10,7 @@ use clap::Args;
 use futures::future::{join, join_all};
 
 use super::controllers::require_inside;
+use super::silent::SilentBrokers;
 use super::{host, survey_of, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
 use crate::admin::failure::{self, story};
 use crate::admin::text::{count, seconds, words};
@@ -77,7 +78,9 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
         Some(all) => all.voters().map(|voter| voter.address.clone()).collect(),
         None => cluster.admin.nameservers(),
     };
-    let (survey, responding) = join(survey_of(cluster, &table, ready(controllers)), probe(cluster, &nameservers)).await;
+    let silent = SilentBrokers::default();
+    let surveying = survey_of(cluster, &table, ready(controllers), &silent);
+    let (survey, responding) = join(surveying, probe(cluster, &nameservers)).await;
     let mut errors = survey.all.iter().filter_map(|it| it.state.as_ref().err());
     if let Some(denied) = errors.find(|error| error.code() == Some(response::NO_PERMISSION)) {
         return Err(denied.clone().into());

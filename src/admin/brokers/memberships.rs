@@ -2,9 +2,10 @@
 
 use futures::future::join_all;
 
-use super::{responds, Broker};
+use super::silent::SilentBrokers;
+use super::{within, Broker, SIGN_OF_LIFE_LIMIT};
 use crate::admin::Cluster;
-use crate::client::Controllers;
+use crate::client::{Controllers, Error};
 use crate::proto::controller::{Group, GroupReport};
 
 /// A member's place in a group with automatic failover.
@@ -116,12 +117,20 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
 }
 
 /// Asks the members that the controllers do not hear: they may be running behind a broken link.
-pub(super) async fn find_cut_off(cluster: &Cluster, routed: &[String], unlisted: &mut [Unlisted]) {
+pub(super) async fn find_cut_off(
+    cluster: &Cluster,
+    routed: &[String],
+    unlisted: &mut [Unlisted],
+    silent: &SilentBrokers,
+) {
     // Whoever responds at the address of a wiped disk is its successor.
     let joining = unlisted.iter().filter(|member| member.is_joining).map(|member| member.address.clone());
     let taken: Vec<String> = routed.iter().cloned().chain(joining).collect();
     let ask = async |member: &mut Unlisted| {
-        member.is_cut_off = responds(cluster, cluster.admin.broker_state(&member.address)).await;
+        let address = &member.address;
+        let request = within(cluster, SIGN_OF_LIFE_LIMIT, address, cluster.admin.broker_state(address));
+        let outcome = silent.unless_silent(cluster, address, request).await;
+        member.is_cut_off = matches!(outcome, Ok(_) | Err(Error::Refused { .. }));
     };
     join_all(unlisted.iter_mut().filter(|member| !taken.contains(&member.address)).map(ask)).await;
 }

@@ -17,6 +17,7 @@ pub mod replica_groups;
 pub mod retire;
 mod memberships;
 pub mod settings;
+mod silent;
 pub mod spelling;
 pub mod stats;
 pub mod target;
@@ -33,6 +34,7 @@ use anyhow::Result;
 use futures::future::{join, join_all, select, Either};
 
 use self::memberships::{Membership, Unlisted};
+use self::silent::SilentBrokers;
 use crate::admin::text::{size, span};
 use crate::admin::Cluster;
 use crate::broker::admin::health::KNOWN_SLAVES;
@@ -71,9 +73,9 @@ impl Broker {
         }
     }
 
-    async fn ask(&mut self, cluster: &Cluster) {
+    async fn ask(&mut self, cluster: &Cluster, silent: &SilentBrokers) {
         let admin = &cluster.admin;
-        self.state = admin.broker_state(&self.address).await;
+        self.state = silent.unless_silent(cluster, &self.address, admin.broker_state(&self.address)).await;
         if matches!(self.state, Ok(_) | Err(Error::Refused { .. })) {
             // RocketMQ before 5.0 does not know the question.
             self.replication = admin.replication(&self.address).await.ok();
@@ -175,8 +177,9 @@ impl Survey {
 async fn survey(cluster: &Cluster) -> Result<Survey> {
     let table = cluster.admin.clusters().await?.broker_addr_table;
     // Whether the NameServers respond is known from the request for the table.
-    let (survey, ()) =
-        join(survey_of(cluster, &table, controllers_if_known(cluster)), cluster.name_lost_brokers()).await;
+    let silent = SilentBrokers::default();
+    let surveying = survey_of(cluster, &table, controllers_if_known(cluster), &silent);
+    let (survey, ()) = join(surveying, cluster.name_lost_brokers()).await;
     Ok(survey)
 }
 
@@ -189,6 +192,7 @@ async fn survey_of(
     cluster: &Cluster,
     table: &BTreeMap<String, BrokerData>,
     controllers: impl Future<Output = Option<Controllers>>,
+    silent: &SilentBrokers,
 ) -> Survey {
     let mut all = Vec::new();
     for (name, data) in table {
@@ -199,10 +203,11 @@ async fn survey_of(
     let members = async {
         let controllers = controllers.await;
         let mut unlisted = controllers.as_ref().map_or_else(Vec::new, |known| memberships::assign(known, &mut placed));
-        memberships::find_cut_off(cluster, &routed, &mut unlisted).await;
+        memberships::find_cut_off(cluster, &routed, &mut unlisted, silent).await;
         (controllers, unlisted)
     };
-    let (_, (controllers, unlisted)) = join(join_all(all.iter_mut().map(|broker| broker.ask(cluster))), members).await;
+    let brokers = join_all(all.iter_mut().map(|broker| broker.ask(cluster, silent)));
+    let (_, (controllers, unlisted)) = join(brokers, members).await;
     all.iter_mut().zip(placed).for_each(|(broker, placed)| broker.membership = placed.membership);
     Survey { all, unlisted, controllers }
 }

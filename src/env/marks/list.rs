@@ -173,6 +173,7 @@ pub const MARKS: &[&str] = &[
     // docs/monitoring.md
     "health failed for a replica group without members",
     "health failed for a registered broker",
+    "a second survey left out a silent broker",
     // docs/object-storage.md
     "messages were read from the bucket",
     "the catalog's State was written again",
@@ -254,6 +255,7 @@ pub const MARKS: &[&str] = &[
     // docs/replication.md
     "the end of a log was taken back",
     "a slave's log began anew",
+    "a resting slave copied its replica group",
     "a promoted slave lowered an offset",
     "a promoted slave forgot the offsets of a deleted topic",
     "a pull began among messages that are not confirmed",
@@ -294,6 +296,7 @@ pub const MARKS: &[&str] = &[
     "an unfit master began to hand over",
     "a full master stayed because the set needed it",
     "a forward jump of the clock was not trusted for expiry",
+    "a member first heard two controllers agree on the time",
     "the controllers' time overruled a member's clock",
     // docs/security.md
     "a changed security file came into force",

@@ -133,8 +133,8 @@ impl Stage {
     /// At which broker and when a master went by a clock that was days ahead. The present one may not have been seen yet.
     pub(crate) fn wrong_clocks(&self) -> Vec<(usize, Range<Duration>)> {
         let now = self.world.now();
-        let seen = self.watch().terms.of_wrong_clocks();
-        let is_wrong = |broker: &usize| faults::started_days_ahead(&self.world, self.present_master(*broker));
+        let seen = self.watch().terms.of_wrong_clocks(|node, at| faults::went_days_ahead(&self.world, node, at));
+        let is_wrong = |broker: &usize| faults::went_days_ahead(&self.world, self.present_master(*broker), now);
         seen.into_iter().chain((0..self.members.len()).filter(is_wrong).map(|broker| (broker, now..now))).collect()
     }
 

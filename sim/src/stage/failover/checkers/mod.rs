@@ -23,7 +23,6 @@ use super::terms::Terms;
 use super::LOOK_EVERY;
 use crate::checkers::Violation;
 use crate::exemptions::Losses;
-use crate::faults;
 use crate::history::{Event, Message};
 use crate::scenarios::Verdict;
 use crate::sometimes;
@@ -276,7 +275,7 @@ impl Stage {
         let Some((epoch, counted)) = &status.counted else { return Ok(()) };
         let name = || self.world.name(node);
         let start = status.standing.start;
-        self.watch().terms.see(broker, *epoch, self.world.now(), || faults::started_days_ahead(&self.world, node));
+        self.watch().terms.see(broker, *epoch, self.world.now(), node);
         let known = self.watch().groups[broker].masters.insert(*epoch, (node, start));
         let is_elected = |version: &Arc<Group>| {
             version.epoch == *epoch && version.master_member().is_some_and(|master| master.start == start)

@@ -18,7 +18,7 @@ use super::history::MasterConnection;
 use super::{users, MetadataSyncArguments, MetadataSyncMessage, RELEASE_POLL_INTERVAL};
 use crate::actors::broker::timed::ApacheProgress;
 use crate::broker::log_progress::{HeldProgress, LogProgress};
-use crate::broker::metadata_sync::{rest_ms, Marks, ASK_EVERY_MS, RETRY_MS};
+use crate::broker::metadata_sync::{rest_ms, Marks, ASK_EVERY_MS, GROUP_EVERY_MS, RETRY_MS};
 use crate::broker::offsets::Teller;
 use crate::broker::Effect;
 use crate::env::{spawn, Canary};
@@ -46,6 +46,8 @@ pub(super) struct Poller {
     release_armed: bool,
     /// Where the own log began when the master last told of its expired queues.
     numbered_at: Option<PhysicalOffset>,
+    /// What is left of the rest after the last copy, once the next poll is due.
+    rest_left_ms: u64,
     copying: Trouble,
 }
 
@@ -62,6 +64,7 @@ impl Poller {
             held: HeldProgress::default(),
             release_armed: false,
             numbered_at: None,
+            rest_left_ms: 0,
             copying: Trouble::default(),
         }
     }
@@ -111,9 +114,10 @@ impl Poller {
         let replication = Arc::clone(replication);
         let seen = self.seen;
         let numbered_at = self.numbered_at;
+        let rests = self.rest_left_ms > 0 && seen.is_some();
         let myself = myself.clone();
         spawn(async move {
-            let outcome = poll(&node, &log, &replication, &master, seen, numbered_at).await;
+            let outcome = poll(&node, &log, &replication, &master, seen, numbered_at, rests).await;
             let outcome = outcome.map(Box::new).inspect_err(|_| master.close());
             // An actor that is gone means that the broker is stopping.
             let _ = myself.cast(MetadataSyncMessage::Asked { round, outcome });
@@ -188,7 +192,7 @@ impl Poller {
         }
     }
 
-    /// Returns how long to rest.
+    /// Returns the time until the next poll.
     async fn take_over(&mut self, copied: Copied) -> Duration {
         let Copied {
             marks,
@@ -274,10 +278,19 @@ impl Poller {
         replication.has_copied_tables.store(true, Ordering::Release);
         self.seen = marks;
         self.incarnation = incarnation;
-        match marks {
-            Some(_) => Duration::from_millis(rest_ms(took.as_millis() as u64)),
-            None => Duration::from_millis(ASK_EVERY_MS),
+        if anew {
+            self.rest_left_ms = 0;
         }
+        Duration::from_millis(if marks.is_some() { self.next_pause_ms(took) } else { ASK_EVERY_MS })
+    }
+
+    /// A long rest is taken in parts, with a poll for the replica group between them.
+    fn next_pause_ms(&mut self, took: Duration) -> u64 {
+        let rest = self.rest_left_ms.max(rest_ms(took.as_millis() as u64));
+        let pause =
+            if self.arguments.node.env.canary(Canary::RestHidesQuorum) { rest } else { rest.min(GROUP_EVERY_MS) };
+        self.rest_left_ms = rest - pause;
+        pause
     }
 
     /// What waits in the log for its time the master knows: what it still has stays here too.

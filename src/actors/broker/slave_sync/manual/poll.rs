@@ -7,6 +7,7 @@ use crate::actors::broker::timed::ApacheProgress;
 use crate::actors::state::{Log, Node, Replication};
 use crate::broker::log_progress::{take_transactions, LogProgress};
 use crate::broker::metadata_sync::{Marks, Tables, HAS_MODES, HOLD_MS, REWINDS};
+use crate::env::pause_point;
 use crate::ha::group::ReplicaGroup;
 use crate::net::ConnectionHandle;
 use crate::proto::body::modes::RequestModes;
@@ -24,6 +25,7 @@ const WAIT_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);
 const TABLE_LIMIT: Duration = Duration::from_secs(10);
 
 /// The tables that one poll of the master fetched.
+#[derive(Default)]
 pub struct Copied {
     /// How far the master's tables were when it answered; `None` of an Apache master.
     pub(super) marks: Option<Marks>,
@@ -46,7 +48,8 @@ pub struct Copied {
     pub(super) timed: Option<ApacheProgress>,
 }
 
-/// Waits for changes and copies the tables that have changed.
+/// Waits for changes and copies the tables that have changed. While the slave `rests`, it copies only the replica group, unless
+/// the master has restarted.
 pub(super) async fn poll(
     node: &Node,
     log: &Log,
@@ -54,6 +57,7 @@ pub(super) async fn poll(
     master: &MasterConnection,
     seen: Option<Marks>,
     numbered_at: Option<PhysicalOffset>,
+    rests: bool,
 ) -> anyhow::Result<Copied> {
     let (connection, connected) = master.open().await?;
     let address = master.address();
@@ -62,16 +66,24 @@ pub(super) async fn poll(
     let broker_id = if node.member().is_some() { 0 } else { node.role.broker_id() as i64 };
     let question = MetadataMarks { broker_id, ..header(seen) };
     let waiting = Command::request(own_request::WAIT_METADATA_CHANGE).with_ext(&question);
-    let answer = connection.call(clock, waiting.with_body(to_vec(&replication.group.get())), WAIT_LIMIT).await?;
+    // A master responds at once to a slave that has another replica group than its own.
+    let known_group = if rests { ReplicaGroup::default() } else { replication.group.get() };
+    let answer = connection.call(clock, waiting.with_body(to_vec(&known_group)), WAIT_LIMIT).await?;
     let marks = match answer.code {
         response::SUCCESS => Some(marks(&MetadataMarks::decode(&answer.ext_fields()?)?)),
         response::REQUEST_CODE_NOT_SUPPORTED => None,
         code => anyhow::bail!("{address} refused with code {code}: {}", answer.remark.unwrap_or_default()),
     };
     let group = marks.and_then(|_| from_slice(&answer.body).ok());
+    if rests && marks.zip(seen).is_some_and(|(marks, seen)| marks.incarnation == seen.incarnation) {
+        crate::sometimes!("a resting slave copied its replica group");
+        return Ok(Copied { marks: seen, group, ..Copied::default() });
+    }
+
     let log_min = log_min(node, &connection, &answer).await?;
     let wanted = marks.map_or(Tables::ALL, |marks| marks.since(seen.as_ref()));
     let begun = clock.monotonic();
+    pause_point!(node.env, TableFetch);
     let topics = pages(node, &connection, wanted.topics, request::GET_ALL_TOPIC_CONFIG).await?;
     let groups = pages(node, &connection, wanted.groups, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?;
     let mut offsets =
