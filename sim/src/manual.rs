@@ -50,7 +50,7 @@ mod tests {
             (GRPC_GOES_ON, FAILOVER, "| a gRPC client with Java's keep-alive sends | {} s |"),
             (REPAIR_AGAIN, DURABILITY, "within {} s in a short log"),
             (KEY_QUEUES_STORED, ORDERING, "at several within {} s"),
-            (QUORUM_COPIED, REPLICATION, "hear of a changed number within {} s"),
+            (QUORUM_COPIED, REPLICATION, "or `brokerRole` within {} s"),
             (HAND_OVER, RETENTION, "and up to {} s if"),
         ] {
             let sentence = sentence.replace("{}", &bound.as_secs().to_string());

@@ -37,8 +37,8 @@ pub(crate) async fn on_heartbeat(reader: Reader<'_>, lane: &Lane, data: &Heartbe
     }
 }
 
-/// Gives each group an offset in all queues in which it has none. They are saved when this returns, even an offset of 0:
-/// after a crash its queue may no longer be young, and the group would begin at the end.
+/// Gives each group an offset in all queues in which it has none. The call that sets them waits for their save, even for an
+/// offset of 0: after a crash its queue may no longer be young, and the group would begin at the end.
 pub(crate) async fn begin(
     reader: Reader<'_>,
     lane: &Lane,

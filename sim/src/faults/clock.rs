@@ -130,17 +130,19 @@ impl ClockFault {
     }
 }
 
-/// Whether the process that ran on a node at `at` has gone by a clock that faults had set a day or more ahead. A member goes by
+/// Whether the process that ran on a node at `at` had used a clock that faults had set a day or more ahead. A member uses
 /// its own clock until it has heard two controllers agree.
 pub(crate) fn went_days_ahead(world: &World, node: NodeId, at: Duration) -> bool {
     let mut ahead_ms = 0;
     let mut is_checked = false;
     let mut went_ahead = false;
     for (time, event) in world.noted(node, |noted| Some((noted.at, ClockEvent::of(noted)?))) {
+        if time > at {
+            break;
+        }
         match event {
             ClockEvent::Step(by_ms) => ahead_ms += by_ms,
             ClockEvent::Checked => is_checked = true,
-            ClockEvent::Restart if time > at => break,
             ClockEvent::Restart => {
                 is_checked = false;
                 went_ahead = false;
@@ -212,7 +214,11 @@ mod tests {
             assert!(is_ahead(), "the process began before the correction");
             restart();
             assert!(!is_ahead());
+
+            let earlier = world.now();
+            world.sleep(Duration::from_secs(1)).await;
             world.step_clock(node, DAY_MS);
+            assert!(!went_days_ahead(&world, node, earlier), "the step came later");
             assert!(is_ahead(), "the process has heard no controller yet");
         });
     }

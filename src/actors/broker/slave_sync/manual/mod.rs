@@ -46,7 +46,7 @@ pub(super) struct Poller {
     release_armed: bool,
     /// Where the own log began when the master last told of its expired queues.
     numbered_at: Option<PhysicalOffset>,
-    /// What is left of the rest after the last copy, once the next poll is due.
+    /// The part of the rest between two copies that remains after the current pause.
     rest_left_ms: u64,
     copying: Trouble,
 }

@@ -66,7 +66,7 @@ pub(super) async fn poll(
     let broker_id = if node.member().is_some() { 0 } else { node.role.broker_id() as i64 };
     let question = MetadataMarks { broker_id, ..header(seen) };
     let waiting = Command::request(own_request::WAIT_METADATA_CHANGE).with_ext(&question);
-    // A master responds at once to a slave that has another replica group than its own.
+    // A resting slave sends an empty replica group, because the master responds at once if the group differs from its own.
     let known_group = if rests { ReplicaGroup::default() } else { replication.group.get() };
     let answer = connection.call(clock, waiting.with_body(to_vec(&known_group)), WAIT_LIMIT).await?;
     let marks = match answer.code {
