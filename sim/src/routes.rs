@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::checkers::Violation;
-use crate::client::Routes;
+use crate::client::{ClientError, Routes};
 use crate::cluster::{Cluster, BROKER_PORT, START_LIMIT, TOPIC};
 use crate::sometimes;
 use crate::stage::Bounds;
@@ -93,16 +93,19 @@ fn state(cluster: &Cluster, nameserver: usize, broker: usize) -> State {
     State { hears, lives, breaks: world.breaks(nameserver, broker) }
 }
 
-/// Waits until the route names the first broker's present master. A promoted slave responds before it has registered.
+/// Waits until the topic's route names the first broker's present master, unless the topic is deleted.
+/// A promoted slave responds before it has registered.
 pub(crate) async fn master_is_routed(cluster: &Cluster) -> Result<(), Violation> {
     let world = &cluster.world;
     let address = format!("{}:{BROKER_PORT}", world.ip(cluster.brokers[0]));
     let mut routes = Routes::new(world.env(cluster.admin), &cluster.nameserver_addresses());
     let deadline = world.now() + START_LIMIT;
     loop {
-        let route = routes.route(TOPIC).await;
-        let mut brokers = route.iter().flat_map(|route| &route.broker_datas);
-        if brokers.any(|broker| broker.broker_addrs.get(&0) == Some(&address)) {
+        let is_done = match routes.route(TOPIC).await {
+            Ok(route) => route.broker_datas.iter().any(|broker| broker.broker_addrs.get(&0) == Some(&address)),
+            Err(error) => matches!(error, ClientError::NoRoute),
+        };
+        if is_done {
             return Ok(());
         }
         if world.now() > deadline {
