@@ -173,10 +173,14 @@ async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
     cluster.ask(0, change(KEEP_NOTHING)).await?;
     let files = || world.env(cluster.brokers[0]).disk.read_dir(Path::new(COMMIT_LOG)).unwrap_or_default();
     // The last ones are the one in work and the one made for the time after it; both will hold what is put again.
-    let newest = files().iter().rev().nth(2).map(|file| file.name.clone());
+    let newest = || files().iter().rev().nth(2).map(|file| file.name.clone());
+    let newest_before = newest();
+    // A power cut may take the newer files. The list is empty while the machine is down.
+    let is_done =
+        || files().first().is_some_and(|first| Some(first.name.clone()) >= newest_before.clone().min(newest()));
     // Messages are due a minute after they were sent at the soonest, and what comes then is to be found.
     let deadline = world.now() + Duration::from_secs(40);
-    while files().first().map(|file| file.name.clone()) < newest {
+    while !is_done() {
         if world.now() > deadline {
             return Err(Violation::new("retention goes on", "files are left that expired 40 s ago"));
         }

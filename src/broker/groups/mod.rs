@@ -153,9 +153,9 @@ impl GroupTable {
         self.version.promote();
     }
 
-    /// The same with failover, where the state version is the epoch.
-    pub(crate) fn set_state_version(&mut self, epoch: i64) {
-        self.version.state_version = epoch;
+    /// With failover, a promotion sets the state version to the epoch.
+    pub(crate) fn set_state_version(&mut self, state_version: i64) {
+        self.version.state_version = state_version;
     }
 
     /// For sessions: each change is published there.

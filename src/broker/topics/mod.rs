@@ -148,9 +148,9 @@ impl TopicTable {
         self.version.promote();
     }
 
-    /// The same with failover, where the state version is the epoch.
-    pub(crate) fn set_state_version(&mut self, epoch: i64) {
-        self.version.state_version = epoch;
+    /// With failover, a promotion sets the state version to the epoch.
+    pub(crate) fn set_state_version(&mut self, state_version: i64) {
+        self.version.state_version = state_version;
     }
 
     /// For sessions: each change is published there.

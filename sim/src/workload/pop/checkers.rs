@@ -241,7 +241,9 @@ fn all_accounted_for(seen: &Seen, messages: &ByMessage<'_>) -> Verdict {
         let all = messages.get(message).map_or(&[][..], Vec::as_slice);
         let may_count = |delivery: &Delivery, ack: &Call| {
             let overtakes = |later: &&Delivery| {
-                later.token > delivery.token && (seen.binds(&later.call, ack) || seen.lasts(&later.call))
+                // The successor of a master may have the ack, and lack the delivery that followed it.
+                let is_lost = seen.replaced == Some(later.call.broker) && ack.asked < later.call.end();
+                later.token > delivery.token && (seen.binds(&later.call, ack) && !is_lost || seen.lasts(&later.call))
             };
             !seen.is_late(delivery, ack) && !all.iter().any(overtakes)
         };

@@ -88,6 +88,11 @@ impl Story {
         self.receive(0, &[0], 1).ack(10, 0)
     }
 
+    /// In a FIFO batch of two, only the second message is acknowledged. So both come again.
+    fn head_comes_again(&mut self) -> &mut Story {
+        self.fifo().receive(0, &[0, 1], 1).ack(10, 1).receive(6_000, &[0, 1], 2)
+    }
+
     /// It comes for the second time, and is acknowledged.
     fn again(&mut self, at_ms: u64) -> &mut Story {
         let delivery = self.seen.deliveries.len();
@@ -129,6 +134,9 @@ fn broken_promises_are_named() {
         (|s| s.receive(0, &[0], 1).uses(10, 0, Some(0), false), HANDLE),
         (|s| s.receive(0, &[0], 1).receive(6_000, &[0], 2).ack(6_010, 0), HANDLE),
         (|s| s.receive(0, &[0], 1).ack(6_000, 0), HANDLE),
+        (|s| s.receive(0, &[0], 1).receive(6_000, &[0], 2).ack(6_010, 0).promote(), HANDLE),
+        (|s| s.head_comes_again().ack(6_010, 2), HANDLE),
+        (|s| s.with(sync_master).head_comes_again().ack(6_010, 2).promote(), HANDLE),
         (|s| s.again(0), ATTEMPTS),
         (
             |s| {
@@ -186,6 +194,7 @@ fn what_a_correct_broker_may_do_is_accepted() {
         |s| s.with(sync_master).receive(0, &[0], 1).promote().again(4_100),
         |s| s.receive(0, &[0], 1).with(|seen| (seen.terms.attempts_max, seen.dead_letters) = (1, vec![0])),
         |s| s.fifo().receive(0, &[0, 1], 1).ack(10, 1).receive(6_000, &[0, 1], 2).ack(6_010, 2).ack(6_010, 3),
+        |s| s.head_comes_again().ack(6_010, 2).promote(),
         |s| s.receive(0, &[0], 1).with(|seen| (seen.stored, seen.expired_below) = ([].into(), [(0, 1)].into())),
         |s| {
             s.with(|seen| seen.terms = Terms { is_filtered: true, ..seen.terms })

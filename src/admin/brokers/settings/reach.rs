@@ -26,6 +26,13 @@ pub(super) async fn ask<T>(
     chosen: Chosen,
     request: impl AsyncFn(&Target) -> Result<T>,
 ) -> Result<Option<T>> {
+    let request = async |target: &Target| {
+        let answer = request(target).await?;
+        if chosen == Chosen::AsMaster {
+            refuse_deposed(cluster, target).await?;
+        }
+        Ok(answer)
+    };
     let error = match request(target).await {
         Ok(answer) => return Ok(Some(answer)),
         Err(error) => error,
@@ -54,6 +61,18 @@ pub(super) async fn ask<T>(
     });
     repeated.await.with_context(|| format!("{unconfirmed}; repeat the command when it has one"))?;
     outcome.map(Some)
+}
+
+/// Fails if the controllers have elected another member. A master that is cut off does not know that, and for some seconds
+/// the NameServer on its host does not either.
+async fn refuse_deposed(cluster: &Cluster, target: &Target) -> Result<(), Failure> {
+    let Ok(known) = cluster.admin.known_groups().await else { return Ok(()) };
+    let Some(group) = known.roster.get(&target.name).and_then(|listed| listed.managed.as_ref()) else { return Ok(()) };
+    let own = group.members.iter().find(|(_, member)| member.address == target.address);
+    if own.zip(group.master).is_some_and(|((id, _), master)| *id != master) {
+        return Err(Failure::unreachable(format!("{} is no longer the master of {}", target.address, target.name)));
+    }
+    Ok(())
 }
 
 /// Whether the group has failover, and its master has not judged the request.

@@ -241,6 +241,13 @@ impl Poller {
             log.writer.number_on(expired);
             self.numbered_at = Some(own_min);
         }
+        let known = replication.group.get().state_version;
+        if anew && group.as_ref().is_some_and(|group| group.state_version > known) {
+            // If this slave's own promotion failed, its tables have a raised state version. They must not outrank those of
+            // the slave that was promoted instead.
+            tables.topics().set_state_version(known);
+            tables.groups().set_state_version(known);
+        }
         if let Some(topics) = topics {
             tables.topics().follow(topics, anew, &mut effects);
         }
