@@ -10,7 +10,7 @@ use crate::checkers::{
     nothing_read_early, nothing_skipped, offsets_dense, stored_in_order, stored_once, timed_kept, timed_on_time,
     Violation,
 };
-use crate::exemptions::MovedClocks;
+use crate::exemptions::{Losses, MovedClocks};
 use crate::history::{Event, Message, Timed};
 use crate::inspect::{at_risk, without_lost, Records};
 use crate::plan::{Client, Expect, Plan};
@@ -60,7 +60,7 @@ pub(crate) fn judge_promised(
     stored_once(&as_sent(&events, plan))?;
     nothing_read_early(&events)?;
     stored_in_order(&events)?;
-    nothing_skipped(all)?;
+    nothing_skipped(&Losses::of_undone_writes(plan, world, all).without_lost_offsets(all.to_vec()))?;
     all_delivered(all, &plan.groups())?;
     plan.expect.iter().try_for_each(|expect| expected(*expect, plan, &timed, &events, acknowledged))
 }

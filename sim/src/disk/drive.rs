@@ -215,7 +215,7 @@ impl Drive {
     /// The device answers a sync of `file` that covers the changes before `mark`.
     pub(super) fn finish_sync(&self, file: &FileRef, mark: u64, told: &mut u64) -> io::Result<()> {
         let mut state = self.lock();
-        let State { faults, crashes, .. } = &mut *state;
+        let State { faults, crashes, tree, .. } = &mut *state;
         let mut inode = lock(file);
         if inode.errors > *told {
             *told = inode.errors;
@@ -232,7 +232,10 @@ impl Drive {
             });
             match faults.failed_pages {
                 FailedPages::Clean => inode.fail(mark, crashes),
-                FailedPages::Reverted => inode.fail_reverting(mark, crashes),
+                FailedPages::Reverted => {
+                    tree.has_undone_writes = true;
+                    inode.fail_reverting(mark, crashes);
+                }
                 FailedPages::Dirty => {}
             }
             self.trace.note(self.node, "disk sync failed", &[inode.id, mark], "");

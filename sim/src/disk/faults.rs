@@ -223,6 +223,11 @@ impl Drive {
         tree.has_lied || tree.is_spoiled
     }
 
+    /// Whether a failed sync has ever undone writes, which readers may have seen.
+    pub(crate) fn has_undone_writes(&self) -> bool {
+        self.lock().tree.has_undone_writes
+    }
+
     /// How many files are open that have no name any more.
     pub fn removed_but_open(&self) -> usize {
         let paths = self.paths();

@@ -103,6 +103,8 @@ pub(super) struct Tree {
     pub(super) has_lied: bool,
     /// Bits have rotted on it, sectors failed, or writes gone astray.
     pub(super) is_spoiled: bool,
+    /// A failed sync has undone writes on it.
+    pub(super) has_undone_writes: bool,
 }
 
 fn not_found(path: &Path) -> io::Error {
@@ -129,6 +131,7 @@ impl Tree {
             next: 1,
             has_lied: false,
             is_spoiled: false,
+            has_undone_writes: false,
         }
     }
 

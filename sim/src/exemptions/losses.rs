@@ -1,4 +1,4 @@
-//! What elections were allowed to lose. A loss excuses only findings about its own records, and about the requests that
+//! What elections and failing disks were allowed to lose. A loss excuses only findings about its own records, and about the requests that
 //! they stood for.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,8 @@ use metaq::proto::message::properties::REAL_TOPIC;
 use crate::client::LOCK_TRUST;
 use crate::history::{Event, Message, Place, Queue, Timed};
 use crate::ledger::Record;
-use crate::plan::broker_name;
+use crate::plan::{broker_name, Plan};
+use crate::world::World;
 
 /// A record that a new master lacks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -54,6 +55,28 @@ pub(crate) struct Loss {
 pub(crate) struct Losses(pub Vec<Loss>);
 
 impl Losses {
+    /// The unsynced records that failed fsyncs have destroyed by undoing their writes. Pulls pass over them.
+    pub fn of_undone_writes(plan: &Plan, world: &World, history: &[Event]) -> Losses {
+        let nodes = world.nodes_by_name();
+        let undone = (0..plan.brokers).filter_map(|broker| {
+            let disk = world.disk(*nodes.get(&broker_name(broker))?);
+            let records =
+                disk.has_undone_writes().then(|| disk.ledger().records.iter().map(LostRecord::from).collect())?;
+            Some(Loss { broker, records, ..Loss::default() })
+        });
+        Losses(undone.collect()).never_read(history)
+    }
+
+    /// Keeps the records whose message neither a consumer nor the last reading has got.
+    fn never_read(mut self, history: &[Event]) -> Losses {
+        let read = BTreeSet::from_iter(history.iter().filter_map(|event| match event {
+            Event::Found(message, _) | Event::Consumed(_, message, _) => Some(*message),
+            _ => None,
+        }));
+        self.0.iter_mut().for_each(|loss| loss.records.retain(|record| !read.contains(&record.message)));
+        self
+    }
+
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -201,6 +224,17 @@ mod tests {
         let mut losses = Losses::of_one("orders", 0, 0);
         losses.0[0].records[0].position = 700;
         assert_eq!([losses.fork(0), losses.fork(1)], [Some(700), None]);
+    }
+
+    #[test]
+    fn undone_writes_excuse_no_skip_of_a_message_that_is_still_there() {
+        let place = |offset: u64| (Queue::new(&broker_name(0), "orders", 0), offset);
+        for (found, is_allowed) in [(&[0, 2][..], true), (&[0, 1, 2], false)] {
+            let got = [0, 2].map(|it| Event::Consumed("group".into(), it, place(it)));
+            let history = Vec::from_iter(got.into_iter().chain(found.iter().map(|it| Event::Found(*it, place(*it)))));
+            let history = Losses::of_one("orders", 1, 1).never_read(&history).without_lost_offsets(history);
+            assert_eq!(nothing_skipped(&history).is_ok(), is_allowed, "{found:?}");
+        }
     }
 
     #[test]

@@ -242,6 +242,10 @@ impl QueueFiles {
         Ok(())
     }
 
+    pub(super) async fn sync_directory(&self, queue: &ConsumeQueue) -> io::Result<()> {
+        self.disk.sync_dir(&self.directory(queue)).await
+    }
+
     async fn sync_file(&self, path: PathBuf) -> io::Result<()> {
         match self.disk.open(&path, OpenMode::Write) {
             Ok(file) => self.note_failure(file.sync().await),

@@ -192,12 +192,17 @@ impl ConsumeQueue {
         self.max.store(max, Ordering::Release);
     }
 
-    /// All its records have expired: its files go, and its numbers go on.
-    pub(crate) fn forget_all(&self, files: &QueueFiles) -> io::Result<()> {
-        for base in files.bases(self)? {
-            files.remove(self, base)?;
+    /// All its records have expired: its files go, and its numbers go on. A file that a power cut brought back would keep the
+    /// queue from taking its master's numbers, so the removal is durable when this returns.
+    pub(crate) async fn forget_all(&self, files: &QueueFiles) -> io::Result<()> {
+        let bases = files.bases(self)?;
+        for base in &bases {
+            files.remove(self, *base)?;
         }
         self.begin_at(self.next());
+        if !bases.is_empty() {
+            files.sync_directory(self).await?;
+        }
         Ok(())
     }
 

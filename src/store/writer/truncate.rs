@@ -83,7 +83,7 @@ impl LogWriter {
         self.unconfirmed.clear();
         self.dirty.clear();
         for queue in self.store.queues.all() {
-            queue.forget_all(&self.store.files).map_err(StoreError::io("remove an expired consume queue"))?;
+            queue.forget_all(&self.store.files).await.map_err(StoreError::io("remove an expired consume queue"))?;
         }
         let disk = Arc::clone(&self.store.env.disk);
         let directory = self.store.options.commit_log_dir.clone();
