@@ -21,7 +21,7 @@ use crate::scenarios::nameserver::shared_name;
 use crate::scenarios::pop::inside;
 use crate::scenarios::production::replica_groups;
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
-use crate::scenarios::topics::replace;
+use crate::scenarios::topics::{made_anew, replace};
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::stage::failover::checkers as failover;
 use crate::sweep::{child, in_parallel, ChildRun};
@@ -329,6 +329,9 @@ pub const ALL: &[Planted] = &[
     row(Canary::PauseNotResumed, "interrupted", &[commands::FINISHES]),
     row(Canary::HealthIgnoresPause, "interrupted", &[commands::REPORTED]),
     row(Canary::HealthSkipsServiceAddress, "failover_balancer_stops", &[model::HEALTH_IS_TRUE]),
+    row(Canary::ClientChoosesDurability, "failover_no_wait", &[scenarios::failover::cut_off::OPERATORS_CHOICE]),
+    row(Canary::StaleOffsetCounts, "topic_outlived", &[made_anew::NOT_SKIPPED]),
+    row(Canary::UnsavedTopicTakesSends, "topic_unsaved", &[made_anew::FOUND]),
     row(Canary::SilentBrokerAskedAgain, "may_stop", &[commands::ONE_TIME_OUT]),
     row(Canary::MayStopIgnoresSet, "may_stop", &[commands::SAFE_TO_STOP]),
     row(Canary::SlaveKeepsSegmentSize, "failover_segment_size", &[failover::LIVELY]),

@@ -52,6 +52,11 @@ pub enum BrokerError {
          {body_bytes_max}B, msg properties length limit 32KB."
     )]
     MessageIllegal { body_bytes_max: u32 },
+    #[error(
+        "{} The body has {bytes} bytes, and maxMessageSize is {body_bytes_max}.",
+        BrokerError::MessageIllegal { body_bytes_max: *body_bytes_max }
+    )]
+    BodyTooLarge { bytes: usize, body_bytes_max: u32 },
     #[error("the message is illegal: {what}")]
     Unstorable { what: &'static str },
     #[error("batch request does not support retry group {topic}")]
@@ -330,6 +335,7 @@ impl BrokerError {
             | ResetGroupNotExist { .. }
             | GroupConfigMissing { .. } => code::SUBSCRIPTION_GROUP_NOT_EXIST,
             MessageIllegal { .. }
+            | BodyTooLarge { .. }
             | Unstorable { .. }
             | TimerIllegal { .. }
             | BatchToRetryTopic { .. }

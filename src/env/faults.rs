@@ -491,6 +491,12 @@ pub enum Canary {
     OvertakenHandOverDropped,
     /// A new group's first offset in a young queue waits for the next periodic save.
     YoungStartNotSaved,
+    /// A member goes on in a new topic with its offset from the deleted topic of that name.
+    StaleOffsetCounts,
+    /// With failover, a send with `WAIT=false` is acknowledged before the in-sync set has it.
+    ClientChoosesDurability,
+    /// Without failover, only the send that creates a topic waits until the topic is saved.
+    UnsavedTopicTakesSends,
 }
 
 /// Tells which planted bugs are on, for state machines that have no [`Env`](super::Env). None is on in the shipped

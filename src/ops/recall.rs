@@ -10,7 +10,7 @@ use crate::broker::timer::record::{recall_text, RECALL_BODY, RECALL_TAG, TIMER_Q
 use crate::broker::timer::DueSecond;
 use crate::broker::BrokerError;
 use crate::env::{pause_point, Millis, Point};
-use crate::proto::message::{encode_record, hash, system, NewRecord, RecallHandle};
+use crate::proto::message::{encode_record, hash, properties, system, NewRecord, RecallHandle};
 use crate::store::AppendBatch;
 
 /// Which message a producer recalls.
@@ -49,6 +49,11 @@ pub(crate) async fn recall(
     }
     let illegal = |what: &'static str| BrokerError::RecallIllegal { what };
     let handle = RecallHandle::decode(request.handle).ok_or_else(|| illegal("recall handle is invalid"))?;
+    // Both become properties of the marker. A separator would add others, and recovery takes zeros for a torn write.
+    let is_unstorable = |text: &&str| text.contains('\0') || !text.is_empty() && !properties::is_writable(text);
+    if [request.producer_group, &handle.unique_key].iter().any(is_unstorable) {
+        return Err(illegal("recall failed, the producer group or the handle contains a control character"));
+    }
     if handle.topic != topic {
         return Err(illegal("recall failed, topic not match"));
     }

@@ -62,6 +62,7 @@ async fn send(backend: &Backend, body: &[u8]) -> (RequestNumber, Durability, Que
         peer: peer(),
     };
     let message = Message {
+        producer_group: "",
         request,
         flag: 0,
         born_timestamp: Millis(1),

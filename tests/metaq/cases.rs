@@ -9,5 +9,6 @@ mod messages;
 mod metadata;
 mod roles;
 mod settings;
+mod silent_loss;
 mod storage;
 mod tools;

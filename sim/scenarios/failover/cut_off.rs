@@ -8,12 +8,13 @@ use std::time::Duration;
 
 use futures::future::{join_all, select, try_join3, try_join_all, Either};
 use futures::FutureExt;
+use metaq::proto::remoting::response;
 
-use super::caller::{make_topic, Caller, TOPIC};
+use super::caller::{make_topic, send, Caller, TOPIC};
 use super::drafts::cluster;
 use super::sticky::{Producer, Sdk, POLL_EVERY, RECEIVE_LIMIT, SEND_LIMIT};
 use crate::checkers::Violation;
-use crate::client::body_of;
+use crate::client::{body_of, Remote};
 use crate::cluster::GRPC_PORT;
 use crate::draft::Draft;
 use crate::net::LinkState;
@@ -28,6 +29,9 @@ pub(crate) const SENT_ON: &str = "a node that is cut off sends its clients on";
 const SERVES: &str = "a group that works serves all clients, also without controllers";
 /// Only `failover_forwarded` checks it.
 pub(crate) const ENDS: &str = "a forwarded call ends when its master is replaced";
+
+/// Only `failover_no_wait` checks it.
+pub(crate) const OPERATORS_CHOICE: &str = "no property of a message spares it the wait for the in-sync set";
 
 /// Made after the cut, so a NameServer that is cut off from the master never hears of it.
 const LATE_TOPIC: &str = "late";
@@ -45,6 +49,14 @@ pub const CUT_OFF: Scenario = Scenario {
     })
 }
 .reaches("the clients of a node that was cut off went on");
+
+pub const NO_WAIT: Scenario = Scenario {
+    play: |world, plan| no_wait(world, plan).boxed_local(),
+    ..Scenario::new("failover_no_wait", "a producer sends with WAIT=false to a master that is cut off", |draft| {
+        cluster(draft);
+    })
+}
+.reaches("a send waited for the in-sync set in spite of WAIT=false");
 
 pub const ONLY_CONTROLLERS: Scenario = Scenario {
     play: |world, plan| only_controllers(world, plan).boxed_local(),
@@ -70,6 +82,24 @@ pub(super) fn with_grpc(draft: &mut Draft) -> &mut Layout {
     let layout = cluster(draft).failover();
     layout.members.insert("grpcServerPort".to_owned(), GRPC_PORT.to_string());
     layout
+}
+
+async fn no_wait(world: World, plan: Arc<Plan>) -> Verdict {
+    let (stage, caller) = start(&world, &plan).await?;
+    let workload = stage.begin();
+    let request = || send(TOPIC, world.next_message(), &[("WAIT", "false")]);
+    caller.insist(request()).await?;
+
+    let master = caller.master();
+    for (from, to) in caller.peers_of(master).into_iter().flat_map(|peer| [(master, peer), (peer, master)]) {
+        world.shut_link(from, to, LinkState::Cut, "cut");
+    }
+    let mut producer = Remote::new(world.env(stage.clients.admin), stage.address(master));
+    if producer.call(request(), SEND_LIMIT).await.is_ok_and(|answer| answer.code == response::SUCCESS) {
+        return Err(Violation::new(OPERATORS_CHOICE, "a master that is cut off responded with SEND_OK"));
+    }
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 async fn cut_off(world: World, plan: Arc<Plan>) -> Verdict {

@@ -62,6 +62,7 @@ pub const SUBJECT: Subject = Subject {
         (service_address::OUTSIDE, 2),
         (balancer_stops::STOPS, 1),
         (cut_off::CUT_OFF, 6),
+        (cut_off::NO_WAIT, 1),
         (cut_off::ONLY_CONTROLLERS, 1),
         (cut_off::FORWARDED, 2),
         (owed::LEASES, 4),

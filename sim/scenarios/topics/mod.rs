@@ -1,6 +1,7 @@
 //! Topics, groups and other tables of a broker.
 
 mod journal;
+pub(crate) mod made_anew;
 mod many_groups;
 mod many_topics;
 pub(crate) mod replace;
@@ -19,11 +20,17 @@ pub const SUBJECT: Subject = Subject {
         (presets::REGISTERS, 16),
         (told_again::TOLD_AGAIN, 8),
         (presets::DELETED_TOPIC, 64),
+        (made_anew::OUTLIVED, 2),
+        (made_anew::UNSAVED, 2),
         (replace::REPLACE, 19),
         (replace::REPLACE_FAILOVER, 12),
     ],
 };
 
 /// The marks that only these scenarios reach.
-pub const MARKS: &[&str] =
-    &["a broker restarted with changes in a journal", replace::MOVED, "a replacement was undone"];
+pub const MARKS: &[&str] = &[
+    "a broker restarted with changes in a journal",
+    replace::MOVED,
+    "a replacement was undone",
+    "a broker was killed at the first response from a new topic",
+];

@@ -16,6 +16,7 @@ use crate::broker::modes::ModeTable;
 use crate::broker::offsets::losses::Losses;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::pop::Ledger;
+use crate::broker::send::unconfirmed::UnconfirmedSends;
 use crate::broker::table_copy::TableMarks;
 use crate::broker::topics::{TopicTable, TopicView};
 use crate::broker::BrokerError;
@@ -49,6 +50,7 @@ pub(crate) struct Tables {
     resets: AtomicU64,
     /// Locked before `offsets`.
     pub(super) losses: Mutex<Losses>,
+    unconfirmed_sends: Mutex<UnconfirmedSends>,
     /// The samples for the console's charts.
     pub(super) last_hour: Mutex<LastHour>,
     pub(super) node: Arc<Node>,
@@ -71,12 +73,17 @@ impl Tables {
             topics.await_confirmations();
             locks.follow_elected();
         }
+        let has_unconfirmed_topics = match node.member().is_none() && node.env.canary(Canary::UnsavedTopicTakesSends) {
+            true => Arc::default(),
+            false => topics.unconfirmed_flag(),
+        };
         let config = &node.settings().config;
         Arc::new(Tables {
             lease: futures::lock::Mutex::default(),
-            has_unconfirmed_topics: topics.unconfirmed_flag(),
+            has_unconfirmed_topics,
             resets: AtomicU64::new(0),
             losses: Mutex::default(),
+            unconfirmed_sends: Mutex::default(),
             last_hour: Mutex::default(),
             topic_directory: Arc::clone(topics.directory()),
             group_directory: Arc::clone(groups.directory()),
@@ -254,10 +261,14 @@ impl Tables {
         self.resets.fetch_add(1, Ordering::AcqRel);
     }
 
-    /// Whether a member of the in-sync set may lack this topic. It takes a lock only while there is such a topic.
+    pub(crate) fn unconfirmed_sends(&self) -> MutexGuard<'_, UnconfirmedSends> {
+        lock(&self.unconfirmed_sends)
+    }
+
+    /// See [`TopicTable::is_unconfirmed`]. It takes a lock only while there is such a topic.
     #[inline]
-    pub(crate) fn is_unconfirmed(&self, topic: &str) -> bool {
-        self.has_unconfirmed_topics.load(Ordering::Acquire) && self.topics().is_unconfirmed(topic)
+    pub(crate) fn is_unconfirmed(&self, topic: &str, queue_id: i32) -> bool {
+        self.has_unconfirmed_topics.load(Ordering::Acquire) && self.topics().is_unconfirmed(topic, queue_id)
     }
 
     /// Queues effects, in order, and does not wait for them.

@@ -17,9 +17,10 @@ use crate::client::{CompressionType, Durability, Message, MessageQueue, Producer
 use crate::proto::grpc::inbound::queue_of_group;
 use crate::proto::message::hash::java_hash;
 use crate::proto::message::properties::LITE_TOPIC;
+use crate::proto::remoting::frame::MAX_FRAME_LEN;
 
-/// The longest body that is sent.
-pub const BODY_MAX: usize = 4 * 1024 * 1024;
+/// The longest body that is sent. A broker applies its own `maxMessageSize`, which cannot be larger.
+pub const BODY_MAX: usize = MAX_FRAME_LEN;
 /// For a caller that does not choose its [`SendOptions`].
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// The `durability` of a send that has all that was asked for.

@@ -6,6 +6,7 @@
 mod follow;
 mod hand_over;
 pub(crate) mod losses;
+mod outlived;
 mod pace;
 mod position;
 mod reset;
@@ -29,6 +30,7 @@ use super::{BrokerError, Effect, QueueKey, Report};
 use follow::Following;
 pub use follow::Teller;
 pub(crate) use hand_over::HandOver;
+use outlived::Outlived;
 pub(crate) use pace::{Activity, Pace, PACE_WINDOW_MS};
 use position::Position;
 pub use position::{Commit, Who, RESET_GUARD_MS};
@@ -52,6 +54,7 @@ pub struct OffsetTable {
     last_rewind: u64,
     /// A queue has gone from POP to pulling. Until then, pulls do not look for a [`HandOver`].
     has_handed_over: bool,
+    outlived: Outlived,
     role: Role,
     following: Following,
 }
@@ -106,6 +109,7 @@ impl OffsetTable {
             changes: 0,
             last_rewind: 0,
             has_handed_over: false,
+            outlived: Outlived::new(),
             role: Role::master(),
             following: Following::default(),
         }
@@ -142,6 +146,9 @@ impl OffsetTable {
         now: Millis,
         out: &mut Vec<Effect>,
     ) -> Commit {
+        if self.has_outlived(group, queue, by) {
+            return Commit::Resetting;
+        }
         let by = if self.canaries.has(Canary::LateCommitCounts) { Who::Other } else { by };
         let holder = holder.filter(|_| !self.canaries.has(Canary::FencingOff));
         let keep = self.keeps_until(now);
@@ -158,6 +165,9 @@ impl OffsetTable {
     /// pull brought is committed and the puller is the queue's owner from now on.
     pub fn pull(&mut self, step: PullStep<'_>, now: Millis, out: &mut Vec<Effect>) -> Option<i64> {
         let PullStep { group, topic, queue_id, holder, .. } = step;
+        if self.has_outlived(group, (topic, queue_id), step.by) {
+            self.move_outlived(&step, out);
+        }
         let holder = holder.filter(|_| !self.canaries.has(Canary::FencingOff));
         let keep = self.keeps_until(now);
         let position = self.position(group, (topic, queue_id), out)?;
@@ -251,6 +261,8 @@ impl OffsetTable {
         if !self.may_begin(group, queue) {
             return;
         }
+        // A group that has read an earlier queue of this name began before any message of this one.
+        let offset = if self.outlived.contains_key(&(group.into(), queue.clone())) { 0 } else { offset };
         if let Some(position) = self.position(group, (&queue.topic, queue.queue_id), out) {
             position.begin_at(offset);
             self.updated();
@@ -362,6 +374,7 @@ impl OffsetTable {
 
     /// The same for several, in one pass over the table.
     pub(crate) fn remove_topics(&mut self, deleted: &BTreeSet<&str>) {
+        self.note_outlived(deleted);
         self.groups.retain(|_, topics| {
             topics.retain(|topic, _| !deleted.contains(&**topic));
             !topics.is_empty()

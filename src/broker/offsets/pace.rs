@@ -101,6 +101,10 @@ impl Activity {
         self.pace.note(committed, now);
     }
 
+    pub(super) fn member(&self) -> &Arc<str> {
+        &self.member
+    }
+
     pub(crate) fn owner(&self, now: Millis) -> Option<&Arc<str>> {
         (now.since(self.seen_at) <= OWNER_MS).then_some(&self.member)
     }

@@ -178,6 +178,18 @@ fn a_held_message_returns_when_its_holder_is_gone_and_a_released_one_loses_no_at
 }
 
 #[test]
+fn yr_6_a_lease_that_ends_with_an_announced_shutdown_uses_up_no_delivery() {
+    let mut world = World::new();
+    let holder = Holder::of("c", None);
+    let only_once = Terms { hide: Hide::WhileAlive(holder), attempts_max: 1, ..PLAIN };
+    world.receive(only_once, 1);
+    world.book.on_holder_terminated(holder, 0, world.now);
+    assert_eq!(world.receive(only_once, 0).len(), 1);
+    world.book.on_holder_gone(holder, 0, world.now);
+    assert_eq!(world.ledger().offer(false, 1, world.now).exhausted, [0], "silence counts as a failure");
+}
+
+#[test]
 fn as_3_a_renewal_does_not_undo_a_change_also_after_a_replay() {
     let mut world = World::new();
     let holder = Holder::of("c", None);

@@ -144,7 +144,7 @@ pub fn check(
 }
 
 /// The filter of a pull whose group has sent no heartbeat over its new connections yet. Clients send one every 30 s, and would
-/// stand still until then after an election.
+/// stand still until then after an election or a restart.
 ///
 /// A client that compares tags itself gets all messages. For others, the subscription that was `kept` counts.
 pub(crate) fn filter_before_heartbeat(

@@ -9,6 +9,7 @@ mod plan;
 mod scan;
 #[cfg(test)]
 mod tests;
+pub(crate) mod unconfirmed;
 
 use std::net::SocketAddr;
 
@@ -237,7 +238,9 @@ impl SendRules {
     pub fn check_body(&self, body: &[u8]) -> Result<(), BrokerError> {
         match body.len() {
             0 => Err(BrokerError::Unstorable { what: "its body is empty" }),
-            len if len > self.body_bytes_max as usize => Err(self.illegal()),
+            bytes if bytes > self.body_bytes_max as usize => {
+                Err(BrokerError::BodyTooLarge { bytes, body_bytes_max: self.body_bytes_max })
+            }
             _ => Ok(()),
         }
     }

@@ -135,7 +135,7 @@ fn bodies_are_neither_empty_nor_too_long() {
     let plan =
         |body: &[u8]| rules().plan(&SendRequest { body, ..request("t", "") }, &topic(6, 4, 4), None, 0, || WALL).err();
     assert_eq!(plan(&[0; 1000]), None, "equal is allowed");
-    assert_eq!(plan(&[0; 1001]), Some(rules().illegal()));
+    assert_eq!(plan(&[0; 1001]), Some(BrokerError::BodyTooLarge { bytes: 1001, body_bytes_max: 1000 }));
     assert_eq!(plan(&[]), Some(BrokerError::Unstorable { what: "its body is empty" }));
 }
 

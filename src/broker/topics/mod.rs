@@ -11,6 +11,7 @@ mod pause;
 mod routed;
 mod rows;
 mod shared;
+mod unconfirmed;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -88,7 +89,7 @@ pub struct TopicTable {
     /// On a slave: the master's topics when it was asked last.
     followed: Option<Table<TopicView>>,
     role: Role,
-    unconfirmed: member::Unconfirmed,
+    unconfirmed: unconfirmed::Unconfirmed,
     shared: shared::Shared,
     creators: creators::Creators,
 }
@@ -121,7 +122,7 @@ impl TopicTable {
             reserve_times: BTreeMap::new(),
             followed: None,
             role: Role::master(),
-            unconfirmed: member::Unconfirmed::default(),
+            unconfirmed: unconfirmed::Unconfirmed::default(),
             shared: shared::Shared::default(),
             creators: creators::Creators::default(),
         };
@@ -135,6 +136,8 @@ impl TopicTable {
             table.changed(wall, out);
         }
         table.shared.unseeded.clear();
+        // Every start adds the boot topics again.
+        table.unconfirmed = unconfirmed::Unconfirmed::default();
         table
     }
 
@@ -325,6 +328,9 @@ impl TopicTable {
     /// The first so many [changes](TopicTable::changes) are on disk.
     pub fn on_saved(&mut self, changes: u64) {
         self.saved = self.saved.max(changes);
+        if !self.unconfirmed.needs_set {
+            self.on_confirmed(self.saved);
+        }
     }
 
     /// UPDATE_AND_CREATE_TOPIC and its list form: all are valid and take effect, or none does. The attributes of each
@@ -429,9 +435,10 @@ impl TopicTable {
 
     fn publish(&mut self, view: Arc<TopicView>) {
         let name = Arc::clone(view.name());
-        if self.role.takes_writes() && !self.topics.contains_key(&name) {
-            self.unconfirmed.on_made(&name, self.changes.count() + 1);
-            if !names::is_retry_topic(&name) && !names::is_dlq_topic(&name) && !self.is_system(&name) {
+        let old = self.topics.get(&name);
+        if self.role.takes_writes() && old.is_none_or(|old| old.queues() < view.queues()) {
+            self.unconfirmed.on_made(&name, self.changes.count() + 1, old.map_or(0, |old| old.queues()));
+            if old.is_none() && !names::is_retry_topic(&name) && !names::is_dlq_topic(&name) && !self.is_system(&name) {
                 self.shared.unseeded.insert(Arc::clone(&name));
             }
         }

@@ -45,6 +45,10 @@ settings! {
     /// sends. `metaq broker undrain` clears it. metaq only.
     unfinished_retirement: String = String::new(), live;
 
+    /// Let a send with the property `WAIT=false` skip the wait for its fsync and its replicas also with failover. An election
+    /// can then lose it. Without failover, it only silences the warning about such sends. metaq only.
+    allow_unconfirmed_sends: bool = false, live;
+
     /// Hours that the record of changes keeps a change, whatever `fileReservedTime` is. 0 records none. metaq only.
     changes_reserved_time: u32 = 720, live;
 

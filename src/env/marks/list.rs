@@ -27,6 +27,7 @@ pub const MARKS: &[&str] = &[
     "a waiting pull was woken",
     "a late commit was left out",
     "a group was reset while it pulled",
+    "a member pulled with the offset of a deleted topic",
     "a message could not be handed back",
     "a silent member was taken out of its group",
     "a member left a group whose subscriptions stayed the same",
@@ -327,6 +328,7 @@ pub const MARKS: &[&str] = &[
     "a half message was about to expire undecided",
     "a transaction used up its back-checks",
     "a half message waited in spite of WAIT=false",
+    "a send waited for the in-sync set in spite of WAIT=false",
     // docs/upgrading.md
     "an in-sync set could not do without a host",
 ];

@@ -173,8 +173,9 @@ async fn end_leases(client: &Arc<Client>, group: &str) {
     let command = unregistering(client, None).with(LEASE_HOLDER, &client.name);
     let masters = other_masters(client, &data, group).await;
     // Otherwise the leases run out.
-    let told = join_all(masters.iter().map(|master| by.ask(master, command.clone(), SHORT_LIMIT_MS)));
-    futures::future::join(told, renewal::release_all(client, pop::HIDDEN_AFTER_TERMINATION_MS as i64)).await;
+    join_all(masters.iter().map(|master| by.ask(master, command.clone(), SHORT_LIMIT_MS))).await;
+    // Only afterwards, since a master counts such a release as a failed delivery.
+    renewal::release_all(client, pop::HIDDEN_AFTER_TERMINATION_MS as i64).await;
 }
 
 /// Takes the client out of its groups at all masters, until its next heartbeat. Its leases go on.

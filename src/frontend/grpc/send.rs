@@ -252,6 +252,7 @@ fn store(call: &Call, topic: &str, queue_id: i32, checked: &Checked) -> BoxFutur
     // Without a template no topic is created.
     let message = Message {
         request,
+        producer_group: "",
         flag: 0,
         born_timestamp: checked.born,
         batch: false,

@@ -98,6 +98,7 @@ pub(super) fn message<'a>(
             client_version,
             peer,
         },
+        producer_group: &header.producer_group,
         flag: header.flag,
         born_timestamp: Millis(header.born_timestamp),
         batch: header.batch,

@@ -68,7 +68,7 @@ pub(crate) async fn save_topics(
     let poppers = |new: &TopicConfig| {
         Some((new.topic_name.clone(), tables.ledgers.read(|book| book.groups_of(&new.topic_name))?))
     };
-    let mut poppers: BTreeMap<_, _> = configs.iter().filter(grows).filter_map(poppers).collect();
+    let poppers: BTreeMap<_, _> = configs.iter().filter(grows).filter_map(poppers).collect();
     {
         let mut topics = tables.topics();
         let own_name = &node.settings().config.broker_name;
@@ -81,11 +81,13 @@ pub(crate) async fn save_topics(
         // The offsets are saved first: a crash must not leave the new queues without them.
         for old in before {
             let added = old.read_queues()..topics.get(old.name()).map_or(0, |new| new.read_queues());
-            let groups = poppers.remove(&**old.name()).unwrap_or_default();
+            let groups = poppers.get(&**old.name()).cloned().unwrap_or_default();
             tables.offsets().on_queues_added(old.name(), added, groups, &mut effects);
         }
         effects.append(&mut of_topics);
     }
+    // Receives that wait do not know the new queues yet.
+    poppers.values().flatten().for_each(|group| tables.ledgers.lines.wake(group));
     save(node, tables, effects, Effect::PersistTopics).await
 }
 

@@ -117,6 +117,9 @@ impl Status<'_> {
                 health.warnings.extend(room.err().map(|full| full.to_string()));
             }
             health.warnings.extend(self.tables.losses().warning(node.now()));
+            if !settings.extra.allow_unconfirmed_sends {
+                health.warnings.extend(self.tables.unconfirmed_sends().warning(node.now()));
+            }
         }
         if let Some(fitness) = node.member().map(|member| member.fitness()).filter(|fitness| fitness.is_unfit()) {
             health.warnings.push(format!("{fitness}, so it is the master only while no other member can take over"));

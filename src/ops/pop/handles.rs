@@ -157,7 +157,8 @@ pub(crate) fn holder_seen(PopContext { node, tables, .. }: PopContext<'_>, holde
 pub(crate) fn holder_gone(PopContext { node, tables, .. }: PopContext<'_>, holder: Holder) {
     tables.ledgers.subscriptions().end_client(holder);
     if node.role.takes_writes() {
-        let _ = tables.ledgers.change(|book| book.on_holder_gone(holder, HIDDEN_AFTER_TERMINATION_MS, node.now()));
+        let _ =
+            tables.ledgers.change(|book| book.on_holder_terminated(holder, HIDDEN_AFTER_TERMINATION_MS, node.now()));
     }
 }
 

@@ -65,7 +65,7 @@ impl Pull {
         let members = &clients.consumers;
         let checked = pull::check(&settings.pull, request, known_group, known_topic, members, lookups.expressions);
         let filter = match (checked, known_group) {
-            (Err(BrokerError::GroupNotRegistered), Some(group)) if node.member().is_some() => {
+            (Err(BrokerError::GroupNotRegistered), Some(group)) if may_lack_heartbeat(node, tables, request) => {
                 let kept = members.kept.get(request.group, request.topic);
                 pull::filter_before_heartbeat(
                     &settings.pull,
@@ -135,6 +135,7 @@ impl Pull {
             sub_version: request.own_expression().is_none().then_some(request.sub_version),
             connection: request.connection,
             reset,
+            commits: request.commits(),
             resets_seen,
             deadline: request.may_wait().then(|| node.now().plus(hold_ms)),
             settings,
@@ -146,12 +147,14 @@ impl Pull {
 }
 
 impl PullParameters<'_> {
-    /// The offset to commit. One that the queue has not reached is none: see `offsets::check_commit`.
+    /// The offset to commit. One that the queue has not reached is none: see `offsets::check_commit`. A pull beyond the end
+    /// commits nothing either, since its client's offsets count other messages.
     fn commit(&self, queue: Option<&ConsumeQueue>, slave: bool) -> Option<i64> {
         let end = queue.map_or(0, |queue| queue.stored_end().0 as i64);
         // A slave's queue may lag behind what its groups have consumed at the master.
         let max = if slave { i64::MAX } else { end };
-        (self.request.commits() && (0..=max).contains(&self.commit_offset)).then_some(self.commit_offset)
+        (self.request.commits() && self.from <= max && (0..=max).contains(&self.commit_offset))
+            .then_some(self.commit_offset)
     }
 
     /// What the client asks for, and what the settings give at most.
@@ -169,6 +172,12 @@ impl PullParameters<'_> {
             },
         }
     }
+}
+
+/// Whether the pull may come from a running member that has only just connected again, after an election or a restart.
+fn may_lack_heartbeat(node: &Node, tables: &Tables, request: &PullRequest<'_>) -> bool {
+    node.member().is_some()
+        || tables.offsets().committed_offset(request.group, request.topic, request.queue_id).is_some()
 }
 
 /// The group of a first pull is made, if the settings allow it. Messages are not withheld until it is saved: made again

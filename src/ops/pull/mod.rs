@@ -50,6 +50,8 @@ pub(crate) struct Pull {
     connection: ConnectionId,
     /// The group was reset to this offset. The pull reads nothing and moves its client there.
     reset: Option<i64>,
+    /// Its client keeps the group's offset here up to date.
+    commits: bool,
     /// Resets of groups before its offset was looked at: with more since then, its group may have been reset.
     resets_seen: u64,
     /// Monotonic; when the pull ends in any case. `None`: at once.
@@ -140,7 +142,10 @@ impl Pull {
                 self.from = from;
                 Attempt::Wait
             }
-            Verdict::Answer(answer) => {
+            Verdict::Answer(mut answer) => {
+                if read.status == ReadStatus::OffsetOverflowBadly {
+                    answer.next = self.group_offset(reader).map_or(answer.next, |it| it.max(read.min).min(answer.next));
+                }
                 let queue = || QueueKey::new(Arc::clone(self.topic.name()), self.queue_id);
                 if let Some(moved) = pull::report_moved(&read, &answer, self.group.name(), queue) {
                     reader.tables.submit(vec![moved]);
@@ -149,6 +154,15 @@ impl Pull {
                 Attempt::Done(Pulled { answer, suggested_broker_id })
             }
         }
+    }
+
+    /// Where a pull beyond the queue's end goes on, if not at the end (INV-OFF-5). Its offset is from a lost tail or a deleted
+    /// topic, and the messages that have come since are unread. Only a client that commits has said what it has read.
+    #[cold]
+    fn group_offset(&self, Reader { node, tables, .. }: Reader<'_>) -> Option<i64> {
+        (self.commits && node.role.takes_writes() && !node.env.canary(Canary::StaleOffsetCounts)).then(|| {
+            tables.offsets().committed_offset(self.group.name(), self.topic.name(), self.queue_id).unwrap_or(0)
+        })
     }
 
     /// `None` if it would have to wait and may not.

@@ -34,7 +34,7 @@ use crate::broker::send::{EntryCode, SendRequest};
 use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
 use crate::config::retirement;
-use crate::env::Millis;
+use crate::env::{Canary, Millis};
 use crate::proto::message::{names, properties};
 use crate::store::{FlushMode, TagsCode};
 
@@ -60,6 +60,8 @@ pub(crate) struct Session<'a> {
 /// What a producer sends.
 pub(crate) struct Message<'a> {
     pub request: SendRequest<'a>,
+    /// Empty over gRPC.
+    pub producer_group: &'a str,
     /// The application's own number.
     pub flag: i32,
     pub born_timestamp: Millis,
@@ -135,7 +137,7 @@ impl<R: ReplyToken> Sends<R> {
         message: &Message<'_>,
         reply: R,
     ) -> Result<Taken<R>, BrokerError> {
-        let Writer { node, log, tables, quorum, .. } = writer;
+        let Writer { node, tables, .. } = writer;
         let request = &message.request;
         let settings = &*self.settings.get_or_insert_with(|| node.settings());
         settings.send.precheck(request, || node.wall())?;
@@ -146,16 +148,10 @@ impl<R: ReplyToken> Sends<R> {
             true => None,
             false => session.topics.get(&tables.topic_directory, request.topic),
         };
-        let Some(topic) = known.filter(|topic| !tables.is_unconfirmed(topic.name())) else {
+        let Some(topic) = known.filter(|topic| !tables.is_unconfirmed(topic.name(), request.queue_id)) else {
             return send_to_new_topic(writer, settings, &session, message, reply).map(Taken::Alone);
         };
-        let waits = log.store.flush_mode() == FlushMode::Sync || quorum.waits();
-        let asks_no_wait =
-            waits && properties::find(request.properties, properties::WAIT).is_some_and(properties::is_false);
-        // Whoever runs a local transaction believes that its half message is safe.
-        let no_wait = asks_no_wait && properties::find(request.properties, properties::TRANSACTION_PREPARED).is_none();
-        crate::sometimes!(asks_no_wait && !no_wait, "a half message waited in spite of WAIT=false");
-        let batch = if no_wait { &mut self.no_wait } else { &mut self.waiting };
+        let batch = if skips_wait(writer, settings, message) { &mut self.no_wait } else { &mut self.waiting };
         if batch.answers.capacity() == 0 {
             *batch = SendBatch::reused();
         }
@@ -218,6 +214,41 @@ impl<R: ReplyToken> Sends<R> {
         }
         batches
     }
+}
+
+/// Whether a send is acknowledged before the fsync and the replicas that others wait for, as its property `WAIT=false` asks.
+/// Some client libraries set that by mistake, so with failover the operator has to allow it (INV-FO-3).
+#[inline]
+fn skips_wait(
+    Writer { node, log, tables, quorum, .. }: &Writer<'_>,
+    settings: &Settings,
+    message: &Message<'_>,
+) -> bool {
+    let find = |name| properties::find(message.request.properties, name);
+    let others_wait = log.store.flush_mode() == FlushMode::Sync || quorum.waits();
+    if !others_wait || !find(properties::WAIT).is_some_and(properties::is_false) {
+        return false;
+    }
+    // Whoever runs a local transaction believes that its half message is safe.
+    if find(properties::TRANSACTION_PREPARED).is_some() {
+        crate::sometimes!("a half message waited in spite of WAIT=false");
+        return false;
+    }
+    if settings.extra.allow_unconfirmed_sends {
+        return true;
+    }
+    if node.member().is_some() && !node.env.canary(Canary::ClientChoosesDurability) {
+        crate::sometimes!("a send waited for the in-sync set in spite of WAIT=false");
+        return false;
+    }
+    let group = message.producer_group;
+    if tables.unconfirmed_sends().add(group, node.now()) {
+        tracing::warn!(
+            group = format!("{group:.255}"),
+            "a producer sends with WAIT=false, so its messages are acknowledged before their fsync or replication"
+        );
+    }
+    true
 }
 
 /// What the log writer puts into the queue entry.

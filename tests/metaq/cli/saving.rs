@@ -67,7 +67,7 @@ fn saved_messages_keep_their_content_and_a_bad_line_stops_the_load() {
         ("B", "{", "each object needs one line"),
         ("C", r#"{"body":{"base64":"*"}}"#, "not base64"),
         ("D", r#"{"body":"x","properties":{"note":""}}"#, "the property `note`"),
-        ("E", &json!({ "body": "x".repeat(5 << 20) }).to_string(), "more than 4194304"),
+        ("E", &json!({ "body": "x".repeat(17 << 20) }).to_string(), "more than 16777216"),
     ] {
         let ran = server.run_with(&format!("send {topic} --input json -q"), format!("{good}{bad}\n{good}"));
         assert!(
@@ -167,4 +167,12 @@ fn og_14_the_api_stores_what_was_written_and_says_what_is_wrong() {
     let secure = Server::with_http(&["--secure"]);
     let response = secure.http().get("/api/v1/topics");
     assert!(response.status == 400 && response.body.contains("https://"), "{response:?}");
+}
+
+#[test]
+fn yr_8_send_takes_a_body_that_the_broker_takes() {
+    let server = Server::with(&["--set", "maxMessageSize=8388608", "--set", "mappedFileSizeCommitLog=33554432"]);
+    let ran = server.run_with("send Large --input json -q", json!({ "body": "x".repeat(6 << 20) }).to_string());
+    assert_eq!(ran.code, Some(0), "{ran:?}");
+    assert_eq!(server.json("topic show Large")["messages"], 1);
 }

@@ -1,6 +1,7 @@
 //! Messages with a time of delivery of their own.
 
 use metaq::env::{real, Env};
+use metaq::proto::message::RecallHandle;
 use metaq::proto::remoting::requests::RecallMessage;
 use metaq::proto::remoting::{request, response, Command};
 use metaq::proto::PhysicalOffset;
@@ -116,6 +117,25 @@ async fn what_cannot_be_taken_back_is_refused_with_rocketmqs_words() {
     ] {
         let refused = client.ask(recall(topic, handle)).await;
         assert_eq!((refused.code, refused.remark.as_deref()), (code, Some(remark)), "{topic} {handle}");
+    }
+    client.get(recall("Orders", &handle)).await;
+}
+
+#[tokio::test]
+async fn st_1_a_recall_stores_no_zero_byte_and_no_separator() {
+    let broker = Broker::start("recallMessageEnable=true\n").await;
+    let client = broker.client().await;
+    let sent = client.get(send_command("Orders", "a", &[("TIMER_DELAY_SEC", "60")])).await;
+    let handle = sent.ext("recallHandle").unwrap().to_owned();
+    for text in ["\0\0\0", "p\u{2}TIMER_DEL_UNIQKEY\u{1}B+K1"] {
+        let mut by_group = recall("Orders", &handle);
+        by_group.ext.set("producerGroup", text);
+        let forged = RecallHandle { unique_key: text.to_owned(), ..RecallHandle::decode(&handle).unwrap() };
+        for command in [by_group, recall("Orders", &forged.encode())] {
+            let refused = client.ask(command).await;
+            assert_eq!(refused.code, 604, "{text:?}");
+            assert!(refused.remark.unwrap().contains("control character"));
+        }
     }
     client.get(recall("Orders", &handle)).await;
 }

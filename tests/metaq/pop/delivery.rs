@@ -3,7 +3,7 @@
 use futures::future::join;
 
 use super::*;
-use crate::support::{bodies, eventually, Broker};
+use crate::support::{bodies, create_topic, eventually, send_command, Broker};
 
 const HOUR: u64 = 3_600_000;
 
@@ -183,4 +183,22 @@ async fn bad_requests_get_their_codes() {
         assert_eq!(client.ask(command.clone()).await.code, code, "{command:?}");
     }
     assert_eq!(lag(&client).await, (1, 1));
+}
+
+#[tokio::test]
+async fn ap_21_a_long_poll_gets_a_message_of_a_queue_that_is_added_meanwhile() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.get(create_topic(TOPIC, 1, "")).await;
+    assert!(receive(&client, pop(1, HOUR, 0)).await.is_empty());
+    let grow = async {
+        eventually(async || field(&client.get(of_queue(request::POLLING_INFO, -1)).await, "pollingNum") == "1").await;
+        client.get(create_topic(TOPIC, 2, "")).await;
+        let mut send = send_command(TOPIC, "new", &[]);
+        send.ext.set("e", "1");
+        client.get(send).await
+    };
+    // The poll is longer than the client waits for a response.
+    let (received, _) = join(receive(&client, pop(1, HOUR, 120_000)), grow).await;
+    assert_eq!(offsets(&received), [0]);
 }

@@ -130,7 +130,8 @@ pub(super) async fn repeats(c: &mut Client<'_>) -> Verdict {
 
     let [new, _] = c.send_several(|_| {}).await?;
     let two = ReceiveMessageRequest { batch_size: 2, ..c.receive(LONG_MS) };
-    c.gets("retries take half of a batch", two, [(a, 2), (new, 1)]).await.map(drop)
+    // The delivery that the termination ended does not count.
+    c.gets("retries take half of a batch", two, [(a, 1), (new, 1)]).await.map(drop)
 }
 
 pub(super) async fn fifo(c: &mut Client<'_>) -> Verdict {

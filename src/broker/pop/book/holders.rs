@@ -100,7 +100,19 @@ impl Book {
         self.holders.entry(holder).and_modify(|holdings| holdings.seen = now);
     }
 
-    /// The messages that a client holds become visible in `hidden_ms`.
+    /// A client has announced its shutdown. What it holds has not failed, so it becomes visible in `hidden_ms`, and those
+    /// deliveries do not count.
+    pub(crate) fn on_holder_terminated(&mut self, holder: Holder, hidden_ms: u64, now: Millis) {
+        for number in self.holders.remove(&holder).into_iter().flat_map(|holdings| holdings.ledgers) {
+            for offset in self.numbered(number).map(|ledger| ledger.held_by(holder, now)).unwrap_or_default() {
+                let Some(&Open { token, .. }) = self.numbered(number).and_then(|it| it.get(offset)) else { continue };
+                self.lease_again(number, (token, &[offset]), 1, Hide::For(hidden_ms), now);
+                self.wake(number);
+            }
+        }
+    }
+
+    /// A client is silent, perhaps because of a message. What it holds becomes visible in `hidden_ms`.
     pub(crate) fn on_holder_gone(&mut self, holder: Holder, hidden_ms: u64, now: Millis) {
         for number in self.holders.remove(&holder).into_iter().flat_map(|holdings| holdings.ledgers) {
             for offset in self.numbered(number).map(|ledger| ledger.held_by(holder, now)).unwrap_or_default() {

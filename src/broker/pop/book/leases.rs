@@ -262,7 +262,7 @@ impl Book {
         })
     }
 
-    fn lease_again(
+    pub(super) fn lease_again(
         &mut self,
         number: Number,
         (token, offsets): (Token, &[u64]),

@@ -1,0 +1,153 @@
+//! The first messages of a topic: a crash must not hide them, and an offset from a deleted topic must not skip them.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::select_ok;
+use futures::FutureExt;
+use metaq::config::broker::FlushDiskType;
+use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::remoting::{response, Command};
+
+use crate::checkers::Violation;
+use crate::client::{body_of, message_of, Remote};
+use crate::cluster::{Cluster, BROKER_PORT};
+use crate::history::Event;
+use crate::kit::requests::{self, Pull, SendMessage};
+use crate::plan::Plan;
+use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
+use crate::world::World;
+
+pub const OUTLIVED: Scenario = Scenario {
+    play: |world, plan| outlived(world, plan).boxed_local(),
+    ..Scenario::new(
+        "topic_outlived",
+        "a member keeps its offset in memory while its topic is deleted and created again; it skips nothing",
+        |draft| _ = draft.flush(&[FlushDiskType::SyncFlush]),
+    )
+}
+.reaches("a member pulled with the offset of a deleted topic");
+
+pub const UNSAVED: Scenario = Scenario {
+    play: |world, plan| unsaved(world, plan).boxed_local(),
+    ..Scenario::new(
+        "topic_unsaved",
+        "several producers create a topic, and the broker is killed at the first response; the topic is there afterwards",
+        |draft| _ = draft.flush(&[FlushDiskType::AsyncFlush]),
+    )
+}
+.reaches("a broker was killed at the first response from a new topic");
+
+pub(crate) const NOT_SKIPPED: &str = "an offset from a deleted topic skips nothing in the new one";
+pub(crate) const FOUND: &str = "the topic of an acknowledged message outlasts a crash";
+
+const TOPIC: &str = "anew";
+const GROUP: &str = "stayers";
+const ROUNDS: u32 = 8;
+const LIMIT: Duration = Duration::from_secs(60);
+/// Far more than a round's messages and moves need.
+const PULLS_MAX: usize = 100;
+
+async fn outlived(world: World, plan: Arc<Plan>) -> Verdict {
+    let cluster = Cluster::start(&world, &plan).await;
+    let mut random = world.random("rounds");
+    let mut member = Member { remote: connect(&cluster), offset: 0 };
+    for _ in 0..ROUNDS {
+        cluster.ask(0, requests::make_topic(TOPIC, 1)).await?;
+        let count = random.between(1, 12);
+        // docs/limits.md: after a restart, the broker knows a stale offset only by its lying beyond the queue's end.
+        let is_restarted = count < member.offset && random.chance(400);
+        if is_restarted {
+            restart(&cluster).await?;
+            member.remote = connect(&cluster);
+        }
+        let mut unread = BTreeSet::new();
+        for _ in 0..count {
+            let message = world.next_message();
+            cluster.ask(0, send(TOPIC, message)).await?;
+            unread.insert(message);
+        }
+        let stale = member.offset;
+        if is_restarted {
+            // A client pulls again within seconds, long before its next heartbeat.
+            member.consume(&mut unread).await?;
+        }
+        member.call(requests::consumer_heartbeat(GROUP, "stayer", &[TOPIC])).await?;
+        if random.chance(500) {
+            member.call(requests::commit(GROUP, TOPIC, 0, member.offset)).await?;
+        }
+        member.consume(&mut unread).await?;
+        if !unread.is_empty() {
+            return Err(Violation::new(NOT_SKIPPED, format!("the member came with {stale}, and never got {unread:?}")));
+        }
+        cluster.ask(0, requests::delete_topic(TOPIC)).await?;
+        world.history().add(cluster.admin, Event::MayLose);
+    }
+    Ok(())
+}
+
+/// Consumes the topic's only queue as a push consumer does: it never asks for its offset again.
+struct Member {
+    remote: Remote,
+    offset: u64,
+}
+
+impl Member {
+    async fn call(&mut self, command: Command) -> Result<Command, Violation> {
+        self.remote.call(command, LIMIT).await.map_err(|error| Violation::new("a broker responds", error.to_string()))
+    }
+
+    /// Pulls until the broker has nothing more.
+    async fn consume(&mut self, unread: &mut BTreeSet<u64>) -> Verdict {
+        for _ in 0..PULLS_MAX {
+            let pull = Pull { commit: Some(self.offset), ..Pull::new(GROUP, TOPIC, 0, self.offset) };
+            let answer = self.call(pull.command()).await?;
+            if answer.code == response::PULL_NOT_FOUND {
+                break;
+            }
+            for record in iterate(&answer.body, BodyCrc::Verify).flatten() {
+                unread.retain(|message| Some(*message) != message_of(&record).ok());
+            }
+            self.offset = answer.ext("nextBeginOffset").and_then(|next| next.parse().ok()).unwrap_or(self.offset);
+        }
+        Ok(())
+    }
+}
+
+async fn unsaved(world: World, plan: Arc<Plan>) -> Verdict {
+    let cluster = Cluster::start(&world, &plan).await;
+    let mut random = world.random("rounds");
+    for round in 0..ROUNDS {
+        let topic = format!("{TOPIC}-{round}");
+        let produce = async |after: Duration| {
+            world.sleep(after).await;
+            let answer = connect(&cluster).call(send(&topic, world.next_message()), LIMIT).await;
+            answer.ok().filter(|answer| answer.code == response::SUCCESS).ok_or(())
+        };
+        let producers = [0; 3].map(|_| Box::pin(produce(Duration::from_micros(random.below(300)))));
+        let is_acknowledged = select_ok(producers).await.is_ok();
+        restart(&cluster).await?;
+        sometimes!(is_acknowledged, "a broker was killed at the first response from a new topic");
+        if is_acknowledged && cluster.read(0, Pull::new(GROUP, &topic, 0, 0).command()).await?.is_none() {
+            return Err(Violation::new(FOUND, format!("{topic} shows no message")));
+        }
+    }
+    Ok(())
+}
+
+/// Kills the broker, and waits until it serves again.
+async fn restart(cluster: &Cluster) -> Verdict {
+    cluster.world.kill(cluster.brokers[0]);
+    cluster.world.boot(cluster.brokers[0]);
+    cluster.ask(0, requests::make_group(GROUP)).await.map(drop)
+}
+
+fn connect(Cluster { world, admin, brokers, .. }: &Cluster) -> Remote {
+    Remote::new(world.env(*admin), format!("{}:{BROKER_PORT}", world.ip(brokers[0])))
+}
+
+fn send(topic: &str, message: u64) -> Command {
+    SendMessage::new(topic, 0).command(body_of(message, 20))
+}

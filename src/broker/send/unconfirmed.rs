@@ -1,0 +1,90 @@
+//! Counts the sends that were acknowledged early because of their property `WAIT=false`. Some client libraries set it by
+//! mistake, so health names the producer groups.
+
+use std::collections::BTreeMap;
+
+use crate::env::Millis;
+
+/// A producer group is reported for an hour after its last such send.
+const KEPT_MS: u64 = 3_600_000;
+const GROUPS_MAX: usize = 64;
+/// Groups that the warning names.
+const NAMED_MAX: usize = 5;
+/// Longer names are no valid groups, and are counted without a name.
+const NAME_BYTES_MAX: usize = 255;
+
+/// Times are monotonic.
+#[derive(Debug, Default)]
+pub(crate) struct UnconfirmedSends {
+    /// By producer group. The empty name stands for those that found no room.
+    groups: BTreeMap<String, Count>,
+}
+
+#[derive(Debug, Default)]
+struct Count {
+    sends: u64,
+    last: Millis,
+}
+
+impl UnconfirmedSends {
+    /// Returns whether it is the first of its producer group.
+    pub(crate) fn add(&mut self, group: &str, now: Millis) -> bool {
+        if let Some(count) = self.groups.get_mut(group).filter(|count| count.is_recent(now)) {
+            *count = Count { sends: count.sends + 1, last: now };
+            return false;
+        }
+        self.groups.retain(|_, count| count.is_recent(now));
+        let has_room = self.groups.len() < GROUPS_MAX && group.len() <= NAME_BYTES_MAX;
+        let count = self.groups.entry(if has_room { group.to_owned() } else { String::new() }).or_default();
+        *count = Count { sends: count.sends + 1, last: now };
+        count.sends == 1
+    }
+
+    pub(crate) fn warning(&self, now: Millis) -> Option<String> {
+        let mut recent = Vec::from_iter(self.groups.iter().filter(|(_, count)| count.is_recent(now)));
+        recent.sort_by_key(|(_, count)| std::cmp::Reverse(count.sends));
+        let sends: u64 = recent.iter().map(|(_, count)| count.sends).sum();
+        let names = recent.iter().map(|(group, _)| group).filter(|group| !group.is_empty()).take(NAMED_MAX);
+        let mut list = Vec::from_iter(names.map(|group| format!("`{}`", group.escape_debug())));
+        if list.len() < recent.len() {
+            list.push("others".to_owned());
+        }
+        (sends > 0).then(|| {
+            format!(
+                "sends with WAIT=false were acknowledged before their fsync or replication, and a fault can lose them: \
+                 {sends}, of the producer groups {}; remove the property, or set allowUnconfirmedSends",
+                list.join(", ")
+            )
+        })
+    }
+}
+
+impl Count {
+    fn is_recent(&self, now: Millis) -> bool {
+        now.since(self.last) < KEPT_MS
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn yr_1_producer_groups_are_named_for_an_hour() {
+        let mut sends = UnconfirmedSends::default();
+        let firsts = ["a\n", "shop", "shop"].map(|group| sends.add(group, Millis(0)));
+        assert_eq!(firsts, [true, true, false]);
+        let warning = sends.warning(Millis(3_599_999)).unwrap();
+        assert!(warning.contains("3, of the producer groups `shop`, `a\\n`;"), "{warning}");
+        assert_eq!(sends.warning(Millis(3_600_000)), None);
+    }
+
+    #[test]
+    fn sends_of_any_number_of_groups_are_counted_in_a_bounded_table() {
+        let mut sends = UnconfirmedSends::default();
+        (0..1_000).for_each(|number| _ = sends.add(&format!("g{number}"), Millis(0)));
+        assert_eq!(sends.groups.len(), GROUPS_MAX + 1);
+        let warning = sends.warning(Millis(0)).unwrap();
+        assert!(warning.contains("1000, of") && warning.contains(", others;"), "{warning}");
+    }
+}
