@@ -52,6 +52,21 @@
       </dependencies>
     </profile>
     <profile>
+      <id>oldstarter</id>
+      <properties>
+        <framework>oldstarter</framework>
+        <boot.version>2.7.18</boot.version>
+        <rocketmq.version>4.9.1</rocketmq.version>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-spring-boot-starter</artifactId>
+          <version>2.2.1</version>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
       <id>stream</id>
       <properties>
         <framework>stream</framework>

@@ -19,12 +19,12 @@ from .report import Report
 RESULTS = toolchain.HERE / "results-apache.txt"
 # Groups of checks that are no client's driver; all but `cli` need Java.
 GROUPS = ["across", "cli", "mqadmin", "apache-broker", "processes", "migration", "security", "grpc", "pop"]
-GROUPS += ["lite", "examples", "frameworks", "replace", "grpc-faults", "explain", "failover"]
+GROUPS += ["lite", "examples", "frameworks", "replace", "grpc-faults", "explain", "failover", "cut-off"]
 # These follow the drivers, beside the other groups.
 AFTER_DRIVERS = ["grpc", "pop", "lite", "frameworks"]
 # These start many JVMs at once. On two slow cores, the clients of a group beside them would pass their timeouts.
 MANY_JVMS = ["across", "apache-broker", "migration", "security", "examples"]
-MEASURE_TIMES = ["replace", "grpc-faults", "explain", "failover"]
+MEASURE_TIMES = ["replace", "grpc-faults", "explain", "failover", "cut-off"]
 # These come last, one after the other.
 ALONE = MANY_JVMS + MEASURE_TIMES
 
@@ -154,6 +154,7 @@ class Target:
             "explain": self.run_explain,
             "examples": self.run_examples,
             "failover": self.run_failover,
+            "cut-off": self.run_cut_off,
         }
         for group in groups:
             self.guard(group, actions[group])
@@ -228,6 +229,10 @@ class Target:
     def run_failover(self) -> None:
         binary, directory = self.options.metaq.resolve(), self.directory / "failover"
         failover.run(self.report, binary, self.classpath, self.java, directory, self.options.full)
+
+    def run_cut_off(self) -> None:
+        if self.name == "metaq":
+            frameworks.run_cut_off(self.report, self.options.metaq.resolve(), self.directory / "cut-off")
 
     def run_processes(self):
         directory = self.directory / "processes"

@@ -1,0 +1,4 @@
+rocketmq:
+  name-server: ${NAMESRV_ADDR}
+  producer:
+    group: shop
