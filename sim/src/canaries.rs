@@ -331,6 +331,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::HealthSkipsServiceAddress, "failover_balancer_stops", &[model::HEALTH_IS_TRUE]),
     row(Canary::ClientChoosesDurability, "failover_no_wait", &[scenarios::failover::cut_off::OPERATORS_CHOICE]),
     row(Canary::StaleOffsetCounts, "topic_outlived", &[made_anew::NOT_SKIPPED]),
+    row(Canary::StartNotAgreed, "failover_starts", &[model::BEGUN]),
     row(Canary::UnsavedTopicTakesSends, "topic_unsaved", &[made_anew::FOUND]),
     row(Canary::SilentBrokerAskedAgain, "may_stop", &[commands::ONE_TIME_OUT]),
     row(Canary::MayStopIgnoresSet, "may_stop", &[commands::SAFE_TO_STOP]),

@@ -206,9 +206,12 @@ impl Cluster {
         self.caller().progress(&self.env, what, total)
     }
 
-    /// A note that the caller gets after the data.
+    /// A note that the caller gets after the data, once.
     pub fn closing_note(&self, text: String) {
-        self.closing_notes.borrow_mut().push(text);
+        let mut notes = self.closing_notes.borrow_mut();
+        if !notes.contains(&text) {
+            notes.push(text);
+        }
     }
 
     pub(super) fn finish(&self) {

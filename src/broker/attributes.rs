@@ -1,5 +1,6 @@
 //! Changes to attributes of topics and groups: `+key=value` adds or replaces, `-key` removes.
 
+use super::groups::start::{self, StartPolicy};
 use std::collections::BTreeMap;
 
 use super::lite;
@@ -87,6 +88,7 @@ impl AttributeError {
                     DEDUPLICATION_WINDOW => "a whole number of milliseconds".to_owned(),
                     PRIORITY_FACTOR => "a percentage from 0 to 100".to_owned(),
                     lite::EXPIRATION => format!("-1, or up to {} minutes", lite::EXPIRATION_MINUTES_MAX),
+                    start::ATTRIBUTE => "`begin`, `end`, or a time in milliseconds since 1970".to_owned(),
                     lite::BIND_TOPIC => "the name of a topic".to_owned(),
                     lite::CLIENT_QUOTA => "a whole number from 1".to_owned(),
                     "lite.sub.client.max.event.cnt" => "a whole number".to_owned(),
@@ -154,9 +156,10 @@ const PRIORITY_FACTOR: &str = "priority.factor";
 /// The attributes that any group can have.
 pub const GROUP_ATTRIBUTES: [Attribute; 1] = [Attribute { key: PRIORITY_FACTOR, changeable: true, values: &[] }];
 
-/// Those, and the ones of a lite group.
-pub(crate) const SETTABLE_GROUP_ATTRIBUTES: [Attribute; 8] = [
+/// Those, where a group begins, and the ones of a lite group.
+pub(crate) const SETTABLE_GROUP_ATTRIBUTES: [Attribute; 9] = [
     GROUP_ATTRIBUTES[0],
+    Attribute { key: start::ATTRIBUTE, changeable: true, values: &[] },
     Attribute { key: lite::BIND_TOPIC, changeable: true, values: &[] },
     Attribute { key: lite::WILDCARD, changeable: true, values: &[] },
     Attribute { key: lite::CLIENT_QUOTA, changeable: true, values: &[] },
@@ -196,6 +199,7 @@ impl Attribute {
             [] if self.key == CREATOR => User::check_name(value).is_ok(),
             [] if self.key == lite::BIND_TOPIC => names::validate_topic(value).is_ok(),
             [] if self.key == lite::WILDCARD => true,
+            [] if self.key == start::ATTRIBUTE => value.parse::<StartPolicy>().is_ok(),
             [] if self.key == key_queues::ATTRIBUTE => key_queues::is_valid(value),
             [] if self.key == key_pause::ATTRIBUTE => {
                 Pause::parse(value).is_some_and(|pause| pause.to_string() == value)

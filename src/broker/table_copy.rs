@@ -5,13 +5,12 @@
 //! while the master still has those. Offsets and delay progress change with every message, so they get no stamp, and
 //! the slave decides how often to fetch them.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::clients::CopiedSubscription;
 use crate::config::promises::Values;
-use crate::proto::body::{DataVersion, SubscriptionGroupConfig, TopicConfig};
+use crate::proto::body::group_history::GroupEntry;
+use crate::proto::body::{DataVersion, TopicConfig};
 
 /// How long a master holds a question, in ms.
 pub(crate) const HOLD_MS: u64 = 3_000;
@@ -63,13 +62,6 @@ pub(crate) struct Delta<V> {
     pub version: DataVersion,
     pub put: Vec<V>,
     pub removed: Vec<String>,
-}
-
-/// A group, and the topics that it may not read.
-#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
-pub(crate) struct GroupEntry {
-    pub config: SubscriptionGroupConfig,
-    pub forbidden: BTreeMap<String, i32>,
 }
 
 /// The response to a [`Question`]. Whatever is read from this master afterwards holds all changes up to `stamp`.

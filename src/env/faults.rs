@@ -489,7 +489,7 @@ pub enum Canary {
     RestHidesQuorum,
     /// A master's hand-over fails if another change of its replica group commits first.
     OvertakenHandOverDropped,
-    /// A new group's first offset in a young queue waits for the next periodic save.
+    /// A restart loses a group's start, and with it the first offsets that were not saved yet.
     YoungStartNotSaved,
     /// A member goes on in a new topic with its offset from the deleted topic of that name.
     StaleOffsetCounts,
@@ -497,6 +497,8 @@ pub enum Canary {
     ClientChoosesDurability,
     /// Without failover, only the send that creates a topic waits until the topic is saved.
     UnsavedTopicTakesSends,
+    /// A master does not ask the others when a group began.
+    StartNotAgreed,
 }
 
 /// Tells which planted bugs are on, for state machines that have no [`Env`](super::Env). None is on in the shipped

@@ -25,6 +25,7 @@ use crate::net::{Budget, ConnectionHandle};
 use crate::ops::admin::group_report::GroupReporter;
 use crate::ops::admin::retries::RetryCounter;
 use crate::ops::admin::status::Status;
+use crate::ops::group_start::Starts;
 use crate::ops::pop::PopContext;
 use crate::ops::pull::Reader;
 use crate::ops::routes::Routes;
@@ -106,6 +107,10 @@ impl Backend {
     pub(crate) fn pop_context(&self) -> PopContext<'_> {
         let Backend { node, log, tables, replication, long_polls, .. } = self;
         PopContext { node, log, tables, replication, long_polls }
+    }
+
+    pub(crate) fn starts(&self) -> Starts<'_> {
+        Starts { node: &self.node, log: &self.log, tables: &self.tables }
     }
 
     /// The parts that report on the broker as a whole.

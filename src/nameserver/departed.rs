@@ -1,5 +1,5 @@
 //! Remembers the topics of broker names that have left the routes, so that a command about one topic can tell whether it
-//! needs a replica group that is down. No route depends on this.
+//! needs a replica group that is down. Only the template's route depends on this.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,21 +10,32 @@ use crate::proto::remoting::{ExtFields, Response};
 
 const NAMES_MAX: usize = 64;
 
-/// The last registered topics, by broker name.
+/// By broker name.
 #[derive(Default)]
-pub(super) struct Departed(BTreeMap<String, BTreeSet<String>>);
+pub(super) struct Departed(BTreeMap<String, Left>);
+
+struct Left {
+    /// The last registered ones.
+    topics: BTreeSet<String>,
+    /// One of them has key queues, and no other broker.
+    has_keys: bool,
+}
 
 impl Departed {
     /// Without topics, only slaves were registered, and the master's topics are unknown.
-    pub(super) fn note(&mut self, broker: &str, topics: BTreeSet<String>, entries_max: usize) {
+    pub(super) fn note(&mut self, broker: &str, topics: BTreeSet<String>, has_keys: bool, entries_max: usize) {
         self.0.remove(broker);
-        let entries = self.0.values().map(BTreeSet::len).sum::<usize>() + topics.len();
+        let entries = self.0.values().map(|left| left.topics.len()).sum::<usize>() + topics.len();
         if self.0.len() >= NAMES_MAX || entries > entries_max {
             self.0.clear();
         }
         if !topics.is_empty() {
-            self.0.insert(broker.to_owned(), topics);
+            self.0.insert(broker.to_owned(), Left { topics, has_keys });
         }
+    }
+
+    pub(super) fn with_keys(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().filter(|(_, left)| left.has_keys).map(|(name, _)| name.as_str())
     }
 }
 
@@ -34,7 +45,7 @@ impl NameServer {
         let response = json(&self.routes.unrouted.list());
         let Some(topic) = ext.str(ASKED_TOPIC) else { return response };
         let down = self.routes.departed.0.iter().filter(|(name, _)| !self.routes.brokers.contains_key(name.as_str()));
-        let without = down.filter(|(_, topics)| !topics.contains(&*topic)).map(|(name, _)| name.as_str());
+        let without = down.filter(|(_, left)| !left.topics.contains(&*topic)).map(|(name, _)| name.as_str());
         response.with(WITHOUT_TOPIC, serde_json::Value::from_iter(without).to_string())
     }
 }

@@ -213,7 +213,8 @@ impl RouteTable {
         if self.brokers.get(broker).is_some_and(|group| group.members.is_empty()) {
             self.brokers.remove(broker);
             let topics = self.topics.names_where(|name, _| name == broker).map(str::to_owned).collect();
-            self.departed.note(broker, topics, self.settings.max_route_entries);
+            let has_keys = self.topics.alone_has_keys(broker);
+            self.departed.note(broker, topics, has_keys, self.settings.max_route_entries);
             self.topics.remove_broker_unless(broker, |_| false);
             self.debug_check();
         }

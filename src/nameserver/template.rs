@@ -36,13 +36,14 @@ impl NameServer {
         Ok(())
     }
 
-    /// Name and cluster of each group whose topics are unknown here. Without failover, one that has unregistered does not
-    /// count: that is how RocketMQ's operators remove a broker.
+    /// Name and cluster of each group whose topics are unknown here. Without failover, one that has unregistered counts only
+    /// if it took key queues with it. That is how RocketMQ's operators remove a broker, but every restart begins so too.
     fn missing_groups(&self) -> impl Iterator<Item = (&str, &str)> {
         let is_listed = |name: &str| self.kv.get(KNOWN_NAMES, name).is_some();
         let lost = self.routes.unrouted.list().into_iter().filter(move |it| it.lost && is_listed(&it.broker_name));
         let managed = self.managed_groups.iter().map(|group| (&*group.name, &*group.cluster));
-        let expected = managed.chain(lost.map(|broker| (&*broker.broker_name, &*broker.cluster)));
+        let stopped = self.routes.departed.with_keys().filter_map(|name| Some((name, self.kv.get(KNOWN_NAMES, name)?)));
+        let expected = managed.chain(lost.map(|broker| (&*broker.broker_name, &*broker.cluster))).chain(stopped);
         expected.filter(|(name, _)| self.routes.topics.count_of(name) == 0)
     }
 }

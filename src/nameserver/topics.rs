@@ -86,6 +86,12 @@ impl TopicTable {
         self.topics.get(topic).and_then(|brokers| brokers.get(broker)).is_some_and(|entry| entry.awaits_master)
     }
 
+    /// Whether a topic with key queues is only at this broker.
+    pub fn alone_has_keys(&self, broker: &str) -> bool {
+        let mut alone = self.topics.values().filter(|brokers| brokers.len() == 1);
+        alone.any(|brokers| brokers.get(broker).is_some_and(|entry| entry.key_queues.is_some()))
+    }
+
     /// The list of the first broker that has one. All have the same, except while a command changes it.
     pub fn key_queues(&self, topic: &str) -> Option<&str> {
         self.topics.get(topic)?.values().find_map(|entry| entry.key_queues.as_deref())

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::found_room;
+use super::group_start::Starts;
 use crate::actors::broker::role::lease::is_still_master;
 use crate::actors::state::{Node, Peers, Replication, Tables};
 use crate::broker::admin::statistics::Protocol;
@@ -18,11 +19,10 @@ use crate::proto::message::names::retry_topic;
 /// `locksMax` counts locks; this bounds what each of them takes, in memory and in its file.
 const LOCK_NAME_BYTES_MAX: usize = 512;
 
-/// Registers a client's producers and consumers; `None` if its connection has closed. A new group and its retry topic are
-/// saved when this returns, since the client goes on to ask for their route.
+/// Registers a client's producers and consumers; `None` if its connection has closed. A new group, its starts and its retry
+/// topic are saved when this returns, since the client goes on to ask for their route.
 pub(crate) async fn heartbeat(
-    node: &Node,
-    tables: &Tables,
+    starts @ Starts { node, tables, .. }: Starts<'_>,
     peers: &Peers,
     (connection, protocol): (Connection, Protocol),
     data: &HeartbeatData,
@@ -53,7 +53,14 @@ pub(crate) async fn heartbeat(
             reject_pull_consumers: settings.config.reject_pull_consumer_enable,
         };
         let reply = on_heartbeat(&mut tables, connection, data, (node.now(), node.wall()), &mut effects);
+        // A gRPC client's endpoint begins its group. The versions in its heartbeats are those of its latest settings.
+        if matches!(protocol, Protocol::Remoting) {
+            starts.on_heartbeat(&mut groups, data, &mut effects);
+        }
         for ConsumerData { group_name, .. } in &data.consumer_data_set {
+            if groups.get(group_name).is_some_and(|group| group.note_use(node.wall())) {
+                groups.end_idleness(group_name, &mut effects);
+            }
             if matches!(protocol, Protocol::Grpc) {
                 clients.consumers.note_grpc(group_name, connection.id);
             } else if node.member().is_some() && node.role.takes_writes() {

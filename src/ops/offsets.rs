@@ -1,17 +1,14 @@
-//! Queries and commits consumer offsets, and looks up a queue's offsets.
+//! Commits consumer offsets, and looks up a queue's offsets.
 
 use std::ops::Range;
-use std::sync::Arc;
 
 use super::found_room;
 use super::mixed_members::hand_over_to_puller;
 use crate::actors::state::{store_failure, Lane, Log, Node, Tables};
-use crate::broker::offsets::{check_commit, Commit, OffsetTable, QueueFacts, Who};
+use crate::broker::offsets::{check_commit, Commit, OffsetTable, Who};
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::{ConnectionId, Millis};
-use crate::proto::message::names::is_retry_topic;
-use crate::proto::message::system::UNSEEDED_GROUP;
 use crate::proto::QueueOffset;
 use crate::store::{Boundary, ConsumeQueue, Store};
 
@@ -21,63 +18,6 @@ pub(crate) struct GroupQueue<'a> {
     pub group: &'a str,
     pub topic: &'a str,
     pub queue_id: i32,
-}
-
-/// Where a group goes on. With `zero_if_none`, a group without an offset starts at the beginning of a young queue.
-pub(crate) async fn query(
-    log: &Log,
-    tables: &Tables,
-    lane: &Lane,
-    of: GroupQueue<'_>,
-    zero_if_none: bool,
-) -> Result<i64, BrokerError> {
-    let GroupQueue { group, topic, queue_id } = of;
-    let queue = log.queue(topic, queue_id);
-    let is_new = zero_if_none && tables.offsets().committed_offset(group, topic, queue_id).is_none();
-    // Until the other replica groups have said who consumes a new topic, any group may be owed all of it.
-    let may_be_owed = is_new && is_unseeded(tables, topic);
-    let first_is_recent =
-        match queue.clone().filter(|queue| is_new && !may_be_owed && queue.min().0 == 0 && queue.max().0 > 0) {
-            Some(queue) => {
-                let store = Arc::clone(&log.store);
-                lane.run(move || store.is_recent(&queue, QueueOffset(0))).await
-            }
-            // Whatever has been stored since is recent.
-            None => true,
-        };
-    let view = tables.topic_directory.get(topic);
-    // A group owes all its retries. In other topics, a queue whose first message is in the bucket is not young.
-    let min = |queue: &ConsumeQueue| if is_retry_topic(topic) { log.store.oldest(queue) } else { queue.min() };
-    let facts = QueueFacts {
-        topic_exists: view.is_some_and(|topic| topic.has_queue(queue_id) || queue.is_some()),
-        min: queue.as_ref().map_or(0, |queue| min(queue).0 as i64),
-        max: queue.as_ref().map_or(0, |queue| queue.max().0 as i64),
-        first_is_recent,
-    };
-    let offsets = tables.offsets();
-    if offsets.committed_offset(group, topic, queue_id).is_none() && !offsets.knows_who_is_new() {
-        // Whoever took this for "none" would begin at its start policy (OTH-6).
-        return Err(BrokerError::NotSyncedYet);
-    }
-    let missing = if zero_if_none { BrokerError::OffsetNotFound } else { BrokerError::OffsetNotFoundNotZero };
-    offsets.query(group, (topic, queue_id), zero_if_none, facts).ok_or(missing)
-}
-
-/// Whether the group's members look for their first offset by a time. They do that only if they are told of no offset.
-pub(crate) fn is_searched_by_time(
-    log: &Log,
-    tables: &Tables,
-    GroupQueue { group, topic, queue_id }: GroupQueue<'_>,
-) -> bool {
-    !is_retry_topic(topic)
-        && max(log, topic, queue_id).0 > 0
-        && tables.clients().consumers.begins_by_time(group)
-        && !is_unseeded(tables, topic)
-}
-
-fn is_unseeded(tables: &Tables, topic: &str) -> bool {
-    let is_noted = tables.offsets().committed_offset(UNSEEDED_GROUP, topic, 0).is_some();
-    is_noted || tables.neighbours.exist() && tables.topics().unseeded().contains(topic)
 }
 
 /// Commits an offset for the client on `connection`, and says whether it counted. It is saved with the next periodic save.
@@ -97,6 +37,8 @@ pub(crate) fn commit(
     check(tables, group, topic, (queue_id, max), offset)?;
     let queue = QueueKey::new(topic, queue_id);
     let (client, holder) = tables.committer(group, &queue, connection);
+    let view = tables.group_directory.get(group);
+    view.iter().for_each(|view| tables.note_use(view));
     // Java's last commit can come behind its unregistration. Unlike a tool's, it must not undo the acks of receivers.
     let is_parting = client.is_none() && tables.clients().consumers.has_left_to_receivers(group, connection, topic);
     match &client {
@@ -111,6 +53,9 @@ pub(crate) fn commit(
     let mut effects = Vec::new();
     let commit = {
         let mut offsets = tables.offsets();
+        if view.is_some_and(|view| view.outlived(topic).is_some()) && tables.is_master() {
+            offsets.begin_anew(group, &queue, &mut effects);
+        }
         // A first offset at the queue's beginning skips nothing and undoes nothing, so a lock does not fence it off. `broker replace`
         // sets it, and an orderly consumer may be there sooner.
         let is_seed =

@@ -29,6 +29,9 @@ const PAGES_MAX: usize = 1_024;
 
 /// A table that comes in pages.
 pub trait Paged: DeserializeOwned {
+    /// A field that the request has to set, for a part of the table that others do not get.
+    const FLAG: Option<&'static str> = None;
+
     /// Adds the page that comes behind what is there.
     fn append(&mut self, page: Self);
 }
@@ -90,7 +93,8 @@ pub struct Pages<T> {
 impl<T: Paged> Pages<T> {
     /// The table that the request `code` hands over, in pages of about `bytes`.
     pub fn new(code: i32, bytes: usize) -> Pages<T> {
-        Pages::of(Command::request(code), bytes)
+        let request = T::FLAG.into_iter().fold(Command::request(code), |request, flag| request.with(flag, "true"));
+        Pages::of(request, bytes)
     }
 
     /// The same for a request with fields of its own.

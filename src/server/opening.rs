@@ -17,9 +17,9 @@ use crate::broker::offsets::{lower_to_ends, Lowered};
 use crate::broker::topics::{deduplication_ms, TopicTable};
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{Canary, Env};
+use crate::proto::body::group_history::StoredGroups;
 use crate::proto::body::{
-    ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, SubscriptionGroupWrapper, TopicConfig,
-    TopicConfigSerializeWrapper,
+    ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, TopicConfig, TopicConfigSerializeWrapper,
 };
 use crate::proto::message::system::TRANS_CONSUMER_GROUP;
 use crate::proto::PhysicalOffset;
@@ -32,7 +32,7 @@ use crate::store::{paths, segment_size, Opened};
 /// The config files, each with what it holds.
 pub(super) struct ConfigFiles {
     pub topics: (Saved, TopicConfigSerializeWrapper),
-    pub groups: (Saved, SubscriptionGroupWrapper),
+    pub groups: (Saved, StoredGroups),
     pub offsets: (Saved, ConsumerOffsetSerializeWrapper),
     pub delays: (Saved, DelayOffsetSerializeWrapper),
     pub locks: (Saved, QueueLocks),
@@ -147,7 +147,10 @@ impl ConfigFiles {
     fn load(env: &Env, config: &BrokerConfig) -> Result<ConfigFiles> {
         let root = Path::new(&config.store_path_root_dir);
         let topics = Saved::open_journaled::<TopicTable>(env, root)?;
-        let groups = Saved::open_journaled::<GroupTable>(env, root)?;
+        let mut groups = Saved::open_journaled::<GroupTable>(env, root)?;
+        if env.canary(Canary::YoungStartNotSaved) {
+            groups.1.history_table.clear();
+        }
         let offsets = Saved::open(env, root)?;
         let delays = Saved::open(env, root)?;
         let (locks_file, locks) = Saved::open(env, root)?;

@@ -170,7 +170,7 @@ impl Run {
             delays: delayed::restored(&store, config, files.delays.1, &mut effects),
             topics: TopicTable::new(topic_rules(config), &boot_options(config), files.topics.1, wall, &mut effects)
                 .with_role(role.clone()),
-            groups: GroupTable::new(group_rules(config), files.groups.1, wall, &mut effects).with_role(role.clone()),
+            groups: GroupTable::load(group_rules(config), files.groups.1, wall, &mut effects).with_role(role.clone()),
             offsets: OffsetTable::load(files.offsets.1, config.consumer_offset_update_version_step, config.offsets_max)
                 .with_canaries(env.canaries())
                 .with_role(role.clone()),

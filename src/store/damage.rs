@@ -64,6 +64,11 @@ impl Store {
         wanted.map(|(at, _)| PhysicalOffset(*at)).collect()
     }
 
+    /// How many damaged records of the log readers pass over, because nobody had them.
+    pub(crate) fn lost_records(&self) -> usize {
+        self.damage.records().range(self.log.min()..).filter(|(_, state)| **state != State::Wanted).count()
+    }
+
     /// Nobody has the record at `at`: readers go on behind it.
     pub fn give_up_record(&self, at: PhysicalOffset) {
         let now = self.monotonic();

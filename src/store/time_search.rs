@@ -17,6 +17,26 @@ pub enum Boundary {
 }
 
 impl Store {
+    /// The first message that was stored after `time`, or that lies at or behind `log_end`; the maximum if there is none.
+    pub(crate) fn first_after(
+        &self,
+        queue: &ConsumeQueue,
+        time: Millis,
+        log_end: u64,
+    ) -> Result<QueueOffset, StoreError> {
+        let (min, max) = (queue.min().0, queue.max().0);
+        let probe = |number| {
+            let Some(stored) = self.store_time(queue, QueueOffset(number))? else { return Ok(Probe::Hole) };
+            let is_behind = || matches!(queue.entry(&self.files, number), Ok(Some(it)) if it.physical.0 >= log_end);
+            Ok(if stored > time || is_behind() { Probe::Reached } else { Probe::Before })
+        };
+        // Looking at the last message first spares a quiet queue the search through old segments.
+        if min == max || matches!(probe(max - 1)?, Probe::Before) {
+            return Ok(QueueOffset(max));
+        }
+        first_reached(min, max, probe).map(QueueOffset)
+    }
+
     /// The offset that belongs to a time: always between the queue's minimum and maximum. A binary search that reads
     /// one record per step; store times never fall along a queue.
     pub fn offset_by_time(

@@ -9,6 +9,7 @@ mod messages;
 mod metadata;
 mod roles;
 mod settings;
+mod group_starts;
 mod silent_loss;
 mod storage;
 mod tools;

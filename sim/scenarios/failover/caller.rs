@@ -60,6 +60,12 @@ impl Caller {
         self.insist_until(command, |answer| answer.code == response::SUCCESS).await
     }
 
+    /// The same at any replica group.
+    pub async fn insist_at(&self, broker: usize, command: Command) -> Result<Command, Violation> {
+        let mut follower = self.stage.follower(self.node, broker).with_retry(RETRY);
+        follower.call_until(command, |answer| answer.code == response::SUCCESS).await
+    }
+
     pub async fn insist_until(&self, command: Command, is_final: fn(&Command) -> bool) -> Result<Command, Violation> {
         self.stage.follower(self.node, 0).with_retry(RETRY).call_until(command, is_final).await
     }

@@ -27,6 +27,7 @@ pub(crate) mod service_address;
 mod sets;
 mod settings;
 mod stale_routes;
+mod starts;
 pub(crate) mod teams;
 mod waiting;
 mod voter;
@@ -70,6 +71,7 @@ pub const SUBJECT: Subject = Subject {
         (owed::SILENT_GROUP, 2),
         (consumers::NEW_GROUP, 4),
         (consumers::RESUMED, 4),
+        (starts::STARTS, 2),
         (missing_group::MISSING_GROUP, 1),
         (order::ORDER, 2),
         (presets::TABLES, 160),
@@ -99,6 +101,7 @@ pub const SUBJECT: Subject = Subject {
 
 /// The marks that only these scenarios reach.
 pub const MARKS: &[&str] = &[
+    "a group came late to a replica group that had messages for it",
     "health warned of a stopped balancer",
     "another master was elected",
     "sends went on at the successor of a stuck master",

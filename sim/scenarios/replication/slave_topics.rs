@@ -143,7 +143,9 @@ async fn insist(cluster: &Cluster, command: Command) -> Verdict {
     let world = &cluster.world;
     let address = format!("{}:{BROKER_PORT}", world.ip(cluster.brokers[0]));
     let deadline = world.now() + PATIENCE;
-    while Remote::new(world.env(cluster.admin), address.as_str()).call(command.clone(), LIMIT).await.is_err() {
+    let call = async || Remote::new(world.env(cluster.admin), address.as_str()).call(command.clone(), LIMIT).await;
+    // A topic is not created while an earlier request still deletes it.
+    while !call().await.is_ok_and(|answer| answer.code != response::SYSTEM_BUSY) {
         if world.now() > deadline {
             return Err(Violation::new("a broker starts", "it does not answer"));
         }

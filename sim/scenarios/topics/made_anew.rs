@@ -28,7 +28,7 @@ pub const OUTLIVED: Scenario = Scenario {
         |draft| _ = draft.flush(&[FlushDiskType::SyncFlush]),
     )
 }
-.reaches("a member pulled with the offset of a deleted topic");
+.reaches("a group that outlived its topic began anew");
 
 pub const UNSAVED: Scenario = Scenario {
     play: |world, plan| unsaved(world, plan).boxed_local(),
@@ -57,8 +57,7 @@ async fn outlived(world: World, plan: Arc<Plan>) -> Verdict {
     for _ in 0..ROUNDS {
         cluster.ask(0, requests::make_topic(TOPIC, 1)).await?;
         let count = random.between(1, 12);
-        // docs/limits.md: after a restart, the broker knows a stale offset only by its lying beyond the queue's end.
-        let is_restarted = count < member.offset && random.chance(400);
+        let is_restarted = random.chance(400);
         if is_restarted {
             restart(&cluster).await?;
             member.remote = connect(&cluster);

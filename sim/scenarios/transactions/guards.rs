@@ -208,7 +208,8 @@ impl Script {
     }
 
     async fn prepare_as(&mut self, message: u64, immunity_s: Option<u64>) -> Result<Prepared, Violation> {
-        let half = half(message, 1, immunity_s, &mut self.random);
+        // A retry has the same body.
+        let half = half(message, 1, immunity_s, &mut Stream::new(message, "half"));
         let answer = self.expect("a half message", half, SUCCESS).await?;
         prepared(message, &answer).ok_or_else(|| Violation::new(REFUSED, format!("SEND_OK for {message} has no id")))
     }

@@ -11,6 +11,7 @@ pub(crate) mod log_repair;
 pub(crate) mod members;
 pub(crate) mod route_lookup;
 pub(crate) mod metadata_flusher;
+pub(crate) mod other_starts;
 pub(crate) mod pop_journal;
 pub(crate) mod promotion_record;
 pub(crate) mod registration;

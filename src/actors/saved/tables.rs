@@ -1,17 +1,13 @@
 //! How topics and subscription groups are written to their journals.
 
-use std::collections::BTreeMap;
-
 use anyhow::Result;
-use serde::{Deserialize, Serialize};
 
 use super::journal::Journaled;
 use crate::broker::groups::GroupTable;
 use crate::broker::topics::TopicTable;
 use crate::env::Canary;
-use crate::proto::body::{
-    from_slice, to_vec, DataVersion, SubscriptionGroupConfig, SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
-};
+use crate::proto::body::group_history::StoredGroups;
+use crate::proto::body::{from_slice, to_vec, DataVersion, TopicConfigSerializeWrapper};
 use crate::store::config_journal::Change;
 
 impl Journaled for TopicTable {
@@ -55,15 +51,8 @@ impl Journaled for TopicTable {
     }
 }
 
-/// One group in the journal: its entries in both tables of `subscriptionGroup.json`.
-#[derive(Deserialize, Serialize)]
-struct GroupEntry {
-    config: SubscriptionGroupConfig,
-    forbidden: BTreeMap<String, i32>,
-}
-
 impl Journaled for GroupTable {
-    type Content = SubscriptionGroupWrapper;
+    type Content = StoredGroups;
 
     const JOURNAL_FROM: usize = 256;
     const FORGETS: Canary = Canary::GroupChangesForgotten;
@@ -81,27 +70,19 @@ impl Journaled for GroupTable {
     }
 
     fn content(&self) -> Box<dyn FnOnce() -> Self::Content + Send> {
-        let table = self.snapshot();
+        let table = self.stored();
         Box::new(|| table)
     }
 
     fn encode_changes(&self, seen: u64) -> Option<Vec<Change>> {
-        let entry = |name: &str| {
-            let group = self.get(name)?;
-            Some(to_vec(&GroupEntry { config: group.config().clone(), forbidden: group.forbidden().clone() }))
-        };
+        let entry = |name: &str| Some(to_vec(&self.get(name)?.entry()));
         Some(self.recent_changes().since(seen)?.into_iter().map(|name| (name.to_string(), entry(name))).collect())
     }
 
     fn replay(content: &mut Self::Content, (name, entry): Change) -> Result<()> {
-        content.subscription_group_table.remove(&name);
-        content.forbidden_table.remove(&name);
+        content.remove(&name);
         if let Some(entry) = entry {
-            let GroupEntry { config, forbidden } = from_slice(&entry)?;
-            if !forbidden.is_empty() {
-                content.forbidden_table.insert(name.clone(), forbidden);
-            }
-            content.subscription_group_table.insert(name, config);
+            content.insert(from_slice(&entry)?);
         }
         Ok(())
     }

@@ -43,7 +43,7 @@ pub use log::store_failure;
 pub(crate) use log::{sent_lately, Log};
 pub(crate) use long_polls::LongPolls;
 pub(crate) use nameservers::NameServers;
-pub(crate) use neighbours::{Neighbours, NeighboursMessage, RoundWaiter};
+pub(crate) use neighbours::{Elsewhere, Neighbours, NeighboursMessage, RoundWaiter};
 pub(crate) use node::{as_written, Node, NodeArguments, Protection};
 pub(crate) use peers::{BackCheck, Displacement, FrontEnd, Peers};
 pub use queue_cache::{QueueCache, QueueHandles};

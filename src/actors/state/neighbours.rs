@@ -1,14 +1,36 @@
 //! The mailbox of the `NeighboursActor`, which keeps a master consistent with the cluster's other replica groups.
 
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use tokio::sync::{oneshot, OwnedSemaphorePermit, Semaphore};
 
+use super::lock;
 use crate::actors::address::Address;
+use crate::env::Millis;
+use crate::proto::body::group_history::GroupStart;
 
 /// How many requests may wait for a round. Further ones go on without waiting.
 const WAITERS_MAX: usize = 1024;
+/// The most pairs of group and topic for which an [`Elsewhere`] is kept.
+const KEPT_MAX: usize = 64;
+
+/// What the other masters that responded in time know of a consumer group in a topic.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Elsewhere {
+    /// The earliest one. Its `log_end` is of another log.
+    pub start: Option<GroupStart>,
+    pub has_offsets: bool,
+}
+
+struct Kept {
+    group: String,
+    topic: String,
+    found: Elsewhere,
+    /// Monotonic.
+    until: Millis,
+}
 
 /// Messages of the `NeighboursActor`. The permits bound its mailbox.
 pub(crate) enum NeighboursMessage {
@@ -37,6 +59,8 @@ pub(crate) struct Neighbours {
     wake_permit: Arc<Semaphore>,
     waiter_permits: Arc<Semaphore>,
     exist: Arc<AtomicBool>,
+    /// The newest first.
+    kept: Arc<Mutex<VecDeque<Kept>>>,
 }
 
 impl Default for Neighbours {
@@ -46,6 +70,7 @@ impl Default for Neighbours {
             wake_permit: Arc::new(Semaphore::new(1)),
             waiter_permits: Arc::new(Semaphore::new(WAITERS_MAX)),
             exist: Arc::default(),
+            kept: Arc::default(),
         }
     }
 }
@@ -74,6 +99,16 @@ impl Neighbours {
     /// Whether the cluster had other replica groups when this master last asked a NameServer.
     pub(crate) fn exist(&self) -> bool {
         self.exist.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn keep_start(&self, (group, topic): (&str, &str), found: Elsewhere, until: Millis) {
+        let mut kept = lock(&self.kept);
+        kept.push_front(Kept { group: group.to_owned(), topic: topic.to_owned(), found, until });
+        kept.truncate(KEPT_MAX);
+    }
+
+    pub(crate) fn kept_start(&self, of: (&str, &str), now: Millis) -> Option<Elsewhere> {
+        lock(&self.kept).iter().find(|it| (&*it.group, &*it.topic) == of && now < it.until).map(|it| it.found)
     }
 
     pub(crate) fn set_exist(&self, exist: bool) {

@@ -16,7 +16,7 @@ use crate::broker::modes::ModeTable;
 use crate::broker::offsets::losses::Losses;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::pop::Ledger;
-use crate::broker::send::unconfirmed::UnconfirmedSends;
+use crate::broker::send::counts::SendCounts;
 use crate::broker::table_copy::TableMarks;
 use crate::broker::topics::{TopicTable, TopicView};
 use crate::broker::BrokerError;
@@ -50,7 +50,8 @@ pub(crate) struct Tables {
     resets: AtomicU64,
     /// Locked before `offsets`.
     pub(super) losses: Mutex<Losses>,
-    unconfirmed_sends: Mutex<UnconfirmedSends>,
+    unconfirmed_sends: Mutex<SendCounts>,
+    refused_one_way_sends: Mutex<SendCounts>,
     /// The samples for the console's charts.
     pub(super) last_hour: Mutex<LastHour>,
     pub(super) node: Arc<Node>,
@@ -84,6 +85,7 @@ impl Tables {
             resets: AtomicU64::new(0),
             losses: Mutex::default(),
             unconfirmed_sends: Mutex::default(),
+            refused_one_way_sends: Mutex::default(),
             last_hour: Mutex::default(),
             topic_directory: Arc::clone(topics.directory()),
             group_directory: Arc::clone(groups.directory()),
@@ -261,7 +263,32 @@ impl Tables {
         self.resets.fetch_add(1, Ordering::AcqRel);
     }
 
-    pub(crate) fn unconfirmed_sends(&self) -> MutexGuard<'_, UnconfirmedSends> {
+    /// A consumer uses the group.
+    #[inline]
+    pub(crate) fn note_use(&self, group: &GroupView) {
+        if group.note_use(self.node.wall()) && self.is_master() {
+            let mut effects = Vec::new();
+            self.groups().end_idleness(group.name(), &mut effects);
+            self.submit(effects);
+        }
+    }
+
+    /// Finds the groups that have become idle, and the starts that have outlasted their topics for long enough.
+    pub(crate) fn scan_groups(&self) {
+        let wall = self.node.wall();
+        let mut effects = Vec::new();
+        let mut groups = self.groups();
+        groups.find_idle(wall, |group| self.clients().consumers.has_members(group), &mut effects);
+        groups.expire_starts(wall, |group, topic| self.offsets().offsets(group, topic).next().is_some(), &mut effects);
+        effects.dedup();
+        self.submit(effects);
+    }
+
+    pub(crate) fn refused_one_way_sends(&self) -> MutexGuard<'_, SendCounts> {
+        lock(&self.refused_one_way_sends)
+    }
+
+    pub(crate) fn unconfirmed_sends(&self) -> MutexGuard<'_, SendCounts> {
         lock(&self.unconfirmed_sends)
     }
 

@@ -10,9 +10,12 @@ use serde_json::{json, Map, Value};
 use super::checks::{check_attributes, check_range, refusal, stored_value, wrong};
 use super::inventory::Group;
 use crate::admin::groups::change::{refuse_system_group, RETRY_QUEUES_MAX};
+use crate::admin::messages::place::From;
+use crate::admin::text::{zoned_text, When, Zone};
 use crate::admin::topics::change::Permission;
 use crate::admin::topics::message_type;
 use crate::broker::attributes::{SETTABLE_GROUP_ATTRIBUTES, SETTABLE_TOPIC_ATTRIBUTES};
+use crate::broker::groups::start::{self, StartPolicy};
 use crate::broker::topics::QUEUES_MAX;
 use crate::proto::body::group::{
     CustomizedRetryPolicy, ExponentialRetryPolicy, GroupRetryPolicy, GroupRetryPolicyType,
@@ -187,6 +190,7 @@ pub struct GroupEntry {
     consume: bool,
     broadcast: bool,
     from_min: bool,
+    start: Option<String>,
     orderly: bool,
     notify: bool,
     read_from: i64,
@@ -226,8 +230,14 @@ impl Entry for GroupEntry {
                 (Vec::new(), Some(Backoff { initial_ms: initial, max_ms: max, multiplier }))
             }
         };
+        let mut attributes = config.attributes.clone();
+        let start = attributes.remove(start::ATTRIBUTE).map(|stored| match stored.parse() {
+            Ok(StartPolicy::Time(time)) => zoned_text(time, Zone::UTC),
+            _ => stored,
+        });
         GroupEntry {
             name: name.to_owned(),
+            start,
             retries: config.retry_max_times,
             retry_queues: config.retry_queue_nums,
             consume: config.consume_enable,
@@ -241,7 +251,7 @@ impl Entry for GroupEntry {
             retry_waits_ms,
             retry_backoff,
             forbidden_topics: forbidden.clone(),
-            attributes: config.attributes.clone(),
+            attributes,
             brokers: Vec::new(),
         }
     }
@@ -266,12 +276,15 @@ impl Entry for GroupEntry {
         check_range("readSlowlyFrom", self.read_slowly_from, i64::MAX)?;
         check_range("consumeTimeoutMinutes", self.consume_timeout_minutes, i64::MAX)?;
         check_attributes(&SETTABLE_GROUP_ATTRIBUTES, old.map(|old| &old.config.attributes), &self.attributes)?;
-        let old = match old {
+        let mut old = match old {
             Some(old) => old.config.clone(),
             None => validate_group(&self.name).map(|()| SubscriptionGroupConfig::new(&self.name))?,
         };
+        old.attributes.remove(start::ATTRIBUTE);
+        let mut attributes = merged(old.attributes, &self.attributes, prunes);
+        attributes.extend(self.start_policy()?.map(|policy| (start::ATTRIBUTE.to_owned(), policy.to_string())));
         let config = SubscriptionGroupConfig {
-            attributes: merged(old.attributes, &self.attributes, prunes),
+            attributes,
             retry_max_times: self.retries,
             retry_queue_nums: self.retry_queues,
             consume_enable: self.consume,
@@ -290,6 +303,22 @@ impl Entry for GroupEntry {
 }
 
 impl GroupEntry {
+    /// A time has to mean the same at every run, and on every machine.
+    fn start_policy(&self) -> Result<Option<StartPolicy>> {
+        Ok(match self.start.as_deref().map(str::parse) {
+            None => None,
+            Some(Ok(From::Begin)) => Some(StartPolicy::Begin),
+            Some(Ok(From::End)) => Some(StartPolicy::End),
+            Some(Ok(From::Time(When::At(time)))) if time.0 > 0 => Some(StartPolicy::Time(time)),
+            Some(_) => {
+                return Err(wrong(
+                    "start",
+                    "write `begin`, `end`, or a time with its zone, such as `2026-11-30T12:30:00Z`",
+                ))
+            }
+        })
+    }
+
     fn retry_policy(&self) -> Result<GroupRetryPolicy> {
         if let Some(backoff) = self.retry_backoff {
             check_range("initialMs", backoff.initial_ms, i64::MAX)?;

@@ -7,10 +7,13 @@ use clap::{ArgAction, Args};
 
 use super::options::{attribute_change, retry_policy, AttributeChange};
 use crate::admin::each_broker::only_master;
-use crate::admin::text::{count, words};
+use crate::admin::messages::place::From;
+use crate::admin::text::{count, words, zoned_text, Zone};
 use crate::admin::topics::lite::is_parent;
 use crate::admin::{note, Cluster, Failure};
+use crate::broker::groups::start::{self, StartPolicy};
 use crate::broker::{attributes, lite};
+use crate::env::Millis;
 use crate::proto::body::{BrokerData, GroupRetryPolicy, SubscriptionGroupConfig};
 use crate::proto::marks::{Edit, Row};
 use crate::proto::message::system::is_system_group;
@@ -24,7 +27,7 @@ pub struct CreateGroup {
     #[command(flatten)]
     pub settings: GroupSettings,
     /// Make it a lite group, which consumes lite topics of this parent topic, each in order
-    #[arg(long, value_name = "TOPIC")]
+    #[arg(long, value_name = "TOPIC", conflicts_with = "start")]
     pub lite: Option<String>,
     /// Give the lite group all lite topics of its parent, without subscriptions
     #[arg(long, requires = "lite")]
@@ -82,12 +85,31 @@ pub struct GroupSettings {
     /// `{"type":"CUSTOMIZED","customizedRetryPolicy":{"next":[1000,5000]}}`
     #[arg(long, value_name = "JSON", value_parser = retry_policy)]
     pub retry_policy: Option<GroupRetryPolicy>,
+    /// Where the group begins in each topic that it has not consumed yet: `begin`, `end`, or a time: `2h` (ago),
+    /// `2026-11-30 12:30`. It overrides the consumers' own setting
+    #[arg(long, value_name = "PLACE", allow_hyphen_values = true, value_parser = start_place)]
+    pub start: Option<From>,
     /// Set a group attribute, such as `lite.sub.client.quota=5000`; repeatable. `--attribute=-KEY` removes one
     #[arg(long = "attribute", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = attribute_change)]
     pub attributes: Vec<AttributeChange>,
 }
 
 impl GroupSettings {
+    /// Turns `--start` into its attribute, so that every broker gets the same time.
+    fn resolve_start(&mut self, cluster: &Cluster) -> Result<(), Failure> {
+        let policy = match self.start.take() {
+            None => return Ok(()),
+            Some(From::Begin) => StartPolicy::Begin,
+            Some(From::End) => StartPolicy::End,
+            Some(From::Offset(_)) => {
+                return Err(Failure::usage("`--start` takes `begin`, `end` or a time, not an offset"))
+            }
+            Some(From::Time(when)) => start_at(cluster.time(when)?, cluster.now()).map_err(Failure::usage)?,
+        };
+        self.attributes.push(AttributeChange { key: start::ATTRIBUTE.to_owned(), value: Some(policy.to_string()) });
+        Ok(())
+    }
+
     /// Changes what is named.
     fn apply(&self, config: &mut SubscriptionGroupConfig) {
         fn set<T: Copy>(field: &mut T, named: Option<T>) {
@@ -133,8 +155,22 @@ impl CreateGroup {
     }
 }
 
-pub async fn create(cluster: Cluster, args: CreateGroup) -> Result<()> {
+fn start_place(text: &str) -> Result<From, String> {
+    text.parse().map_err(|error: String| error.replace("`end`, an offset", "`end`"))
+}
+
+/// A group gets all that is sent after it has subscribed, so a later time would be ignored.
+fn start_at(time: Millis, now: Millis) -> Result<StartPolicy, String> {
+    match time {
+        _ if time > now => Err(format!("the start {} is in the future", zoned_text(time, Zone::LOCAL))),
+        Millis(..=0) => Ok(StartPolicy::Begin),
+        _ => Ok(StartPolicy::Time(time)),
+    }
+}
+
+pub async fn create(cluster: Cluster, mut args: CreateGroup) -> Result<()> {
     refuse_system_group(&args.group)?;
+    args.settings.resolve_start(&cluster)?;
     if !args.replace {
         refuse_existing(&cluster, &args).await?;
     }
@@ -186,8 +222,10 @@ async fn warn_unless_parent(cluster: &Cluster, topic: &str) {
     }
 }
 
-pub async fn update(cluster: Cluster, args: UpdateGroup) -> Result<()> {
+pub async fn update(cluster: Cluster, mut args: UpdateGroup) -> Result<()> {
     refuse_system_group(&args.group)?;
+    let sets_start = args.settings.start.is_some();
+    args.settings.resolve_start(&cluster)?;
     if args.settings == GroupSettings::default() {
         let failure = Failure::usage("no change was requested");
         return Err(failure
@@ -210,6 +248,9 @@ pub async fn update(cluster: Cluster, args: UpdateGroup) -> Result<()> {
         return Err(cluster.no_group(&args.group).await.into());
     }
     note!(cluster, "updated group {} on {}", args.group, count(changed, "broker"));
+    if sets_start {
+        note!(cluster, "note: the start counts only in topics that the group has not begun; `metaq group reset` moves it in the others");
+    }
     Ok(())
 }
 

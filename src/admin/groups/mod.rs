@@ -2,6 +2,7 @@
 
 pub mod change;
 pub mod explain;
+pub mod idle;
 pub mod lag;
 pub mod mode;
 mod options;
@@ -15,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use clap::Args;
 
+use crate::admin::text::span;
 use crate::admin::{record, Cluster};
 use crate::broker::lite::LiteGroup;
 use crate::proto::body::reports::{GroupReport, GroupSummary, QueueProgress};
@@ -103,6 +105,9 @@ record! {
     /// Messages that they finish in a second.
     consumed_per_second: f64, "CONSUMED/S";
     lag: i64, "LAG";
+    /// Since any master last saw a consumer of it. Null while members are connected, or if a broker does not say.
+    idle_ms: Option<i64>, "";
+    idle: Option<String>, "IDLE";
 }
 
 pub async fn list(cluster: Cluster, args: ListGroups) -> Result<Vec<Group>> {
@@ -117,8 +122,11 @@ pub async fn list(cluster: Cluster, args: ListGroups) -> Result<Vec<Group>> {
     }
     let row = |(group, parts): (String, Vec<GroupSummary>)| {
         let members = parts.iter().flat_map(|part| &part.members).collect::<BTreeSet<_>>().len();
+        let idle_ms = parts.iter().map(|part| part.idle_ms).min().flatten().filter(|_| members == 0);
         Group {
             members,
+            idle_ms,
+            idle: idle_ms.map(|ms| span(ms.max(1000))),
             model: (members > 0).then(|| model(parts.iter().any(|part| part.is_broadcasting))),
             topics: own_topics(&group, parts.iter().flat_map(|part| &part.topics)),
             per_second: parts.iter().fold(0.0, |sum, part| sum + part.per_second),

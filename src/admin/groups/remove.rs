@@ -26,6 +26,12 @@ use crate::proto::remoting::response;
 pub struct DeleteGroup {
     /// Consumer group
     pub group: String,
+    #[command(flatten)]
+    pub scope: DeletionScope,
+}
+
+#[derive(Clone, Copy, Debug, Args)]
+pub struct DeletionScope {
     /// Keep the consumer offsets for a later group of this name
     #[arg(long)]
     pub keep_offsets: bool,
@@ -35,7 +41,7 @@ pub struct DeleteGroup {
 }
 
 /// The topics of a group's retries, dead letters and their marks.
-fn own_topics(group: &str) -> [String; 3] {
+pub(super) fn own_topics(group: &str) -> [String; 3] {
     [retry_topic(group), dlq_topic(group), marks_topic(group)]
 }
 
@@ -68,11 +74,11 @@ async fn delete_own_topics(cluster: &Cluster, group: &str, known: &[String]) -> 
 async fn delete_with_topics(cluster: &Cluster, args: &DeleteGroup, known: &[String]) -> Result<()> {
     let group = &args.group;
     cluster.check_change(own_topics(group).map(|topic| (Row::Topic(topic), Edit::Delete)).into()).await?;
-    let line = words!("group delete {} --with-topics", group) + &flag("keep-offsets", args.keep_offsets);
+    let line = words!("group delete {} --with-topics", group) + &flag("keep-offsets", args.scope.keep_offsets);
     let delete = async |progress: &Progress| {
         let mut outcome = delete_own_topics(cluster, group, known).await;
         if outcome.is_ok() {
-            outcome = delete_everywhere(cluster, std::slice::from_ref(group), !args.keep_offsets).await;
+            outcome = delete_everywhere(cluster, std::slice::from_ref(group), !args.scope.keep_offsets).await;
         }
         if outcome.is_err() && !known_own_topics(cluster, group).await.is_ok_and(|left| left == known) {
             progress.step_done();
@@ -111,7 +117,7 @@ pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<
     let changes = match settings(&cluster, &args.group).await {
         Ok(_) => lag_of(&cluster, &args.group, None).await?.queues,
         Err(error) => {
-            let may_be_repeat = args.with_topics && failure::kind(&error) == Kind::NotFound;
+            let may_be_repeat = args.scope.with_topics && failure::kind(&error) == Kind::NotFound;
             if !(may_be_repeat && cluster.stored_note(&deletion_subject(&args.group)).await.is_some()) {
                 return Err(error);
             }
@@ -120,9 +126,9 @@ pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<
     };
     let members = members_of(&cluster, &args.group).await?;
     let members_count = members.len();
-    let topics = if args.with_topics { known_own_topics(&cluster, &args.group).await? } else { Vec::new() };
+    let topics = if args.scope.with_topics { known_own_topics(&cluster, &args.group).await? } else { Vec::new() };
     let also: String = topics.iter().map(|topic| format!(" and topic {topic}")).collect();
-    let offsets = if args.keep_offsets { "" } else { " with its offsets" };
+    let offsets = if args.scope.keep_offsets { "" } else { " with its offsets" };
     let connected = if members_count > 0 {
         format!("; connected members: {members_count} ({})", named(members))
     } else {
@@ -130,9 +136,9 @@ pub async fn delete(mut cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<
     };
     let what = format!("delete group {}{offsets}{also}{}{}{connected}", args.group, cluster.place(), cluster.context());
     Ok(Plan::new(what, changes, async move {
-        match args.with_topics {
+        match args.scope.with_topics {
             true => delete_with_topics(&cluster, &args, &topics).await?,
-            false => delete_everywhere(&cluster, std::slice::from_ref(&args.group), !args.keep_offsets).await?,
+            false => delete_everywhere(&cluster, std::slice::from_ref(&args.group), !args.scope.keep_offsets).await?,
         }
         note!(cluster, "deleted group {}{also}{}", args.group, cluster.place());
         if members_count > 0 {

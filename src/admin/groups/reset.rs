@@ -7,6 +7,7 @@ use clap::Args;
 
 use super::settings;
 use super::undo::{last_move, name_line};
+use crate::admin::failure::{self, Kind};
 use crate::admin::messages::place::{From, Place};
 use crate::admin::messages::range::{ends, named, require_all_queues, Range};
 use crate::admin::text::{count, flag, option, span, words};
@@ -70,7 +71,7 @@ record! {
 
 pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueReset>, Vec<QueueReset>>> {
     require_all_queues(&cluster, &args.topic).await?;
-    settings(&cluster, &args.group).await?;
+    settings(&cluster, &args.group).await.map_err(|error| hint_at_creation(&cluster, &args.group, error))?;
     let brokers = cluster.route(&args.topic).await?.broker_datas;
     let mut queues = cluster.admin.queues(&args.topic).await?;
     if let Some(wanted) = &args.queue {
@@ -143,6 +144,18 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
         cluster.closing_hint("see its lag with", &words!("group lag {}", group));
         Ok(changes)
     }))
+}
+
+/// Who resets a group that is not there may want to place it before its first start.
+fn hint_at_creation(cluster: &Cluster, group: &str, error: anyhow::Error) -> anyhow::Error {
+    let is_missing = failure::kind(&error) == Kind::NotFound;
+    match error.downcast::<Failure>() {
+        Ok(failure) if is_missing => {
+            let create = cluster.command(&words!("group create {} --start end", group));
+            failure.hint(format!("to choose where a new group begins, run {create}")).into()
+        }
+        other => other.map_or_else(|error| error, Into::into),
+    }
 }
 
 /// The replica groups of these names. It fails if one has no master, so that no offset is moved then.

@@ -12,6 +12,7 @@ use crate::admin::messages::range::Range;
 use crate::admin::Cluster;
 use crate::broker::transaction::{named_by_op, transaction_of, TransactionId};
 use crate::client::{Error, MessageQueue, Received};
+use crate::proto::message::record::body_crc;
 use crate::proto::message::system;
 
 /// About what is kept of each transaction that is looked at, and of each decision.
@@ -48,14 +49,13 @@ pub async fn scan(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Resu
     // Without a broker nobody can say that all are decided.
     cluster.admin.brokers().await?;
     cluster.name_lost_brokers().await;
-    let open = undecided(cluster, &wanted).await?;
-    let ids: BTreeSet<_> = open.iter().filter_map(|message| transaction_of(&message.properties)).collect();
+    let (ids, open): (BTreeSet<_>, Vec<_>) = undecided(cluster, &wanted).await?.into_iter().unzip();
     let mut given_up = Vec::new();
     let mut bytes = 0;
     let mut merge = read(cluster, system::TRANS_CHECK_MAX_TIME_TOPIC, false).await?;
     while let Some(mut message) = merge.next().await? {
         // One that was put into work again is open.
-        if wanted(&message) && transaction_of(&message.properties).is_some_and(|id| !ids.contains(&id)) {
+        if wanted(&message) && id_of(&message).is_some_and(|id| !ids.contains(&id)) {
             message.body = Vec::new();
             bytes += weight(&message);
             cluster.limits.check(bytes)?;
@@ -70,6 +70,10 @@ pub async fn scan(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Resu
     Ok(open.chain(given_up.into_iter().map(|message| Open { message, state: State::GivenUp })).collect())
 }
 
+fn id_of(message: &Received) -> Option<TransactionId> {
+    Some(transaction_of(&message.properties)?.with_body(body_crc(&message.body)))
+}
+
 /// What the halves of one transaction say so far.
 enum Fate {
     /// The newest half.
@@ -79,13 +83,13 @@ enum Fate {
 }
 
 /// The halves that stand for open transactions: of those of one transaction the newest, unless an op names one of them.
-async fn undecided(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Result<Vec<Received>> {
+async fn undecided(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Result<Vec<(TransactionId, Received)>> {
     let mut halves = read(cluster, system::TRANS_HALF_TOPIC, true).await?;
     let decisions = decisions(cluster).await?;
     let mut fates = BTreeMap::<(String, TransactionId), Fate>::new();
     let mut bytes = 0;
     while let Some(mut half) = halves.next().await? {
-        let Some(id) = transaction_of(&half.properties).filter(|_| wanted(&half)) else { continue };
+        let Some(id) = id_of(&half).filter(|_| wanted(&half)) else { continue };
         let key = (half.queue.broker_name.clone(), id);
         let own = decisions.get(&key.0).and_then(|decisions| decisions.get(&half.offset)).copied();
         let earlier = match fates.remove(&key) {
@@ -104,9 +108,9 @@ async fn undecided(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Res
         fates.insert(key, fate);
         cluster.limits.check(bytes + fates.len() * ENTRY_BYTES)?;
     }
-    let open = |fate| if let Fate::Open(half) = fate { Some(*half) } else { None };
-    let mut newest: Vec<_> = fates.into_values().filter_map(open).collect();
-    newest.sort_by_key(|half| (Arc::clone(&half.queue), half.offset));
+    let open = |((_, id), fate)| if let Fate::Open(half) = fate { Some((id, *half)) } else { None };
+    let mut newest: Vec<_> = fates.into_iter().filter_map(open).collect();
+    newest.sort_by_key(|(_, half)| (Arc::clone(&half.queue), half.offset));
     Ok(newest)
 }
 

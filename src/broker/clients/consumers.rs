@@ -10,6 +10,7 @@ mod mixed;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::broker::groups::start::Wish;
 use crate::broker::{ConnectionId, Effect, Report};
 use crate::env::Millis;
 use crate::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};
@@ -338,7 +339,11 @@ impl ConsumerGroups {
 
     /// The client id that a connection has in a group, if it is a member.
     pub fn client_of(&self, group: &str, connection: ConnectionId) -> Option<&Arc<str>> {
-        Some(&self.groups.get(group)?.members.get(&connection)?.client)
+        Some(&self.member_over(group, connection)?.client)
+    }
+
+    pub(crate) fn member_over(&self, group: &str, connection: ConnectionId) -> Option<&Member> {
+        self.groups.get(group)?.members.get(&connection)
     }
 
     /// The connection of a member, the newest with subscriptions if it has several, and a direct one before a relayed one.
@@ -388,6 +393,20 @@ impl ConsumerGroups {
     /// Whether the group's last heartbeat had CONSUME_FROM_TIMESTAMP.
     pub(crate) fn begins_by_time(&self, group: &str) -> bool {
         self.groups.get(group).is_some_and(|group| group.consume_from_where == ConsumeFromWhere::ConsumeFromTimestamp)
+    }
+
+    /// Where a remoting member that subscribes to the topic wants to begin. A gRPC client's endpoint begins its group.
+    pub(crate) fn wish(&self, group: &str, topic: &str) -> Option<Wish> {
+        let group = self.groups.get(group)?;
+        group.members.values().filter(|member| !member.is_grpc).find_map(|member| {
+            let version = member.subscriptions.get(topic)?.data.sub_version;
+            let model = if member.broadcasts { MessageModel::Broadcasting } else { MessageModel::Clustering };
+            Some(Wish::of(model, member.consume_type, group.consume_from_where, version))
+        })
+    }
+
+    pub(crate) fn has_members(&self, group: &str) -> bool {
+        self.groups.contains_key(group)
     }
 
     /// The groups with members, by name.

@@ -1,15 +1,19 @@
 //! The table of consumer groups and their settings (`subscriptionGroup.json`).
 
+mod idle;
 mod member;
+pub(crate) mod start;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::env::Millis;
+use crate::proto::body::group_history::{GroupEntry, GroupHistory, StoredGroups};
 use crate::proto::body::{permission, DataVersion, SubscriptionGroupConfig, SubscriptionGroupWrapper};
 use crate::proto::message::{names, system};
 use crate::proto::pages::page_of;
 
+use self::idle::LastUse;
 use super::attributes::{alter, SETTABLE_GROUP_ATTRIBUTES};
 use super::changes::Changes;
 use super::directory::Directory;
@@ -24,6 +28,10 @@ pub struct GroupView {
     config: SubscriptionGroupConfig,
     /// Topics the group may not read.
     forbidden: BTreeMap<String, i32>,
+    history: GroupHistory,
+    /// One of its starts has outlasted a topic.
+    has_deleted_topic: bool,
+    last_use: LastUse,
 }
 
 impl GroupView {
@@ -82,6 +90,10 @@ impl GroupView {
         &self.forbidden
     }
 
+    pub(crate) fn entry(&self) -> GroupEntry {
+        GroupEntry { config: self.config.clone(), forbidden: self.forbidden.clone(), history: self.history.clone() }
+    }
+
     /// It may not read that topic.
     pub fn is_read_forbidden(&self, topic: &str) -> bool {
         self.forbidden.get(topic).is_some_and(|bits| bits & permission::READ != 0)
@@ -102,6 +114,8 @@ pub struct GroupRules {
 pub struct GroupTable {
     rules: GroupRules,
     groups: BTreeMap<Arc<str>, Arc<GroupView>>,
+    /// The starts of all groups.
+    start_count: usize,
     version: DataVersion,
     directory: Arc<Directory<GroupView>>,
     changes: u64,
@@ -115,22 +129,24 @@ pub struct GroupTable {
 impl GroupTable {
     /// The groups of the file, and those every broker has.
     pub fn new(rules: GroupRules, loaded: SubscriptionGroupWrapper, wall: Millis, out: &mut Vec<Effect>) -> GroupTable {
-        let SubscriptionGroupWrapper { data_version, subscription_group_table, mut forbidden_table } = loaded;
+        GroupTable::load(rules, loaded.into(), wall, out)
+    }
+
+    /// The same with their histories.
+    pub(crate) fn load(rules: GroupRules, loaded: StoredGroups, wall: Millis, out: &mut Vec<Effect>) -> GroupTable {
         let mut table = GroupTable {
             rules,
             groups: BTreeMap::new(),
-            version: data_version,
+            start_count: 0,
+            version: loaded.data_version,
             directory: Arc::default(),
             changes: 0,
             recent: Changes::default(),
             followed: None,
             role: Role::master(),
         };
-        for (name, config) in subscription_group_table {
-            let forbidden = forbidden_table.remove(&name).unwrap_or_default();
-            if !name.is_empty() {
-                table.put(SubscriptionGroupConfig { group_name: name, ..config }, forbidden);
-            }
+        for entry in loaded.into_entries() {
+            table.put_entry(entry);
         }
         let missing: Vec<&str> =
             system::BOOT_GROUPS.into_iter().filter(|group| !table.groups.contains_key(*group)).collect();
@@ -212,6 +228,9 @@ impl GroupTable {
                     .map_err(|error| BrokerError::GroupConfig { what: error.to_string() })?;
             let config = SubscriptionGroupConfig { attributes, ..config };
             super::lite::check_attributes(&config)?;
+            if current.is_none_or(|found| found.config.attributes != config.attributes) {
+                start::check_policy(&config, wall)?;
+            }
             if current.is_none_or(|found| found.config != config) {
                 new.push(config);
             }
@@ -293,15 +312,13 @@ impl GroupTable {
     /// Takes over the groups of a slave's master; `anew` if another process tells than the last time, see
     /// [`metadata_sync`](super::metadata_sync). Returns the groups that are gone.
     pub fn follow(&mut self, master: SubscriptionGroupWrapper, anew: bool, out: &mut Vec<Effect>) -> Vec<Arc<str>> {
-        let SubscriptionGroupWrapper { data_version, subscription_group_table, mut forbidden_table } = master;
-        let mut new = Table::new();
-        for (name, config) in subscription_group_table {
-            let forbidden = forbidden_table.remove(&name).unwrap_or_default();
-            if !name.is_empty() {
-                let view = view(SubscriptionGroupConfig { group_name: name, ..config }, forbidden);
-                new.insert(view.name.clone(), Arc::new(view));
-            }
-        }
+        self.follow_stored(master.into(), anew, out)
+    }
+
+    /// The same with their histories.
+    pub(crate) fn follow_stored(&mut self, master: StoredGroups, anew: bool, out: &mut Vec<Effect>) -> Vec<Arc<str>> {
+        let data_version = master.data_version;
+        let new = Table::from_iter(master.into_entries().map(view).map(|view| (view.name.clone(), Arc::new(view))));
         let before = self.followed.take().filter(|_| !anew);
         let taken = take_over((&self.groups, &self.version), before.as_ref(), (&new, &data_version));
         let changed = !taken.put.is_empty() || !taken.remove.is_empty();
@@ -320,22 +337,24 @@ impl GroupTable {
         taken.remove
     }
 
-    /// Table and version of one moment: for `subscriptionGroup.json` and GET_ALL_SUBSCRIPTIONGROUP_CONFIG.
+    /// Table and version of one moment: for GET_ALL_SUBSCRIPTIONGROUP_CONFIG.
     pub fn snapshot(&self) -> SubscriptionGroupWrapper {
-        let forbidden = self.groups.iter().filter(|(_, group)| !group.forbidden.is_empty());
-        SubscriptionGroupWrapper {
-            data_version: self.version,
-            forbidden_table: forbidden.map(|(name, group)| (name.to_string(), group.forbidden.clone())).collect(),
-            subscription_group_table: self
-                .groups
-                .iter()
-                .map(|(name, group)| (name.to_string(), group.config.clone()))
-                .collect(),
-        }
+        self.stored().without_history()
     }
 
-    /// A part of that, with the key it ends with unless it is the last one; see [`pages`](crate::proto::pages).
+    /// The same with the histories: for `subscriptionGroup.json`.
+    pub(crate) fn stored(&self) -> StoredGroups {
+        self.stored_of(self.groups.values())
+    }
+
+    /// A part of the snapshot, with the key it ends with unless it is the last one; see [`pages`](crate::proto::pages).
     pub fn page(&self, after: Option<&str>, bytes: usize) -> (SubscriptionGroupWrapper, Option<String>) {
+        let (page, next) = self.stored_page(after, bytes);
+        (page.without_history(), next)
+    }
+
+    /// The same with the histories.
+    pub(crate) fn stored_page(&self, after: Option<&str>, bytes: usize) -> (StoredGroups, Option<String>) {
         self.page_from(&self.groups, after, bytes)
     }
 
@@ -348,39 +367,63 @@ impl GroupTable {
         declared.map(|(name, group)| (name.clone(), group.clone())).collect()
     }
 
-    /// [`GroupTable::page`] of some of the groups.
+    /// [`GroupTable::stored_page`] of some of the groups.
     pub(crate) fn page_from(
         &self,
         groups: &Table<GroupView>,
         after: Option<&str>,
         bytes: usize,
-    ) -> (SubscriptionGroupWrapper, Option<String>) {
-        // Each entry has its name up to three times, and the names and values of its members.
+    ) -> (StoredGroups, Option<String>) {
+        // Each entry has its name up to four times, and the names and values of its members.
         let (page, next) = page_of(groups, (after, bytes), |group| {
-            2 * group.config.group_name.len()
+            3 * group.config.group_name.len()
                 + group.forbidden.keys().map(|topic| topic.len() + 16).sum::<usize>()
+                + group.starts().map(|(topic, _)| topic.len() + 150).sum::<usize>()
                 + 400
         });
-        let forbidden = page.iter().filter(|(_, group)| !group.forbidden.is_empty());
-        let forbidden_table = forbidden.map(|(name, group)| (name.to_string(), group.forbidden.clone())).collect();
-        let page = page.into_iter().map(|(name, group)| (name.to_string(), group.config.clone()));
-        let subscription_group_table = page.collect();
-        (SubscriptionGroupWrapper { data_version: self.version, forbidden_table, subscription_group_table }, next)
+        (self.stored_of(page.into_iter().map(|(_, group)| group)), next)
     }
 
+    fn stored_of<'a>(&self, groups: impl Iterator<Item = &'a Arc<GroupView>>) -> StoredGroups {
+        let mut stored = StoredGroups { data_version: self.version, ..StoredGroups::default() };
+        groups.for_each(|group| stored.insert(group.entry()));
+        stored
+    }
+
+    /// The version stays, since it is that of the settings.
+    fn change_history(&mut self, group: &str, out: &mut Vec<Effect>, change: impl FnOnce(&mut GroupHistory)) {
+        let Some(old) = self.groups.get(group).filter(|_| self.role.takes_writes()) else { return };
+        let mut entry = old.entry();
+        change(&mut entry.history);
+        if entry.history != old.history {
+            self.put_entry(entry);
+            self.changes += 1;
+            out.push(Effect::PersistGroups);
+        }
+    }
+
+    /// The group keeps its history.
     fn put(&mut self, config: SubscriptionGroupConfig, forbidden: BTreeMap<String, i32>) -> Arc<GroupView> {
-        self.publish(Arc::new(view(config, forbidden)))
+        let history = self.groups.get(config.group_name.as_str()).map(|old| old.history.clone()).unwrap_or_default();
+        self.put_entry(GroupEntry { config, forbidden, history })
+    }
+
+    fn put_entry(&mut self, entry: GroupEntry) -> Arc<GroupView> {
+        let last_use = self.groups.get(entry.config.group_name.as_str()).map(|old| old.last_use.clone());
+        self.publish(Arc::new(GroupView { last_use: last_use.unwrap_or_default(), ..view(entry) }))
     }
 
     fn publish(&mut self, view: Arc<GroupView>) -> Arc<GroupView> {
-        self.groups.insert(view.name.clone(), view.clone());
+        self.start_count += view.history.starts.len();
+        self.start_count -=
+            self.groups.insert(view.name.clone(), view.clone()).map_or(0, |old| old.history.starts.len());
         self.directory.publish(view.name.clone(), view.clone());
         self.recent.add(view.name.clone(), self.groups.len());
         view
     }
 
     fn withdraw(&mut self, name: &str) {
-        self.groups.remove(name);
+        self.start_count -= self.groups.remove(name).map_or(0, |old| old.history.starts.len());
         self.directory.withdraw(name);
         self.recent.add(name.into(), self.groups.len());
     }
@@ -395,8 +438,10 @@ impl GroupTable {
     }
 }
 
-fn view(config: SubscriptionGroupConfig, forbidden: BTreeMap<String, i32>) -> GroupView {
-    GroupView { name: config.group_name.as_str().into(), config, forbidden }
+fn view(GroupEntry { config, forbidden, history }: GroupEntry) -> GroupView {
+    let name = config.group_name.as_str().into();
+    let has_deleted_topic = history.starts.values().any(|start| start.deletion.is_some());
+    GroupView { name, config, forbidden, history, has_deleted_topic, last_use: LastUse::default() }
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 //!
 //! While a replica group does not respond, the unseeded topics are saved in the offset table, where the next master finds
 //! them. That entry may come too late. So a master's first pass also seeds all *young* queues: those whose first message is
-//! so recent that any group would start there anyway.
+//! so recent that any group would start there anyway. In the other queues it applies the starts that it has missed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -3,15 +3,14 @@
 //! One table, changed by one call at a time, so two first commits of a new group cannot replace each other (OFF-5).
 //! Written to `consumerOffset.json` every few seconds when dirty; what a crash loses of it is consumed again.
 
+mod first;
 mod follow;
 mod hand_over;
 pub(crate) mod losses;
-mod outlived;
 mod pace;
 mod position;
 mod reset;
 mod snapshot;
-pub(crate) mod start;
 #[cfg(test)]
 mod tests;
 
@@ -27,10 +26,11 @@ use super::role::Role;
 use super::topics::TopicView;
 use super::{BrokerError, Effect, QueueKey, Report};
 
+use first::Passed;
+pub(crate) use first::{Choice, Remedy};
 use follow::Following;
 pub use follow::Teller;
 pub(crate) use hand_over::HandOver;
-use outlived::Outlived;
 pub(crate) use pace::{Activity, Pace, PACE_WINDOW_MS};
 use position::Position;
 pub use position::{Commit, Who, RESET_GUARD_MS};
@@ -54,7 +54,9 @@ pub struct OffsetTable {
     last_rewind: u64,
     /// A queue has gone from POP to pulling. Until then, pulls do not look for a [`HandOver`].
     has_handed_over: bool,
-    outlived: Outlived,
+    /// A member has had a [`Choice`]. Until then, pulls and commits do not look for one.
+    has_left_choices: bool,
+    passed: Passed,
     role: Role,
     following: Following,
 }
@@ -109,7 +111,8 @@ impl OffsetTable {
             changes: 0,
             last_rewind: 0,
             has_handed_over: false,
-            outlived: Outlived::new(),
+            has_left_choices: false,
+            passed: Passed::new(),
             role: Role::master(),
             following: Following::default(),
         }
@@ -146,8 +149,8 @@ impl OffsetTable {
         now: Millis,
         out: &mut Vec<Effect>,
     ) -> Commit {
-        if self.has_outlived(group, queue, by) {
-            return Commit::Resetting;
+        if let Some(owed_from) = self.check_choice(group, queue, by, offset, now) {
+            self.reset(group, queue, owed_from, out);
         }
         let by = if self.canaries.has(Canary::LateCommitCounts) { Who::Other } else { by };
         let holder = holder.filter(|_| !self.canaries.has(Canary::FencingOff));
@@ -165,8 +168,8 @@ impl OffsetTable {
     /// pull brought is committed and the puller is the queue's owner from now on.
     pub fn pull(&mut self, step: PullStep<'_>, now: Millis, out: &mut Vec<Effect>) -> Option<i64> {
         let PullStep { group, topic, queue_id, holder, .. } = step;
-        if self.has_outlived(group, (topic, queue_id), step.by) {
-            self.move_outlived(&step, out);
+        if let Some(owed_from) = self.check_choice(group, (topic, queue_id), step.by, step.from, now) {
+            return Some(owed_from);
         }
         let holder = holder.filter(|_| !self.canaries.has(Canary::FencingOff));
         let keep = self.keeps_until(now);
@@ -244,34 +247,11 @@ impl OffsetTable {
         groups.extend(self.groups_of(topic).cloned());
         for (group, queue_id) in groups.iter().flat_map(|group| added.clone().map(move |id| (group, id))) {
             crate::sometimes!("a group was owed an added queue from its beginning");
-            self.seed(group, &QueueKey::new(Arc::clone(topic), queue_id), out);
+            self.begin_at(group, &QueueKey::new(Arc::clone(topic), queue_id), 0, out);
         }
         if !groups.is_empty() && !out.contains(&Effect::PersistOffsets) {
             out.push(Effect::PersistOffsets);
         }
-    }
-
-    /// The group begins at the start of this queue, unless it has an offset there.
-    pub(crate) fn seed(&mut self, group: &str, queue: &QueueKey, out: &mut Vec<Effect>) {
-        self.begin_at(group, queue, 0, out);
-    }
-
-    /// The group begins at `offset`, unless it has an offset in this queue.
-    pub(crate) fn begin_at(&mut self, group: &str, queue: &QueueKey, offset: i64, out: &mut Vec<Effect>) {
-        if !self.may_begin(group, queue) {
-            return;
-        }
-        // A group that has read an earlier queue of this name began before any message of this one.
-        let offset = if self.outlived.contains_key(&(group.into(), queue.clone())) { 0 } else { offset };
-        if let Some(position) = self.position(group, (&queue.topic, queue.queue_id), out) {
-            position.begin_at(offset);
-            self.updated();
-        }
-    }
-
-    /// Whether [`OffsetTable::begin_at`] would have an effect. Half of the table is left for the offsets that clients commit.
-    pub(crate) fn may_begin(&self, group: &str, queue: &QueueKey) -> bool {
-        self.count < self.limit / 2 && self.committed_offset(group, &queue.topic, queue.queue_id).is_none()
     }
 
     /// Whether the group has only the offsets that it began with in a topic.
@@ -298,7 +278,7 @@ impl OffsetTable {
 
     /// The queue goes back to receivers.
     pub(crate) fn take_hand_over(&mut self, group: &str, queue: &QueueKey) -> Option<HandOver> {
-        self.groups.get_mut(group)?.get_mut(&queue.topic)?.get_mut(&queue.queue_id)?.take_hand_over()
+        self.get_mut(group, (&queue.topic, queue.queue_id))?.take_hand_over()
     }
 
     /// The offsets that a member's pull at `from` may read, if receivers of its group have acknowledged some.
@@ -374,7 +354,6 @@ impl OffsetTable {
 
     /// The same for several, in one pass over the table.
     pub(crate) fn remove_topics(&mut self, deleted: &BTreeSet<&str>) {
-        self.note_outlived(deleted);
         self.groups.retain(|_, topics| {
             topics.retain(|topic, _| !deleted.contains(&**topic));
             !topics.is_empty()
@@ -433,6 +412,10 @@ impl OffsetTable {
         self.groups.get(group)?.get(topic)?.get(&queue_id)
     }
 
+    fn get_mut(&mut self, group: &str, (topic, queue_id): (&str, i32)) -> Option<&mut Position> {
+        self.groups.get_mut(group)?.get_mut(topic)?.get_mut(&queue_id)
+    }
+
     fn position(
         &mut self,
         group: &str,
@@ -449,7 +432,7 @@ impl OffsetTable {
             topics.entry(topic.into()).or_default().insert(queue_id, Position::default());
             self.count += 1;
         }
-        self.groups.get_mut(group)?.get_mut(topic)?.get_mut(&queue_id)
+        self.get_mut(group, (topic, queue_id))
     }
 
     /// Clients commit every few seconds, and with every pull, also where they stand still.
@@ -491,6 +474,7 @@ impl OffsetTable {
     }
 
     fn recount(&mut self) {
+        self.passed.retain(|(group, topic), _| self.groups.get(group).is_some_and(|topics| topics.contains_key(topic)));
         self.count = self.groups.values().flat_map(BTreeMap::values).map(BTreeMap::len).sum();
         self.updated();
     }

@@ -101,8 +101,9 @@ impl Activity {
         self.pace.note(committed, now);
     }
 
-    pub(super) fn member(&self) -> &Arc<str> {
-        &self.member
+    /// Whether this member has pulled or committed since it joined.
+    pub(super) fn is_of(&self, member: &str, joined: Millis) -> bool {
+        *self.member == *member && self.seen_at >= joined
     }
 
     pub(crate) fn owner(&self, now: Millis) -> Option<&Arc<str>> {

@@ -13,6 +13,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use super::first::Choice;
 use super::{Activity, HandOver};
 use crate::env::{debug_invariant, Millis};
 
@@ -84,6 +85,8 @@ pub(super) struct Position {
     is_untouched: bool,
     /// Until a commit has passed it, or a member seeks to an earlier offset.
     hand_over: Option<Box<HandOver>>,
+    /// Until a member's first pull or commit.
+    pub choice: Option<Box<Choice>>,
 }
 
 #[derive(Debug)]

@@ -25,6 +25,28 @@ fn facts(min: i64, max: i64) -> QueueFacts {
     QueueFacts { topic_exists: true, min, max, first_is_recent: true }
 }
 
+#[test]
+fn what_a_group_passes_over_without_a_reset_is_counted_for_a_day() {
+    let mut table = OffsetTable::new(1, 100);
+    let (queue, member) = (QueueKey::new("T", 0), Arc::from("a"));
+    let choice = Choice { owed_from: 2, remedy: Remedy::Count };
+    table.leave_choice("chooses", &queue, (&member, Millis(0)), Some(choice), &mut Vec::new());
+    table.commit("chooses", ("T", 0), 5, (Who::Member(&member), None), Millis(0), &mut Vec::new());
+
+    for group in ["untouched", "consumes"] {
+        table.begin_at(group, &queue, 6, &mut Vec::new());
+    }
+    table.commit("consumes", ("T", 0), 7, (Who::Member(&member), None), Millis(0), &mut Vec::new());
+    for group in ["untouched", "consumes"] {
+        table.begin_earlier(group, &queue, 2..6, Millis(0));
+    }
+
+    let groups = ["chooses", "untouched", "consumes"];
+    assert_eq!(groups.map(|group| table.committed_offset(group, "T", 0)), [Some(5), Some(2), Some(7)]);
+    let passed = |now| groups.map(|group| table.passed_over(group, Millis(now)).into_values().sum::<i64>());
+    assert_eq!([passed(86_399_999), passed(86_400_000)], [[3, 0, 4], [0; 3]]);
+}
+
 /// OFF-5: first commits of a new group for two queues at once: one was lost. All orders of the four commits.
 #[test]
 fn off_5_first_commits_do_not_replace_each_other() {

@@ -5,11 +5,11 @@
 //! created, if [`super::topics`] allows), then [`SendRules::plan`] or [`SendRules::plan_batch`], and encodes the record
 //! from the plan. The property text is never rebuilt: the plan tells which names to set or drop.
 
+pub(crate) mod counts;
 mod plan;
 mod scan;
 #[cfg(test)]
 mod tests;
-pub(crate) mod unconfirmed;
 
 use std::net::SocketAddr;
 
@@ -117,6 +117,20 @@ impl SendRules {
         random: u64,
         wall: impl FnOnce() -> Millis,
     ) -> Result<SendPlan<'a>, BrokerError> {
+        self.plan_for("", request, topic, retry, random, wall)
+    }
+
+    /// The same for a producer of a known group.
+    #[inline]
+    pub(crate) fn plan_for<'a>(
+        &self,
+        producer_group: &str,
+        request: &SendRequest<'a>,
+        topic: &TopicView,
+        retry: Option<RetryFacts<'_>>,
+        random: u64,
+        wall: impl FnOnce() -> Millis,
+    ) -> Result<SendPlan<'a>, BrokerError> {
         let mut queue_id = self.check_topic(request, topic, random)?;
         let found = Found::scan(request.properties);
         let dead_letter = self.is_dead_letter(request, retry)?;
@@ -130,7 +144,8 @@ impl SendRules {
         if topic.is_compaction() && found.keys.is_none() {
             return Err(BrokerError::Unstorable { what: "a compacted topic needs KEYS" });
         }
-        let half = self.is_half(request, &found)?;
+        let is_forwarded = found.transaction && is_forwarded(request.properties, producer_group);
+        let half = !is_forwarded && self.is_half(request, &found)?;
         self.check_body(request.body)?;
         self.check_properties(request.properties)?;
         let mut plan = SendPlan {
@@ -313,6 +328,13 @@ impl SendRules {
             out_ms: None,
         });
     }
+}
+
+/// Whether a consumer sends a committed message on. That keeps the marks of its transaction, but no producer would decide it again.
+#[cold]
+fn is_forwarded(text: &str, producer_group: &str) -> bool {
+    let is_of_other_group = properties::find(text, properties::PRODUCER_GROUP).is_some_and(|it| it != producer_group);
+    !producer_group.is_empty() && is_of_other_group && properties::find(text, properties::REAL_TOPIC).is_some()
 }
 
 /// Refuses a half message that asks to stay open for longer than the log keeps it, which is `reserved_hours`.

@@ -21,8 +21,19 @@ pub struct TransactionId {
     pub group: Arc<str>,
     /// The message's UNIQ_KEY.
     pub key: Box<str>,
-    /// The message's real topic.
+    /// The message's real topic. A broker adds `@` and the checksum of the body.
     pub topic: Box<str>,
+}
+
+impl TransactionId {
+    /// Clients keep the UNIQ_KEY of a message object that is sent again with another body. That is another transaction.
+    pub(crate) fn with_body(self, body_crc: u32) -> TransactionId {
+        TransactionId { topic: format!("{}@{body_crc:x}", self.topic).into(), ..self }
+    }
+
+    pub(crate) fn real_topic(&self) -> &str {
+        self.topic.split_once('@').map_or(&self.topic, |(topic, _)| topic)
+    }
 }
 
 /// The location of a half message or an op record.

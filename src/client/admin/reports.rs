@@ -56,6 +56,7 @@ impl Admin {
                 lag: progress.iter().flat_map(|topic| &topic.queues).map(QueueProgress::lag).sum(),
                 per_second: progress.iter().map(|topic| topic.per_second).sum(),
                 finished_per_second: None,
+                idle_ms: None,
                 group,
             })
         };

@@ -19,7 +19,6 @@ use crate::access::{Actions, Need};
 use crate::actors::state::lock;
 use crate::env::{spawn, Millis};
 use crate::net::Charge;
-use crate::ops::group_start::{begin, Subscribed};
 use crate::proto::grpc::Status;
 use crate::proto::remoting::requests::{QueryConsumerOffset, SUBSCRIBED_AT, SUBSCRIBED_MS_AGO};
 use crate::proto::remoting::{request, response, Command};
@@ -148,7 +147,7 @@ async fn begin_at(
     let backend = &by.client.backend;
     let Place::There(master) = place else {
         let lane = backend.log.cold_reads.lane(None);
-        return Ok(begin(backend.reader(), &lane, &[Subscribed { group, topic, version: at.0 }]).await?);
+        return Ok(backend.starts().begin(&lane, group, topic, at.0).await?);
     };
     let header = QueryConsumerOffset {
         consumer_group: group.into(),

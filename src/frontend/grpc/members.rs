@@ -113,11 +113,11 @@ fn heartbeat_of(client: &Client) -> HeartbeatData {
 }
 
 async fn register(client: &Client) -> Result<(), Status> {
-    let Backend { node, tables, peers, .. } = &*client.backend;
+    let backend = &client.backend;
     let connection =
         Connection { id: client.id, peer: client.peer, language: client.language, version: version::CURRENT };
     client.beat.notify_one();
-    groups::heartbeat(node, tables, peers, (connection, Protocol::Grpc), &heartbeat_of(client)).await?;
+    groups::heartbeat(backend.starts(), &backend.peers, (connection, Protocol::Grpc), &heartbeat_of(client)).await?;
     Ok(())
 }
 

@@ -1,20 +1,23 @@
-//! Gives the consumer groups that consume a topic at other brokers the offset 0 in its new queues here (INV-CL-4).
+//! Gives the consumer groups that consume a topic at other brokers their first offsets in its queues here (INV-CL-4).
 
 use std::sync::Arc;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 
 use super::survey::{self, master_of, table_at};
 use super::Parts;
+use crate::actors::broker::other_starts::clock_shift_of;
 use crate::actors::state::Tables;
+use crate::broker::groups::start::shifted;
 use crate::broker::neighbours::late_queues::{consumers, LateQueues, Queues, Reason};
 use crate::broker::{Effect, QueueKey};
-use crate::env::{offload, Canary};
+use crate::env::Canary;
+use crate::ops::group_start::Starts;
+use crate::proto::body::group_history::{Readers, StoredGroups};
 use crate::proto::body::ConsumerOffsetSerializeWrapper;
 use crate::proto::message::system::UNSEEDED_GROUP;
 use crate::proto::remoting::request;
 use crate::proto::roster::Listed;
-use crate::proto::QueueOffset;
 
 /// Seeds the topics that are due. It returns no error, since a replica group that is down is no fault of this broker.
 pub(super) async fn round(rules: &mut LateQueues, parts: &Parts) {
@@ -29,6 +32,9 @@ pub(super) async fn round(rules: &mut LateQueues, parts: &Parts) {
         rules.on_round(table.unseeded(), table.changes(), log_end, node.now())
     };
     let Some(reason) = reason else { return };
+    if rules.is_first_pass() {
+        restore_offsets(parts).await;
+    }
     match seed_from_all(rules, parts).await {
         Ok(()) => {
             tables.topics().on_seeded(rules.topics());
@@ -48,11 +54,29 @@ pub(super) async fn round(rules: &mut LateQueues, parts: &Parts) {
     }
 }
 
+/// A restart or an election may have lost the offsets that follow from a start. Nobody is owed a deleted topic's successor
+/// until a member comes for it.
+async fn restore_offsets(parts @ Parts { log, tables, .. }: &Parts) {
+    let lane = log.cold_reads.lane(None);
+    let groups = Vec::from_iter(tables.groups().iter().cloned());
+    for group in groups {
+        let topics = Vec::from_iter(group.starts().filter(|(_, start)| start.deletion.is_none()).map(|it| it.0));
+        for topic in topics {
+            // After a failure a member gets its offset when it asks.
+            let _ = starts(parts).set_offsets(&lane, group.name(), topic).await;
+        }
+    }
+}
+
+fn starts(Parts { node, log, tables, .. }: &Parts) -> Starts<'_> {
+    Starts { node, log, tables }
+}
+
 /// Saves the unseeded topics as offsets of a system group, which slaves copy. So the next master finds them.
 fn save_unseeded(rules: &LateQueues, tables: &Tables) {
     let mut effects = Vec::new();
     for topic in rules.topics().iter().filter(|topic| tables.topic_directory.get(topic).is_some()) {
-        tables.offsets().seed(UNSEEDED_GROUP, &QueueKey::new(Arc::clone(topic), 0), &mut effects);
+        tables.offsets().begin_at(UNSEEDED_GROUP, &QueueKey::new(Arc::clone(topic), 0), 0, &mut effects);
     }
     effects.push(Effect::PersistOffsets);
     tables.submit(effects);
@@ -77,40 +101,58 @@ async fn seed_from_all(rules: &mut LateQueues, parts: &Parts) -> Result<()> {
     outcome
 }
 
-/// Reads one replica group's offset table, and saves offsets here for its consumer groups.
+/// Reads one replica group's tables, and saves offsets here for its consumer groups.
 async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Result<()> {
-    let Parts { node, tables, .. } = parts;
-    let theirs: ConsumerOffsetSerializeWrapper =
-        table_at(node, master_of(neighbour)?, request::GET_ALL_CONSUMER_OFFSET).await?;
+    let Parts { node, log, tables, .. } = parts;
+    let master = master_of(neighbour)?;
+    // Without their starts, groups are owed only the queues that are new or young.
+    let histories = match rules.is_first_pass() && !node.env.canary(Canary::StartNotAgreed) {
+        true => table_at::<StoredGroups>(node, master, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?.history_table,
+        false => Default::default(),
+    };
+    let theirs: ConsumerOffsetSerializeWrapper = table_at(node, master, request::GET_ALL_CONSUMER_OFFSET).await?;
+    let shift_ms = match histories.values().any(|history| !history.starts.is_empty()) {
+        true => clock_shift_of(node, master).await.with_context(|| format!("{master} does not tell its time"))?,
+        false => 0,
+    };
+    let starts = starts(parts);
+    let lane = log.cold_reads.lane(None);
     let mut effects = Vec::new();
     let mut has_seeded = false;
     for (topic, group) in consumers(neighbour, &theirs) {
         let Some(queues) = rules.queues_to_seed(&topic) else { continue };
         let Some(view) = tables.topic_directory.get(&topic) else { continue };
+        let start = histories.get(&group).and_then(|history| history.starts.get(&topic));
+        let start = start.filter(|start| start.readers == Readers::Told);
+        let start = match (queues, start) {
+            (Queues::Young { log_end }, Some(start)) => {
+                Some(starts.adopt(&lane, (&group, &topic), shifted(*start, shift_ms), log_end).await?)
+            }
+            _ => None,
+        };
         for queue in (0..view.read_queues()).map(|id| QueueKey::new(Arc::clone(view.name()), id)) {
             if tables.offsets().committed_offset(&group, &topic, queue.queue_id).is_some() {
                 continue;
             }
-            let is_due = match queues {
-                Queues::All => true,
-                Queues::Young { log_end } => is_young(parts, &queue, log_end).await,
+            let first = match (queues, &start) {
+                (Queues::All, _) => Some(0),
+                (_, Some(start)) => Some(starts.first_by(&lane, &queue, start).await?),
+                (Queues::Young { log_end }, None) => {
+                    starts.was_young(&lane, log.queue(&topic, queue.queue_id), log_end).await.then_some(0)
+                }
             };
-            // The topic may have been deleted while `is_young` read the disk.
-            if is_due && tables.topic_directory.get(&topic).is_some() {
+            if let Some((start, 1..)) = start.zip(first).filter(|_| tables.group_directory.get(&group).is_none()) {
+                // Without its start, such an offset would stand for a beginning at any earlier time.
+                starts.ensure_group(&group);
+                starts.adopt(&lane, (&group, &topic), start, start.log_end).await?;
+            }
+            if let Some(first) = first {
                 crate::sometimes!("a group got the first offset of a queue that came later");
-                tables.offsets().seed(&group, &queue, &mut effects);
+                starts.set_offset(&group, &queue, first, &mut effects);
                 has_seeded = true;
             }
         }
     }
     effects.extend(has_seeded.then_some(Effect::PersistOffsets));
     Ok(tables.apply(effects).await?)
-}
-
-/// Whether the queue is empty, or its first message was recent when the commit log ended at `log_end`.
-async fn is_young(Parts { node, log, .. }: &Parts, key: &QueueKey, log_end: u64) -> bool {
-    let Some(queue) = log.queue(&key.topic, key.queue_id).filter(|queue| queue.max().0 > 0) else { return true };
-    let store = Arc::clone(&log.store);
-    queue.min().0 == 0
-        && offload(&*node.env.disk, async move { store.was_recent(&queue, QueueOffset(0), log_end) }).await
 }

@@ -16,7 +16,7 @@ use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::frontend::Backend;
 use crate::net::{Answer, Output};
-use crate::ops::send::{Message, ReplyToken, Sends, Sent, Session, Spare, Taken};
+use crate::ops::send::{note_refused_one_way, Message, ReplyToken, Sends, Sent, Session, Spare, Taken};
 use crate::proto::message::ids;
 use crate::proto::remoting::requests::SendHeader;
 use crate::proto::remoting::{response, ExtSink, Head, RawFrame, Response, ResponseFrame};
@@ -62,16 +62,23 @@ pub(super) fn take(
         Ok(Taken::Batched) => {}
         Ok(Taken::Alone(finished)) => {
             let node = Arc::clone(&backend.node);
+            let one_way = reply.oneway.then(|| (Arc::clone(&backend.tables), header.producer_group.to_string()));
             let answer = Box::pin(async move {
                 match finished.await {
                     Ok(finished) => Some(Box::new(move |out: &mut Vec<u8>| {
                         let ids = &mut Vec::new();
                         finished.respond(&node, |reply, settings, sent| write(out, ids, &node, settings, reply, sent));
                     }) as Answer),
-                    Err(error) => reply.answer(send_refusal(&node.settings().send, &error)),
+                    Err(error) => {
+                        one_way.iter().for_each(|(tables, group)| note_refused_one_way(&node, tables, group, &error));
+                        reply.answer(send_refusal(&node.settings().send, &error))
+                    }
                 }
             });
             output.later(connection.run_end.guard(Some(Owed::plain(reply)), answer));
+        }
+        Err(error) if reply.oneway => {
+            note_refused_one_way(&backend.node, &backend.tables, &header.producer_group, &error)
         }
         Err(error) => reply.write(&mut output.bytes, &send_refusal(&backend.node.settings().send, &error)),
     }

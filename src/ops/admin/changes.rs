@@ -97,6 +97,7 @@ pub(crate) async fn delete_topics(node: &Node, tables: &Arc<Tables>, topics: &[&
     let mut effects = Vec::new();
     let topics = BTreeSet::from_iter(topics.iter().copied());
     tables.topics().delete_all(&topics, node.wall(), &mut effects)?;
+    crate::ops::group_start::on_topics_deleted(node, tables, &topics, &mut effects);
     tables.modes().retain(|of, _| !topics.contains(of), &mut effects);
     if node.member().is_some() {
         return delete_when_confirmed(node.env.clone(), Arc::clone(tables), effects).await;
@@ -168,13 +169,15 @@ pub(crate) async fn delete_groups(
     save(node, tables, effects, Effect::PersistGroups).await
 }
 
-/// Drops a group's offsets in one topic.
+/// Drops a group's start and its offsets in one topic.
 pub(crate) async fn forget_offsets(node: &Node, tables: &Tables, group: &str, topic: &str) -> Result<(), BrokerError> {
     only_on_master(node, "its offsets are")?;
     // First, or a ledger would publish its offset again.
     tables.end_ledgers(|ledger| &*ledger.group == group && &*ledger.queue.topic == topic).await?;
+    let mut effects = vec![Effect::PersistOffsets];
+    tables.groups().forget_start(group, topic, &mut effects);
     tables.offsets().remove_topic_of(group, topic);
-    Ok(tables.apply(vec![Effect::PersistOffsets]).await?)
+    Ok(tables.apply(effects).await?)
 }
 
 /// The group, which is created if the settings allow it.

@@ -46,6 +46,9 @@ impl GroupReporter<'_> {
             summary.members = ids.into_iter().collect();
             summary.is_broadcasting = info.message_model == MessageModel::Broadcasting;
         }
+        let view = tables.group_directory.get(group).filter(|_| tables.is_master());
+        summary.idle_ms =
+            view.map(|view| if summary.members.is_empty() { view.idle_ms(node.wall()) as i64 } else { 0 });
         for progress in progress_of(tables, &log.store, group, Wanted::All) {
             summary.lag += progress.queues(&log.store).map(|(queue, _)| queue.lag()).sum::<i64>();
             summary.per_second += node.statistics.get_rate(progress.topic(), group);
@@ -90,6 +93,7 @@ impl GroupReporter<'_> {
             let left = left.map(|left| self.left_topic(group, left, &members)).collect::<Result<Vec<_>, _>>()?;
             report.left_topics = left.into_iter().flatten().collect();
         }
+        report.passed_over = tables.offsets().passed_over(group, node.now());
         report.finishing = self.finishing(group, &all, &members);
         for dead in log.store.queues_of(&names::dlq_topic(group)) {
             report.new_dead_letters += self.arrivals(&dead, LATELY_MS)? as i64;
@@ -217,6 +221,9 @@ impl GroupReporter<'_> {
         let is_pulled =
             |queue: &QueueProgress| tables.offsets().pulled_offset(group, topic.name(), queue.queue).is_some();
         let is_asked_for = queues.iter().any(|queue| queue.is_shared || is_pulled(queue));
+        let is_removed = |queue: &&QueueProgress| queue.queue >= topic.read_queues().max(topic.write_queues());
+        let receives = queues.iter().any(|queue| queue.is_shared);
+        let in_removed_queues = queues.iter().filter(is_removed).filter(|_| !receives).map(QueueProgress::lag).sum();
         let is_untouched = tables.offsets().is_untouched(group, topic.name());
         let lost = tables.losses().of(group, topic.name(), node.now());
         let settings = node.settings();
@@ -239,6 +246,7 @@ impl GroupReporter<'_> {
             deleted_unread: lost,
             without_subscriber: without_subscriber(tables, &log.store, group, topic.name()),
             unreachable: self.unreachable(topic),
+            in_removed_queues,
             queues,
         })
     }

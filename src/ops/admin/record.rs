@@ -1,5 +1,6 @@
 //! Adds a request to the record of changes, by comparing the affected table rows before and after it (INV-TEAM-3).
 
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::pin::pin;
 use std::time::Duration;
@@ -48,6 +49,8 @@ pub(crate) struct Recording<'a> {
     pub command: Option<String>,
     /// Where a reset has moved its group. Consumers may have gone on from there.
     pub targets: Option<Values>,
+    /// By topic: where a group that is moved stood in the queues in which it had no offset.
+    pub unstored: BTreeMap<String, Vec<(i32, i64)>>,
     before: Vec<(Subject, State)>,
 }
 
@@ -59,7 +62,17 @@ impl<'a> Recording<'a> {
         subjects: Vec<Subject>,
     ) -> Recording<'a> {
         let before = subjects.into_iter().map(|subject| (subject.clone(), subject.state(node, tables))).collect();
-        Recording { node, log, tables, caller, request, command: None, targets: None, before }
+        Recording {
+            node,
+            log,
+            tables,
+            caller,
+            request,
+            command: None,
+            targets: None,
+            unstored: BTreeMap::new(),
+            before,
+        }
     }
 
     /// `false` if the record may lack it.
@@ -89,6 +102,12 @@ impl<'a> Recording<'a> {
             }
             None => {
                 old.values.retain(|key, value| new.values.get(key) != Some(value) || new.values.remove(key).is_none())
+            }
+        }
+        if let Subject::Offsets { topic, .. } = subject {
+            let unstored = self.unstored.get(topic).into_iter().flatten();
+            for (queue, offset) in unstored.filter(|(queue, _)| new.values.contains_key(&queue.to_string())) {
+                old.values.entry(queue.to_string()).or_insert_with(|| offset.to_string());
             }
         }
         if old.secrets != new.secrets && !new.secrets.is_empty() {

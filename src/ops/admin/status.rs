@@ -118,11 +118,17 @@ impl Status<'_> {
             }
             health.warnings.extend(self.tables.losses().warning(node.now()));
             if !settings.extra.allow_unconfirmed_sends {
-                health.warnings.extend(self.tables.unconfirmed_sends().warning(node.now()));
+                health.warnings.extend(self.tables.unconfirmed_sends().unconfirmed_warning(node.now()));
             }
         }
         if let Some(fitness) = node.member().map(|member| member.fitness()).filter(|fitness| fitness.is_unfit()) {
             health.warnings.push(format!("{fitness}, so it is the master only while no other member can take over"));
+        }
+        health.warnings.extend(self.tables.refused_one_way_sends().refused_warning(node.now()));
+        if let corrupt @ 1.. = log.store.lost_records() {
+            health.warnings.push(format!(
+                "corrupt records that no other broker has: {corrupt}; consumers pass over them, see its log"
+            ));
         }
         health.warnings.extend(super::usage::warnings(node, self.tables));
         health.warnings.extend(node.env.checked_clock.iter().flat_map(|clock| clock_warnings(clock)));

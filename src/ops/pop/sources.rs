@@ -10,8 +10,9 @@ use crate::broker::offsets::HandOver;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
 use crate::env::Canary;
+use crate::ops::group_start::{Asker, First, Starts};
 use crate::ops::mixed_members::is_pulled;
-use crate::ops::offsets::{self, GroupQueue};
+use crate::ops::offsets;
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{names, system};
 use crate::store::ConsumeQueue;
@@ -76,6 +77,7 @@ impl Sources {
             .get(wanted.group)
             .or_else(|| crate::ops::pull::new_group(node, tables, wanted.group));
         let group = group.ok_or_else(|| BrokerError::PullGroupNotExist { group: wanted.group.to_owned() })?;
+        tables.note_use(&group);
         check_group(&group, wanted.topic)?;
         refuse_lite_group(group.config(), NEEDS_LITE_CONSUMER)?;
 
@@ -185,14 +187,13 @@ impl Sources {
         source: &Source,
         from_first: bool,
     ) -> Result<u64, BrokerError> {
-        let of = GroupQueue { group: self.group.name(), topic: &source.key.topic, queue_id: source.key.queue_id };
-        match offsets::query(pop_context.log, pop_context.tables, lane, of, true).await {
-            Ok(offset) => Ok(offset as u64),
-            Err(BrokerError::OffsetNotFound) if from_first || source.origin != Origin::Topic => {
-                Ok(pop_context.log.store.oldest(&source.queue).0)
-            }
-            Err(BrokerError::OffsetNotFound) => Ok(source.queue.max().0),
-            Err(error) => Err(error),
-        }
+        let PopContext { node, log, tables, .. } = pop_context;
+        let starts = Starts { node, log, tables };
+        Ok(match starts.first(lane, self.group.name(), &source.key, Asker::Other).await? {
+            First::At(offset) => offset as u64,
+            First::Open(_) if from_first || source.origin != Origin::Topic => log.store.oldest(&source.queue).0,
+            First::Open(Some(choice)) => choice.owed_from as u64,
+            First::Open(None) => source.queue.max().0,
+        })
     }
 }

@@ -7,13 +7,14 @@ use crate::actors::state::{Node, Tables};
 use crate::broker::directory::Cache;
 use crate::broker::groups::GroupView;
 use crate::broker::lite::{refuse_lite_group, NEEDS_LITE_CONSUMER};
-use crate::broker::offsets::{PullStep, Who};
+use crate::broker::offsets::{OffsetTable, PullStep, Who};
 use crate::broker::pull::{self, Expressions, PullRequest};
 use crate::broker::topics::TopicView;
-use crate::broker::{BrokerError, QueueKey};
+use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::config::broker::BrokerConfig;
-use crate::env::BuggifySite;
+use crate::env::{BuggifySite, Millis};
 use crate::ops::mixed_members::hand_over_to_puller;
+use crate::proto::body::group_history::{GroupStart, Readers};
 use crate::store::{ConsumeQueue, Portion, ReadLimits};
 
 /// The longest a pull is held, whatever it asks for, in ms.
@@ -86,6 +87,7 @@ impl Pull {
         }
         drop(clients);
 
+        tables.note_use(&group);
         let resets_seen = long_polls.resets_so_far();
         let queue = log.store.queue(topic.name(), request.queue_id as u32);
         let key = QueueKey::new(Arc::clone(topic.name()), request.queue_id);
@@ -96,19 +98,19 @@ impl Pull {
         }
         let mut effects = Vec::new();
         let mut offsets = tables.offsets();
-        let reset = offsets.pull(
-            PullStep {
-                group: request.group,
-                topic: topic.name(),
-                queue_id: request.queue_id,
-                from: wanted.from,
-                commit,
-                by: client.as_ref().map_or(Who::Other, Who::Member),
-                holder: holder.as_deref(),
-            },
-            node.now(),
-            &mut effects,
-        );
+        let step = PullStep {
+            group: request.group,
+            topic: topic.name(),
+            queue_id: request.queue_id,
+            from: wanted.from,
+            commit,
+            by: client.as_ref().map_or(Who::Other, Who::Member),
+            holder: holder.as_deref(),
+        };
+        let reset = match group.outlived(topic.name()).filter(|_| tables.is_master()) {
+            None => offsets.pull(step, node.now(), &mut effects),
+            Some(start) => pull_outlived(&mut offsets, start, step, node.now(), &mut effects),
+        };
         let owed = offsets.owed_from(request.group, &key, wanted.from).filter(|_| client.is_some());
         drop(offsets);
         tables.submit(effects);
@@ -172,6 +174,26 @@ impl PullParameters<'_> {
             },
         }
     }
+}
+
+/// [`OffsetTable::pull`] for a group whose members may hold offsets from a deleted topic of this name (INV-OFF-5).
+#[cold]
+fn pull_outlived(
+    offsets: &mut OffsetTable,
+    start: GroupStart,
+    step: PullStep<'_>,
+    now: Millis,
+    out: &mut Vec<Effect>,
+) -> Option<i64> {
+    let queue = QueueKey::new(Arc::clone(step.topic), step.queue_id);
+    if start.readers != Readers::Broadcasting {
+        offsets.begin_anew(step.group, &queue, out);
+        return offsets.pull(step, now, out);
+    }
+    // An offset under the group's own name would never move, and count as lag.
+    let group = format!("{}@broadcast", step.group);
+    offsets.begin_anew(&group, &queue, out);
+    offsets.pull(PullStep { group: &group, commit: None, ..step }, now, out).or_else(|| offsets.pull(step, now, out))
 }
 
 /// Whether the pull may come from a running member that has only just connected again, after an election or a restart.

@@ -151,7 +151,7 @@ impl<R: ReplyToken> SendBatch<R> {
         let node = writer.node;
         let request = &message.request;
         let random = if request.queue_id < 0 { node.env.rng.next_u64() } else { 0 };
-        let plan = settings.send.plan(request, topic, retry, random, || node.wall())?;
+        let plan = settings.send.plan_for(message.producer_group, request, topic, retry, random, || node.wall())?;
         if let Target::Timed { due, recalls: true } = &plan.target {
             writer.timer.reserve_recall(*due)?;
         }

@@ -251,6 +251,16 @@ fn skips_wait(
     true
 }
 
+/// The producer of a one-way send hears of no refusal, so the log and health tell of it.
+#[cold]
+pub(crate) fn note_refused_one_way(node: &Node, tables: &Tables, group: &str, error: &BrokerError) {
+    node.statistics.broker.failed_puts.add(1);
+    if tables.refused_one_way_sends().add(group, node.now()) {
+        let reason = format!("{:.300}", error.to_string());
+        tracing::warn!(group = format!("{group:.255}"), reason, "a one-way send was refused, and is lost");
+    }
+}
+
 /// What the log writer puts into the queue entry.
 pub(crate) fn tags_code(entry_code: EntryCode) -> TagsCode {
     match entry_code {

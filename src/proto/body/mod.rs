@@ -13,6 +13,7 @@ pub mod connection;
 pub mod data_version;
 pub mod fuzzing;
 pub mod group;
+pub(crate) mod group_history;
 pub mod ha;
 pub mod heartbeat;
 pub mod json;

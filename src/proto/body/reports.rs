@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::group_history::GroupStart;
 use super::{ConsumerConnection, SubscriptionGroupConfig, TopicConfig, TopicOffset};
 
 /// The rows that the caller has a right to, in pages.
@@ -30,6 +31,8 @@ pub(crate) struct GroupSummary {
     /// Messages delivered in a second.
     pub per_second: f64,
     pub finished_per_second: Option<f64>,
+    /// Since a consumer last used it. Only a master of this release knows.
+    pub idle_ms: Option<i64>,
 }
 
 /// The response to GET_GROUP_SUMMARIES with `lastHour`. Release 0.4.0 responds with rows, which read as no samples.
@@ -111,6 +114,14 @@ pub(crate) struct GroupReport {
     pub new_dead_letters: i64,
     /// By client id, for members that hold POP messages under their name.
     pub finishing: BTreeMap<String, Finishing>,
+    /// Only with the settings, for the topic that was named.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start: Option<GroupStart>,
+    /// With the same request: the broker's wall clock, by which its starts count.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub clock_ms: Option<i64>,
+    /// By topic: messages that were stored after the group began, and that it has lately passed over without a reset.
+    pub passed_over: BTreeMap<String, i64>,
 }
 
 pub(crate) const LATELY_MS: i64 = 300_000;
@@ -172,6 +183,8 @@ pub(crate) struct TopicProgress {
     pub without_subscriber: i64,
     /// Messages in write queues that are no read queues. They are no lag.
     pub unreachable: i64,
+    /// Of the lag: messages in queues that the topic has lost, which no member that pulls reads.
+    pub in_removed_queues: i64,
     pub queues: Vec<QueueProgress>,
 }
 

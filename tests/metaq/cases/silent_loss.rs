@@ -1,13 +1,14 @@
 //! What default clients and frameworks do, and the broker must not turn into a loss, a skip or a long wait.
 
+use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
 use metaq::proto::remoting::requests::PullHeader;
 use metaq::proto::remoting::{request, response, Command, Language};
 
 use crate::support::{
-    bodies, commit_offset, create_topic, delete_topic, messages, next_offset, pull_command, send_command,
-    update_settings, Broker, Client,
+    bodies, commit_offset, create_topic, delete_topic, encoded, eventually, messages, next_offset, pull_command,
+    send_command, update_settings, Broker, Client, Peer,
 };
 
 /// A pull of `Orders` by the Java push consumer of the group `cg`: it commits, and brings no expression.
@@ -95,4 +96,76 @@ async fn yr_7_a_body_that_is_too_large_is_refused_with_its_size_and_the_setting(
     assert_eq!(refused.code, response::MESSAGE_ILLEGAL);
     assert!(remark.starts_with("the message is illegal, maybe msg body or properties length not matched."), "{remark}");
     assert!(remark.ends_with(" The body has 70000 bytes, and maxMessageSize is 65536."), "{remark}");
+}
+
+fn half_message(body: &str, group: &str, more: &[(&str, &str)]) -> Command {
+    let marks = [("TRAN_MSG", "true"), ("PGROUP", "shop"), ("UNIQ_KEY", "REUSED")];
+    let mut send = send_command("Orders", body, &[&marks[..], more].concat());
+    send.ext.set("a", group);
+    send
+}
+
+#[tokio::test]
+async fn a_message_object_that_is_sent_again_with_another_body_is_another_transaction() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    let mut halves = Vec::new();
+    for body in ["one", "two", "two"] {
+        halves.push(client.get(half_message(body, "shop", &[])).await);
+    }
+    for half in &halves[..2] {
+        let position = i64::from_str_radix(&half.ext("msgId").unwrap()[16..], 16).unwrap();
+        let commit = Command::request(request::END_TRANSACTION)
+            .with("producerGroup", "shop")
+            .with("tranStateTableOffset", half.ext("queueOffset").unwrap())
+            .with("commitLogOffset", &position.to_string())
+            .with("commitOrRollback", "8")
+            .with("msgId", "REUSED");
+        client.get(commit).await;
+    }
+    client.wait_messages("audit", "Orders", 1).await;
+    assert_eq!(bodies(&client.wait_messages("audit", "Orders", 0).await), ["one", "two"]);
+}
+
+#[tokio::test]
+async fn a_committed_message_that_a_consumer_sends_on_is_no_half_message() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.get(half_message("waits", "shop", &[("REAL_TOPIC", "Payments")])).await;
+    client.get(half_message("sent on", "forwarder", &[("REAL_TOPIC", "Payments")])).await;
+    assert_eq!(bodies(&client.wait_messages("audit", "Orders", 0).await), ["sent on"]);
+}
+
+#[tokio::test]
+async fn health_names_the_producer_group_of_a_refused_one_way_send() {
+    let broker = Broker::start("maxMessageSize=1024\n").await;
+    let mut send = send_command("Orders", &"x".repeat(2_000), &[]).oneway();
+    send.ext.set("a", "shop");
+    let mut peer = Peer::connect(broker.address());
+    peer.write(&encoded(&send));
+    let client = broker.client().await;
+    let warning = "one-way sends were refused, and are lost: 1, of the producer groups `shop`";
+    eventually(async || client.runtime_info().await.values().any(|it| it.contains(warning))).await;
+}
+
+#[tokio::test]
+async fn health_counts_a_corrupt_record_that_consumers_pass_over() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.send("Orders", "will rot", &[]).await;
+    client.send("Orders", "whole", &[]).await;
+    let rot = async |_: &_, root: &std::path::Path| {
+        let segment = root.join("commitlog/00000000000000000000");
+        let file = std::fs::File::options().read(true).write(true).open(segment).unwrap();
+        let mut head = [0; 1024];
+        file.read_exact_at(&mut head, 0).unwrap();
+        file.write_all_at(b"W", head.windows(8).position(|it| it == b"will rot").unwrap() as u64).unwrap();
+    };
+    let broker = broker.restarted_after(rot).await;
+    let client = broker.client().await;
+    eventually(async || {
+        client.pull("cg", "Orders", 0, Duration::ZERO).await;
+        client.runtime_info().await.values().any(|it| it.contains("corrupt records that no other broker has: 1;"))
+    })
+    .await;
 }

@@ -292,6 +292,19 @@ fn lo_3_messages_in_write_queues_that_are_no_read_queues_are_reported() {
     server.until("cluster health", |ran| !ran.says("no consumer can read"));
 }
 
+#[test]
+fn unread_messages_in_a_removed_queue_are_reported() {
+    let server = Server::start();
+    server.done("topic create g -q 4");
+    server.done("group create g");
+    server.done("group reset g g --to begin --yes");
+    fill(&server, "g --queue 3", 5);
+    server.done("topic update g --queues 2 --force");
+    let found = finding(&server, "g", "30s", "switchedOff");
+    assert!(found["what"].as_str().unwrap().contains("still hold 5 messages"), "{found}");
+    assert!(found["next"].as_str().unwrap().contains("--read-queues 4"), "{found}");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn ev_6_9_what_a_filter_leaves_out_is_no_lag_and_a_misspelt_one_is_named() {
     let server = Server::with_http(&[]);

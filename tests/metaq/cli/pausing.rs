@@ -108,6 +108,7 @@ fn gp_1_a_pause_passes_a_lost_nameserver() {
     lost.stop();
     let ran = crate::support::run(&format!("topic update T --queues 3 {PAUSE} --ignore-group g -n {nameservers}"));
     assert_eq!(ran.code, Some(0), "{ran:?}");
+    assert_eq!(ran.lines_with("keeps the old key queues").count(), 1, "{ran:?}");
     assert_open_with(&server, "broker-a:3");
 }
 

@@ -144,16 +144,17 @@ async fn a_consumer_without_settings_begins_at_its_route_query_and_is_a_member_a
     eventually(async || master.ask(members.clone()).await.body == br#"{"consumerIdList":["c1"]}"#).await;
 }
 
-/// Otherwise a crash would move the group's start past what was sent meanwhile.
+/// Otherwise a crash would move the group's start past what was sent meanwhile. The offsets of all groups are not saved (ST-5).
 #[tokio::test]
-async fn first_offsets_are_saved_with_the_subscription_though_the_last_queue_is_empty() {
+async fn a_start_is_saved_with_the_subscription() {
     let broker = Broker::start(&format!("{OLD_LOG}\nflushConsumerOffsetInterval=600000")).await;
     let client = broker.client().await;
     client.get(create_topic(TOPIC, 2, "")).await;
     client.send(TOPIC, "old", &[]).await;
     join_as(&client, member_of(GROUP), 1).await;
 
-    let file = std::fs::read(broker.directory().join("config/consumerOffset.json")).unwrap();
+    let file = std::fs::read(broker.directory().join("config/subscriptionGroup.json")).unwrap();
     let saved: serde_json::Value = serde_json::from_slice(&file).unwrap();
-    assert_eq!(saved["offsetTable"][format!("{TOPIC}@{GROUP}")]["0"], 1, "{saved}");
+    assert!(saved["historyTable"][GROUP]["starts"][TOPIC]["logEnd"].as_u64() > Some(0), "{saved}");
+    assert!(!broker.directory().join("config/consumerOffset.json").exists());
 }

@@ -70,7 +70,8 @@ async fn gr_13_a_reset_and_a_deletion_of_offsets_are_undone() {
     server.done("group create billing");
     server.exits("group reset billing Orders --undo --yes", 1, "no reset of group billing in Orders is recorded");
     server.done("group reset billing Orders --to begin --yes");
-    server.exits("group reset billing Orders --undo --yes", 1, "had no offsets");
+    // In young queues, that is where the group stood.
+    server.exits("group reset billing Orders --undo --yes", 1, "no reset of group billing in Orders is recorded");
     server.done("group reset billing Orders --to offset:1 --queue 0 --yes");
     let before = offsets();
     for wrong in ["--to end", "--to offset:3", "--to end --queue 1"] {

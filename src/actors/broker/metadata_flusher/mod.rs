@@ -316,10 +316,7 @@ impl State {
         }
         tables.clients().on_scan(now, &mut effects);
         tables.locks().on_tick(now);
-        {
-            let clients = tables.clients();
-            tables.offsets().retain_outlived(|group, member| clients.consumers.connection_of(group, member).is_some());
-        }
+        tables.scan_groups();
         // Whatever could not be saved is logged, and saved again.
         self.apply(&mut [Asked { effects, done: None, result: Ok(()) }]).await;
     }

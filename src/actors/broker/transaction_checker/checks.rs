@@ -153,7 +153,7 @@ impl State {
     async fn prepare_giving_up(&mut self, all: &mut [Due]) -> bool {
         for due in all.iter_mut() {
             let Some(id) = self.ledger.as_ref().and_then(|ledger| ledger.id_of(due.half)).cloned() else { continue };
-            if due.position < self.log.store.deleted_at(&id.topic).await {
+            if due.position < self.log.store.deleted_at(id.real_topic()).await {
                 due.kind = DueKind::GiveUp;
             }
         }
@@ -328,7 +328,7 @@ impl State {
         let clients = self.tables.clients();
         let members = clients.producers.members(&id.group).map(|member| member.connection.id);
         members
-            .filter(|connection| self.peers.is_open(*connection) && self.may_publish(*connection, &id.topic))
+            .filter(|connection| self.peers.is_open(*connection) && self.may_publish(*connection, id.real_topic()))
             .collect()
     }
 

@@ -117,7 +117,7 @@ impl State {
         let facts = half_of(&record, half.offset).map_err(|_| BrokerError::HalfOffset)?;
         match id.filter(|id| !id.is_empty() && **id != *facts.id.key) {
             Some(asked) => Err(BrokerError::HalfOfOtherTransaction { asked: asked.to_owned() }),
-            None => Ok(facts.id),
+            None => Ok(facts.id.with_body(record.body_crc())),
         }
     }
 
@@ -128,7 +128,7 @@ impl State {
         decision: Decision,
         writes: &mut Writes,
     ) -> Result<Prepared, BrokerError> {
-        let is_of_deleted_topic = position < self.log.store.deleted_at(&end.id.topic).await;
+        let is_of_deleted_topic = position < self.log.store.deleted_at(end.id.real_topic()).await;
         let Some(ledger) = &self.ledger else { return Err(BrokerError::TransactionOnSlave) };
         let half = match ledger.on_end(end, self.node.now()) {
             Verdict::Decide(half) => half,
@@ -149,7 +149,7 @@ impl State {
         if decision == Decision::Commit && is_of_deleted_topic {
             crate::sometimes!("a commit into a deleted topic was refused");
             // A new topic of that name is another topic.
-            return Err(BrokerError::TopicNotExist { topic: end.id.topic.to_string() });
+            return Err(BrokerError::TopicNotExist { topic: end.id.real_topic().to_owned() });
         }
         let mut op = ledger.op_of(half);
         if op.is_empty() {
@@ -251,6 +251,7 @@ impl State {
         let text = record.properties();
         let given_up = record.topic_bytes() == system::TRANS_CHECK_MAX_TIME_TOPIC.as_bytes();
         let id = transaction_of(&text).filter(|_| given_up).ok_or(BrokerError::NoHalfMessage)?;
+        let id = id.with_body(record.body_crc());
         if self.ledger.as_ref().is_none_or(|ledger| ledger.is_open(&id)) {
             return Err(BrokerError::NothingToResume);
         }

@@ -178,7 +178,7 @@ fn each_half(
                     Ok(facts) => {
                         let age_ms = node.wall().since(view.store_timestamp());
                         let half = Half {
-                            id: facts.id,
+                            id: facts.id.with_body(view.body_crc()),
                             place,
                             first: facts.first,
                             checks: facts.checks,
@@ -261,7 +261,7 @@ fn find_committed(log: &Log, ledger: &mut HalfLedger) -> Result<(), StoreError> 
             if sys_flag::transaction_type(view.sys_flag()) != sys_flag::TRANSACTION_COMMIT {
                 continue;
             }
-            let id = transaction_of(&view.properties());
+            let id = transaction_of(&view.properties()).map(|id| id.with_body(view.body_crc()));
             let prepared = view.prepared_transaction_offset() as u64;
             if ledger.on_committed_before(id.as_ref(), PhysicalOffset(prepared), entry.physical) {
                 crate::sometimes!("a crash took the op of a committed message");

@@ -72,7 +72,8 @@ record! {
     Finding, "none";
     /// `missingRight`, `loginRefused`, `switchedOff`, `bucketFails`, `noMember`, `noTopic`, `subscriptions`, `sameClientId`,
     /// `mixedMembers`, `filterMatchesNothing`, `neverRead`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`, `idleMembers`,
-    /// `slowConsumers`, `leftTopic`, `unorderedFifo`, `deletedUnread`, `deadLetters`, `retries` or `unknown`.
+    /// `slowConsumers`, `leftTopic`, `unorderedFifo`, `deletedUnread`, `passedOver`,
+    /// `deadLetters`, `retries` or `unknown`.
     cause: &'static str, "CAUSE";
     what: String, "WHAT";
     evidence: Vec<String>, "EVIDENCE";

@@ -29,6 +29,25 @@ impl Case<'_> {
         Some(Finding::new("deletedUnread", what, evidence.chain(of_lite), next).in_topic(topic))
     }
 
+    pub(super) fn passed_over(&self) -> Option<Finding> {
+        let passed = self.reports.iter().flat_map(|(broker, it)| it.passed_over.iter().map(move |it| (broker, it)));
+        let passed = Vec::from_iter(passed);
+        let (_, (topic, _)) = passed.first()?;
+        let what = sentence!(
+            "The group has passed over {0} sent after it began.",
+            Messages(passed.iter().map(|(_, (_, messages))| **messages).sum())
+        );
+        let evidence = passed.iter().take(NAMED_MAX).map(|(broker, (topic, messages))| {
+            sentence!("Passed over in topic {0} at {1}: {2}.", *topic, *broker, Messages(**messages))
+        });
+        let why = sentence!(
+            "A member without a committed offset chose a later one, or a master learnt too late when the group began."
+        );
+        let reset = self.command(&words!("group reset {} {} --to TIME", self.group, topic));
+        let next = sentence!("If the group needs them, take it back with {0}.", reset);
+        Some(Finding::new("passedOver", what, evidence.chain([why]), next).in_topic(topic))
+    }
+
     pub(super) fn dead_letters(&self) -> Option<Finding> {
         let letters = self.sum(|report| Some(report.new_dead_letters));
         let what = sentence!(

@@ -143,3 +143,13 @@ fn dj_2_a_pop_member_is_slow_while_it_acknowledges_what_it_got_as_long_ago() {
         assert_eq!(explain_with(queues, &[], Told { finishing, ..Told::default() }).findings[0].cause, cause);
     }
 }
+
+#[test]
+fn messages_that_were_passed_over_are_summed_over_the_masters() {
+    let report = |messages| GroupReport { passed_over: [("T".to_owned(), messages)].into(), ..GroupReport::default() };
+    let reports = [("a".to_owned(), report(3)), ("b".to_owned(), report(4))];
+    let findings = Case::new("g", &reports, &[], 30_000, &str::to_owned).explain().findings;
+    let passed = findings.iter().find(|finding| finding.cause == "passedOver").unwrap();
+    assert_eq!(passed.what, "The group has passed over 7 messages sent after it began.");
+    assert_eq!(passed.evidence[1], "Passed over in topic T at b: 4 messages.");
+}

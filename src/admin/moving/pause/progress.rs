@@ -24,12 +24,25 @@ pub enum Progress {
     },
 }
 
+/// A pause does not wait for them, so the operator has to know.
+async fn warn_of_missing_nameservers(cluster: &Cluster, paused: &[&String]) -> Result<()> {
+    let working = cluster.admin.working_nameservers().await?;
+    for address in cluster.admin.nameservers().into_iter().filter(|it| !paused.is_empty() && !working.contains(it)) {
+        cluster.closing_note(format!(
+            "warning: the NameServer {address} is down or cut off, and has missed the pause: \
+             a producer that reaches only that one keeps the old key queues, so restart it"
+        ));
+    }
+    Ok(())
+}
+
 pub async fn progress(
     cluster: &Cluster,
     sides: &[Side],
     paused: &[&String],
     ignored_groups: &[String],
 ) -> Result<Progress> {
+    warn_of_missing_nameservers(cluster, paused).await?;
     let mut all = Vec::new();
     let mut behind = Vec::new();
     for side in sides {

@@ -10,9 +10,10 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 
 use crate::admin::groups::change::{self, CreateGroup, UpdateGroup};
+use crate::admin::groups::idle::{self, DeleteIdle};
 use crate::admin::groups::lag::{self, Lag, LagArgs, QueueLag};
 use crate::admin::groups::mode::{self, ModeArgs};
-use crate::admin::groups::remove::{self, DeleteGroup, ForgetTopic};
+use crate::admin::groups::remove::{self, DeleteGroup, DeletionScope, ForgetTopic};
 use crate::admin::groups::reset::{self, CloneArgs, ResetArgs};
 use crate::admin::groups::{self, ListGroups, ProducersArgs, ShowGroup};
 use crate::admin::record::Listing;
@@ -74,8 +75,24 @@ enum GroupCommand {
     Clone(Confirm<CloneArgs>),
     /// Drop a group's offsets in a topic that it no longer consumes
     Forget(Confirm<ForgetTopic>),
-    /// Delete a group's settings and offsets
-    Delete(Confirm<DeleteGroup>),
+    /// Delete a group's settings and offsets, or those of all idle groups
+    ///
+    ///   metaq group delete billing
+    ///   metaq group delete --idle 30d --dry-run
+    #[command(verbatim_doc_comment)]
+    Delete(Confirm<DeletedGroups>),
+}
+
+#[derive(Debug, Args)]
+struct DeletedGroups {
+    /// Consumer group
+    #[arg(required_unless_present = "idle")]
+    group: Option<String>,
+    /// Delete all groups that no master has seen a consumer of for this long, such as `30d`
+    #[arg(long, value_name = "DURATION", conflicts_with_all = ["group", "only_broker"], value_parser = idle::idle_time)]
+    idle: Option<i64>,
+    #[command(flatten)]
+    scope: DeletionScope,
 }
 
 #[derive(Debug, Args)]
@@ -122,7 +139,17 @@ pub fn run(args: GroupArgs) -> Result<ExitCode> {
             confirm.apply(remove::forget(cluster, args).await?, lag_table).await.map(drop)
         }),
         GroupCommand::Delete(it) => it.run_with(async |cluster, args, confirm| {
-            confirm.apply(remove::delete(cluster, args).await?, lag_table).await.map(drop)
+            let DeletedGroups { group, idle, scope } = args;
+            match idle {
+                Some(idle_ms) => {
+                    confirm.apply(idle::delete(cluster, DeleteIdle { idle_ms, scope }).await?, Listing::from).await
+                }
+                None => {
+                    let args = DeleteGroup { group: group.unwrap_or_default(), scope };
+                    confirm.apply(remove::delete(cluster, args).await?, lag_table).await
+                }
+            }
+            .map(drop)
         }),
     }
 }

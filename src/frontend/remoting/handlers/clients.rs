@@ -8,7 +8,6 @@ use crate::broker::clients::Connection;
 use crate::broker::QueueKey;
 use crate::frontend::remoting::gate::refuse;
 use crate::frontend::Backend;
-use crate::ops::group_start;
 use crate::ops::groups::{self, Locks};
 use crate::ops::pop::{self, retries};
 use crate::proto::body::small::GetConsumerListByGroupResponseBody;
@@ -43,12 +42,11 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
     if call.is_relayed {
         groups::note_relayed(node, tables, peers, connection.id);
     }
-    let Some(reply) = groups::heartbeat(node, tables, peers, (connection, protocol), &data).await? else {
+    let Some(reply) = groups::heartbeat(call.backend.starts(), peers, (connection, protocol), &data).await? else {
         return Ok(Response::success());
     };
-    // A gRPC client's endpoint begins its group. The versions in its heartbeats are those of its latest settings.
     if matches!(protocol, Protocol::Remoting) {
-        Box::pin(group_start::on_heartbeat(call.backend.reader(), &call.lane, &data)).await?;
+        Box::pin(call.backend.starts().after_heartbeat(&call.lane, &data)).await;
     }
     data.consumer_data_set
         .iter()

@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::{Call, Refused};
 use crate::env::Threshold;
+use crate::proto::body::group_history::WITH_HISTORY;
 use crate::proto::body::to_vec;
 use crate::proto::pages::{ONLY_DECLARED, PAGE_BYTES};
 use crate::proto::remoting::requests::{NextPage, TablePage};
@@ -36,8 +37,14 @@ pub fn delay_offsets(call: &Call) -> Response {
 /// 201
 pub fn groups(call: &Call) -> Result<Response, Refused> {
     let groups = call.backend.tables.groups();
+    if call.command.ext(WITH_HISTORY).is_some() {
+        return table(call, || groups.stored(), |after, bytes| groups.stored_page(after, bytes));
+    }
     let page = |after: Option<&str>, bytes| match call.command.ext(ONLY_DECLARED) {
-        Some(_) => groups.page_from(&groups.declared(), after, bytes),
+        Some(_) => {
+            let (page, next) = groups.page_from(&groups.declared(), after, bytes);
+            (page.without_history(), next)
+        }
         None => groups.page(after, bytes),
     };
     table(call, || groups.snapshot(), page)

@@ -2,9 +2,9 @@
 
 use super::{Call, Refused};
 use crate::broker::offsets::Commit;
+use crate::broker::QueueKey;
 use crate::env::Millis;
 use crate::frontend::Backend;
-use crate::ops::group_start::{self, Subscribed};
 use crate::ops::offsets::{self, GroupQueue};
 use crate::proto::remoting::requests::{
     BoundaryType, GetEarliestMsgStoretime, GetMaxOffset, GetMinOffset, OffsetResponse, QueryConsumerOffset,
@@ -18,19 +18,18 @@ use crate::store::Boundary;
 pub async fn query(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryConsumerOffset::decode(&ext)?;
-    let of = GroupQueue { group: &header.consumer_group, topic: &header.topic, queue_id: header.queue_id };
+    let group = &*header.consumer_group;
+    let starts = call.backend.starts();
     if let Some(time) = ext.str(SUBSCRIBED_AT) {
         let time: i64 =
             time.parse().map_err(|_| format!("the field {SUBSCRIBED_AT} must be a time in milliseconds"))?;
         // The time is too late if the sender's clock is ahead, and the age too small if the request was held up.
         let age_ms: u32 = ext.str(SUBSCRIBED_MS_AGO).and_then(|age| age.parse().ok()).unwrap_or(0);
         let version = time.min(call.backend.node.wall().plus(-i64::from(age_ms)).0);
-        let subscribed = [Subscribed { group: of.group, topic: of.topic, version }];
-        Box::pin(group_start::begin(call.backend.reader(), &call.lane, &subscribed)).await?;
+        Box::pin(starts.begin(&call.lane, group, &header.topic, version)).await?;
     }
-    let Backend { log, tables, .. } = &*call.backend;
-    let zero_if_none = header.set_zero_if_not_found && !offsets::is_searched_by_time(log, tables, of);
-    let offset = offsets::query(log, tables, &call.lane, of, zero_if_none).await?;
+    let queue = QueueKey::new(&*header.topic, header.queue_id);
+    let offset = starts.query(&call.lane, group, &queue, call.connection.id(), header.set_zero_if_not_found).await?;
     Ok(Response::success().with_ext(&OffsetResponse { offset }))
 }
 

@@ -1,5 +1,6 @@
 //! Adds administrative requests to the record of changes, and serves GET_CHANGES.
 
+use std::collections::BTreeMap;
 use std::future::Future;
 
 use super::{Call, Refused};
@@ -30,7 +31,9 @@ pub(super) async fn around(call: &Call, serve: impl Future<Output = Result<Respo
     let unknown = Caller::trusted_at(Source { peer: call.peer, claimed });
     let caller = call.ticket.as_ref().map_or(&unknown, |ticket| &ticket.caller);
     let request = name(call.command.code).or(own_request::name(call.command.code)).unwrap_or_default();
+    let unstored = Box::pin(unstored_offsets(call, &subjects)).await;
     let mut recording = Recording::begin((node, log, tables), caller, request, subjects);
+    recording.unstored = unstored;
     recording.command = call.command.ext(COMMAND).map(str::to_owned);
 
     let response = serve.await.unwrap_or_else(|refused| refused.0);
@@ -44,6 +47,22 @@ pub(super) async fn around(call: &Call, serve: impl Future<Output = Result<Respo
         true => response,
         false => response.with(UNRECORDED, "true"),
     }
+}
+
+/// Before a reset or a clone: where the group stands in the queues without an offset, so that an undo can go back there.
+async fn unstored_offsets(call: &Call, subjects: &[Subject]) -> BTreeMap<String, Vec<(i32, i64)>> {
+    let mut unstored = BTreeMap::new();
+    if ![INVOKE_BROKER_TO_RESET_OFFSET, CLONE_GROUP_OFFSET].contains(&call.command.code) {
+        return unstored;
+    }
+    let only = call.command.ext("queueId").and_then(|id| id.parse().ok()).filter(|id| *id >= 0);
+    for subject in subjects {
+        if let Subject::Offsets { group, topic } = subject {
+            let found = call.backend.starts().unstored(&call.lane, (group, topic), only).await;
+            unstored.insert(topic.clone(), found.unwrap_or_default());
+        }
+    }
+    unstored
 }
 
 /// It decodes a request with the types that its handler uses, so both see the same names.

@@ -72,6 +72,10 @@ pub fn group_report(call: &Call) -> Result<Response, Refused> {
         Some(true) => reporter.settings(&header.group),
         _ => reporter.report(&header.group, header.topic.as_deref())?,
     };
+    if let Some(topic) = header.topic.as_deref().filter(|_| header.settings_only == Some(true)) {
+        report.start = call.backend.starts().known(&header.group, topic);
+        report.clock_ms = Some(call.backend.node.wall().0);
+    }
     // A client that has named no group may be another team's.
     let own_name = call.ticket.as_ref().and_then(|ticket| ticket.caller.name());
     let sees_all = call.may(&Need::cluster(Actions::GET));

@@ -37,6 +37,7 @@ pub async fn reset(call: &Call) -> Result<Response, Refused> {
     };
     let Backend { node, log, tables, long_polls, .. } = &*call.backend;
     if node.settings().config.use_server_side_reset_offset {
+        Box::pin(call.backend.starts().before_reset(&call.lane, request.group, request.topic)).await?;
         let targets = resets::reset(node, log, tables, long_polls, &call.lane, &request).await?;
         return Ok(json(&body(node, request.topic, &targets)));
     }

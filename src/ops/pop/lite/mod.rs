@@ -32,7 +32,7 @@ fn parent(PopContext { node, tables, .. }: PopContext<'_>, name: &str) -> Result
 
 /// No request creates a lite group: it needs its attribute.
 fn group(pop_context: PopContext<'_>, name: &str) -> Result<Arc<GroupView>, BrokerError> {
-    let group = pop_context.tables.group_directory.get(name);
+    let group = pop_context.tables.group_directory.get(name).inspect(|group| pop_context.tables.note_use(group));
     group.ok_or_else(|| BrokerError::PullGroupNotExist { group: name.to_owned() })
 }
 

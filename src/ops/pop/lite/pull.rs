@@ -56,7 +56,10 @@ pub(crate) async fn pull(
     loop {
         let wakes = tables.ledgers.lines.wakes(&line);
         let parent = super::parent(pop_context, request.parent)?;
-        tables.group_directory.get(request.group).map_or(Ok(()), |group| check_group(&group, request.parent))?;
+        if let Some(group) = tables.group_directory.get(request.group) {
+            tables.note_use(&group);
+            check_group(&group, request.parent)?;
+        }
         let pulled = attempt(pop_context, lane, request).await?;
         if pulled.status != ReadStatus::OffsetOverflowOne {
             return Ok(pulled);

@@ -13,10 +13,10 @@ use crate::broker::log_progress::{take_transactions, LogProgress};
 use crate::broker::table_copy::{News, Question, StillMaster, TableMarks, HOLD_MS};
 use crate::env::Millis;
 use crate::net::ConnectionHandle;
+use crate::proto::body::group_history::StoredGroups;
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{
-    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, SubscriptionGroupWrapper,
-    TopicConfigSerializeWrapper,
+    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, TopicConfigSerializeWrapper,
 };
 use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
 use crate::proto::remoting::{own_request, request, response, Command};
@@ -48,7 +48,7 @@ pub(super) struct Fetched {
     /// Its marks are those of the tables that the slave has afterwards.
     pub news: News,
     pub topics: Option<TopicConfigSerializeWrapper>,
-    pub groups: Option<SubscriptionGroupWrapper>,
+    pub groups: Option<StoredGroups>,
     pub modes: Option<RequestModes>,
     pub locks: Option<SavedLocks>,
     pub users: Option<Table>,

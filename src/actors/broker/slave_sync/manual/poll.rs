@@ -10,10 +10,11 @@ use crate::broker::metadata_sync::{Marks, Tables, HAS_MODES, HOLD_MS, REWINDS};
 use crate::env::pause_point;
 use crate::ha::group::ReplicaGroup;
 use crate::net::ConnectionHandle;
+use crate::proto::body::group_history::StoredGroups;
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{
     from_slice, to_vec, ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, KvTable,
-    SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
+    TopicConfigSerializeWrapper,
 };
 use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
 use crate::proto::remoting::requests::{MetadataMarks, Standing};
@@ -40,7 +41,7 @@ pub struct Copied {
     pub(super) deleted: Option<DeletedTopics>,
     /// With where the own log began when they were asked for.
     pub(super) expired: Option<(ExpiredQueues, PhysicalOffset)>,
-    pub(super) groups: Option<SubscriptionGroupWrapper>,
+    pub(super) groups: Option<StoredGroups>,
     pub(super) modes: Option<RequestModes>,
     pub(super) offsets: Option<ConsumerOffsetSerializeWrapper>,
     pub(super) rewinds: Option<ConsumerOffsetSerializeWrapper>,

@@ -1,5 +1,4 @@
-//! Counts the sends that were acknowledged early because of their property `WAIT=false`. Some client libraries set it by
-//! mistake, so health names the producer groups.
+//! Counts the sends whose producers cannot know that something is wrong, so that health can name their groups.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +14,7 @@ const NAME_BYTES_MAX: usize = 255;
 
 /// Times are monotonic.
 #[derive(Debug, Default)]
-pub(crate) struct UnconfirmedSends {
+pub(crate) struct SendCounts {
     /// By producer group. The empty name stands for those that found no room.
     groups: BTreeMap<String, Count>,
 }
@@ -26,7 +25,7 @@ struct Count {
     last: Millis,
 }
 
-impl UnconfirmedSends {
+impl SendCounts {
     /// Returns whether it is the first of its producer group.
     pub(crate) fn add(&mut self, group: &str, now: Millis) -> bool {
         if let Some(count) = self.groups.get_mut(group).filter(|count| count.is_recent(now)) {
@@ -40,7 +39,22 @@ impl UnconfirmedSends {
         count.sends == 1
     }
 
-    pub(crate) fn warning(&self, now: Millis) -> Option<String> {
+    /// For sends that were acknowledged early. Some client libraries set `WAIT=false` by mistake.
+    pub(crate) fn unconfirmed_warning(&self, now: Millis) -> Option<String> {
+        self.summary(now).map(|sends| {
+            format!(
+                "sends with WAIT=false were acknowledged before their fsync or replication, and a fault can lose them: \
+                 {sends}; remove the property, or set allowUnconfirmedSends"
+            )
+        })
+    }
+
+    pub(crate) fn refused_warning(&self, now: Millis) -> Option<String> {
+        self.summary(now)
+            .map(|sends| format!("one-way sends were refused, and are lost: {sends}; the log has a reason"))
+    }
+
+    fn summary(&self, now: Millis) -> Option<String> {
         let mut recent = Vec::from_iter(self.groups.iter().filter(|(_, count)| count.is_recent(now)));
         recent.sort_by_key(|(_, count)| std::cmp::Reverse(count.sends));
         let sends: u64 = recent.iter().map(|(_, count)| count.sends).sum();
@@ -49,13 +63,7 @@ impl UnconfirmedSends {
         if list.len() < recent.len() {
             list.push("others".to_owned());
         }
-        (sends > 0).then(|| {
-            format!(
-                "sends with WAIT=false were acknowledged before their fsync or replication, and a fault can lose them: \
-                 {sends}, of the producer groups {}; remove the property, or set allowUnconfirmedSends",
-                list.join(", ")
-            )
-        })
+        (sends > 0).then(|| format!("{sends}, of the producer groups {}", list.join(", ")))
     }
 }
 
@@ -71,20 +79,20 @@ mod tests {
 
     #[test]
     fn yr_1_producer_groups_are_named_for_an_hour() {
-        let mut sends = UnconfirmedSends::default();
+        let mut sends = SendCounts::default();
         let firsts = ["a\n", "shop", "shop"].map(|group| sends.add(group, Millis(0)));
         assert_eq!(firsts, [true, true, false]);
-        let warning = sends.warning(Millis(3_599_999)).unwrap();
+        let warning = sends.unconfirmed_warning(Millis(3_599_999)).unwrap();
         assert!(warning.contains("3, of the producer groups `shop`, `a\\n`;"), "{warning}");
-        assert_eq!(sends.warning(Millis(3_600_000)), None);
+        assert_eq!(sends.unconfirmed_warning(Millis(3_600_000)), None);
     }
 
     #[test]
     fn sends_of_any_number_of_groups_are_counted_in_a_bounded_table() {
-        let mut sends = UnconfirmedSends::default();
+        let mut sends = SendCounts::default();
         (0..1_000).for_each(|number| _ = sends.add(&format!("g{number}"), Millis(0)));
         assert_eq!(sends.groups.len(), GROUPS_MAX + 1);
-        let warning = sends.warning(Millis(0)).unwrap();
+        let warning = sends.unconfirmed_warning(Millis(0)).unwrap();
         assert!(warning.contains("1000, of") && warning.contains(", others;"), "{warning}");
     }
 }

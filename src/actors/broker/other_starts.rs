@@ -1,0 +1,70 @@
+//! Asks a topic's other masters when a consumer group began there (INV-OFF-3).
+
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use futures::stream::FuturesUnordered;
+use futures::StreamExt;
+
+use super::members::connect_to;
+use super::route_lookup::{ask_all, RouteResponse};
+use crate::actors::state::{Elsewhere, Node, Tables};
+use crate::broker::groups::start::{clock_shift, merged, shifted};
+use crate::env::Millis;
+use crate::proto::body::from_slice;
+use crate::proto::body::group_history::Readers;
+use crate::proto::body::reports::GroupReport;
+use crate::proto::message::system::{AUTO_CREATE_TOPIC, TOOLS_GROUP};
+use crate::proto::remoting::requests::GetGroupReport;
+use crate::proto::remoting::{own_request, Command};
+
+/// A consumer waits meanwhile, and clients give a request 3 s.
+const LIMIT: Duration = Duration::from_millis(800);
+
+/// After a master has not responded, what the others said counts for so long. A consumer asks for one queue after the other.
+const KEPT_MS: i64 = 5_000;
+
+pub(crate) async fn ask(node: &Node, tables: &Tables, group: &str, topic: &str) -> Elsewhere {
+    if let Some(kept) = tables.neighbours.kept_start((group, topic), node.now()) {
+        return kept;
+    }
+    let mut found = Elsewhere::default();
+    let collect = Box::pin(async {
+        let (RouteResponse::Route(route) | RouteResponse::MayBeStale(route)) = ask_all(node, topic, None).await else {
+            return;
+        };
+        let own_name = &node.settings().config.broker_name;
+        let others = route.broker_datas.iter().filter(|broker| broker.broker_name != *own_name);
+        let masters = others.filter_map(|broker| broker.broker_addrs.get(&0));
+        let mut reports: FuturesUnordered<_> = masters.map(|master| report_at(node, master, group, topic)).collect();
+        while let Some(report) = reports.next().await {
+            let Some((report, shift_ms)) = report else { continue };
+            found.has_offsets |= report.known_topics.iter().any(|known| known == topic);
+            if let Some(start) = report.start.filter(|start| start.readers != Readers::Broadcasting) {
+                found.start = Some(merged(found.start, shifted(start, shift_ms)));
+            }
+        }
+    });
+    let is_late = matches!(select(collect, node.env.clock.sleep(LIMIT)).await, Either::Right(_));
+    if is_late {
+        tables.neighbours.keep_start((group, topic), found, node.now().plus(KEPT_MS));
+    }
+    found
+}
+
+/// What to add to the times of this master's starts; `None` if it does not respond.
+pub(crate) async fn clock_shift_of(node: &Node, master: &str) -> Option<i64> {
+    Some(report_at(node, master, TOOLS_GROUP, AUTO_CREATE_TOPIC).await?.1)
+}
+
+/// With that master's [`clock_shift`]. Apache's brokers refuse the request, and earlier releases name no start.
+async fn report_at(node: &Node, master: &str, group: &str, topic: &str) -> Option<(GroupReport, i64)> {
+    let header = GetGroupReport { group: group.into(), topic: Some(topic.into()), settings_only: Some(true) };
+    let command = Command::request(own_request::GET_GROUP_REPORT).with_ext(&header);
+    let connection = connect_to(&node.env, master).await?;
+    let asked = node.wall();
+    let answer = connection.call(&*node.env.clock, command, 2 * LIMIT).await.ok()?;
+    let report: GroupReport = from_slice(&answer.body).ok()?;
+    let shift_ms = report.clock_ms.map_or(0, |theirs| clock_shift(Millis(theirs), asked..=node.wall()));
+    Some((report, shift_ms))
+}

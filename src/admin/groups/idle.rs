@@ -1,0 +1,127 @@
+//! `metaq group delete --idle`: deletes the consumer groups that no master has seen for some time.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use futures::{stream, StreamExt, TryStreamExt};
+
+use super::own_topics;
+use super::remove::{self, DeletionScope};
+use super::undo::name_line;
+use crate::admin::each_broker::only_master;
+use crate::admin::record::record;
+use crate::admin::text::{count, duration_of, span};
+use crate::admin::{note, topics, Cluster, Failure, Plan};
+use crate::client::Error;
+use crate::proto::body::reports::GroupSummary;
+use crate::proto::message::system::is_system_group;
+
+/// Groups that are deleted after one more look at their idle times.
+const BATCH: usize = 200;
+const ROUTES_IN_FLIGHT: usize = 16;
+
+#[derive(Debug)]
+pub struct DeleteIdle {
+    pub idle_ms: i64,
+    pub scope: DeletionScope,
+}
+
+record! {
+    IdleGroup, "no group has been idle for so long";
+    group: String, "GROUP";
+    idle_ms: i64, "";
+    idle: String, "IDLE";
+    topics: Vec<String>, "TOPICS";
+    lag: i64, "LAG";
+}
+
+/// A bare number is refused, since 30 could mean seconds or days.
+pub fn idle_time(text: &str) -> Result<i64, String> {
+    let ms = duration_of(text).filter(|ms| *ms > 0 && text.trim().parse::<f64>().is_err() && !text.contains('-'));
+    ms.ok_or_else(|| format!("`{text}` is not a duration with a unit; write `12h` or `30d`"))
+}
+
+/// It fails unless every replica group has a master that tells its idle times.
+async fn idle_groups(cluster: &Cluster, for_ms: i64) -> Result<Vec<IdleGroup>> {
+    let masters = Vec::from_iter(cluster.every_group_despite_partial().await?.iter().map(only_master));
+    let answers = cluster.ask_all(&masters, |master| cluster.admin.group_summaries(master)).await?;
+    cluster.hint_if_partial(answers.iter().any(|(_, answer)| answer.is_partial), "groups");
+    let mut groups = BTreeMap::<String, Vec<GroupSummary>>::new();
+    for (broker, answer) in answers {
+        for summary in answer.rows.into_iter().filter(|it| !is_system_group(&it.group)) {
+            if summary.idle_ms.is_none() {
+                let failure = Failure::refused(format!("{broker} does not tell when its groups were last used"));
+                return Err(failure
+                    .hint("that needs a master of metaq 0.6.0 or later; nothing more was deleted")
+                    .into());
+            }
+            groups.entry(summary.group.clone()).or_default().push(summary);
+        }
+    }
+    let row = |(group, parts): (String, Vec<GroupSummary>)| {
+        let idle_ms = parts.iter().filter_map(|part| part.idle_ms).min().filter(|ms| *ms >= for_ms)?;
+        let topics = own_topics(&group, parts.iter().flat_map(|part| &part.topics));
+        Some(IdleGroup { group, idle_ms, idle: span(idle_ms), topics, lag: parts.iter().map(|part| part.lag).sum() })
+    };
+    Ok(groups.into_iter().filter_map(row).collect())
+}
+
+/// The group's retry and dead-letter topics that exist.
+async fn routed_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
+    let mut routed = Vec::new();
+    for topic in remove::own_topics(group) {
+        match cluster.admin.route(&topic).await {
+            Ok(_) => routed.push(topic),
+            Err(Error::NoRoute { .. }) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(routed)
+}
+
+/// Returns how many were still idle. The groups go last, so that a repeat of an interrupted command still finds them.
+async fn delete_batch(cluster: &Cluster, groups: &[String], args: &DeleteIdle) -> Result<usize> {
+    let routed = async |group: &String| anyhow::Ok((group.clone(), routed_topics(cluster, group).await?));
+    let routed = Vec::from_iter(groups.iter().filter(|_| args.scope.with_topics).map(routed));
+    let mut routed: BTreeMap<_, _> = stream::iter(routed).buffered(ROUTES_IN_FLIGHT).try_collect().await?;
+
+    let still_idle = idle_groups(cluster, args.idle_ms).await?;
+    let is_idle = |group: &String| still_idle.binary_search_by(|it| it.group.cmp(group)).is_ok();
+    let (idle, spared): (Vec<_>, Vec<_>) = groups.iter().cloned().partition(is_idle);
+    for group in spared {
+        note!(cluster, "note: group {group} was passed over: it has been used or deleted meanwhile");
+    }
+    let own_topics = Vec::from_iter(idle.iter().filter_map(|group| routed.remove(group)).flatten());
+    if !own_topics.is_empty() {
+        topics::change::delete_everywhere(cluster, &own_topics, false).await?;
+    }
+    if !idle.is_empty() {
+        remove::delete_everywhere(cluster, &idle, !args.scope.keep_offsets).await?;
+    }
+    Ok(idle.len())
+}
+
+pub async fn delete(mut cluster: Cluster, args: DeleteIdle) -> Result<Plan<Vec<IdleGroup>>> {
+    let DeleteIdle { idle_ms, scope: DeletionScope { keep_offsets, with_topics } } = args;
+    name_line(&mut cluster, &args);
+    let planned = idle_groups(&cluster, idle_ms).await?;
+    let idle = span(idle_ms);
+    if planned.is_empty() {
+        note!(cluster, "nothing was deleted: no group has been idle for {idle}");
+        return Ok(Plan::without_change(async { Ok(()) }));
+    }
+    let names = Vec::from_iter(planned.iter().map(|it| it.group.clone()));
+    let offsets = if keep_offsets { "" } else { ", with the offsets" };
+    let also = if with_topics { ", with the retry and dead-letter topics" } else { "" };
+    let groups = count(names.len() as i64, "group");
+    let what =
+        format!("delete {groups} idle for {idle} or longer{offsets}{also}{}{}", cluster.place(), cluster.context());
+    Ok(Plan::new(what, planned, async move {
+        let mut deleted = 0;
+        for batch in names.chunks(BATCH) {
+            deleted += delete_batch(&cluster, batch, &args).await? as i64;
+        }
+        note!(cluster, "deleted {}{}", count(deleted, "group"), cluster.place());
+        Ok(())
+    }))
+}

@@ -1,0 +1,117 @@
+//! Tracks for how long each consumer group has been unused.
+//!
+//! The table changes only when a group becomes idle and when it is used again. A group that is not stored as idle counts as
+//! used at a master's start, so a restart or an election never overstates an idle time.
+
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::Arc;
+
+use super::{GroupTable, GroupView};
+use crate::broker::Effect;
+use crate::env::Millis;
+use crate::proto::message::system::is_system_group;
+
+/// A group is stored as idle after this time. A long poll is shorter.
+const IDLE_AFTER_MS: u64 = 60_000;
+/// Threads share the time of the last use, so they write it no more often than this.
+const PRECISION_MS: u64 = 1_000;
+
+/// When this master last saw a group in use, by the wall clock; 0 if it has not looked yet. It is no part of a view's value.
+#[derive(Debug, Default)]
+pub(super) struct LastUse(AtomicI64);
+
+impl LastUse {
+    fn get(&self) -> Option<Millis> {
+        Some(Millis(self.0.load(Ordering::Relaxed))).filter(|time| time.0 != 0)
+    }
+
+    fn set(&self, time: Millis) {
+        self.0.store(time.0, Ordering::Relaxed);
+    }
+}
+
+impl Clone for LastUse {
+    fn clone(&self) -> LastUse {
+        LastUse(AtomicI64::new(self.0.load(Ordering::Relaxed)))
+    }
+}
+
+impl PartialEq for LastUse {
+    fn eq(&self, _: &LastUse) -> bool {
+        true
+    }
+}
+
+impl GroupView {
+    /// A consumer uses the group. `true` if it is stored as idle, which [`GroupTable::end_idleness`] has to end.
+    #[inline]
+    pub(crate) fn note_use(&self, wall: Millis) -> bool {
+        if self.last_use.get().is_none_or(|last| wall.0.abs_diff(last.0) >= PRECISION_MS) {
+            self.last_use.set(wall);
+        }
+        self.history.idle_since.is_some()
+    }
+
+    /// The time since its last use. Connected members count as a use at each scan.
+    pub(crate) fn idle_ms(&self, wall: Millis) -> u64 {
+        self.history.idle_since.or(self.last_use.get()).map_or(0, |since| wall.since(since))
+    }
+}
+
+impl GroupTable {
+    pub(crate) fn end_idleness(&mut self, group: &str, out: &mut Vec<Effect>) {
+        self.change_history(group, out, |history| history.idle_since = None);
+    }
+
+    /// To be called every few seconds.
+    pub(crate) fn find_idle(&mut self, wall: Millis, has_members: impl Fn(&str) -> bool, out: &mut Vec<Effect>) {
+        if !self.role.takes_writes() {
+            // Consumers use the master, so what this broker has seen goes out of date.
+            return self.groups.values().for_each(|group| group.last_use.set(Millis(0)));
+        }
+        let mut changes = Vec::new();
+        for group in self.groups.values().filter(|group| !is_system_group(&group.name)) {
+            let is_stored_idle = group.history.idle_since.is_some();
+            if has_members(&group.name) {
+                changes.extend(group.note_use(wall).then(|| (Arc::clone(&group.name), None)));
+            } else if group.last_use.get().is_none() {
+                group.last_use.set(wall);
+            } else if !is_stored_idle && group.idle_ms(wall) >= IDLE_AFTER_MS {
+                changes.push((Arc::clone(&group.name), group.last_use.get()));
+            }
+        }
+        for (group, idle_since) in changes {
+            self.change_history(&group, out, |history| history.idle_since = idle_since);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::broker::groups::GroupRules;
+
+    const RULES: GroupRules = GroupRules { auto_create: true, groups_max: 100 };
+
+    #[test]
+    fn a_restart_keeps_an_idle_time_and_never_overstates_one() {
+        let at = |seconds: i64| Millis(1_800_000_000_000 + seconds * 1000);
+        let mut table = GroupTable::new(RULES, Default::default(), at(0), &mut Vec::new());
+        for group in ["left", "runs"] {
+            table.find_or_create(group, at(0), &mut Vec::new()).unwrap().note_use(at(0));
+        }
+        let mut saves = Vec::new();
+        (1..=100).for_each(|scan| table.find_idle(at(10 * scan), |group| group == "runs", &mut saves));
+        assert_eq!(saves, [Effect::PersistGroups]);
+
+        let mut restarted = GroupTable::load(RULES, table.stored(), at(2000), &mut Vec::new());
+        restarted.find_idle(at(2010), |_| false, &mut Vec::new());
+        let idle =
+            |table: &GroupTable| ["left", "runs"].map(|group| table.get(group).unwrap().idle_ms(at(2015)) / 1000);
+        assert_eq!(idle(&restarted), [2015, 5]);
+
+        assert!(restarted.get("left").unwrap().note_use(at(2014)));
+        restarted.end_idleness("left", &mut Vec::new());
+        assert_eq!(idle(&restarted), [1, 5]);
+    }
+}

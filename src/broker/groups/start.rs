@@ -1,0 +1,307 @@
+//! When a consumer group begins in a topic (INV-OFF-3), and what is left of that after the topic's deletion (INV-OFF-5).
+//!
+//! The table keeps one [`GroupStart`] for each group and topic. Offsets follow from it, so it is all that has to be saved
+//! before a subscription is acknowledged. Of two masters' starts the earlier one counts.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+use std::str::FromStr;
+use std::sync::Arc;
+
+use super::{GroupTable, GroupView};
+use crate::broker::lite::LiteGroup;
+use crate::broker::{BrokerError, Effect};
+use crate::env::Millis;
+use crate::proto::body::group_history::{GroupStart, Readers, TopicDeletion};
+use crate::proto::body::{ConsumeFromWhere, ConsumeType, MessageModel, SubscriptionGroupConfig};
+
+/// The group attribute that holds a [`StartPolicy`].
+pub(crate) const ATTRIBUTE: &str = "start";
+/// A start at this time is owed every message.
+pub(crate) const BEFORE_ALL: Millis = Millis(0);
+/// A master hears of a subscription within this time, once it serves. It also bounds the old messages that a clock which is
+/// behind can bring.
+const LOOK_BACK_MS: i64 = 120_000;
+/// In 2001. A version below this is a counter, not a time.
+const TIME_MIN_MS: i64 = 1_000_000_000_000;
+const NANOS_IN_MS: i64 = 1_000_000;
+/// How long a start outlasts its topic.
+const DELETION_KEPT_MS: u64 = 86_400_000;
+/// A group that was used within this time may have members that are only reconnecting.
+const RUNNING_MS: u64 = 120_000;
+
+/// Where an operator has said that a group begins in each topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StartPolicy {
+    Begin,
+    /// At its subscription, also in a young queue.
+    End,
+    /// With the first message that was stored then or later.
+    Time(Millis),
+}
+
+impl FromStr for StartPolicy {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<StartPolicy, ()> {
+        match text {
+            "begin" => Ok(StartPolicy::Begin),
+            "end" => Ok(StartPolicy::End),
+            _ => text.parse().ok().filter(|ms| *ms > 0).map(|ms| StartPolicy::Time(Millis(ms))).ok_or(()),
+        }
+    }
+}
+
+impl std::fmt::Display for StartPolicy {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            StartPolicy::Begin => out.write_str("begin"),
+            StartPolicy::End => out.write_str("end"),
+            StartPolicy::Time(time) => write!(out, "{}", time.0),
+        }
+    }
+}
+
+/// Refuses a policy that would have no effect. A group is owed all that follows its subscription.
+pub(super) fn check_policy(group: &SubscriptionGroupConfig, wall: Millis) -> Result<(), BrokerError> {
+    let what = match group.attributes.get(ATTRIBUTE).map(|policy| policy.parse()) {
+        Some(_) if LiteGroup::of(group).is_some() => {
+            "a lite group always begins at the first message, so it has no `start`"
+        }
+        Some(Ok(StartPolicy::Time(time))) if time > wall.plus(LOOK_BACK_MS) => "the `start` is in the future",
+        _ => return Ok(()),
+    };
+    Err(BrokerError::GroupConfig { what: what.to_owned() })
+}
+
+/// Where a member wants to begin, as far as its heartbeat tells.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Wish {
+    /// At its subscription. Clients use that time as the subscription's `version`.
+    Last {
+        version: i64,
+    },
+    Unknown,
+    Broadcasts,
+}
+
+impl Wish {
+    pub(crate) fn of(model: MessageModel, kind: ConsumeType, from: ConsumeFromWhere, version: i64) -> Wish {
+        match (model, kind, from) {
+            (MessageModel::Broadcasting, ..) => Wish::Broadcasts,
+            // Java's pull consumers report the last offset whatever their policy is.
+            (_, ConsumeType::ConsumeActively, _) => Wish::Unknown,
+            (.., ConsumeFromWhere::ConsumeFromLastOffset) => Wish::Last { version },
+            // Go's client 2.0.0 reports the first offset whatever its policy is.
+            _ => Wish::Unknown,
+        }
+    }
+}
+
+/// What a master knows when a group begins in a topic.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Moment {
+    pub wall: Millis,
+    /// The end of the confirmed log.
+    pub log_end: u64,
+    /// The group has an offset above 0 but no start, as from a tool or an earlier release. So it began at some earlier time.
+    pub has_offsets: bool,
+}
+
+/// The start of a group whose first member has this wish. The operator's policy overrides it.
+pub(crate) fn new_start(policy: Option<StartPolicy>, wish: Wish, moment: Moment) -> GroupStart {
+    let Moment { wall, log_end, has_offsets } = moment;
+    let at = |time, readers| GroupStart { time, log_end, with_young: false, readers, deletion: None };
+    match (policy, wish) {
+        (_, Wish::Broadcasts) => at(wall, Readers::Broadcasting),
+        (None, Wish::Unknown) => at(wall, Readers::Choosing),
+        (Some(StartPolicy::Time(time)), _) => at(time.plus(-1), Readers::Told),
+        (Some(StartPolicy::End), Wish::Last { version }) => at(subscribed_at(version, wall), Readers::Told),
+        (Some(StartPolicy::End), _) => at(wall, Readers::Told),
+        (None, Wish::Last { version }) if !has_offsets => {
+            GroupStart { with_young: true, ..at(subscribed_at(version, wall), Readers::Told) }
+        }
+        (None | Some(StartPolicy::Begin), _) => at(BEFORE_ALL, Readers::Told),
+    }
+}
+
+/// Go's versions count nanoseconds, the others milliseconds.
+fn subscribed_at(version: i64, wall: Millis) -> Millis {
+    let ms = if version >= TIME_MIN_MS * NANOS_IN_MS { version / NANOS_IN_MS } else { version };
+    match (TIME_MIN_MS..wall.0).contains(&ms) {
+        true => Millis(ms).max(wall.plus(-LOOK_BACK_MS)),
+        false => wall,
+    }
+}
+
+/// What to add to another master's times. Its clock showed `theirs` while this one was within `during`. Where that leaves a doubt,
+/// the result is the earlier one, unless the clocks may agree.
+pub(crate) fn clock_shift(theirs: Millis, during: RangeInclusive<Millis>) -> i64 {
+    if during.contains(&theirs) {
+        0
+    } else {
+        during.start().0.saturating_sub(theirs.0)
+    }
+}
+
+/// Another master's start by this master's clock.
+pub(crate) fn shifted(start: GroupStart, shift_ms: i64) -> GroupStart {
+    GroupStart { time: if start.time > BEFORE_ALL { start.time.plus(shift_ms) } else { BEFORE_ALL }, ..start }
+}
+
+/// Whether a further member leaves a start as it is. Only one that the broker can serve better than the others changes it.
+pub(crate) fn stands(own: &GroupStart, new: &GroupStart) -> bool {
+    let rank = |start: &GroupStart| match start.readers {
+        Readers::Broadcasting => 0,
+        Readers::Choosing => 1,
+        Readers::Told => 2,
+    };
+    rank(own) >= rank(new)
+}
+
+/// One start that is owed what either is. Broadcasting members are owed nothing as a group.
+pub(crate) fn merged(own: Option<GroupStart>, new: GroupStart) -> GroupStart {
+    let Some(own) = own else { return new };
+    match (own.readers, new.readers) {
+        (_, Readers::Broadcasting) => own,
+        (Readers::Broadcasting, _) => GroupStart { deletion: own.deletion, ..new },
+        _ if stands(&own, &new) => GroupStart { time: own.time.min(new.time), ..own },
+        _ => GroupStart { time: own.time.min(new.time), log_end: own.log_end, deletion: own.deletion, ..new },
+    }
+}
+
+impl GroupView {
+    pub(crate) fn start_policy(&self) -> Option<StartPolicy> {
+        self.config.attributes.get(ATTRIBUTE)?.parse().ok()
+    }
+
+    pub(crate) fn start_in(&self, topic: &str) -> Option<GroupStart> {
+        self.history.starts.get(topic).copied()
+    }
+
+    pub(crate) fn starts(&self) -> impl Iterator<Item = (&str, &GroupStart)> {
+        self.history.starts.iter().map(|(topic, start)| (topic.as_str(), start))
+    }
+
+    /// Its start in a topic, if members may hold offsets from a deleted topic of that name.
+    #[inline]
+    pub(crate) fn outlived(&self, topic: &str) -> Option<GroupStart> {
+        self.has_deleted_topic.then(|| self.start_in(topic))?.filter(|it| it.deletion.is_some_and(|it| it.is_outlived))
+    }
+}
+
+impl GroupTable {
+    /// [Merges](merged) starts into those of a group. The table takes no further one once it has `limit`.
+    pub(crate) fn begin(&mut self, group: &str, starts: &[(&str, GroupStart)], limit: usize, out: &mut Vec<Effect>) {
+        let mut room = limit.saturating_sub(self.start_count);
+        self.change_history(group, out, |history| {
+            for &(topic, new) in starts {
+                let own = history.starts.get(topic).copied();
+                if own.is_some() || room > 0 {
+                    room -= usize::from(own.is_none());
+                    history.starts.insert(topic.to_owned(), merged(own, new));
+                }
+            }
+        });
+    }
+
+    /// The group is new to the topic again.
+    pub(crate) fn forget_start(&mut self, group: &str, topic: &str, out: &mut Vec<Effect>) {
+        self.change_history(group, out, |history| _ = history.starts.remove(topic));
+    }
+
+    /// The groups that have begun in these topics are owed all of the next topics of the same names.
+    pub(crate) fn on_topics_deleted(&mut self, topics: &BTreeSet<&str>, wall: Millis, out: &mut Vec<Effect>) {
+        let has_begun = |group: &&Arc<GroupView>| group.starts().any(|(topic, _)| topics.contains(topic));
+        for group in Vec::from_iter(self.groups.values().filter(has_begun).cloned()) {
+            let deletion = TopicDeletion { time: wall, is_outlived: group.idle_ms(wall) < RUNNING_MS };
+            self.change_history(&group.name, out, |history| {
+                let deleted = history.starts.iter_mut().filter(|(topic, _)| topics.contains(topic.as_str()));
+                deleted.for_each(|(_, start)| start.deletion = Some(deletion));
+            });
+        }
+    }
+
+    /// A day after a topic's deletion, a start goes, unless its group has offsets in a new topic of that name.
+    pub(crate) fn expire_starts(
+        &mut self,
+        wall: Millis,
+        has_offsets: impl Fn(&str, &str) -> bool,
+        out: &mut Vec<Effect>,
+    ) {
+        for group in Vec::from_iter(self.groups.values().filter(|group| group.has_deleted_topic).cloned()) {
+            self.change_history(&group.name, out, |history| {
+                history.starts.retain(|topic, start| {
+                    let expired = start.deletion.take_if(|deletion| wall.since(deletion.time) >= DELETION_KEPT_MS);
+                    expired.is_none() || has_offsets(&group.name, topic)
+                });
+            });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::broker::groups::GroupRules;
+
+    const WALL: Millis = Millis(1_800_000_000_000);
+    const NOW: Moment = Moment { wall: WALL, log_end: 700, has_offsets: false };
+
+    fn table_with(starts: &[(&str, GroupStart)], limit: usize) -> GroupTable {
+        let rules = GroupRules { auto_create: true, groups_max: 100 };
+        let mut table = GroupTable::new(rules, Default::default(), WALL, &mut Vec::new());
+        table.find_or_create("g", WALL, &mut Vec::new());
+        table.begin("g", starts, limit, &mut Vec::new());
+        table
+    }
+
+    #[test]
+    fn a_version_counts_as_a_time_of_the_last_two_minutes() {
+        let ago = |version| WALL.since(subscribed_at(version, WALL));
+        assert_eq!([WALL.0 - 7, (WALL.0 - 7) * NANOS_IN_MS].map(ago), [7; 2]);
+        assert_eq!(ago(WALL.0 - 8 * 3_600_000), 120_000);
+        assert_eq!([i64::MIN, 0, 1, WALL.0, WALL.0 + 5, i64::MAX].map(ago), [0; 6]);
+    }
+
+    #[test]
+    fn a_policy_overrides_every_wish_but_a_broadcasting_members() {
+        for wish in [Wish::Last { version: 0 }, Wish::Unknown] {
+            let policies = [StartPolicy::Begin, StartPolicy::End, StartPolicy::Time(Millis(50))];
+            let starts = policies.map(|policy| new_start(Some(policy), wish, NOW));
+            assert_eq!(starts.map(|start| start.time), [BEFORE_ALL, WALL, Millis(49)]);
+            assert!(starts.iter().all(|start| start.readers == Readers::Told && !start.with_young));
+        }
+        assert_eq!(new_start(Some(StartPolicy::Begin), Wish::Broadcasts, NOW).readers, Readers::Broadcasting);
+    }
+
+    #[test]
+    fn another_masters_time_never_becomes_later_than_it_was() {
+        let shift = |theirs| clock_shift(Millis(theirs), Millis(100)..=Millis(104));
+        assert_eq!([60, 100, 104, 500].map(shift), [40, 0, 0, -400]);
+    }
+
+    #[test]
+    fn the_earliest_time_wins_in_any_order() {
+        let start = |ago: i64| new_start(None, Wish::Last { version: WALL.0 - ago }, NOW);
+        assert_eq!([merged(Some(start(5)), start(9)), merged(Some(start(9)), start(5))], [start(9); 2]);
+        let broadcasts = new_start(None, Wish::Broadcasts, Moment { wall: Millis(1), ..NOW });
+        assert_eq!([merged(Some(broadcasts), start(5)), merged(Some(start(5)), broadcasts)], [start(5); 2]);
+    }
+
+    #[test]
+    fn starts_have_a_limit_and_outlast_their_topic_by_a_day() {
+        let start = new_start(None, Wish::Unknown, NOW);
+        let mut table = table_with(&[("a", start), ("b", start), ("c", start)], 2);
+        let topics = |table: &GroupTable| Vec::from_iter(table.get("g").unwrap().starts().map(|it| it.0.to_owned()));
+        assert_eq!(topics(&table), ["a", "b"]);
+
+        table.on_topics_deleted(&BTreeSet::from(["a", "b"]), WALL, &mut Vec::new());
+        table.expire_starts(WALL.plus(DELETION_KEPT_MS as i64 - 1), |_, _| false, &mut Vec::new());
+        assert!(table.get("g").unwrap().outlived("a").is_some());
+
+        table.expire_starts(WALL.plus(DELETION_KEPT_MS as i64), |_, topic| topic == "b", &mut Vec::new());
+        assert_eq!((topics(&table), table.start_count), (vec!["b".to_owned()], 1));
+        assert!(table.get("g").unwrap().outlived("b").is_none());
+    }
+}

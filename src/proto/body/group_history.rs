@@ -1,0 +1,139 @@
+//! What a broker remembers of a consumer group besides its settings: where it began in each topic, and since when it is idle.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::config_files::ConfigFile;
+use super::{DataVersion, SubscriptionGroupConfig, SubscriptionGroupWrapper};
+use crate::env::Millis;
+use crate::proto::pages::Paged;
+
+/// A field of GET_ALL_SUBSCRIPTIONGROUP_CONFIG: pages have the `historyTable` too.
+pub(crate) const WITH_HISTORY: &str = "withHistory";
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct GroupHistory {
+    /// By topic.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub starts: BTreeMap<String, GroupStart>,
+    /// Its last use, by the wall clock. Absent while it is in use.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub idle_since: Option<Millis>,
+}
+
+/// The beginning of a consumer group in a topic, at one replica group.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct GroupStart {
+    /// The group is owed every message that was stored after this time.
+    pub time: Millis,
+    /// The end of the confirmed log when this replica group learnt of the beginning. What follows is owed whatever a clock says.
+    pub log_end: u64,
+    /// The group is also owed all of each queue that was young at `log_end`.
+    pub with_young: bool,
+    pub readers: Readers,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deletion: Option<TopicDeletion>,
+}
+
+/// How a group's members find their first offsets.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum Readers {
+    /// The broker tells them.
+    #[default]
+    Told,
+    /// They choose by a policy that the broker does not know, and may want earlier messages.
+    Choosing,
+    /// Each keeps its own offsets.
+    Broadcasting,
+}
+
+/// The topic was deleted after the group had begun in it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct TopicDeletion {
+    pub time: Millis,
+    /// Members were running, and may still hold offsets of the deleted queues.
+    pub is_outlived: bool,
+}
+
+/// `subscriptionGroup.json`: a [`SubscriptionGroupWrapper`] with one more table, which other brokers pass over.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct StoredGroups {
+    pub data_version: DataVersion,
+    pub forbidden_table: BTreeMap<String, BTreeMap<String, i32>>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub history_table: BTreeMap<String, GroupHistory>,
+    pub subscription_group_table: BTreeMap<String, SubscriptionGroupConfig>,
+}
+
+/// One group's entries in the tables of [`StoredGroups`].
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+pub(crate) struct GroupEntry {
+    pub config: SubscriptionGroupConfig,
+    /// The topics that it may not read.
+    pub forbidden: BTreeMap<String, i32>,
+    #[serde(default)]
+    pub history: GroupHistory,
+}
+
+impl StoredGroups {
+    pub(crate) fn insert(&mut self, GroupEntry { config, forbidden, history }: GroupEntry) {
+        let name = config.group_name.clone();
+        if !forbidden.is_empty() {
+            self.forbidden_table.insert(name.clone(), forbidden);
+        }
+        if history != GroupHistory::default() {
+            self.history_table.insert(name.clone(), history);
+        }
+        self.subscription_group_table.insert(name, config);
+    }
+
+    pub(crate) fn remove(&mut self, group: &str) {
+        self.forbidden_table.remove(group);
+        self.history_table.remove(group);
+        self.subscription_group_table.remove(group);
+    }
+
+    /// The key of an entry is its group's name, whatever its settings say.
+    pub(crate) fn into_entries(self) -> impl Iterator<Item = GroupEntry> {
+        let StoredGroups { mut forbidden_table, mut history_table, subscription_group_table, .. } = self;
+        subscription_group_table.into_iter().filter(|(name, _)| !name.is_empty()).map(move |(name, config)| {
+            GroupEntry {
+                forbidden: forbidden_table.remove(&name).unwrap_or_default(),
+                history: history_table.remove(&name).unwrap_or_default(),
+                config: SubscriptionGroupConfig { group_name: name, ..config },
+            }
+        })
+    }
+
+    pub(crate) fn without_history(self) -> SubscriptionGroupWrapper {
+        let StoredGroups { data_version, forbidden_table, subscription_group_table, .. } = self;
+        SubscriptionGroupWrapper { data_version, forbidden_table, subscription_group_table }
+    }
+}
+
+impl From<SubscriptionGroupWrapper> for StoredGroups {
+    fn from(groups: SubscriptionGroupWrapper) -> StoredGroups {
+        let SubscriptionGroupWrapper { data_version, forbidden_table, subscription_group_table } = groups;
+        StoredGroups { data_version, forbidden_table, history_table: BTreeMap::new(), subscription_group_table }
+    }
+}
+
+impl ConfigFile for StoredGroups {
+    const NAME: &'static str = SubscriptionGroupWrapper::NAME;
+}
+
+impl Paged for StoredGroups {
+    const FLAG: Option<&'static str> = Some(WITH_HISTORY);
+
+    fn append(&mut self, page: Self) {
+        self.forbidden_table.extend(page.forbidden_table);
+        self.history_table.extend(page.history_table);
+        self.subscription_group_table.extend(page.subscription_group_table);
+    }
+}

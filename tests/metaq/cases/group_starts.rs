@@ -1,0 +1,238 @@
+//! Where a consumer group begins, how an operator decides that, and how long a group has been idle.
+
+use std::time::Duration;
+
+use metaq::proto::body::{to_vec, ConsumeFromWhere, ConsumeType, ConsumerData, HeartbeatData, MessageModel};
+use metaq::proto::filter::{ExpressionType, SubscriptionData};
+use metaq::proto::remoting::{request, response, Command};
+
+use crate::support::{
+    commit_offset, create_topic, delete_topic, eventually, next_offset, put, query_offset, set_flags, Broker, Client,
+    Cluster, Server, Tools,
+};
+
+/// No queue with a message is young.
+const OLD_LOG: &str = "accessMessageInMemoryMaxRatio=0\n";
+
+fn push(group: &str) -> ConsumerData {
+    ConsumerData { group_name: group.into(), ..Default::default() }
+}
+
+fn pull(group: &str) -> ConsumerData {
+    ConsumerData { consume_type: ConsumeType::ConsumeActively, ..push(group) }
+}
+
+async fn join(client: &Client, member: ConsumerData) {
+    let subscription_data_set = vec![SubscriptionData::new("Orders", ExpressionType::Tag, "*", 1).unwrap()];
+    let consumer_data_set = vec![ConsumerData { subscription_data_set, ..member }];
+    let data = HeartbeatData { client_id: "c".into(), consumer_data_set, ..Default::default() };
+    client.get(Command::request(request::HEART_BEAT).with_body(to_vec(&data))).await;
+}
+
+async fn offset_of(client: &Client, group: &str) -> Option<i64> {
+    client.ask(query_offset(group, true)).await.ext("offset").map(|offset| offset.parse().unwrap())
+}
+
+/// Fills queue 0 of `Orders` from one offset to another, in later milliseconds than whatever came before.
+async fn send(client: &Client, offsets: std::ops::Range<i64>) {
+    tokio::time::sleep(Duration::from_millis(3)).await;
+    for offset in offsets {
+        client.send("Orders", &offset.to_string(), &[]).await;
+        client.wait_messages("audit", "Orders", offset).await;
+    }
+    tokio::time::sleep(Duration::from_millis(3)).await;
+}
+
+/// Two masters, each with two old messages.
+async fn old_cluster() -> (Cluster, Client, Client) {
+    let cluster = Cluster::start(2, OLD_LOG).await;
+    cluster.make_topic("Orders", 1).await;
+    let (first, second) = (cluster.broker(0).client().await, cluster.broker(1).client().await);
+    send(&first, 0..2).await;
+    send(&second, 0..2).await;
+    (cluster, first, second)
+}
+
+#[tokio::test]
+async fn ap_22_a_master_that_has_had_no_heartbeat_yet_begins_the_group_where_the_other_has() {
+    let (_cluster, first, second) = old_cluster().await;
+    assert_eq!(offset_of(&second, "cg").await, None);
+    join(&first, push("cg")).await;
+    send(&second, 2..5).await;
+    assert_eq!(offset_of(&second, "cg").await, Some(2));
+}
+
+#[tokio::test]
+async fn op_5_a_group_that_has_begun_at_one_master_is_not_new_at_another() {
+    let (_cluster, first, second) = old_cluster().await;
+    join(&first, push("cg")).await;
+    send(&second, 2..5).await;
+    join(&second, push("cg")).await;
+    assert_eq!(second.committed("cg").await, 2);
+}
+
+#[tokio::test]
+async fn op_5_a_pull_consumer_that_commits_is_moved_back_from_the_end_of_a_queue_that_it_finds_late() {
+    let (_cluster, first, second) = old_cluster().await;
+    join(&first, pull("cg")).await;
+    first.get(commit_offset("cg", 2)).await;
+    send(&second, 2..5).await;
+    join(&second, pull("cg")).await;
+    assert_eq!(offset_of(&second, "cg").await, None);
+    let moved = second.pull("cg", "Orders", 5, Duration::ZERO).await;
+    assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 2));
+}
+
+#[tokio::test]
+async fn a_pull_consumer_that_has_never_committed_goes_on_where_its_predecessor_pulled() {
+    let broker = Broker::start(OLD_LOG).await;
+    let first = broker.client().await;
+    send(&first, 0..2).await;
+    join(&first, pull("cg")).await;
+    assert_eq!(offset_of(&first, "cg").await, None);
+    assert_eq!(first.pull("cg", "Orders", 2, Duration::ZERO).await.code, response::PULL_NOT_FOUND);
+    send(&first, 2..5).await;
+
+    let second = broker.client().await;
+    join(&second, pull("cg")).await;
+    assert_eq!(offset_of(&second, "cg").await, None);
+    let moved = second.pull("cg", "Orders", 5, Duration::ZERO).await;
+    assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 2));
+    assert_eq!(next_offset(&second.pull("cg", "Orders", 2, Duration::ZERO).await), 5);
+
+    // It may ask again while it runs.
+    assert_eq!(offset_of(&second, "cg").await, None);
+    assert_eq!(second.pull("cg", "Orders", 5, Duration::ZERO).await.code, response::PULL_NOT_FOUND);
+}
+
+#[tokio::test]
+async fn st_5_a_start_is_saved_without_the_offsets_and_gives_them_again_after_a_crash() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    send(&client, 0..2).await;
+    join(&client, push("cg")).await;
+    send(&client, 2..5).await;
+    let broker = broker
+        .restarted_after(async |_, root| {
+            std::fs::write(root.join("config/consumerOffset.json"), "{}").unwrap();
+        })
+        .await;
+    assert_eq!(offset_of(&broker.client().await, "cg").await, Some(2));
+}
+
+#[tokio::test]
+async fn yr_2_a_stale_offset_is_caught_after_a_restart_and_at_a_broadcasting_member() {
+    for model in [MessageModel::Clustering, MessageModel::Broadcasting] {
+        let broker = Broker::start(OLD_LOG).await;
+        let client = broker.client().await;
+        send(&client, 0..2).await;
+        join(&client, ConsumerData { message_model: model, ..push("cg") }).await;
+        client.get(delete_topic("Orders")).await;
+        client.get(create_topic("Orders", 1, "")).await;
+        let broker = broker.restarted().await;
+        let client = broker.client().await;
+        send(&client, 0..4).await;
+        let moved = client.pull("cg", "Orders", 2, Duration::ZERO).await;
+        assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 0), "{model:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_start_decides_for_every_member_that_asks() {
+    let cluster = Cluster::start(1, "").await;
+    let tools = Tools::new(cluster.nameserver());
+    let client = cluster.broker(0).client().await;
+    send(&client, 0..2).await;
+    let time = cluster.env.clock.now().0.to_string();
+    send(&client, 2..5).await;
+    let first =
+        |group: &str| ConsumerData { consume_from_where: ConsumeFromWhere::ConsumeFromFirstOffset, ..push(group) };
+    let timed =
+        |group: &str| ConsumerData { consume_from_where: ConsumeFromWhere::ConsumeFromTimestamp, ..push(group) };
+    let kinds: [&dyn Fn(&str) -> ConsumerData; 4] = [&push, &pull, &first, &timed];
+    for (start, expected) in [("begin", 0), ("end", 5), (&*time, 2)] {
+        for (number, member) in kinds.iter().enumerate() {
+            let group = format!("g{expected}-{number}");
+            assert_eq!(tools.run_async(&["group", "create", &group, "--start", start]).await.code, Some(0));
+            join(&client, member(&group)).await;
+            assert_eq!(offset_of(&client, &group).await, Some(expected), "{group}");
+        }
+    }
+}
+
+#[test]
+fn a_start_is_in_a_definition_and_what_cannot_be_one_is_refused() {
+    let server = Server::start();
+    server.fails("group create g --start 5", 2, &["not an offset"]);
+    server.fails("group create g --start 2999-01-01", 2, &["in the future"]);
+    server.fails("group create g --start end --lite Parent", 2, &["--start"]);
+    let apply = |start: &str| {
+        let file = put(server.directory(), "groups.yaml", format!("groups:\n  - name: g\n    start: {start}\n"));
+        server.run(&["cluster", "apply", &file, "--yes"])
+    };
+    assert_eq!(apply("2h").code, Some(2));
+    assert_eq!(apply("2999-01-01T00:00:00Z").code, Some(1));
+    assert_eq!(apply("2026-11-30T12:30:00Z").code, Some(0));
+    assert_eq!(server.json("group show g")["attributes"][0], "start=1796041800000");
+    let exported = server.done("cluster export");
+    assert!(exported.contains("2026-11-30 12:30:00.000 +00:00"), "{exported}");
+    assert_eq!(apply("2026-11-30 12:30:00.000 +00:00").code, Some(0));
+}
+
+#[test]
+fn yr_5_a_reset_of_a_group_that_is_not_there_names_group_create() {
+    let server = Server::start();
+    server.done("topic create T");
+    server.fails("group reset g T --to end --yes", 1, &["not found", "group create g --start end"]);
+}
+
+#[test]
+fn a_reset_of_one_queue_leaves_the_others_at_the_groups_start() {
+    let server = Server::start();
+    server.done("topic create T --queues 2");
+    server.done("send T old --queue 1");
+    server.done("group create g --start end");
+    server.done("group reset g T --to end --queue 0 --yes");
+    assert_eq!(server.json("group show g")["lag"], 0);
+}
+
+#[test]
+fn yr_11_an_undo_goes_back_also_in_a_queue_that_had_no_offset() {
+    let server = Server::start();
+    server.done("topic create T --queues 4");
+    server.done("send T first --queue 0");
+    assert_eq!(server.done("tail T -g billing --from begin --format {body}").trim(), "first");
+    server.done("send T second --queue 1");
+    server.done("group reset billing T --to end --yes");
+    server.done("group reset billing T --undo --yes");
+    assert_eq!(server.done("tail T -g billing --format {body}").trim(), "second");
+}
+
+#[tokio::test]
+async fn a_deletion_of_idle_groups_spares_one_that_any_master_sees() {
+    let (cluster, first, second) = old_cluster().await;
+    let tools = Tools::new(cluster.nameserver());
+    for group in ["left", "runs"] {
+        first.pull(group, "Orders", 0, Duration::ZERO).await;
+    }
+    join(&second, push("runs")).await;
+    eventually(async || tools.run_async("group delete --idle 2s --dry-run").await.out.contains("left")).await;
+    let listed = tools.run_async("group list --format {group}:{idleMs}").await.out;
+    assert!(listed.lines().any(|line| line == "runs:") && !listed.lines().any(|line| line == "left:"), "{listed}");
+    assert_eq!(tools.run_async("group delete --idle 30").await.code, Some(2));
+
+    cluster.make_topic("%RETRY%left", 1).await;
+    assert_eq!(tools.run_async("group delete --idle 2s --with-topics --yes").await.code, Some(0));
+    cluster.wait_route("%RETRY%left", &[]).await;
+    let listed = tools.run_async("group list --format {group}").await.out;
+    assert!(listed.contains("runs") && !listed.contains("left"), "{listed}");
+}
+
+#[test]
+fn version_9_opens_with_its_starts_and_idle_times() {
+    let folder = crate::released::unpack("9/starts.tar.gz");
+    let server = Server::in_directory(&folder.path().join("data"), &set_flags(&crate::released::SETTINGS));
+    let idle_ms = server.rows("group list", "{idleMs}");
+    assert!(idle_ms.trim().parse::<i64>().unwrap() >= 60_000, "{idle_ms}");
+    assert_eq!(server.done("tail Orders -g billing --format {body}").trim(), "new");
+}
