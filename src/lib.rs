@@ -88,3 +88,6 @@ pub use server::restore::{Backups, FoundBackup};
 pub use server::Embedded;
 #[doc(hidden)]
 pub use server::PopProbe;
+#[cfg(feature = "sim")]
+#[doc(hidden)]
+pub use server::HealthProbe;

@@ -19,7 +19,7 @@ use crate::scenarios::commands;
 use crate::scenarios::failover::{consumers, lite, owed, teams};
 use crate::scenarios::nameserver::shared_name;
 use crate::scenarios::pop::inside;
-use crate::scenarios::production::replica_groups;
+use crate::scenarios::production::{cuts, replica_groups};
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
 use crate::scenarios::topics::{made_anew, replace};
 use crate::shrink::{shrink, Effort, Shrunk};
@@ -277,6 +277,8 @@ pub const ALL: &[Planted] = &[
     row(Canary::StaleNameServerKeepsClients, "failover_cut_off", &[scenarios::failover::cut_off::SENT_ON]),
     row(Canary::CutOffMemberKeepsClients, "failover_cut_off", &[scenarios::failover::cut_off::SENT_ON]),
     row(Canary::ForwardOutlivesMaster, "failover_forwarded", &[scenarios::failover::cut_off::ENDS]),
+    row(Canary::NoDetour, "single_cut", &[cuts::GOES_ON]),
+    row(Canary::LinksNotTried, "single_cut", &[cuts::NAMED]),
     row(Canary::TablesBeforeHistory, "slave_foreign", &[UNTOUCHED]),
     row(Canary::AdoptedBeforeCatchUp, "failover_grow", &[scenarios::failover::growing::SERVES]),
     row(Canary::OpeningNotAwaited, "failover_grow", &[failover::TRUSTED, "a broker keeps running"]),

@@ -361,6 +361,10 @@ pub enum Canary {
     CutOffMemberKeepsClients,
     /// A forwarded gRPC call waits for a master that has been replaced.
     ForwardOutlivesMaster,
+    /// gRPC calls for a master behind a cut link do not go through its slaves.
+    NoDetour,
+    /// Health and `cluster may-stop` try no link that is not in use.
+    LinksNotTried,
     /// Each connection attempt starts its own DNS lookup, and discards a late result.
     LookUpEndsWithAttempt,
     /// A controller keeps a connection although the host name resolved to the wrong controller.

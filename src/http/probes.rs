@@ -1,6 +1,6 @@
 //! `/metrics`, `/healthz`, `/readyz` and `/masterz`: the state of this process's own servers. They need no login.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::future::{select, Either};
 use hyper::StatusCode;
 
-use super::probes_failover::{add_controller, controller_failure, member_failure};
+use super::probes_failover::{add_controller, controller_failure};
 use super::reply::{reply, Problem, Reply};
 use super::Site;
 use crate::actors::broker::role::serving::check_master;
@@ -41,13 +41,14 @@ pub(super) async fn readiness(site: &Arc<Site>) -> Result<Reply, Problem> {
 
 /// Passes only where the master of `?broker=NAME` serves, with `?any` of any replica group, and otherwise of the first. It asks
 /// on the servers' thread, so a master that hangs fails it.
-pub(super) async fn mastership(site: &Site, query: Option<&str>) -> Reply {
+pub(super) async fn mastership(site: &Site, from: IpAddr, query: Option<&str>) -> Reply {
     let parameters = || query.into_iter().flat_map(|query| query.split('&'));
     let named = parameters().find_map(|pair| pair.strip_prefix("broker="));
     let takes_any = named.is_none() && parameters().any(|word| word == "any");
     let name = named.or_else(|| Some(site.servers.get()?.groups.first()?));
     let is_meant = |it: &Arc<Backend>| takes_any || name == Some(&it.node.settings().config.broker_name);
     let brokers: Vec<_> = brokers(site).filter(is_meant).collect();
+    brokers.iter().for_each(|broker| broker.node.on_balancer_check(from, takes_any));
     let asked = site.runtime.spawn(async move {
         let mut failure = "the broker that was asked for does not run here".to_owned();
         for broker in brokers {
@@ -121,7 +122,7 @@ fn failure(site: &Site) -> Option<String> {
             if is_further && standing.as_ref().is_some_and(|standing| standing.id.is_none()) {
                 return None;
             }
-            let of_member = standing.and_then(|standing| member_failure(&standing));
+            let of_member = standing.and_then(|standing| standing.why_not_ready()).map(str::to_owned);
             // Replicas fill their disks together, and consumers have no other address. A master that others can relieve hands over.
             let has_one_address =
                 broker.node.failover.is_some() && !broker.node.settings().extra.service_address.is_empty();

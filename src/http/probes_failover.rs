@@ -2,7 +2,6 @@
 //! update may stop the next one.
 
 use crate::actors::controller::Status;
-use crate::actors::failover::{Phase, Standing};
 use crate::frontend::metrics::Report;
 
 /// Why a controller is not ready.
@@ -13,24 +12,6 @@ pub(super) fn controller_failure(status: &Status) -> Option<String> {
         _ => return None,
     };
     Some(status.trouble.as_ref().map_or(what.to_owned(), |trouble| format!("{what}: {trouble}")))
-}
-
-/// Why a broker is not ready, as far as its group is concerned.
-pub(super) fn member_failure(standing: &Standing) -> Option<String> {
-    let place = standing.group.as_deref().zip(standing.id);
-    let what = match (standing.phase, place) {
-        _ if standing.is_cut_off => "the broker is cut off from its group",
-        (Phase::Manual | Phase::Master, _) => return None,
-        (Phase::Promoting | Phase::HandingOver | Phase::Reopening, _) => "the broker is changing its role",
-        (Phase::Joining, _) | (_, None) => "the broker waits to join its group",
-        (_, Some((group, _))) if group.master.is_none() => "the group has no master",
-        (_, Some((group, id))) if group.trusts(id) || group.members.get(&id).is_some_and(|own| own.learner) => {
-            return None
-        }
-        (_, Some((group, id))) if group.set.contains(&id) => "the broker is doubted until it has caught up",
-        _ => "the broker is not in the in-sync set",
-    };
-    Some(what.to_owned())
 }
 
 pub(super) fn add_controller(report: &mut Report, status: &Status) {

@@ -47,7 +47,7 @@ async fn route(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<
         "/metrics" => probes::metrics(site).await,
         "/healthz" => Ok(probes::liveness(site).await),
         "/readyz" => probes::readiness(site).await,
-        "/masterz" => Ok(probes::mastership(site, request.uri().query()).await),
+        "/masterz" => Ok(probes::mastership(site, peer.remote.ip(), request.uri().query()).await),
         _ => {
             pages::find(path).filter(|_| is_console).ok_or_else(|| Problem::new(StatusCode::NOT_FOUND, "no such page"))
         }

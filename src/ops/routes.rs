@@ -62,9 +62,14 @@ impl Routes {
 
     /// The address of a broker name's master, if a route that was asked for has that name.
     pub(crate) async fn master_of(&self, node: &Node, broker_name: &str) -> Option<String> {
+        self.brokers_of(node, broker_name).await?.remove(&0)
+    }
+
+    /// The same for all its brokers, by their ids.
+    pub(crate) async fn brokers_of(&self, node: &Node, broker_name: &str) -> Option<BTreeMap<i64, String>> {
         let topic = lock(&self.topics).get(broker_name)?.clone();
         let route = self.of(node, &topic).await.ok()?;
-        route.broker_datas.iter().find(|broker| broker.broker_name == broker_name)?.broker_addrs.get(&0).cloned()
+        Some(route.broker_datas.iter().find(|broker| broker.broker_name == broker_name)?.broker_addrs.clone())
     }
 
     /// Only a cached route that `is_usable` counts.

@@ -25,6 +25,8 @@ pub(crate) use identity::OwnHosts;
 pub(crate) use membership::check_history;
 #[cfg(feature = "tokio")]
 pub(crate) use opening::find_segment_size;
+#[cfg(feature = "sim")]
+pub use probe::HealthProbe;
 pub use probe::PopProbe;
 #[cfg(feature = "tokio")]
 pub(crate) use runs::Watched;

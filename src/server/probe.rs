@@ -23,6 +23,34 @@ impl BrokerHandle {
         let broker = self.backend();
         async move { check_master(&broker.node, &broker.tables, &broker.replication).await.is_ok() }
     }
+
+    /// What its health checks would say, also in later runs.
+    #[cfg(feature = "sim")]
+    pub fn health_probe(&self) -> HealthProbe {
+        HealthProbe(self.watched())
+    }
+}
+
+/// Responds to a load balancer's checks without keeping the broker alive.
+#[cfg(feature = "sim")]
+#[derive(Clone)]
+pub struct HealthProbe(Watched);
+
+#[cfg(feature = "sim")]
+impl HealthProbe {
+    /// As `/masterz` for this broker's group, or with `is_for_any` as its part of `/masterz?any`.
+    pub async fn is_master(&self, from: std::net::IpAddr, is_for_any: bool) -> bool {
+        use crate::actors::broker::role::serving::check_master;
+        let Some(broker) = self.0.upgrade() else { return false };
+        broker.node.on_balancer_check(from, is_for_any);
+        check_master(&broker.node, &broker.tables, &broker.replication).await.is_ok()
+    }
+
+    /// As a member's part of `/readyz`.
+    pub fn is_ready(&self) -> bool {
+        let standing = self.0.upgrade().and_then(|broker| Some(broker.node.failover.as_ref()?.standing()));
+        standing.is_some_and(|standing| standing.why_not_ready().is_none())
+    }
 }
 
 impl PopProbe {

@@ -1,19 +1,17 @@
 //! A TCP load balancer on a machine of its own, in front of the members of the first group.
 
 use std::collections::BTreeMap;
-use std::future::poll_fn;
-use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::Arc;
-use std::task::{ready, Context, Poll};
 use std::time::Duration;
 
 use futures::future::{select, Either};
 use metaq::env::{Env, Stream};
 
 use crate::cluster::BROKER_PORT;
+use crate::kit::pipe;
 use crate::stage::failover::LOOK_EVERY;
 use crate::stage::Stage;
 use crate::world::NodeId;
@@ -60,20 +58,14 @@ impl Balancer {
         }
     }
 
-    async fn serve(self: Arc<Self>, mut client: Box<dyn Stream>, port: u16) {
-        let Some((member, mut server)) = self.connect(port).await else { return };
-        let mut requests = Vec::new();
-        let mut responses = Vec::new();
-        let closed = poll_fn(|cx| match forward(cx, &mut *client, &mut *server, &mut requests) {
-            Poll::Pending => forward(cx, &mut *server, &mut *client, &mut responses),
-            ended => ended,
-        });
+    async fn serve(self: Arc<Self>, client: Box<dyn Stream>, port: u16) {
+        let Some((member, server)) = self.connect(port).await else { return };
         let marked_down = async {
             while self.is_up(member) {
                 self.env.clock.sleep(LOOK_EVERY).await;
             }
         };
-        select(pin!(closed), pin!(marked_down)).await;
+        select(pin!(pipe::join(client, server)), pin!(marked_down)).await;
     }
 
     async fn connect(&self, port: u16) -> Option<(NodeId, Box<dyn Stream>)> {
@@ -89,25 +81,5 @@ impl Balancer {
             }
         }
         None
-    }
-}
-
-/// Copies until either stream ends.
-fn forward(
-    cx: &mut Context<'_>,
-    from: &mut dyn Stream,
-    to: &mut dyn Stream,
-    unwritten: &mut Vec<u8>,
-) -> Poll<io::Result<()>> {
-    loop {
-        if unwritten.is_empty() {
-            let mut chunk = [0; 4096];
-            match ready!(from.poll_read(cx, &mut chunk))? {
-                0 => return Poll::Ready(Ok(())),
-                len => unwritten.extend_from_slice(&chunk[..len]),
-            }
-        }
-        let written = ready!(to.poll_write(cx, unwritten))?;
-        unwritten.drain(..written);
     }
 }

@@ -1,5 +1,6 @@
 //! All features together, with clients that behave like the foreign ones.
 
+pub(crate) mod cuts;
 mod drawn;
 pub(crate) mod replica_groups;
 
@@ -21,6 +22,7 @@ pub const SUBJECT: Subject = Subject {
         (drawn::PRODUCTION, 160),
         (drawn::ALLOWED_LOSS, 20),
         (replica_groups::REPLICA_GROUPS, 40),
+        (cuts::SINGLE_CUT, 20),
         (drawn::FLOWS, 150),
         (RIGHTS, 100),
         (GRPC_RULES, 40),
@@ -51,6 +53,7 @@ pub const MARKS: &[&str] = &[
     "a replica group was retired",
     "keys were moved in a pause",
     "a host was vacated",
+    cuts::STOPPED,
     "several replica groups were judged as one cluster",
 ];
 

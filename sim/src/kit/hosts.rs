@@ -1,5 +1,6 @@
 //! Three machines as `metaq up --peers --groups` runs them: each has a NameServer, a controller, and a member of every group.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -13,6 +14,7 @@ use metaq::client::ClientOptions;
 use metaq::config::broker::BrokerSettings;
 use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
+use metaq::HealthProbe;
 
 use crate::checkers::Violation;
 use crate::cluster::{BROKER_PORT, GRPC_PORT, NAMESERVER_PORT, STOP_LIMIT};
@@ -33,6 +35,7 @@ pub(crate) struct Wanted {
     pub generation: u32,
     /// The one machine on which its member does not run.
     pub stopped_at: Option<NodeId>,
+    pub service_address: Option<SocketAddr>,
 }
 
 #[derive(Clone)]
@@ -41,13 +44,15 @@ pub(crate) struct Hosts {
     pub nodes: Vec<NodeId>,
     plan: Arc<Plan>,
     wanted: Arc<Mutex<[Wanted; GROUPS]>>,
+    /// Of the member that each machine has last started for each group.
+    probes: Arc<Mutex<BTreeMap<(NodeId, usize), HealthProbe>>>,
 }
 
 impl Hosts {
     /// No group runs yet.
     pub fn start(world: &World, plan: &Arc<Plan>) -> Hosts {
         let nodes = (0..3).map(|index| world.add_node(&format!("host-{index}"))).collect();
-        let hosts = Hosts { world: world.clone(), nodes, plan: plan.clone(), wanted: Arc::default() };
+        let hosts = Hosts { world: world.clone(), nodes, plan: plan.clone(), wanted: Arc::default(), probes: Arc::default() };
         for node in hosts.nodes.clone() {
             let own = hosts.clone();
             world.set_program(node, move |_| own.run(node));
@@ -58,6 +63,10 @@ impl Hosts {
 
     pub fn wanted(&self) -> MutexGuard<'_, [Wanted; GROUPS]> {
         self.wanted.lock().expect("no holder panics")
+    }
+
+    pub fn probe(&self, node: NodeId, group: usize) -> Option<HealthProbe> {
+        self.probes.lock().expect("no holder panics").get(&(node, group)).cloned()
     }
 
     pub fn nameservers(&self) -> String {
@@ -122,6 +131,7 @@ impl Hosts {
             let generation = self.until(&env, group, runs).await.generation;
             let address = self.address(node, group);
             let member = BrokerHandle::start_with(&env, self.settings(node, group, generation)?, address).await?;
+            self.probes.lock().expect("no holder panics").insert((node, group), member.health_probe());
             let is_over = move |wanted: Wanted| !runs(wanted) || wanted.generation != generation;
             let failure = match select(self.until(&env, group, is_over).boxed(), member.failed().boxed()).await {
                 Either::Left(_) => None,
@@ -160,6 +170,9 @@ impl Hosts {
         settings.config.store_path_root_dir = format!("/data/group-{group}-{generation}");
         security::apply(&self.world, node, &mut settings)?;
         settings.apply(&format!("enableFailover=true\ngrpcServerPort={}", if group == 0 { GRPC_PORT } else { 0 }))?;
+        if let Some(address) = self.wanted()[group].service_address {
+            settings.apply(&format!("serviceAddress={address}"))?;
+        }
         for (key, value) in self.plan.failover.iter().flat_map(|layout| &layout.members) {
             settings.apply(&format!("{key}={value}"))?;
         }

@@ -8,6 +8,7 @@ pub(crate) mod hosts;
 pub(crate) mod library;
 pub(crate) mod operator;
 pub(crate) mod peer;
+pub(crate) mod pipe;
 pub(crate) mod presets;
 pub(crate) mod promises;
 pub(crate) mod replication;

@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 use metaq::env::{Listener, Net, Stream};
 
 use super::connection::{Connection, End, Socket, WINDOW};
-use super::faults::Barred;
+use super::faults::{Barred, PortFilter};
 use super::network::{Network, Port};
 use crate::marks;
 use crate::trace::tap::{self, Observed};
@@ -76,6 +76,10 @@ impl SimNet {
         let listening = {
             let mut inner = network.lock();
             if !network.link(&mut inner, self.node, peer).is_open() || !inner.is_powered(peer) {
+                return Attempt::Silence;
+            }
+            let filter = |drops_responses| PortFilter { client: self.node, server: peer, port: address.port(), drops_responses };
+            if inner.filters.contains(&filter(false)) || inner.filters.contains(&filter(true)) {
                 return Attempt::Silence;
             }
             match inner.hosts.get(&peer).and_then(|host| host.faults.barred.get(&address.port())) {

@@ -63,7 +63,7 @@ impl Network {
         if forgotten {
             marks::mattered("forget_connections");
         }
-        if state != LinkState::Open || !inner.is_powered(to) || forgotten {
+        if state != LinkState::Open || !inner.is_powered(to) || forgotten || inner.is_filtered(id) {
             return self.retransmit(inner, id, gone);
         }
         let now = self.agenda.now();
@@ -146,7 +146,7 @@ impl Network {
         if connection.ends[1 - id.1].socket == Socket::Vanished || connection.forgotten {
             return;
         }
-        if !self.link(inner, receiver, sender).is_open() {
+        if !self.link(inner, receiver, sender).is_open() || inner.is_filtered((id.0, 1 - id.1)) {
             let at = self.agenda.now() + RETRANSMIT_MIN * 2;
             return self.later(at, move |network, inner| network.acknowledged(inner, id));
         }
@@ -182,7 +182,7 @@ impl Network {
         let to = connection.ends[1 - end].node;
         let at = self.agenda.now() + self.link(inner, from, to).latency();
         self.later(at, move |network, inner| {
-            if network.link(inner, from, to).state != LinkState::Open || !inner.is_powered(to) {
+            if !network.link(inner, from, to).is_open() || !inner.is_powered(to) || inner.is_filtered((id, end)) {
                 return;
             }
             network.trace.note(to, "net reset", &[id], "");

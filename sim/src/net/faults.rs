@@ -24,6 +24,16 @@ pub enum Barred {
     Silent,
 }
 
+/// A firewall that drops one direction of the connections from one machine to one port of another, open ones too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct PortFilter {
+    pub client: NodeId,
+    pub server: NodeId,
+    pub port: u16,
+    /// Otherwise it drops the client's packets.
+    pub drops_responses: bool,
+}
+
 /// What is wrong with one machine's network.
 pub(super) struct HostFaults {
     /// Ports that take no new connections.
@@ -56,6 +66,7 @@ impl Network {
     pub fn heal(&self) {
         let nodes: BTreeSet<NodeId> = self.lock().hosts.keys().copied().collect();
         self.lock().rules.clear();
+        self.lock().filters.clear();
         self.lock().names = NameFaults::default();
         self.heal_among(&nodes);
     }
@@ -136,6 +147,13 @@ impl Network {
             host.faults.barred.remove(&port);
             host.faults.barred.extend(barred.map(|barred| (port, barred)));
         }
+    }
+
+    /// It lasts until [`Network::heal`].
+    pub(crate) fn add_filter(&self, filter: PortFilter) {
+        let direction = if filter.drops_responses { "responses" } else { "requests" };
+        self.trace.note(filter.client, "port filtered", &[filter.server.0.into(), filter.port.into()], direction);
+        self.lock().filters.insert(filter);
     }
 
     /// Names cannot be resolved on `node`; addresses still can be used.
@@ -289,6 +307,13 @@ impl Network {
 }
 
 impl Inner {
+    /// Whether a [`PortFilter`] drops what travels on this way.
+    pub(super) fn is_filtered(&self, (id, way): WayId) -> bool {
+        let Some([client, server]) = self.connections.get(id).map(|connection| &connection.ends) else { return false };
+        let port = server.address.port();
+        self.filters.contains(&PortFilter { client: client.node, server: server.node, port, drops_responses: way == 1 })
+    }
+
     /// True if the process on `node` has more connections than it may once it gets `more`. Those that wait to be
     /// accepted count.
     pub(super) fn lacks_sockets(&self, node: NodeId, more: usize) -> bool {

@@ -34,6 +34,7 @@ mod tests;
 
 pub use door::SimNet;
 pub use faults::Barred;
+pub(crate) use faults::PortFilter;
 pub use frames::{FrameFault, FrameRule, Frames};
 pub use link::{LinkSettings, LinkState, Spread};
 pub use network::Network;

@@ -1,6 +1,6 @@
 //! All hosts, links and connections, and the faults one can set on them.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
@@ -8,7 +8,7 @@ use std::task::Waker;
 use std::time::Duration;
 
 use super::connection::{Connections, Segment, Socket};
-use super::faults::HostFaults;
+use super::faults::{HostFaults, PortFilter};
 use super::frames::Rules;
 use super::link::{Link, LinkSettings, LinkState};
 use super::names::NameFaults;
@@ -43,6 +43,7 @@ pub(super) struct Inner {
     pub(super) connections: Connections,
     pub(super) rules: Rules,
     pub(super) names: NameFaults,
+    pub(super) filters: BTreeSet<PortFilter>,
     /// Connections to these ports carry no remoting frames, so rules leave them alone.
     pub(super) unframed_ports: Vec<u16>,
 }
@@ -66,6 +67,7 @@ impl Network {
             connections: Connections::default(),
             rules: Rules::new(Stream::new(seed, "frame rules")),
             names: NameFaults::default(),
+            filters: BTreeSet::new(),
             unframed_ports: Vec::new(),
         };
         Arc::new_cyclic(|me| Network { agenda, trace, me: me.clone(), seed, settings, inner: Mutex::new(inner) })

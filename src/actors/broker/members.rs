@@ -1,10 +1,11 @@
 //! Looks up the other brokers of this replica group at the NameServers, and sends requests to them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{join_all, select, Either};
 
 use crate::actors::state::{NameServers, Node};
 use crate::config::broker::BrokerConfig;
@@ -18,6 +19,15 @@ use crate::store::epoch::Lineage;
 
 /// How long a connection attempt may take, and how long a response. A server that takes longer counts as absent.
 pub(super) const LIMIT: Duration = Duration::from_secs(1);
+
+/// How long a bare connection may take. Linux repeats a lost SYN after 1 s.
+pub(crate) const REACH_LIMIT: Duration = Duration::from_millis(1_500);
+
+/// Whether the network leads to this port. The other machine's kernel responds, however busy its server is.
+pub(crate) async fn reaches(env: &Env, address: &str) -> bool {
+    let connecting = pin!(env.connect_plain(address));
+    matches!(select(connecting, env.clock.sleep(REACH_LIMIT)).await, Either::Left((Ok(_), _)))
+}
 
 /// What another broker says about its own role.
 pub(super) async fn standing_of(env: &Env, other: &str) -> Option<Standing> {

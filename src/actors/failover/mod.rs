@@ -17,7 +17,7 @@ pub(crate) use self::group_settings::GroupSettings;
 use self::links::Links;
 use crate::actors::locking::lock;
 use crate::config::broker::BrokerSettings;
-use crate::env::{Env, Published, Subscriber};
+use crate::env::{Env, Millis, Published, Subscriber};
 use crate::ha::member::messages::StartRefusal;
 pub use crate::ha::member::standing::{FailoverStatus, Phase, Standing};
 use crate::ha::succession::Succession;
@@ -46,6 +46,8 @@ pub(crate) struct Inner {
     pub(crate) group_settings: GroupSettings,
     /// Its settings promise less than those of the last master that it has copied from.
     pub(super) promises_less: AtomicBool,
+    /// When a master last responded at its port for clients.
+    pub(super) master_responded: Mutex<Option<Millis>>,
     /// Set before the failure, if that is a refusal by the controllers.
     start_refusal: OnceLock<StartRefusal>,
     /// The run has to end.
@@ -79,6 +81,7 @@ impl Failover {
             succession: Mutex::default(),
             group_settings,
             promises_less: AtomicBool::new(false),
+            master_responded: Mutex::default(),
             start_refusal: OnceLock::new(),
             reopen: Notify::new(),
             failure,

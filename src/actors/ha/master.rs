@@ -52,7 +52,7 @@ pub enum HaMasterMessage {
         number: u64,
         /// The peer's address.
         peer: SocketAddr,
-        /// The reason, for the warning that is logged.
+        /// The reason, for the warning that is logged. It is empty if the peer has only connected.
         why: String,
     },
     /// Closes all slaves' connections, but keeps accepting new ones.
@@ -187,7 +187,9 @@ impl Actor for HaMaster {
             }
             HaMasterMessage::Ended { number, peer, why } => {
                 state.sessions.remove(&number);
-                state.say(peer, &why);
+                if !why.is_empty() {
+                    state.say(peer, &why);
+                }
             }
             HaMasterMessage::Disconnect => state.disconnect(),
             HaMasterMessage::Close { done } => {
@@ -260,6 +262,7 @@ impl State {
             let why = match end {
                 // Leave the position out: warnings are rate-limited by their text.
                 End::Expired { .. } => "the part of the log that it needs has expired".to_owned(),
+                End::Unused => String::new(),
                 end => end.to_string(),
             };
             // This fails only if the actor has stopped.

@@ -28,6 +28,9 @@ const GATHERED_BYTES: usize = 256 << 10;
 pub(super) enum End {
     #[error("the slave closed the connection")]
     Closed,
+    /// As after a test of the network.
+    #[error("the peer closed the connection before it sent anything")]
+    Unused,
     #[error(transparent)]
     Io(#[from] io::Error),
     #[error(transparent)]
@@ -84,6 +87,7 @@ impl Session {
         let admitted = isolate_connection(self.peer, Box::pin(self.ha.admit(self.stream))).await;
         self.stream = match admitted {
             Some(Ok(stream)) => stream,
+            Some(Err(EntranceError::Io(error))) if error.kind() == io::ErrorKind::UnexpectedEof => return End::Unused,
             Some(Err(error)) => return error.into(),
             None => return End::Panicked,
         };
@@ -92,6 +96,7 @@ impl Session {
         let served = isolate_connection(self.peer, Box::pin(self.serve())).await;
         let end = match served {
             Some(Ok(())) => End::Stopped,
+            Some(Err(End::Closed)) if self.beginning.is_empty() => End::Unused,
             Some(Err(end)) => foreign::refusal(&self.beginning).map_or(end, End::Foreign),
             None => End::Panicked,
         };

@@ -385,7 +385,7 @@ impl State {
         match Head::parse(request.serialization, &request.header) {
             Ok(head) if head.code == request::GET_NAMESRV_CONFIG => {
                 let mut response = Response::success().with(NAMESERVER_ID, self.id.clone());
-                let warnings = self.warnings(request.side);
+                let warnings = self.warnings();
                 if !warnings.is_empty() {
                     response.remark = Some(warnings.join("; "));
                 }
@@ -406,14 +406,10 @@ impl State {
     }
 
     /// What `metaq cluster health` shows in this NameServer's row.
-    fn warnings(&self, side: Side) -> Vec<String> {
+    fn warnings(&self) -> Vec<String> {
         let mut warnings = self.expiry.warnings();
         if self.has_outside_port {
             warnings.extend(self.rules.routes().outside_warnings());
-        }
-        if side == Side::Outside && self.controller.is_some() {
-            warnings
-                .push("this is its outside port, so findings about members may be wrong: check from inside".to_owned());
         }
         warnings
     }

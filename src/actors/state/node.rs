@@ -1,11 +1,12 @@
 //! [`Node`]: a broker's environment, addresses, settings and role.
 
 use std::net::{Ipv6Addr, SocketAddr};
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 
 use super::{NameServers, Settings};
 use crate::actors::failover::{Failover, Phase};
 use crate::actors::security::AccessControl;
+use crate::broker::admin::balancer_checks::BalancerChecks;
 use crate::broker::admin::statistics::Statistics;
 use crate::broker::flow::ByteBudget;
 use crate::broker::modules::Modules;
@@ -48,6 +49,7 @@ pub(crate) struct Node {
     /// With `enableFailover`, also while the group moves in or out. Most code asks [`Node::member`].
     pub failover: Option<Failover>,
     pub nameservers: NameServers,
+    pub balancer_checks: Mutex<BalancerChecks>,
     is_member: bool,
     settings: RwLock<Arc<Settings>>,
 }
@@ -96,6 +98,7 @@ impl Node {
             modules: Arc::new(modules),
             settings: RwLock::new(Arc::new(settings)),
             nameservers: NameServers::new(&env),
+            balancer_checks: Mutex::new(BalancerChecks::new(env.clock.monotonic_ms())),
             access: protection.access,
             entrance: protection.entrance,
             is_member: failover.as_ref().is_some_and(|failover| failover.standing().phase != Phase::Manual),
@@ -107,6 +110,13 @@ impl Node {
             role,
             incarnation,
         })
+    }
+
+    /// Notes a request for `/masterz`.
+    #[cfg(feature = "operations")]
+    pub(crate) fn on_balancer_check(&self, from: std::net::IpAddr, is_for_any: bool) {
+        let checker = crate::proto::body::peers::Checker { from: from.to_canonical(), is_for_any };
+        super::lock(&self.balancer_checks).on_check(checker, self.now());
     }
 
     /// `Some` for the whole of a run in which the controllers decide this broker's role.

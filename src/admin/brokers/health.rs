@@ -4,6 +4,7 @@ mod compare;
 mod differences;
 mod failover;
 mod findings;
+mod hosts;
 mod key_lists;
 mod kv;
 mod leaving;
@@ -17,26 +18,29 @@ mod phrases;
 mod reach;
 mod probe;
 mod roster;
+mod routes;
 mod service;
 #[cfg(test)]
 mod tests;
 mod unfinished;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::{ready, Future};
 use std::ops::Range;
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::{join, join3, join_all};
+use futures::future::{join, join3, join4, join_all};
 
 pub(super) use self::differences::differing_users;
 use self::findings::Finding;
 pub use self::findings::State;
+use self::hosts::{Findings, HostNames, Servers};
 use self::phrases::reported;
 pub use self::probe::probe;
 use self::reach::Reach;
+use super::links::Reports;
 use super::silent::SilentBrokers;
 use super::{controllers_if_known, survey_of, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
 use crate::admin::text::{english, sentence, Sentence};
@@ -70,7 +74,7 @@ record! {
     /// One finding.
     HealthCheck, "";
     state: State, "STATE";
-    /// `nameserver`, `controller`, `replicas`, `broker`, `service`, `probe` or `cluster`.
+    /// `host`, `link`, `nameserver`, `controller`, `replicas`, `broker`, `service`, `probe` or `cluster`.
     kind: &'static str, "KIND";
     /// The broker name, if it is about one.
     name: Option<String>, "NAME";
@@ -80,6 +84,8 @@ record! {
     denied: bool, "";
     /// The parts of `what`, for translation.
     sentences: Vec<Sentence>, "";
+    /// The host whose loss explains it. That host's own row comes before it.
+    host: Option<String>, "";
 }
 
 impl HealthCheck {
@@ -96,7 +102,7 @@ impl HealthCheck {
     ) -> HealthCheck {
         let name = name.map(str::to_owned);
         let what = english(&sentences);
-        HealthCheck { state, kind, name, address: address.to_owned(), what, denied: false, sentences }
+        HealthCheck { state, kind, name, address: address.to_owned(), what, denied: false, sentences, host: None }
     }
 
     fn add(&mut self, (state, what): Finding) {
@@ -150,19 +156,29 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     let Surveyed { survey, asked, .. } = surveyed;
     let clocks = clock_rows(&survey.all, asked);
     let known = if responding.is_empty() { None } else { Some(cluster.admin.known_groups().await) };
-    let ((mut reach, differences, refusals), (unrouted, services, statuses)) = join(
+    let ((mut reach, differences, reports), (unrouted, mut services, statuses, read_only)) = join(
         join3(
             Reach::ask(cluster, &responding, survey.controllers.as_ref()),
             Box::pin(differences::find(cluster, &survey.all)),
-            peers::find(cluster, &survey.all),
+            Box::pin(Reports::ask(cluster, &survey.all)),
         ),
-        join3(
+        join4(
             unrouted_rows(cluster, &survey),
             Box::pin(service::find(cluster, &responding, &survey.all)),
             join_all(responding.iter().map(|address| cluster.admin.nameserver_status(address))),
+            Box::pin(routes::find(cluster, &responding, &survey.all)),
         ),
     )
     .await;
+    let cuts = Box::pin(reports.cuts(cluster, &survey, &running_nameservers(&survey, &reach))).await;
+    Box::pin(service::confirm(cluster, &mut services, &cuts, &survey.all)).await;
+    let servers = Servers::of(&answers, &survey, &reach);
+    let mut names = HostNames::default();
+    if !cuts.is_empty() || servers.0.values().any(|responds| !responds) {
+        let voters = survey.controllers.iter().flat_map(Controllers::voters).map(|voter| &*voter.address);
+        let addresses = servers.0.keys().copied().chain(voters).chain(services.iter().map(|row| &*row.address));
+        names = HostNames::among(cluster, addresses).await;
+    }
 
     let mut rows = nameserver_rows(&answers, best, survey.controllers.as_ref());
     let mut first_addresses = BTreeMap::<String, String>::new();
@@ -190,9 +206,12 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         _ => None,
     };
     rows.extend(unjudged.map(|why| HealthCheck::new("cluster", None, "-", (State::Failed, why))));
-    rows.extend(surveyed_rows(&survey, &reach));
+    let surveyed = surveyed_rows(&survey, &reach);
+    let summaries = Vec::from_iter(surveyed.iter().filter(|row| row.address == "-").cloned());
+    rows.extend(surveyed);
     rows.extend(unrouted);
     rows.extend(services);
+    rows.extend(read_only);
     if let Some(Ok(known)) = &known {
         rows.retain(|row| row.name.as_ref().is_none_or(|name| !known.retired.contains(name) || survey.has(name)));
         rows.extend(roster::rows(known, &rows));
@@ -207,14 +226,24 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     if !responding.is_empty() {
         rows.extend(key_lists::find(cluster).await);
     }
-    rows.extend(refusals);
+    rows.extend(peers::refusals(&reports));
     rows.extend(clocks);
     rows.extend(own_secret::row(cluster, &survey.all));
     if let Some(expected) = args.expect_brokers.filter(|expected| survey.all.len() < *expected) {
         let what = sentence!("{0} of {1} expected brokers are registered", survey.all.len() as i64, expected as i64);
         rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));
     }
-    rows
+    let rows = [peers::links(&cuts, &names), rows].concat();
+    Findings { survey: &survey, names: &names, summaries }.fold(rows, servers.lost_hosts(&names))
+}
+
+/// Those that respond to this command. The leader's word counts too, unless a host may have died since it was given.
+fn running_nameservers(survey: &Survey, reach: &Reach) -> BTreeSet<String> {
+    let mut running = reach.responding.clone();
+    if let Some(all) = survey.controllers.as_ref().filter(|_| survey.all.iter().all(|broker| broker.state.is_ok())) {
+        running.extend(all.voters().filter(|it| all.reaches(it) == Some(true)).map(|it| it.address.clone()));
+    }
+    running
 }
 
 /// The brokers whose time lies far outside of `asked`, by this command's clock.

@@ -10,6 +10,7 @@ use clap::Args;
 use futures::future::{join, join_all};
 
 use super::controllers::require_inside;
+use super::links::{Cut, Reports};
 use super::silent::SilentBrokers;
 use super::{host, survey_of, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
 use crate::admin::failure::{self, story};
@@ -102,7 +103,23 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
             None => of_manual(cluster, &brokers, &survey.all, &host).await?,
         });
     }
+    if objections.is_empty() && survey.controllers.is_some() {
+        let reports = Reports::ask(cluster, &survey.all).await;
+        let cuts = reports.cuts(cluster, &survey, &responding.into_keys().collect()).await;
+        objections.extend(cuts.iter().find_map(|cut| of_link(cut, &host)));
+    }
     Ok(objections)
+}
+
+/// The servers that are left need every link between them, since any of them may become a master or the leader.
+fn of_link(cut: &Cut, host: &Host) -> Option<String> {
+    let objection = match cut {
+        Cut::Connection { from, to } if !host.has(from) && !host.has(to) => format!("{from} cannot connect to {to}"),
+        Cut::Checks { checker, to, .. } if !host.has(to) => format!("the balancer {} does not reach {to}", checker.from),
+        Cut::Connection { .. } | Cut::Checks { .. } => return None,
+    };
+    crate::sometimes!("a host could not stop because of a link between others");
+    Some(format!("{objection}, and the hosts that are left need that link"))
 }
 
 /// The addresses at which a NameServer responds, if only with a refusal, each with the id that it gives.

@@ -82,11 +82,16 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
         members.sort_by_key(|(id, _)| std::cmp::Reverse((report.living.contains_key(id), **id)));
         for (id, member) in members {
             let membership = group.map(|group| Membership::of(group, report, *id));
-            let is_free = |broker: &&mut Broker| {
-                broker.name == *name && broker.address == member.address && broker.membership.is_none()
+            let is_it = |broker: &Broker| match controllers.is_outside {
+                // The routes have other addresses than the controllers know.
+                true => broker.id == *id as i64 || broker.id == 0 && membership.as_ref().is_some_and(|it| it.is_master),
+                false => broker.address == member.address,
             };
-            match all.iter_mut().find(is_free) {
+            // The last one: a member that is still registered as a slave is not yet the master of the routes.
+            match all.iter_mut().rfind(|broker| broker.name == *name && broker.membership.is_none() && is_it(broker)) {
                 Some(broker) => broker.membership = membership,
+                // Members that share an outside address are listed once.
+                None if controllers.is_outside && report.living.contains_key(id) => {}
                 None => {
                     let is_joining = report.living.contains_key(id) || report.applicants.contains(&member.address);
                     let cluster = cluster.clone();
@@ -96,7 +101,7 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
                 }
             }
         }
-        for address in &report.applicants {
+        for address in report.applicants.iter().filter(|_| !controllers.is_outside) {
             if all.iter().all(|broker| broker.address != *address) && unlisted.iter().all(|it| it.address != *address) {
                 let cluster = cluster.clone();
                 let name = name.clone();

@@ -9,6 +9,7 @@ pub mod health;
 pub mod import;
 pub mod inspect;
 pub mod kv;
+mod links;
 pub mod list;
 pub mod may_stop;
 pub mod orders;
@@ -203,7 +204,9 @@ async fn survey_of(
     let members = async {
         let controllers = controllers.await;
         let mut unlisted = controllers.as_ref().map_or_else(Vec::new, |known| memberships::assign(known, &mut placed));
-        memberships::find_cut_off(cluster, &routed, &mut unlisted, silent).await;
+        if controllers.as_ref().is_some_and(|known| !known.is_outside) {
+            memberships::find_cut_off(cluster, &routed, &mut unlisted, silent).await;
+        }
         (controllers, unlisted)
     };
     let brokers = join_all(all.iter_mut().map(|broker| broker.ask(cluster, silent)));

@@ -1,5 +1,6 @@
 //! What a broker counts and reports about itself. `ops::admin` reads the tables and the store for tools.
 
+pub(crate) mod balancer_checks;
 pub(crate) mod digests;
 pub(crate) mod facts;
 pub(crate) mod health;

@@ -4,8 +4,9 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::proto::body::changes::{ChangeList, ChangeQuery};
+use crate::proto::body::peers::{PeerReport, OF_ALL, REPORT};
 use crate::proto::body::reports::Rows;
-use crate::proto::body::usage::{PeerRefusal, UserUsage};
+use crate::proto::body::usage::UserUsage;
 use crate::proto::body::BrokerData;
 use crate::proto::remoting::{own_request, Command};
 
@@ -21,7 +22,9 @@ impl Admin {
         serde_json::from_slice(&answer.body).map_err(|error| malformed(error.to_string()))
     }
 
-    pub(crate) async fn probe_peers(&self, address: &str) -> Result<Vec<PeerRefusal>, Error> {
-        read_body(&self.ask(address, Command::request(own_request::PROBE_PEERS)).await?)
+    pub(crate) async fn probe_peers(&self, address: &str) -> Result<PeerReport, Error> {
+        let answer = self.ask(address, Command::request(own_request::PROBE_PEERS).with(REPORT, OF_ALL)).await?;
+        PeerReport::read(&answer.body)
+            .map_err(|error| Error::Malformed { address: address.to_owned(), what: error.to_string() })
     }
 }

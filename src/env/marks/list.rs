@@ -136,6 +136,10 @@ pub const MARKS: &[&str] = &[
     "the retirement of a group with keys was refused",
     "the retirement of a group with messages was refused",
     "health named a pending change",
+    "health named a broken link",
+    "health began with a host that is down",
+    "a host could not stop because of a link between others",
+    "gRPC calls took a detour through a slave",
     // docs/grpc.md
     "a gRPC send met a silent master",
     "a FIFO send failed because its replica group takes no sends",

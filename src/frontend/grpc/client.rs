@@ -16,6 +16,7 @@ use tokio::sync::{mpsc, Notify};
 use super::all_masters::Sources;
 use super::avoided::Avoided;
 use super::connection::{Connection, REQUEST_BYTES_MAX};
+use super::detours::Detours;
 use super::exchange::Responses;
 use super::group_start::Starts;
 use super::links::Links;
@@ -68,6 +69,7 @@ pub(crate) struct Clients {
     pub(super) kept: Arc<Gauge>,
     pub(super) facts: Facts,
     pub(super) avoided: Avoided,
+    pub(super) detours: Detours,
     /// Limits the log lines about refused settings, by status code.
     pub(super) refusals: Mutex<LogLimit<i32>>,
 }
@@ -80,6 +82,7 @@ impl Clients {
             kept: Gauge::new(KEPT_BYTES_MAX),
             facts: Facts::default(),
             avoided: Avoided::default(),
+            detours: Detours::default(),
             refusals: Mutex::new(LogLimit::new(LOG_EVERY)),
         }
     }

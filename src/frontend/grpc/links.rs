@@ -17,7 +17,7 @@ use futures::future::{select, Either};
 use super::client::Client;
 use super::places::{self, Master};
 use super::status::of_response;
-use super::{lite, relays};
+use super::{detours, lite, relays};
 use crate::access::Caller;
 use crate::actors::state::lock;
 use crate::env::{Millis, Party};
@@ -40,12 +40,17 @@ const CONNECT_AGAIN_MS: u64 = 2_000;
 /// How long a master gets to show that it lives.
 const SIGN_OF_LIFE_LIMIT: Duration = Duration::from_millis(500);
 
+/// A request without a response has the way to its master tested after this.
+const WAY_DOUBTED_AFTER: Duration = Duration::from_secs(1);
+
 /// By broker name.
 #[derive(Default)]
 pub(super) struct Links(Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<Slot>>>>);
 
 #[derive(Default)]
 struct Slot {
+    master: String,
+    /// The master's, or that of a slave on a detour.
     address: String,
     link: Option<Arc<Link>>,
     failed: Option<(Millis, Status)>,
@@ -55,6 +60,8 @@ struct Slot {
 pub(super) struct Link {
     connection: OwnedConnection,
     master: Master,
+    /// Where it is connected.
+    address: String,
     /// A request has timed out, or was given up. A master that lost power leaves the connection open and silent.
     is_suspect: AtomicBool,
 }
@@ -92,12 +99,16 @@ impl Client {
 
     /// The link to a master. After an error nothing was sent.
     pub(super) async fn link(self: &Arc<Self>, master: &Master) -> Result<Arc<Link>, Status> {
-        let Master { name, address } = master;
+        let name = &master.name;
+        let address = &self.backend.grpc.detours.address_for(master);
+        if *address != master.address {
+            detours::test_soon(&self.backend, master);
+        }
         let node = &self.backend.node;
         let slot = Arc::clone(lock(&self.links.0).entry(name.clone()).or_default());
         let mut slot = slot.lock().await;
-        if slot.address != *address {
-            *slot = Slot { address: address.clone(), ..Slot::default() };
+        if slot.master != master.address || slot.address != *address {
+            *slot = Slot { master: master.address.clone(), address: address.clone(), ..Slot::default() };
         }
         match &*slot {
             Slot { link: Some(link), .. }
@@ -114,8 +125,8 @@ impl Client {
         match admission::forwarding(&node.env, self.party(), node.env.connect_within(address, CONNECT_LIMIT)).await {
             Ok(stream) => {
                 let connection = OwnedConnection(serve_dialed(&node.env, stream, address, relay));
-                let master = master.clone();
-                Ok(Arc::clone(slot.link.insert(Arc::new(Link { connection, master, is_suspect: false.into() }))))
+                let link = Link { connection, master: master.clone(), address: address.clone(), is_suspect: false.into() };
+                Ok(Arc::clone(slot.link.insert(Arc::new(link))))
             }
             // The master is not at fault, so other clients do not avoid it.
             Err(error) if error.kind() == io::ErrorKind::QuotaExceeded => {
@@ -125,6 +136,7 @@ impl Client {
                 let status =
                     Status::refusal(code::PROXY_TIMEOUT, format!("cannot reach broker {name} at {address}: {error}"));
                 self.backend.grpc.avoided.on_silence(name, node.now());
+                detours::test_soon(&self.backend, master);
                 slot.failed = Some((node.now(), status.clone()));
                 Err(status)
             }
@@ -163,9 +175,10 @@ impl Link {
         let until = backend.node.env.clock.monotonic() + Duration::from_millis(limit_ms);
         let name = &self.master.name;
         let response = pin!(self.connection.call_until(by.signed(command), until));
-        let Either::Left((response, _)) = select(response, Box::pin(self.given_up(backend))).await else {
+        let ended = select(Box::pin(self.given_up(backend)), Box::pin(self.bypassed(&by.client.backend)));
+        let Either::Left((response, _)) = select(response, ended).await else {
             self.is_suspect.store(true, Ordering::Relaxed);
-            let why = format!("the master of broker {name} has changed; the request may have taken effect");
+            let why = format!("the master of broker {name} has changed, or the way to it; the request may have taken effect");
             return Err(Status::refusal(code::HA_NOT_AVAILABLE, why));
         };
         response.map_err(|error| {
@@ -183,6 +196,20 @@ impl Link {
         places::replaced(backend, &self.master).await;
         if self.shows_life(backend).await {
             backend.node.env.clock.sleep(HOLD).await;
+        }
+    }
+
+    /// Completes when new links take another way to the master.
+    async fn bypassed(&self, backend: &Arc<Backend>) {
+        if backend.node.failover.is_none() {
+            return std::future::pending().await;
+        }
+        loop {
+            backend.node.env.clock.sleep(WAY_DOUBTED_AFTER).await;
+            detours::test_soon(backend, &self.master);
+            if backend.grpc.detours.address_for(&self.master) != self.address {
+                return;
+            }
         }
     }
 

@@ -11,6 +11,7 @@ mod avoided;
 mod calls;
 mod client;
 mod connection;
+mod detours;
 mod exchange;
 mod forwarded_receive;
 mod group_start;

@@ -70,6 +70,23 @@ impl Standing {
     pub fn other_master(&self) -> Option<&Member> {
         self.group.as_ref()?.master_member().filter(|master| master.start != self.start)
     }
+
+    /// Why `/readyz` fails for it, as far as its group is concerned.
+    #[cfg(feature = "operations")]
+    pub(crate) fn why_not_ready(&self) -> Option<&'static str> {
+        Some(match (self.phase, self.group.as_deref().zip(self.id)) {
+            _ if self.is_cut_off => "the broker is cut off from its group",
+            (Phase::Manual | Phase::Master, _) => return None,
+            (Phase::Promoting | Phase::HandingOver | Phase::Reopening, _) => "the broker is changing its role",
+            (Phase::Joining, _) | (_, None) => "the broker waits to join its group",
+            (_, Some((group, _))) if group.master.is_none() => "the group has no master",
+            (_, Some((group, id))) if group.trusts(id) || group.members.get(&id).is_some_and(|own| own.learner) => {
+                return None
+            }
+            (_, Some((group, id))) if group.set.contains(&id) => "the broker is doubted until it has caught up",
+            _ => "the broker is not in the in-sync set",
+        })
+    }
 }
 
 /// A broker with failover as a whole, for checkers and metrics.

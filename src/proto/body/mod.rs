@@ -19,6 +19,7 @@ pub mod heartbeat;
 pub mod json;
 pub(crate) mod modes;
 pub mod offsets;
+pub(crate) mod peers;
 pub mod permission;
 pub mod queue;
 pub mod register;

@@ -1,4 +1,4 @@
-//! The bodies of the responses to GET_USAGE and PROBE_PEERS.
+//! The body of the response to GET_USAGE.
 
 use serde::{Deserialize, Serialize};
 
@@ -21,14 +21,4 @@ pub(crate) struct UserUsage {
     pub connections: usize,
     pub topics: usize,
     pub limits: UserLimits,
-}
-
-/// A server that runs, and that a broker could not work with over a new connection.
-#[derive(Debug, Deserialize, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct PeerRefusal {
-    pub address: String,
-    /// Otherwise the inner credentials are the cause.
-    pub is_tls: bool,
-    pub why: String,
 }

@@ -9,6 +9,8 @@ use futures::future::select;
 use super::Parts;
 use crate::actors::broker::members::responds;
 use crate::actors::failover::{Phase, Standing};
+use crate::actors::state::lock;
+use crate::broker::table_copy::HOLD_MS;
 use crate::env::{Canary, Millis};
 use crate::ha::member::reach::Reach;
 
@@ -61,8 +63,10 @@ async fn last_worked(parts: &Parts, standing: &Standing, known: Millis, timeout_
     let Some(master) = standing.other_master().filter(|master| master.address != node.route_address()) else {
         return known;
     };
-    let heard = ha.heard_master().map_or(known, |heard| heard.max(known));
-    // A slave that cannot copy the log may still be able to forward.
+    // Requests go to another port than the log comes from, and either can be closed alone.
+    let responded = *lock(&parts.failover.master_responded);
+    let is_polling = responded.is_some_and(|at| node.now().since(at) < HOLD_MS + timeout_ms / 2);
+    let heard = ha.heard_master().filter(|_| is_polling).map_or(known, |heard| heard.max(known));
     match node.now().since(heard) >= timeout_ms / 2 && responds(&node.env, &master.address).await {
         true => node.now(),
         false => heard,

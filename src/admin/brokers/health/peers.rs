@@ -1,20 +1,21 @@
-//! Checks that the servers can still open new connections to each other. Open connections hide a wrong certificate or
-//! inner secret until the next election or restart.
+//! Checks that the servers can still open new connections to each other, and that the balancer reaches all of them. Open
+//! connections hide a wrong certificate or inner secret, and an unused link its cut, until the next election or restart.
 
-use futures::stream::{self, StreamExt};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::findings::State;
-use super::{HealthCheck, PROBES_MAX};
-use crate::admin::brokers::Broker;
-use crate::admin::text::{sentence, Value};
-use crate::admin::Cluster;
-use crate::broker::admin::health::FENCED;
-use crate::proto::body::usage::PeerRefusal;
+use super::hosts::HostNames;
+use super::phrases::listed;
+use super::HealthCheck;
+use crate::admin::brokers::links::{Cut, Reports};
+use crate::admin::brokers::{host, Broker};
+use crate::admin::text::{sentence, Sentence, Value};
+use crate::proto::body::peers::{PeerRefusal, PeerReport};
 
 /// One row for each of metaq's brokers that another server does not accept, or that does not accept that server.
-pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
-    let probe = async |broker: &Broker| {
-        let PeerRefusal { address, is_tls, why } = cluster.admin.probe_peers(&broker.address).await.ok()?.pop()?;
+pub fn refusals(reports: &Reports<'_>) -> Vec<HealthCheck> {
+    let row = |(broker, report): &(&Broker, PeerReport)| {
+        let PeerRefusal { address, is_tls, why } = report.refusals.last()?;
         let cure = match is_tls {
             true => sentence!("each server's trust file needs the CAs of all certificates"),
             false => sentence!("each server has to accept the inner secret that the others sign with"),
@@ -22,11 +23,50 @@ pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
         let what = sentence!(
             "a new connection to {0} fails, and an election or a restart needs one: {1}; {2}",
             address,
-            Value::Reported(why),
+            Value::reported(why),
             cure
         );
         Some(HealthCheck::new("broker", Some(&broker.name), &broker.address, (State::Failed, what)))
     };
-    let brokers = all.iter().filter(|broker| broker.text(FENCED).is_some());
-    stream::iter(brokers).map(probe).buffered(PROBES_MAX).collect::<Vec<_>>().await.into_iter().flatten().collect()
+    reports.0.iter().filter_map(row).collect()
+}
+
+/// One row for each pair of hosts.
+pub fn links(cuts: &BTreeSet<Cut>, names: &HostNames) -> Vec<HealthCheck> {
+    let mut ports = BTreeMap::<(&str, &str), BTreeSet<&str>>::new();
+    // `None` stands for the checks about any replica group.
+    let mut checks = BTreeMap::<(String, &str), BTreeSet<Option<&str>>>::new();
+    for cut in cuts {
+        match cut {
+            Cut::Connection { from, to } => {
+                let port = to.rsplit_once(':').map_or("", |(_, port)| port);
+                ports.entry((names.of(host(from)), names.of(host(to)))).or_default().insert(port);
+            }
+            Cut::Checks { checker, group, to } => {
+                let balancer = names.of(&checker.from.to_string()).to_owned();
+                let subject = (!checker.is_for_any).then_some(group.as_str());
+                checks.entry((balancer, names.of(host(to)))).or_default().insert(subject);
+            }
+        }
+    }
+    let mut findings = BTreeMap::<String, Vec<Sentence>>::new();
+    for ((from, to), ports) in ports {
+        let what = sentence!("{0} cannot connect to {1} at {2}", from, to, listed(ports));
+        findings.entry(format!("{}, {}", from.min(to), from.max(to))).or_default().push(what);
+    }
+    for ((balancer, to), subjects) in checks {
+        let named = |subject: Option<&str>| match subject {
+            Some(group) => Value::from(group),
+            None => sentence!("the NameServer and gRPC ports").into(),
+        };
+        let subjects = listed(subjects.into_iter().map(named));
+        let what = sentence!("the balancer {0} reaches the other hosts, but not {1}, for {2}", &balancer, to, subjects);
+        findings.entry(format!("{balancer}, {to}")).or_default().push(what);
+    }
+    let row = |(hosts, mut sentences): (String, Vec<Sentence>)| {
+        crate::sometimes!("health named a broken link");
+        sentences.push(sentence!("check the network and the firewalls between them before you stop another host"));
+        HealthCheck::joining("link", None, &hosts, (State::Warning, sentences))
+    };
+    findings.into_iter().map(row).collect()
 }

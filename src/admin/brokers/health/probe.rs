@@ -1,17 +1,40 @@
 //! `metaq cluster health --probe`: sends a message to each replica group and reads it, at the address that clients use.
 
+use std::collections::BTreeMap;
+
 use futures::future::join_all;
 
 use super::findings::{Finding, State};
+use super::routes::is_read_only;
 use super::HealthCheck;
 use crate::admin::text::{sentence, Sentence, Value};
 use crate::admin::Cluster;
 use crate::client::Error;
+use crate::proto::body::BrokerData;
 
-/// One row for each replica group that is registered.
+/// One row for each replica group that is registered, and one for each cluster that takes no sends.
 pub async fn probe(cluster: &Cluster) -> Vec<HealthCheck> {
     let brokers = cluster.admin.brokers().await.unwrap_or_default();
-    join_all(brokers.iter().map(|broker| row(cluster, &broker.broker_name))).await
+    let mut rows = join_all(brokers.iter().map(|broker| row(cluster, &broker.broker_name))).await;
+    rows.extend(closed_clusters(cluster, &brokers).await);
+    rows
+}
+
+/// A drained broker takes the probe's message, but no application's.
+async fn closed_clusters(cluster: &Cluster, brokers: &[BrokerData]) -> Vec<HealthCheck> {
+    let routes = join_all(brokers.iter().map(|broker| cluster.admin.route(&broker.broker_name))).await;
+    let mut is_closed = BTreeMap::<&str, bool>::new();
+    for (broker, route) in brokers.iter().zip(routes) {
+        *is_closed.entry(&broker.cluster).or_insert(true) &= route.is_ok_and(|it| is_read_only(&it, &broker.broker_name));
+    }
+    let row = |name: &str| {
+        let what = sentence!(
+            "no client can send: the routes of all replica groups of {0} are read-only; see `metaq broker undrain`",
+            name
+        );
+        HealthCheck::new("probe", None, "-", (State::Failed, what))
+    };
+    is_closed.into_iter().filter(|(_, is_closed)| *is_closed).map(|(name, _)| row(name)).collect()
 }
 
 async fn row(cluster: &Cluster, broker: &str) -> HealthCheck {

@@ -1,6 +1,6 @@
 //! Checks the service addresses, at which clients reach the cluster through a load balancer (INV-OP-4).
 //!
-//! A fault is only a warning: the command's machine may have no way to the balancer.
+//! A fault is only a warning, since the command's machine may have no way to the balancer, unless the master confirms it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,6 +9,7 @@ use futures::future::{join3, join_all};
 
 use super::findings::{Finding, State};
 use super::HealthCheck;
+use crate::admin::brokers::links::Cut;
 use crate::admin::brokers::{host, within, Broker};
 use crate::admin::text::{sentence, Sentence, Value};
 use crate::admin::Cluster;
@@ -56,6 +57,25 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Ve
     )
     .await;
     of_groups.into_iter().chain(of_grpc).chain(of_nameservers.into_iter().flatten()).collect()
+}
+
+/// Fails the rows of the replica groups whose master gets no checks from the balancer, if their address is still silent. A
+/// balancer that is looking for a slave can fail the first request.
+pub async fn confirm(cluster: &Cluster, rows: &mut [HealthCheck], cuts: &BTreeSet<Cut>, all: &[Broker]) {
+    let is_master = |address: &String| all.iter().any(|broker| broker.id == 0 && broker.address == *address);
+    let is_unchecked = |name: &String| {
+        cuts.iter().any(|cut| {
+            matches!(cut, Cut::Checks { checker, group, to } if group == name && !checker.is_for_any && is_master(to))
+        })
+    };
+    let ask_again = async |row: &mut HealthCheck| {
+        let Some(name) = row.name.clone().filter(|name| row.state == State::Warning && is_unchecked(name)) else { return };
+        *row = Service { name: &name, address: row.address.clone() }.row(cluster).await;
+        if row.state == State::Warning {
+            row.add((State::Failed, sentence!("the balancer does not reach the master, and has to use a slave then")));
+        }
+    };
+    join_all(rows.iter_mut().map(ask_again)).await;
 }
 
 impl<'a> Service<'a> {

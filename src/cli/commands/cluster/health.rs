@@ -49,7 +49,7 @@ async fn watch(cluster: Cluster, args: WatchedHealth, list: ListArgs) -> Result<
         }
         let healthy = checks.iter().all(|check| check.state != State::Failed);
         if shown.replace(checks.clone()).as_ref() != Some(&checks) {
-            list.print(checks.clone())?;
+            list.print(if list.is_table() { indented(&checks) } else { checks.clone() })?;
         }
         if !args.watch || healthy && args.exit_when_healthy {
             return Ok(verdict(&checks, &list));
@@ -64,8 +64,17 @@ async fn watch(cluster: Cluster, args: WatchedHealth, list: ListArgs) -> Result<
     }
 }
 
+/// Sets off the rows that a lost host explains.
+fn indented(checks: &[HealthCheck]) -> Vec<HealthCheck> {
+    let row = |check: &HealthCheck| match check.host {
+        Some(_) => HealthCheck { what: format!("  - {}", check.what), ..check.clone() },
+        None => check.clone(),
+    };
+    checks.iter().map(row).collect()
+}
+
 fn verdict(checks: &[HealthCheck], list: &ListArgs) -> ExitCode {
-    let with = |state| checks.iter().filter(|check| check.state == state).count() as i64;
+    let with = |state| checks.iter().filter(|check| check.state == state && check.host.is_none()).count() as i64;
     let (text, code) = match (with(State::Failed), with(State::Warning)) {
         (0, 0) => ("healthy".to_owned(), ExitCode::SUCCESS),
         (0, warnings) => (format!("healthy, but with {}", count(warnings, "warning")), ExitCode::SUCCESS),

@@ -21,6 +21,7 @@ use super::history::MasterConnection;
 use super::{users, MetadataSyncArguments, RELEASE_POLL_INTERVAL};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::security::Upstream;
+use crate::actors::state::lock;
 use crate::broker::log_progress::{HeldProgress, LogProgress};
 use crate::broker::metadata_sync::{rest_ms, PROGRESS_EVERY_MS};
 use crate::broker::table_copy::Question;
@@ -145,6 +146,9 @@ impl Mirror {
         let mut failures = 0;
         let mut trouble = Trouble::default();
         while let Some(fetched) = self.unless_left(&source, round, self.ask(&mut session)).await {
+            if fetched.as_ref().err().is_none_or(|error| error.is::<Refusal>()) {
+                *lock(&self.failover.master_responded) = Some(node.now());
+            }
             let (outcome, pause) = match fetched {
                 Ok(fetched) => (self.take_and_save(&mut session, fetched).await, RETRY_ANEW),
                 Err(error) if !error.downcast_ref::<Refusal>().is_some_and(Refusal::is_of_question) => {

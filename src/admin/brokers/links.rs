@@ -1,0 +1,151 @@
+//! Finds broken links between running servers, and from a load balancer to them, also links that nothing uses yet.
+
+use std::collections::BTreeSet;
+
+use futures::stream::{self, StreamExt};
+
+use super::{host, Broker, Survey};
+use crate::admin::Cluster;
+use crate::broker::admin::health::FENCED;
+use crate::env::Canary;
+use crate::proto::body::peers::{Checker, PeerReport};
+
+/// Requests at a time.
+const PROBES_MAX: usize = 32;
+/// Members on so many other hosts have to get a balancer's checks. Some balancers check only the host of their own zone.
+const WITNESSES_MIN: usize = 2;
+/// A series of checks that is older or slower than this comes from no balancer in use.
+const SERIES_MS_MAX: u64 = 180_000;
+/// Allows for checks that time out, and for reports that are made at different moments.
+const SLACK_MS: u64 = 4_000;
+
+/// A way that is broken.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Cut {
+    /// The broker at the address `from` cannot connect to the address `to`.
+    Connection { from: String, to: String },
+    /// A balancer's checks do not arrive at the member of `group` at the address `to`.
+    Checks { checker: Checker, group: String, to: String },
+}
+
+/// What metaq's brokers have found by new connections.
+pub(super) struct Reports<'a>(pub Vec<(&'a Broker, PeerReport)>);
+
+impl<'a> Reports<'a> {
+    /// Brokers that do not respond are left out.
+    pub async fn ask(cluster: &Cluster, all: &'a [Broker]) -> Reports<'a> {
+        let probe = async |broker: &'a Broker| Some((broker, cluster.admin.probe_peers(&broker.address).await.ok()?));
+        let brokers = all.iter().filter(|broker| broker.text(FENCED).is_some());
+        let reports: Vec<_> = stream::iter(brokers).map(probe).buffered(PROBES_MAX).collect().await;
+        Reports(reports.into_iter().flatten().collect())
+    }
+
+    /// The cuts that a second round confirms. `nameservers` are those that are known to run.
+    pub async fn cuts(&self, cluster: &Cluster, survey: &Survey, nameservers: &BTreeSet<String>) -> BTreeSet<Cut> {
+        let running = running_members(survey).into_iter().chain(nameservers.iter().map(String::as_str)).collect();
+        let first = self.suspects(&running);
+        if first.is_empty() || cluster.env.canary(Canary::LinksNotTried) {
+            return BTreeSet::new();
+        }
+        let second = Reports::ask(cluster, &survey.all).await.suspects(&running);
+        first.intersection(&second).cloned().collect()
+    }
+
+    fn suspects(&self, running: &BTreeSet<&str>) -> BTreeSet<Cut> {
+        let mut cuts = BTreeSet::new();
+        for (broker, report) in &self.0 {
+            let unreachable = report.unreachable.iter().filter(|to| running.contains(to.as_str()));
+            cuts.extend(unreachable.map(|to| Cut::Connection { from: broker.address.clone(), to: to.clone() }));
+            cuts.extend(self.missed_checkers(broker, report).into_iter().map(|checker| Cut::Checks {
+                checker,
+                group: broker.name.clone(),
+                to: broker.address.clone(),
+            }));
+        }
+        cuts
+    }
+
+    /// The checkers from which other members have got a whole series while this one has got nothing.
+    fn missed_checkers(&self, broker: &Broker, own: &PeerReport) -> Vec<Checker> {
+        let mut witnesses = BTreeSet::new();
+        let is_candidate = broker.membership.as_ref().is_some_and(|it| !it.is_learner);
+        for (other, report) in self.0.iter().filter(|(other, _)| is_candidate && other.name == broker.name) {
+            for check in &report.checks {
+                let last = own.checks.iter().find(|it| it.checker == check.checker);
+                let silent_ms = last.map_or(own.listened_ms, |it| it.silent_ms);
+                if check.series_ms.is_some_and(|ms| ms <= SERIES_MS_MAX && silent_ms > ms + SLACK_MS) {
+                    witnesses.insert((check.checker, host(&other.address)));
+                }
+            }
+        }
+        let checkers = BTreeSet::from_iter(witnesses.iter().map(|(checker, _)| *checker));
+        let count = |checker: &Checker| witnesses.iter().filter(|(it, _)| it == checker).count();
+        checkers.into_iter().filter(|checker| count(checker) >= WITNESSES_MIN).collect()
+    }
+}
+
+/// Both ports of each member that responds to this command. One that reopens its store has no replication port.
+fn running_members(survey: &Survey) -> Vec<&str> {
+    let routed = survey.all.iter().filter(|broker| broker.state.is_ok()).map(|broker| &broker.address);
+    let unrouted = survey.unlisted.iter().filter(|member| member.is_cut_off).map(|member| &member.address);
+    let responding = BTreeSet::from_iter(routed.chain(unrouted));
+    let reports = survey.controllers.iter().flat_map(|all| all.overview.groups.values());
+    let members = reports.flat_map(|report| &report.group).flat_map(|group| group.members.values());
+    let running = members.filter(|member| responding.contains(&member.address));
+    running.flat_map(|member| [member.address.as_str(), member.ha_address.as_str()]).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::memberships::Membership;
+    use super::*;
+    use crate::proto::body::peers::BalancerCheck;
+
+    /// The hosts that miss the checks, if each has last got one so long ago, and a series in so much time.
+    fn missing(listened_ms: u64, checks: [Option<(u64, Option<u64>)>; 3]) -> Vec<String> {
+        let membership = Membership {
+            id: 1,
+            epoch: 1,
+            is_master: false,
+            in_set: true,
+            is_doubted: false,
+            is_learner: false,
+            is_alive: true,
+            misses_master: false,
+            slaves: [2, 2],
+        };
+        let members = ["a:1", "b:1", "c:1"]
+            .map(|address| Broker { membership: Some(membership.clone()), ..Broker::unasked("", "g", 1, address) });
+        let checker = Checker { from: [192, 0, 2, 1].into(), is_for_any: false };
+        let report = |check: Option<(u64, Option<u64>)>| PeerReport {
+            listened_ms,
+            checks: Vec::from_iter(check.map(|(silent_ms, series_ms)| BalancerCheck { checker, silent_ms, series_ms })),
+            ..PeerReport::default()
+        };
+        let cuts = Reports(members.iter().zip(checks.map(report)).collect()).suspects(&BTreeSet::new());
+        let to = |(Cut::Checks { to, .. } | Cut::Connection { to, .. }): Cut| to;
+        cuts.into_iter().map(to).collect()
+    }
+
+    #[test]
+    fn a_member_misses_the_checks_that_two_others_get() {
+        let fresh = Some((100, Some(2_000)));
+        assert_eq!(missing(60_000, [fresh, Some((7_000, Some(9_000))), fresh]), ["b:1"]);
+        assert_eq!(missing(60_000, [fresh, fresh, None]), ["c:1"]);
+    }
+
+    #[test]
+    fn no_link_is_blamed_without_evidence() {
+        let fresh = Some((100, Some(2_000)));
+        let (stopped, slow, by_hand) = (Some((50_000, Some(52_000))), Some((1_000, Some(91_000))), Some((100, None)));
+        for (why, listened_ms, checks) in [
+            ("it has just started", 3_000, [fresh, fresh, None]),
+            ("the balancer has stopped", 60_000, [stopped; 3]),
+            ("it checks every 30 s", 600_000, [slow, slow, Some((29_000, Some(119_000)))]),
+            ("it checks only its own zone", 60_000, [fresh, None, None]),
+            ("somebody has asked by hand", 60_000, [by_hand, by_hand, None]),
+        ] {
+            assert_eq!(missing(listened_ms, checks), [""; 0], "{why}");
+        }
+    }
+}

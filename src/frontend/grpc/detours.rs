@@ -1,0 +1,117 @@
+//! Finds a way to a master that runs, and that this machine cannot connect to: one of its slaves relays.
+//!
+//! A gRPC client has one connection for all replica groups, so it cannot go around a cut link by itself.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures::stream::{FuturesUnordered, StreamExt};
+
+use super::places::Master;
+use crate::actors::broker::members::{ask, reaches};
+use crate::actors::state::lock;
+use crate::env::{spawn, Canary, Env, Millis};
+use crate::frontend::Backend;
+use crate::proto::body::peers::{PeerReport, OF_MASTER, REPORT};
+use crate::proto::remoting::{own_request, Command};
+
+/// The pause between two tests of the way to one master.
+const TEST_AGAIN_MS: u64 = 2_000;
+/// A slave that reaches its master says so at once.
+const SLAVE_LIMIT: Duration = Duration::from_secs(1);
+const ENTRIES_MAX: usize = 10_000;
+
+/// By broker name.
+#[derive(Default)]
+pub(super) struct Detours(Mutex<BTreeMap<String, Way>>);
+
+#[derive(Default)]
+struct Way {
+    /// The addresses of the master and of the slave that relays to it.
+    detour: Option<(String, String)>,
+    /// When the last test ended; `None` while one runs.
+    tested: Option<Millis>,
+}
+
+impl Detours {
+    /// Where to connect for this master.
+    pub(super) fn address_for(&self, master: &Master) -> String {
+        let ways = lock(&self.0);
+        let detour = ways.get(&master.name).and_then(|way| way.detour.as_ref());
+        detour.filter(|(to, _)| *to == master.address).map_or(&master.address, |(_, slave)| slave).clone()
+    }
+
+    /// `true` for one caller, if a test is due.
+    fn begin_test(&self, name: &str, now: Millis) -> bool {
+        let mut ways = lock(&self.0);
+        if let Some(way) = ways.get_mut(name) {
+            return way.tested.take_if(|tested| now.since(*tested) >= TEST_AGAIN_MS).is_some();
+        }
+        if ways.len() >= ENTRIES_MAX {
+            ways.clear();
+        }
+        ways.insert(name.to_owned(), Way::default());
+        true
+    }
+}
+
+/// Tests the way to a master in the background, unless that was done just now. Only members of groups with failover relay.
+pub(super) fn test_soon(backend: &Arc<Backend>, master: &Master) {
+    let node = &backend.node;
+    let is_on = node.failover.is_some() && !node.env.canary(Canary::NoDetour);
+    if !is_on || !backend.grpc.detours.begin_test(&master.name, node.now()) {
+        return;
+    }
+    let (watched, env, master) = (Arc::downgrade(backend), node.env.clone(), master.clone());
+    // It holds the broker only between its waits for the network, so that a store is closed without delay.
+    spawn(async move {
+        let mut slave = None;
+        if !reaches(&env, &master.address).await {
+            let Some(backend) = watched.upgrade() else { return };
+            let slaves = slaves_of(&backend, &master).await;
+            drop(backend);
+            slave = first_that_relays(&env, slaves, &master).await;
+        }
+        if let Some(backend) = watched.upgrade() {
+            note(&backend, master, slave);
+        }
+    });
+}
+
+fn note(backend: &Backend, master: Master, slave: Option<String>) {
+    let detours = &backend.grpc.detours;
+    if let Some(slave) = slave.as_ref().filter(|_| detours.address_for(&master) == master.address) {
+        crate::sometimes!("gRPC calls took a detour through a slave");
+        tracing::warn!(master = master.address, slave, "cannot connect to a master; forwarding gRPC calls through a slave");
+    }
+    let detour = slave.map(|slave| (master.address, slave));
+    lock(&detours.0).insert(master.name, Way { detour, tested: Some(backend.node.now()) });
+}
+
+/// The slave that is in use comes alone if it is still listed, so that the way does not change while it works.
+async fn slaves_of(backend: &Backend, master: &Master) -> Vec<String> {
+    let in_use = backend.grpc.detours.address_for(master);
+    let listed = backend.routes.brokers_of(&backend.node, &master.name).await.unwrap_or_default();
+    let slaves = Vec::from_iter(listed.into_values().filter(|address| *address != master.address));
+    match slaves.contains(&in_use) {
+        true => vec![in_use],
+        false => slaves,
+    }
+}
+
+async fn first_that_relays(env: &Env, slaves: Vec<String>, master: &Master) -> Option<String> {
+    let mut asked: FuturesUnordered<_> = slaves.into_iter().map(|slave| if_it_relays(env, slave, master)).collect();
+    while let Some(found) = asked.next().await {
+        if found.is_some() {
+            return found;
+        }
+    }
+    None
+}
+
+async fn if_it_relays(env: &Env, slave: String, master: &Master) -> Option<String> {
+    let question = Command::request(own_request::PROBE_PEERS).with(REPORT, OF_MASTER);
+    let report = PeerReport::read(&ask(env, &slave, question, SLAVE_LIMIT).await?.body).ok()?;
+    (report.relays_to? == master.address).then_some(slave)
+}
