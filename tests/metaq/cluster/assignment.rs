@@ -4,7 +4,7 @@ use metaq::proto::body::{from_slice, to_vec, TopicConfig, TopicConfigList};
 use metaq::proto::remoting::{own_request, request, response, Command, Language};
 use serde_json::{json, Value};
 
-use super::slaves::SLAVE;
+use super::slaves::{wait_master_registered, SLAVE};
 use crate::support::{create_group, delete_topic, eventually, update_settings, Broker, Client, Cluster};
 
 async fn create(client: &Client, topic: &str, group: &str) {
@@ -132,7 +132,7 @@ async fn a_slave_copies_modes_and_keeps_them_as_the_master() {
     assert!(at_slave.ask(set_mode("A", "cg", "PULL")).await.remark.unwrap().contains("is a slave"));
 
     master.stop().await;
-    cluster.wait_members(&[1]).await;
+    wait_master_registered(&slave, false).await;
     at_slave.get(Command::request(own_request::PROMOTE_BROKER)).await;
     assert_eq!(modes(&slave.restarted().await.client().await).await, ["A/cg=POP"]);
 }

@@ -24,7 +24,7 @@ use crate::support::{
 pub(super) const SLAVE: &str = "brokerRole=SLAVE\nbrokerId=1\n";
 
 /// Waits until a slave knows whether there is a master.
-async fn wait_master_registered(slave: &Broker, registered: bool) {
+pub(super) async fn wait_master_registered(slave: &Broker, registered: bool) {
     let role = &slave.handle().shared().role;
     eventually(async || role.master_is_registered() == registered).await;
 }
