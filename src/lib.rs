@@ -86,8 +86,8 @@ pub use admin::simulated;
 #[doc(hidden)]
 pub use server::restore::{Backups, FoundBackup};
 pub use server::Embedded;
-#[doc(hidden)]
-pub use server::PopProbe;
 #[cfg(feature = "sim")]
 #[doc(hidden)]
 pub use server::HealthProbe;
+#[doc(hidden)]
+pub use server::PopProbe;

@@ -52,7 +52,8 @@ impl Hosts {
     /// No group runs yet.
     pub fn start(world: &World, plan: &Arc<Plan>) -> Hosts {
         let nodes = (0..3).map(|index| world.add_node(&format!("host-{index}"))).collect();
-        let hosts = Hosts { world: world.clone(), nodes, plan: plan.clone(), wanted: Arc::default(), probes: Arc::default() };
+        let hosts =
+            Hosts { world: world.clone(), nodes, plan: plan.clone(), wanted: Arc::default(), probes: Arc::default() };
         for node in hosts.nodes.clone() {
             let own = hosts.clone();
             world.set_program(node, move |_| own.run(node));

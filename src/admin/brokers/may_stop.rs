@@ -115,7 +115,9 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
 fn of_link(cut: &Cut, host: &Host) -> Option<String> {
     let objection = match cut {
         Cut::Connection { from, to } if !host.has(from) && !host.has(to) => format!("{from} cannot connect to {to}"),
-        Cut::Checks { checker, to, .. } if !host.has(to) => format!("the balancer {} does not reach {to}", checker.from),
+        Cut::Checks { checker, to, .. } if !host.has(to) => {
+            format!("the balancer {} does not reach {to}", checker.from)
+        }
         Cut::Connection { .. } | Cut::Checks { .. } => return None,
     };
     crate::sometimes!("a host could not stop because of a link between others");

@@ -83,7 +83,11 @@ fn note(backend: &Backend, master: Master, slave: Option<String>) {
     let detours = &backend.grpc.detours;
     if let Some(slave) = slave.as_ref().filter(|_| detours.address_for(&master) == master.address) {
         crate::sometimes!("gRPC calls took a detour through a slave");
-        tracing::warn!(master = master.address, slave, "cannot connect to a master; forwarding gRPC calls through a slave");
+        tracing::warn!(
+            master = master.address,
+            slave,
+            "cannot connect to a master; forwarding gRPC calls through a slave"
+        );
     }
     let detour = slave.map(|slave| (master.address, slave));
     lock(&detours.0).insert(master.name, Way { detour, tested: Some(backend.node.now()) });

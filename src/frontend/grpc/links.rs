@@ -125,7 +125,8 @@ impl Client {
         match admission::forwarding(&node.env, self.party(), node.env.connect_within(address, CONNECT_LIMIT)).await {
             Ok(stream) => {
                 let connection = OwnedConnection(serve_dialed(&node.env, stream, address, relay));
-                let link = Link { connection, master: master.clone(), address: address.clone(), is_suspect: false.into() };
+                let link =
+                    Link { connection, master: master.clone(), address: address.clone(), is_suspect: false.into() };
                 Ok(Arc::clone(slot.link.insert(Arc::new(link))))
             }
             // The master is not at fault, so other clients do not avoid it.
@@ -178,7 +179,8 @@ impl Link {
         let ended = select(Box::pin(self.given_up(backend)), Box::pin(self.bypassed(&by.client.backend)));
         let Either::Left((response, _)) = select(response, ended).await else {
             self.is_suspect.store(true, Ordering::Relaxed);
-            let why = format!("the master of broker {name} has changed, or the way to it; the request may have taken effect");
+            let why =
+                format!("the master of broker {name} has changed, or the way to it; the request may have taken effect");
             return Err(Status::refusal(code::HA_NOT_AVAILABLE, why));
         };
         response.map_err(|error| {

@@ -293,7 +293,7 @@ pub mod own_request {
         GET_CHANGES = 70040;
         /// Tool to broker: what each user takes of it.
         GET_USAGE = 70041;
-        /// Tool to broker: whether the other servers accept a new connection of it.
+        /// To a broker: whether it can open new connections to the other servers, and which load balancers check it.
         PROBE_PEERS = 70042;
         /// Tool to broker: where the messages with a key are, and how far each group is with them.
         GET_MESSAGE_STATES = 70043;

@@ -40,6 +40,27 @@ fn dp_2_health_tries_the_service_address_and_sees_who_responds() {
 }
 
 #[test]
+fn yr_3_health_names_routes_that_are_read_only_and_op_6_the_probe_fails_if_all_are() {
+    let server = Server::with(&["--groups", "2"]);
+    server.done("mqadmin wipeWritePerm -b broker-a");
+    let warnings = rows(&server, "", "replicas");
+    assert!(
+        matches!(&warnings[..], [one] if one.contains("`metaq broker undrain broker-a --routes-only`")),
+        "{warnings:?}"
+    );
+    server.done("cluster health --probe");
+
+    server.done("broker drain broker-b");
+    assert_eq!(rows(&server, "", "replicas"), warnings, "a drained broker has its own warning");
+    let probed = server.run("cluster health --probe");
+    assert!(probed.code == Some(1) && probed.says("no client can send"), "{probed:?}");
+
+    server.done("broker undrain broker-a --routes-only");
+    assert_eq!(rows(&server, "", "replicas"), [""; 0]);
+    server.done("cluster health --probe");
+}
+
+#[test]
 fn dp_8_the_only_host_may_not_stop() {
     let server = Server::start();
     server.fails("cluster may-stop localhost", 1, &["no other NameServer responds", "`metaq broker drain broker-a`"]);

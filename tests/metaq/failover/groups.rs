@@ -210,6 +210,27 @@ fn gr_9_three_nodes_grow_one_by_one_and_a_host_is_vacated() {
 }
 
 #[test]
+fn sh_13_health_begins_with_the_host_that_is_down() {
+    let mut trio = Trio::new(&[]);
+    let hosts = [1, 2, 3].map(|n| format!("127.{}.13.{n}", 1 + std::process::id() % 250));
+    for (node, host) in trio.nodes.iter_mut().zip(&hosts) {
+        (node.nameserver, node.broker) = (format!("{host}:11176"), format!("{host}:11211"));
+    }
+    trio.tools = Tools::new(trio.nodes.each_ref().map(|node| node.nameserver.as_str()).join(";"));
+    trio.start_all();
+    trio.whole();
+    trio.kill(2);
+    let lost = &hosts[2];
+    let ran =
+        trio.until("cluster health", |ran| ran.err.ends_with("healthy, but with 1 warning\n") && ran.says("is down"));
+    let first = ran.out.lines().nth(1).unwrap();
+    assert!(first.contains(&format!("host {lost} is down")) && first.contains("sends go on without it"), "{ran:?}");
+    let rows = trio.rows("cluster health", "{kind} {host}");
+    let folded = ["nameserver", "controller", "controller", "replicas", "broker"].map(|kind| format!("{kind} {lost}"));
+    assert_eq!(rows.split('|').skip(1).take(folded.len()).collect::<Vec<_>>(), folded, "{ran:?}");
+}
+
+#[test]
 fn gr_16_a_master_of_another_cluster_takes_no_route() {
     let [own, foreign] = [(); 2].map(|()| {
         let address = free_address();

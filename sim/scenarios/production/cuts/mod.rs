@@ -94,7 +94,8 @@ impl Trial {
     async fn play(&mut self) -> Verdict {
         let Row { front, groups, .. } = self.row;
         let is_spread = |is_so| if is_so || front == Front::Service { 3 } else { 1 };
-        let traffic = Traffic::new(&self.world, self.node, self.balancer, groups, [is_spread(false), is_spread(groups > 1)]);
+        let traffic =
+            Traffic::new(&self.world, self.node, self.balancer, groups, [is_spread(false), is_spread(groups > 1)]);
         self.prepare(&traffic).await.map_err(finding_of(WHOLE))?;
         let clients = pin!(traffic.run());
         let judged = pin!(async {
@@ -132,7 +133,8 @@ impl Trial {
     async fn check_whole(&self) -> Result<()> {
         let expected = (3 * self.row.groups).to_string();
         let rows = self.metaq("cluster health", &["--expect-brokers", &expected]).await?;
-        let findings = Vec::from_iter(rows.iter().filter(|row| row["state"] != "ok").map(|row| row["what"].to_string()));
+        let findings =
+            Vec::from_iter(rows.iter().filter(|row| row["state"] != "ok").map(|row| row["what"].to_string()));
         ensure!(findings.is_empty(), "health says {}", findings.join(", "));
         Ok(())
     }
@@ -151,7 +153,8 @@ impl Trial {
         places.sort_by_key(|host| !self.is_on(leader, *host));
         self.places = places;
         for member in self.metaq("cluster list", &[]).await? {
-            let group = (0..self.row.groups).find(|group| member["broker"] == broker_name(*group)).context("a stranger")?;
+            let group =
+                (0..self.row.groups).find(|group| member["broker"] == broker_name(*group)).context("a stranger")?;
             if self.is_on(&member, self.places[(self.row.first_master + group) % 3]) && member["id"] != 0 {
                 self.metaq("broker promote", &[&broker_name(group), "--id", &member["memberId"].to_string()]).await?;
             }
@@ -224,7 +227,8 @@ impl Trial {
     /// Health has to name this link, and no other.
     async fn check_named(&self) -> Result<()> {
         let rows = self.metaq("cluster health", &[]).await?;
-        let links = Vec::from_iter(rows.iter().filter(|row| row["kind"] == "link").map(|row| row["address"].to_string()));
+        let links =
+            Vec::from_iter(rows.iter().filter(|row| row["kind"] == "link").map(|row| row["address"].to_string()));
         let is_it = |link: &String| self.ends().iter().all(|end| link.contains(&self.world.ip(*end).to_string()));
         ensure!(matches!(&links[..], [link] if is_it(link)), "health names the links {links:?}");
         let failed = rows.iter().find(|row| row["state"] == "FAILED");

@@ -77,7 +77,14 @@ fn of_balancer(groups: usize) -> Vec<Row> {
     // The balancer opens all these connections, so to drop both ways of one port is to drop its requests.
     let single = ports.flat_map(|port| [Ways::FromFirst, Ways::FromSecond].map(|ways| (Some(port), ways)));
     let cuts = ALL_WAYS.into_iter().map(|ways| (None, ways)).chain(single);
-    let row = |host, port, ways| Row { front: Front::HaProxy, groups, first_master: 1, link: (Machine::Balancer, host), ways, port };
+    let row = |host, port, ways| Row {
+        front: Front::HaProxy,
+        groups,
+        first_master: 1,
+        link: (Machine::Balancer, host),
+        ways,
+        port,
+    };
     cuts.flat_map(|(port, ways)| [1, 0].map(|host| row(host, port, ways))).collect()
 }
 
@@ -95,7 +102,8 @@ mod tests {
     #[test]
     fn the_full_stage_plays_every_row() {
         let count = super::rows().len();
-        let played = std::collections::BTreeSet::from_iter((0..count as u64).map(|seed| format!("{:?}", super::row(seed))));
+        let played =
+            std::collections::BTreeSet::from_iter((0..count as u64).map(|seed| format!("{:?}", super::row(seed))));
         assert_eq!(played.len(), count);
         let sweep = format!("sweep single_cut --seeds 0..{count} ");
         assert!(include_str!("../../../../.ci/full").contains(&sweep), ".ci/full needs `{sweep}`");

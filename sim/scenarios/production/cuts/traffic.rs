@@ -116,7 +116,8 @@ impl Traffic {
             let is_stored = if lane.is_grpc {
                 sdk.is_ok(&calls::send([calls::message(&lane.topic, number, |_| {})])).await
             } else {
-                let reply = remote.call(SendMessage::new(&lane.topic, 0).command(body_of(number, 20)), SEND_LIMIT).await;
+                let reply =
+                    remote.call(SendMessage::new(&lane.topic, 0).command(body_of(number, 20)), SEND_LIMIT).await;
                 reply.is_ok_and(|reply| reply.code == response::SUCCESS)
             };
             if is_stored {
@@ -142,7 +143,8 @@ impl Traffic {
         loop {
             let pull = Pull { hold: Some(PULL_HOLD), ..Pull::new(&lane.topic, &lane.topic, 0, next) };
             let pulled = remote.call(pull.command(), PULL_LIMIT).await.ok();
-            let Some(pulled) = pulled.filter(|it| [response::SUCCESS, response::PULL_NOT_FOUND].contains(&it.code)) else {
+            let Some(pulled) = pulled.filter(|it| [response::SUCCESS, response::PULL_NOT_FOUND].contains(&it.code))
+            else {
                 self.world.sleep(PAUSE_AFTER_ERROR).await;
                 continue;
             };

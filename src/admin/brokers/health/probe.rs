@@ -25,7 +25,8 @@ async fn closed_clusters(cluster: &Cluster, brokers: &[BrokerData]) -> Vec<Healt
     let routes = join_all(brokers.iter().map(|broker| cluster.admin.route(&broker.broker_name))).await;
     let mut is_closed = BTreeMap::<&str, bool>::new();
     for (broker, route) in brokers.iter().zip(routes) {
-        *is_closed.entry(&broker.cluster).or_insert(true) &= route.is_ok_and(|it| is_read_only(&it, &broker.broker_name));
+        *is_closed.entry(&broker.cluster).or_insert(true) &=
+            route.is_ok_and(|it| is_read_only(&it, &broker.broker_name));
     }
     let row = |name: &str| {
         let what = sentence!(

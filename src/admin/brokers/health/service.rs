@@ -69,7 +69,9 @@ pub async fn confirm(cluster: &Cluster, rows: &mut [HealthCheck], cuts: &BTreeSe
         })
     };
     let ask_again = async |row: &mut HealthCheck| {
-        let Some(name) = row.name.clone().filter(|name| row.state == State::Warning && is_unchecked(name)) else { return };
+        let Some(name) = row.name.clone().filter(|name| row.state == State::Warning && is_unchecked(name)) else {
+            return;
+        };
         *row = Service { name: &name, address: row.address.clone() }.row(cluster).await;
         if row.state == State::Warning {
             row.add((State::Failed, sentence!("the balancer does not reach the master, and has to use a slave then")));
