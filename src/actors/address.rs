@@ -4,11 +4,11 @@ use std::future::Future;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use ractor::{Actor, ActorCell, ActorRef, Message, SpawnErr};
+use ractor::{Actor, ActorCell, ActorRef, Message};
 use tokio::sync::oneshot;
 
 use crate::broker::BrokerError;
-use crate::env::spawn_actor;
+use crate::env::{spawn_actor, StartError};
 
 /// The error of a request to an actor that is not running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -39,7 +39,7 @@ impl<M: Message> Address<M> {
         actor: A,
         arguments: A::Arguments,
         supervisor: ActorCell,
-    ) -> Result<(), SpawnErr> {
+    ) -> Result<(), StartError> {
         self.bind(spawn_actor(actor, arguments, Some(supervisor)).await?);
         Ok(())
     }

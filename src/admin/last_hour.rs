@@ -25,6 +25,8 @@ record! {
     out_per_second: Option<f64>, "OUT/S";
     /// It includes the messages that a group's filter will leave out.
     lag: i64, "LAG";
+    /// Some replica group has no sample of this minute, as before its last election, so the sums are too low.
+    is_partial: bool, "";
 }
 
 /// Oldest first.
@@ -34,39 +36,66 @@ pub async fn samples(cluster: Cluster, args: LastHourArgs) -> Result<Vec<Minute>
     let answers = cluster.ask_each(&brokers, |broker| cluster.admin.last_hour(broker, group)).await?;
     let parts = Vec::from_iter(answers.into_iter().map(|(_, samples)| samples));
     let per_second = |messages: i64| group.is_none().then_some(messages as f64 * 1000.0 / MINUTE_MS as f64);
-    let row = |sum: MinuteSample| Minute {
+    let row = |Total { sum, replica_groups }: Total| Minute {
         at: Millis(sum.at),
         in_per_second: per_second(sum.messages_in),
         out_per_second: per_second(sum.messages_out),
         lag: sum.lag,
+        is_partial: replica_groups < brokers.len(),
     };
     Ok(add_up(&parts).into_iter().map(row).collect())
 }
 
-/// A minute that one replica group lacks is left out, since its sum would be too low.
-fn add_up(parts: &[Vec<MinuteSample>]) -> Vec<MinuteSample> {
-    let mut minutes = BTreeMap::<i64, (usize, MinuteSample)>::new();
+/// The samples of one minute, added up.
+#[derive(Debug, Default, PartialEq)]
+struct Total {
+    sum: MinuteSample,
+    /// How many of them have a sample.
+    replica_groups: usize,
+}
+
+/// The newest minute is left out until every master that keeps samples has taken its own.
+fn add_up(parts: &[Vec<MinuteSample>]) -> Vec<Total> {
+    let mut minutes = BTreeMap::<i64, Total>::new();
     for sample in parts.iter().flatten() {
-        let (count, sum) = minutes.entry(sample.at.div_euclid(MINUTE_MS)).or_default();
-        *count += 1;
+        let Total { sum, replica_groups } = minutes.entry(sample.at.div_euclid(MINUTE_MS)).or_default();
+        *replica_groups += 1;
         sum.at = sum.at.max(sample.at);
         sum.lag = sum.lag.saturating_add(sample.lag);
         sum.messages_in = sum.messages_in.saturating_add(sample.messages_in);
         sum.messages_out = sum.messages_out.saturating_add(sample.messages_out);
     }
-    minutes.into_values().filter(|(count, _)| *count == parts.len()).map(|(_, sum)| sum).collect()
+
+    let mut totals = Vec::from_iter(minutes.into_values());
+    let sampling = parts.iter().filter(|samples| !samples.is_empty()).count();
+    totals.pop_if(|newest| newest.replica_groups < sampling);
+    totals
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn sample(at: i64, lag: i64) -> MinuteSample {
+        MinuteSample { at, lag, messages_in: 2 * lag, messages_out: 3 * lag }
+    }
+
+    fn total(at: i64, lag: i64, replica_groups: usize) -> Total {
+        Total { sum: sample(at, lag), replica_groups }
+    }
+
     #[test]
-    fn only_minutes_that_every_replica_group_has_are_added_up() {
-        let sample = |at: i64, lag: i64| MinuteSample { at, lag, messages_in: 2 * lag, messages_out: 3 * lag };
+    fn sh_13_an_election_leaves_the_history_of_the_other_replica_groups() {
         let older = vec![sample(100, 1), sample(MINUTE_MS + 100, 2)];
         let elected = vec![sample(MINUTE_MS + 900, 5)];
-        assert_eq!(add_up(&[older.clone(), elected]), [sample(MINUTE_MS + 900, 7)]);
-        assert!(add_up(&[older, Vec::new()]).is_empty());
+        assert_eq!(add_up(&[older.clone(), Vec::new()]), [total(100, 1, 1), total(MINUTE_MS + 100, 2, 1)]);
+        assert_eq!(add_up(&[older, elected]), [total(100, 1, 1), total(MINUTE_MS + 900, 7, 2)]);
+    }
+
+    #[test]
+    fn the_newest_minute_waits_for_every_master() {
+        let early = vec![sample(100, 1), sample(MINUTE_MS + 100, 2)];
+        let late = vec![sample(900, 5)];
+        assert_eq!(add_up(&[early, late]), [total(900, 6, 2)]);
     }
 }

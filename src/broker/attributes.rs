@@ -186,6 +186,9 @@ fn why_unserved(key: &str, value: &str) -> Option<&'static str> {
 
 const _: () = assert!(WINDOW_MS_MAX == 604_800_000, "the text above names the limit");
 
+/// The longest number with its sign. Only leading zeros could make one longer.
+const NUMBER_BYTES_MAX: usize = 20;
+
 impl Attribute {
     fn check(&self, value: &str) -> Result<(), AttributeError> {
         let (min, max) = match self.key {
@@ -204,6 +207,7 @@ impl Attribute {
             [] if self.key == key_pause::ATTRIBUTE => {
                 Pause::parse(value).is_some_and(|pause| pause.to_string() == value)
             }
+            [] if value.len() > NUMBER_BYTES_MAX => false,
             [] => value.parse::<i64>().is_ok_and(|number| (min..=max).contains(&number)),
             values => values.contains(&value),
         };

@@ -6,7 +6,7 @@ use super::{BrokerError, Effect};
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{MessageRequestMode, SetMessageRequestModeRequestBody};
 
-/// So many modes with the longest names fit one frame, in which a slave copies them.
+/// So many modes of one topic fit one frame, also with the longest names. A slave copies them topic by topic.
 const MODES_MAX: usize = 16_384;
 
 /// How one group consumes one topic.

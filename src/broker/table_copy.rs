@@ -2,8 +2,10 @@
 //!
 //! The master numbers each change that must survive a failover with a *stamp*. A slave's long poll, a [`Question`],
 //! names the stamp up to which it has saved the tables, and the response is [`News`]. Topics and groups come as deltas
-//! while the master still has those. Offsets and delay progress change with every message, so they get no stamp, and
-//! the slave decides how often to fetch them.
+//! while the master still has those, and they fit a page. Offsets and delay progress change with every message, so they
+//! get no stamp, and the slave decides how often to fetch them.
+
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +13,7 @@ use super::clients::CopiedSubscription;
 use crate::config::promises::Values;
 use crate::proto::body::group_history::GroupEntry;
 use crate::proto::body::{DataVersion, TopicConfig};
+use crate::proto::pages::{json_len, PAGE_BYTES};
 
 /// How long a master holds a question, in ms.
 pub(crate) const HOLD_MS: u64 = 3_000;
@@ -62,6 +65,23 @@ pub(crate) struct Delta<V> {
     pub version: DataVersion,
     pub put: Vec<V>,
     pub removed: Vec<String>,
+}
+
+impl<V: Serialize> Delta<V> {
+    /// `changes` are names with their entries, or with `None` if those are gone. Changes that take more than a page give
+    /// no delta, so that the [`News`] fit one frame.
+    pub(super) fn of(version: DataVersion, changes: impl Iterator<Item = (Arc<str>, Option<V>)>) -> Option<Delta<V>> {
+        let mut delta = Delta { version, put: Vec::new(), removed: Vec::new() };
+        let mut left = PAGE_BYTES;
+        for (name, entry) in changes {
+            left = left.checked_sub(entry.as_ref().map_or(name.len(), json_len))?;
+            match entry {
+                Some(entry) => delta.put.push(entry),
+                None => delta.removed.push(name.to_string()),
+            }
+        }
+        Some(delta)
+    }
 }
 
 /// The response to a [`Question`]. Whatever is read from this master afterwards holds all changes up to `stamp`.

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize};
 use std::sync::{Arc, MutexGuard};
 
-use ractor::{ActorCell, ActorRef, SpawnErr};
+use ractor::{ActorCell, ActorRef};
 use tokio::sync::Notify;
 
 use super::promotion::PromotionMessage;
@@ -38,7 +38,7 @@ use crate::broker::timer::DueSecond;
 use crate::broker::topics::{TopicTable, TopicView};
 use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::config::broker::{ExtraConfig, Update};
-use crate::env::{ConnectionId, Env, Millis, Point};
+use crate::env::{ConnectionId, Env, Millis, Point, StartError};
 use crate::frontend::Backend;
 use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
@@ -167,7 +167,7 @@ impl Shared {
     }
 
     /// Starts the `Broker` actor for a program that wires a broker up itself, and so has none.
-    pub(super) async fn start_role(&self, supervisor: ActorCell) -> Result<(), SpawnErr> {
+    pub(super) async fn start_role(&self, supervisor: ActorCell) -> Result<(), StartError> {
         if self.backend.role.actor().is_some() {
             return Ok(());
         }

@@ -1,5 +1,6 @@
 //! Settings of a broker: the keys of RocketMQ's `broker.conf` that mean something here.
 
+pub(crate) mod budgets;
 mod changes;
 mod extra;
 
@@ -241,13 +242,14 @@ settings! {
     max_index_num: u32 = 20_000_000;
 
     // Bounds that RocketMQ has no key for.
-    /// Maximum bytes of sends in flight on one connection. Its other requests have a limit of the same size. metaq
-    /// only.
+    /// Maximum bytes of sends in flight on one connection. Its other requests have a limit of the same size. The
+    /// default is lower with less than 4 GiB of memory. metaq only.
     in_flight_bytes_per_session: usize = 64 << 20, min(1);
     /// Maximum bytes of sends in flight on all connections. Incomplete incoming frames have a limit of the same size.
-    /// metaq only.
+    /// The default is lower with less than 4 GiB of memory. metaq only.
     in_flight_bytes_per_broker: usize = 512 << 20, min(1);
-    /// Maximum bytes of requests other than sends in flight on all connections. metaq only.
+    /// Maximum bytes of requests other than sends in flight on all connections. The default is lower with less than
+    /// 4 GiB of memory. metaq only.
     in_flight_request_bytes_per_broker: usize = 128 << 20, min(1);
     /// Maximum number of client connections. metaq only.
     sessions_max: usize = 50_000, min(1);

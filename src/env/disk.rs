@@ -221,6 +221,12 @@ pub trait File: Send + Sync + 'static {
         false
     }
 
+    /// Whether a write into allocated space is certain to need no new block. Only then is a write through a mapping safe on
+    /// a full disk.
+    fn writes_in_place(&self) -> bool {
+        !self.is_copy_on_write()
+    }
+
     /// Truncates the file, or extends it with a sparse range of zeros.
     fn set_len(&self, len: u64) -> io::Result<()>;
 

@@ -74,7 +74,7 @@ pub use rng::Rng;
 #[cfg(feature = "sim")]
 pub use scoring::blind_bug;
 pub(crate) use shared_name::{only_name, Pinned};
-pub(crate) use supervision::{catch_panic, isolate_connection, spawn_actor, TaskScope};
+pub(crate) use supervision::{catch_panic, isolate_connection, spawn_actor, StartError, TaskScope};
 pub(crate) use task::spawn;
 #[cfg(feature = "sim")]
 pub use thresholds::Threshold;

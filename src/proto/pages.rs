@@ -1,5 +1,5 @@
-//! Pagination for the requests that return a broker's whole table (21, 43, 201). Two million offsets do not fit one
-//! frame.
+//! Pagination for the requests that return a broker's whole table (21, 43, 201, 402 and some of metaq's own). Two
+//! million offsets do not fit one frame.
 //!
 //! A request names the page size (`pageBytes`) and the last key of the previous page (`after`). Every response but the
 //! last has a `nextKey`. A broker that does not know these fields returns the whole table as one last page.
@@ -12,15 +12,18 @@ use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 
 use serde::de::DeserializeOwned;
+use serde::Serialize;
 
+use super::body::modes::RequestModes;
 use super::body::reports::Rows;
 use super::body::{
-    from_slice, ConsumerOffsetSerializeWrapper, JsonError, SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
+    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, JsonError,
+    SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
 };
 use super::remoting::requests::{NextPage, TablePage};
 use super::remoting::{Command, FieldError, HeadError};
 
-/// How much of a table goes into a page, in bytes of JSON, its last entry aside: an entry has 16,384 queues at most, less than 1 MiB.
+/// How much of a table goes into a page, in bytes of JSON, its last entry aside. A larger entry gets a page of its own.
 pub const PAGE_BYTES: usize = 4 << 20;
 /// A field of GET_ALL_SUBSCRIPTIONGROUP_CONFIG: pages leave out the groups that the broker would create by itself.
 pub(crate) const ONLY_DECLARED: &str = "onlyDeclared";
@@ -53,6 +56,24 @@ impl Paged for ConsumerOffsetSerializeWrapper {
     fn append(&mut self, page: Self) {
         self.offset_table.extend(page.offset_table);
         self.reset_table.extend(page.reset_table);
+    }
+}
+
+impl Paged for RequestModes {
+    fn append(&mut self, page: Self) {
+        self.by_topic.extend(page.by_topic);
+    }
+}
+
+impl Paged for DeletedTopics {
+    fn append(&mut self, page: Self) {
+        self.deleted.extend(page.deleted);
+    }
+}
+
+impl Paged for ExpiredQueues {
+    fn append(&mut self, page: Self) {
+        self.next.extend(page.next);
     }
 }
 
@@ -137,6 +158,11 @@ impl<T: Paged> Pages<T> {
     }
 }
 
+/// The bytes that `value` takes in a page.
+pub(crate) fn json_len<T: Serialize>(value: &T) -> usize {
+    to_vec(value).len()
+}
+
 /// The entries of a page of `table`, behind the key `after`, and the key it ends with if others follow. `bytes` tells about how
 /// long an entry is, without its key.
 pub fn page_of<'a, K, V>(
@@ -150,11 +176,12 @@ where
     let mut left = room;
     let mut page: Vec<(&K, &V)> = Vec::new();
     for (key, value) in table.range::<str, _>((after.map_or(Unbounded, Excluded), Unbounded)) {
-        if let Some((last, _)) = page.last().filter(|_| left == 0) {
+        let len = key.borrow().len() + bytes(value);
+        if let Some((last, _)) = page.last().filter(|_| left == 0 || len > PAGE_BYTES) {
             let last = (*last).borrow().to_owned();
             return (page, Some(last));
         }
-        left = left.saturating_sub(key.borrow().len() + bytes(value));
+        left = left.saturating_sub(len);
         page.push((key, value));
     }
     (page, None)
@@ -163,7 +190,7 @@ where
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::body::{to_vec, TopicConfig};
+    use crate::proto::body::TopicConfig;
 
     fn table(names: &[&str]) -> TopicConfigSerializeWrapper {
         let topics = names.iter().map(|name| ((*name).to_owned(), TopicConfig::new(*name, 4, 6)));
@@ -187,6 +214,13 @@ mod tests {
         assert_eq!(keys(None, 0), ("a".into(), Some("a".into())), "there is always one");
         assert_eq!(keys(Some("bb"), 10), ("c".into(), Some("c".into())), "the key itself may be gone");
         assert_eq!(keys(Some("d"), 10), (String::new(), None));
+    }
+
+    #[test]
+    fn st_4_an_entry_that_is_larger_than_a_page_comes_alone() {
+        let table = BTreeMap::from([("a", 9), ("b", 3 * PAGE_BYTES), ("c", 9)]);
+        let next = |after| page_of(&table, (after, PAGE_BYTES), |bytes| *bytes).1;
+        assert_eq!([None, Some("a"), Some("b")].map(next), [Some("a".to_owned()), Some("b".to_owned()), None]);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ractor::{ActorCell, SpawnErr};
+use ractor::ActorCell;
 
 use crate::actors::broker::delayed::{DelayActor, DelayArguments};
 use crate::actors::broker::log_repair::LogRepair;
@@ -17,7 +17,7 @@ use crate::actors::broker::timed::{TimerActor, TimerArguments};
 use crate::actors::broker::transaction_checker::{TransactionArguments, TransactionChecker};
 use crate::actors::settings_file::SettingsFile;
 use crate::actors::state::{NotApplied, Saved};
-use crate::env::spawn_actor;
+use crate::env::{spawn_actor, StartError};
 use crate::frontend::Backend;
 use crate::store::tier::Follower;
 
@@ -43,7 +43,7 @@ impl Children {
     }
 
     /// Starts the actors that apply the tables' effects. They write nothing to the log.
-    pub(super) async fn start_metadata(&self, files: TableFiles) -> Result<(), SpawnErr> {
+    pub(super) async fn start_metadata(&self, files: TableFiles) -> Result<(), StartError> {
         let Backend { node, log, tables, replication, maintenance, role, .. } = &*self.backend;
         let arguments = RegistrarArguments { node: node.clone(), tables: tables.clone(), role: role.clone() };
         self.owner.registrar.spawn(Registrar, arguments, self.supervisor.clone()).await?;
@@ -66,7 +66,7 @@ impl Children {
     }
 
     /// Starts the actors that write to the log by themselves, and those of a slave.
-    pub(super) async fn start_writers(&self, delay_file: Saved) -> Result<(), SpawnErr> {
+    pub(super) async fn start_writers(&self, delay_file: Saved) -> Result<(), StartError> {
         let Backend { node, log, tables, replication, transactions, role, .. } = &*self.backend;
         let supervisor = || self.supervisor.clone();
         spawn_actor(LogRepair, (node.clone(), log.clone()), Some(supervisor())).await?;
@@ -120,7 +120,7 @@ impl Children {
     }
 
     /// The last writer. A store that has nothing to do with a bucket needs none.
-    pub(super) async fn start_tier(&self, follower: Follower) -> Result<(), SpawnErr> {
+    pub(super) async fn start_tier(&self, follower: Follower) -> Result<(), StartError> {
         let arguments = (self.backend.tier_parts(), follower, self.backend.maintenance.clone());
         self.backend.tier.spawn(TierActor, arguments, self.supervisor.clone()).await
     }

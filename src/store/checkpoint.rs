@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 
+use super::error::at_path;
 use crate::env::{Disk, File, Millis, OpenMode};
 use crate::proto::PhysicalOffset;
 
@@ -112,6 +113,7 @@ fn read(file: &dyn File) -> io::Result<Checkpoint> {
 #[derive(Clone)]
 pub struct CheckpointFile {
     file: Arc<dyn File>,
+    path: Arc<Path>,
 }
 
 impl CheckpointFile {
@@ -123,7 +125,7 @@ impl CheckpointFile {
         if file.len()? != CHECKPOINT_LEN as u64 {
             file.set_len(CHECKPOINT_LEN as u64)?;
         }
-        Ok((CheckpointFile { file }, checkpoint))
+        Ok((CheckpointFile { file, path: path.into() }, checkpoint))
     }
 
     /// Writes `checkpoint` and syncs it. The values share one disk sector, so a power cut leaves the old ones or the new
@@ -131,9 +133,10 @@ impl CheckpointFile {
     pub fn save(&self, checkpoint: &Checkpoint) -> BoxFuture<'static, io::Result<()>> {
         let written = self.file.write_at(0, &checkpoint.encode()[..FIELDS_LEN]);
         let file = self.file.clone();
+        let path = Arc::clone(&self.path);
         Box::pin(async move {
-            written?;
-            file.sync().await
+            written.map_err(at_path(&path))?;
+            file.sync().await.map_err(at_path(&path))
         })
     }
 }

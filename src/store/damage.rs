@@ -95,10 +95,10 @@ impl Store {
         if Scanner::new(&segments).next_record(at.0).map_err(failed)? < end {
             return Ok(false);
         }
-        let failed = StoreError::io("repair a corrupt record");
+        let failed = StoreError::io_at("repair a corrupt record", segment.path());
         let file = segment.file().map_err(StoreError::io("open the segment of a corrupt record"))?;
         file.write_at(at.0 - segment.base(), bytes).map_err(failed)?;
-        file.sync().await.map_err(StoreError::io("fsync a repaired record"))?;
+        file.sync().await.map_err(StoreError::io_at("fsync a repaired record", segment.path()))?;
         if at >= self.deleted_at(&record.topic()).await {
             self.enter_again(&record).map_err(StoreError::io("add a repaired record to its consume queue"))?;
         }

@@ -50,7 +50,11 @@ impl Store {
             all_removed.extend(removed);
         }
         self.finish_deletion(removals, &ends, lite_names).await?;
-        self.env.disk.sync_dir(&directory).await.map_err(StoreError::io("fsync the consume queue directory"))?;
+        self.env
+            .disk
+            .sync_dir(&directory)
+            .await
+            .map_err(StoreError::io_at("fsync the consume queue directory", &directory))?;
         Ok(all_removed)
     }
 
@@ -96,7 +100,7 @@ impl Store {
             let directory = queues_folder.join(topic);
             if self.env.disk.exists(&directory) {
                 let synced = self.env.disk.sync_dir(&directory).await;
-                synced.map_err(StoreError::io("fsync the consume queue directory"))?;
+                synced.map_err(StoreError::io_at("fsync the consume queue directory", &directory))?;
             }
         }
         Ok(removed)
@@ -185,6 +189,7 @@ impl Store {
             self.release_incarnations(names).await;
         }
         noted.map_err(StoreError::io("record the topic's deletion"))?;
-        files_gone.map_err(StoreError::io("delete the topic's queues"))
+        files_gone
+            .map_err(StoreError::io_at("delete the topic's queues", &paths::consume_queue_dir(&self.options.root)))
     }
 }

@@ -17,7 +17,33 @@ pub(crate) fn is_out_of_space(error: &io::Error) -> bool {
 pub(crate) fn is_out_of_descriptors(error: &io::Error) -> bool {
     const ENFILE: i32 = 23;
     const EMFILE: i32 = 24;
-    matches!(error.raw_os_error(), Some(ENFILE | EMFILE))
+    let named = error.get_ref().and_then(|inner| inner.downcast_ref::<AtPath>());
+    matches!(named.map_or(error, |named| &named.error).raw_os_error(), Some(ENFILE | EMFILE))
+}
+
+/// Carried in an [`io::Error`]: the file or folder on which it happened.
+#[derive(Debug, thiserror::Error)]
+#[error("{}: {error}", .path.display())]
+struct AtPath {
+    path: PathBuf,
+    error: io::Error,
+}
+
+/// For `map_err`: names `path` in an error, and keeps its kind. An error that has a path keeps that one, since a step may
+/// fail on another disk than the one it is about. A read that would only have to wait is no failure.
+pub(super) fn at_path(path: &Path) -> impl FnOnce(io::Error) -> io::Error + '_ {
+    move |error| {
+        let has_path = error.get_ref().is_some_and(|inner| inner.is::<AtPath>() || inner.is::<Unreadable>());
+        if has_path || error.kind() == io::ErrorKind::WouldBlock {
+            return error;
+        }
+        io::Error::new(error.kind(), AtPath { path: path.to_owned(), error })
+    }
+}
+
+/// Takes the path out of an error. `otherwise` stands for it if the error has none.
+fn split_path(error: io::Error, otherwise: &Path) -> AtPath {
+    error.downcast().unwrap_or_else(|error| AtPath { path: otherwise.to_owned(), error })
 }
 
 /// Why a store cannot be opened.
@@ -107,11 +133,14 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    /// For `map_err`: the disk refused to `action` the file at `path`, unless the error tells of a read elsewhere.
+    /// For `map_err`: the disk refused to `action` the file at `path`, unless the error names another.
     pub(crate) fn io<'a>(action: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> OpenError + 'a {
         move |error| match error.downcast() {
             Ok(Unreadable { path, at, error }) => OpenError::Unreadable { path, at, error },
-            Err(error) => OpenError::Io { action, path: path.to_owned(), error },
+            Err(error) => {
+                let AtPath { path, error } = split_path(error, path);
+                OpenError::Io { action, path, error }
+            }
         }
     }
 
@@ -160,7 +189,10 @@ pub(crate) struct Unreadable {
 impl Unreadable {
     /// For `map_err`: reading the file at `path` from byte `at` on failed.
     pub(crate) fn at(path: &Path, at: u64) -> impl FnOnce(io::Error) -> io::Error + '_ {
-        move |error| io::Error::new(error.kind(), Unreadable { path: path.to_owned(), at, error })
+        move |error| {
+            let AtPath { path, error } = split_path(error, path);
+            io::Error::new(error.kind(), Unreadable { path, at, error })
+        }
     }
 }
 
@@ -258,6 +290,11 @@ impl StoreError {
         move |error| StoreError::Io { action, error: Arc::new(error) }
     }
 
+    /// The same for an error that does not name its [path](at_path) yet.
+    pub(super) fn io_at<'a>(action: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> StoreError + 'a {
+        move |error| StoreError::io(action)(at_path(path)(error))
+    }
+
     pub(crate) fn index(error: IndexError) -> StoreError {
         StoreError::Io { action: "use the index", error: Arc::new(io::Error::other(error)) }
     }
@@ -291,4 +328,21 @@ pub enum Refusal {
     NotReplicated,
     /// The log is a copy of a master's: only what the master has is appended.
     Following,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn io_3_an_error_keeps_its_first_path_and_its_kind() {
+        let log = Path::new("/log/0");
+        let root = Path::new("/root");
+        let failed = || at_path(log)(io::Error::new(io::ErrorKind::StorageFull, "full"));
+        assert!(is_out_of_space(&failed()));
+        assert!(is_out_of_descriptors(&at_path(log)(io::Error::from_raw_os_error(24))));
+        assert_eq!(StoreError::io_at("save", root)(failed()).to_string(), "cannot save: /log/0: full");
+        assert_eq!(OpenError::io("load", root)(failed()).to_string(), "cannot load /log/0: full");
+        assert_eq!(Unreadable::at(log, 7)(failed()).to_string(), "cannot read /log/0 at byte 7: full");
+    }
 }

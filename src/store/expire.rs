@@ -68,7 +68,7 @@ impl Store {
         }
         deleted?;
         let Some(space) = queues else { return Ok(()) };
-        self.keep_ballast(space).await.map_err(StoreError::io("create the ballast file"))
+        self.keep_ballast(space).await.map_err(StoreError::io_at("create the ballast file", &self.options.root))
     }
 
     /// Whether the oldest segment has to stay until the catalog changes.
@@ -89,7 +89,9 @@ impl Store {
             let len = segment.end() - segment.base();
             Ok(Segment { base, len, modified })
         });
-        facts.collect::<io::Result<_>>().map_err(StoreError::io("inspect the commit log's files"))
+        facts
+            .collect::<io::Result<_>>()
+            .map_err(StoreError::io_at("inspect the commit log's files", &self.options.commit_log_dir))
     }
 
     /// Queues that had messages and have no record left: a copy of the log does not tell how their numbers go on.
@@ -175,7 +177,7 @@ impl Store {
         let _ = oldest.pin();
         match self.env.disk.remove_file(oldest.path()) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            removed => removed.map_err(StoreError::io("delete an expired segment"))?,
+            removed => removed.map_err(StoreError::io_at("delete an expired segment", oldest.path()))?,
         }
         if self.env.canary(Canary::ExpiredSegmentsHeld) {
             std::mem::forget(oldest.clone());
@@ -184,7 +186,11 @@ impl Store {
         tracing::info!(segment = %oldest.path().display(), "deleted the oldest segment");
         // One after the other: a power cut must not bring back an older one without its successor.
         let directory = &self.options.commit_log_dir;
-        self.env.disk.sync_dir(directory).await.map_err(StoreError::io("fsync the commit log's directory"))
+        self.env
+            .disk
+            .sync_dir(directory)
+            .await
+            .map_err(StoreError::io_at("fsync the commit log's directory", directory))
     }
 
     /// Brings every queue in line with the log's minimum.

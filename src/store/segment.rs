@@ -10,6 +10,7 @@ use std::sync::{Arc, OnceLock};
 
 use self::file::SegmentFile;
 use super::cold::Wait;
+use super::error::at_path;
 use super::paths;
 use crate::env::{Canary, Env, File, Mapping, OpenMode};
 
@@ -153,9 +154,9 @@ impl Segment {
     }
 
     fn fill(&self, wait: Wait, at: u64, into: &mut [u8]) -> io::Result<()> {
-        match wait.read_at(&*self.file()?, at - self.base, into)? {
+        match wait.read_at(&*self.file()?, at - self.base, into).map_err(at_path(self.path()))? {
             read if read == into.len() => Ok(()),
-            _ => Err(io::ErrorKind::UnexpectedEof.into()),
+            _ => Err(at_path(self.path())(io::ErrorKind::UnexpectedEof.into())),
         }
     }
 }

@@ -182,6 +182,23 @@ groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
     chinese.forEach((text, pattern) => assert.deepEqual(places(text), places(pattern), pattern));
   }, { locale: "zh-CN" });
 
+  test("sh_13: the reason of a failed connection is in Chinese too", async (tab) => {
+    const reasons = {
+      "the TLS handshake timed out": "TLS 握手超时",
+      "the TLS handshake failed: the peer closed the connection": "TLS 握手失败：对端关闭了连接",
+      "connecting timed out at 10.0.0.3:9876": "连接 10.0.0.3:9876 超时",
+      "Connection refused (os error 111)": "连接被拒绝（系统错误 111）",
+      "No route to host (os error 113) at 10.0.0.3:9876": "没有到该主机的路由（系统错误 113，地址 10.0.0.3:9876）",
+      "no connection within 3000 ms": "3000 毫秒内未能建立连接",
+    };
+    await tab.open("/");
+    for (const [english, chinese] of Object.entries(reasons)) {
+      const error = `no NameServer responded: cannot connect to c:9876: ${english}`;
+      const shown = await tab.page.evaluate(async (text) => (await import("/assets/language.js")).sentence(text), error);
+      assert.equal(shown, `没有 NameServer 响应：无法连接 c:9876：${chinese}`);
+    }
+  }, { locale: "zh-CN" });
+
   for (const [locale, title, waits] of [["en-US", "Groups in trouble", /is due in/], ["zh-CN", "有问题的消费组", /后到期/]]) {
     test(`dj_12: groups in trouble and a waiting message, with a client id that is no advice, in ${locale}`, async (tab) => {
       const group = `twins-${locale}`;
@@ -190,7 +207,7 @@ groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
       members.push(await joining(), await joining());
       for (const route of ["/", "/groups", `/groups/${group}`]) {
         await tab.open(route);
-        await tab.page.locator("bdi", { hasText: `\`rm -rf\`\ufffd${hostile("id")}` }).first().waitFor();
+        await tab.page.locator("bdi", { hasText: `\`rm -rf\`\\u{202e}${hostile("id")}` }).first().waitFor();
         assert.equal(await tab.page.locator("code", { hasText: /^rm -rf$/ }).count(), 0);
         if (route === "/") await tab.sees(title);
         await tab.look(`${locale} trouble ${route}`);

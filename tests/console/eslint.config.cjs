@@ -22,6 +22,9 @@ module.exports = [
       "no-restricted-syntax": ["error", {
         selector: `Identifier[name=${PARSES_MARKUP}]`,
         message: "Build elements with h(), so that text stays text.",
+      }, {
+        selector: "AssignmentExpression[left.property.name=/^(textContent|innerText)$/], Property[key.name=/^(textContent|innerText)$/]",
+        message: "Set text with fill(), which escapes it.",
       }],
     },
   },

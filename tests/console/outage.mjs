@@ -1,10 +1,10 @@
-// A master dies, and the NameServer drops it. Or it falls silent, and stays in the routes.
+// A master dies, and the NameServer drops it. Or it falls silent, and stays in the routes. Or a whole host falls silent.
 
 import assert from "node:assert/strict";
 import { after, before, describe } from "node:test";
 
 import { inTab } from "./browser.mjs";
-import { master, up } from "./server.mjs";
+import { master, nodesAt, up } from "./server.mjs";
 
 describe("with a dead broker", () => {
   let metaq, second;
@@ -62,6 +62,45 @@ describe("with a silent broker", () => {
       await tab.rows("Orders").waitFor();
       await tab.page.getByRole("alert").filter({ hasText: "broker-c" }).first().waitFor();
       await tab.look(`silent-topics-${locale}`);
+    }, { locale, refused: /^50[24] GET / });
+  }
+});
+
+describe("with a silent host", () => {
+  const SILENT = "127.0.0.3";
+  /** Beside a silent host a load takes seconds, and the pause after it four times as long. */
+  const TWO_POLLS_MS = 90_000;
+  let nodes;
+
+  before(async () => {
+    nodes = await nodesAt(["127.0.0.1", "127.0.0.2", SILENT], "--groups", "3");
+    await nodes[0].run("cluster", "health", "--watch", "--exit-when-healthy", "--expect-brokers", "9");
+    nodes[2].pause();
+  }, { timeout: 120_000 });
+  after(() => Promise.all((nodes ?? []).map((node) => node.stop())));
+
+  for (const [locale, kind, down] of [["en-US", "host", "down"], ["zh-CN", "主机", "已宕机"]]) {
+    inTab(`sh_13: one line names it, the rest is folded, and other pages have a banner, in ${locale}`, () => nodes[0], async (tab) => {
+      tab.page.setDefaultTimeout(TWO_POLLS_MS);
+      await tab.open("/");
+      const health = tab.page.locator(".card").first();
+      const alert = health.getByRole("alert").filter({ hasText: new RegExp(`^${kind} ${SILENT}\\s`) });
+      await alert.waitFor();
+      await health.locator("p:visible, tr:visible").filter({ hasText: `${SILENT}:` }).first().waitFor({ state: "detached" });
+      await tab.look(`host-${locale}`);
+      await alert.locator("summary").click();
+      await alert.locator("details p", { hasText: `broker-a ${SILENT}:` }).first().waitFor();
+
+      const members = tab.page.locator(".card").last().locator("tr", { hasText: `${SILENT}:` });
+      await members.getByText(down, { exact: true }).nth(2).waitFor();
+      assert.equal(await members.count(), 3);
+
+      for (const route of ["/topics", "/groups", "/changes"]) {
+        await tab.open(route);
+        await tab.page.locator("main > .status").getByRole("alert").filter({ hasText: SILENT }).waitFor();
+      }
+      await tab.look(`host-banner-${locale}`);
+      assert.deepEqual(await tab.page.evaluate(async () => [...(await import("/assets/language.js")).untranslated]), []);
     }, { locale, refused: /^50[24] GET / });
   }
 });

@@ -69,6 +69,27 @@ describe("pages", () => {
     });
   });
 
+  test("sh_13: an election leaves the chart of rates in place, and puts no spike into it", async (tab) => {
+    const member = (id, inToday) => ({ broker: "broker-a", id, inToday, outToday: 0, inPerSecond: 3, outPerSecond: 0 });
+    const minute = { at: Date.now() - 60_000, inPerSecond: 8, outPerSecond: 0, lag: 0, isPartial: true };
+    let stats = [member(0, 10), member(2, 900_000)];
+    const reply = (route, data) =>
+      route.fulfill(data ? { json: { data, notes: [] } } : { status: 504, json: { error: "the operation timed out" } });
+    await tab.page.route("**/stats", (route) => reply(route, stats));
+    await tab.page.route("**/stats/last-hour", (route) => reply(route, [minute]));
+    await tab.open("/");
+    const rates = tab.page.locator(".card", { hasText: "Messages per second" });
+    await rates.getByText(/^Up to [\d:]+, some replica groups are not counted\.$/).waitFor();
+
+    stats = null;
+    await rates.getByRole("alert").waitFor();
+    assert.ok(await rates.locator("svg").isVisible());
+
+    stats = [member(0, 900_000)];
+    await rates.getByRole("alert").waitFor({ state: "detached" });
+    assert.equal(await rates.locator(".y span").first().textContent(), "8");
+  }, { refused: /^504 GET / });
+
   test("a topic is created, changed, sent to and deleted", async (tab) => {
     await tab.open("/topics");
     await tab.click("Create topic");

@@ -3,7 +3,7 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { connect } from "node:net";
+import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -55,10 +55,10 @@ export const master = (name, nameserver) => serve("broker", "-n", nameserver, "-
   "--set", SMALL_FILES, "--set", `brokerName=${name}`);
 
 /** Starts `metaq up`.
- * @param {{data?: string, flags?: string[], settings?: string[]}} options */
-export async function up({ data = newDirectory(), flags = [], settings = [] } = {}) {
+ * @param {{data?: string, flags?: string[], settings?: string[], nameserver?: string, broker?: string}} options */
+export async function up({ data = newDirectory(), flags = [], settings = [], nameserver = ANY_PORT, broker = ANY_PORT } = {}) {
   const sets = [SMALL_FILES, ...settings].flatMap((setting) => ["--set", setting]);
-  const server = await serve("up", "--data", data, "--nameserver", ANY_PORT, "--broker", ANY_PORT, ...sets, ...flags);
+  const server = await serve("up", "--data", data, "--nameserver", nameserver, "--broker", broker, ...sets, ...flags);
   const feed = async (input, ...args) => {
     const running = promisify(execFile)(process.env.METAQ, [...args, "-n", server.nameserver], { env });
     running.child.stdin.end(input);
@@ -66,6 +66,23 @@ export async function up({ data = newDirectory(), flags = [], settings = [] } = 
   };
   const run = (...args) => feed(undefined, ...args);
   return { ...server, data, feed, run, json: async (...args) => JSON.parse(await run(...args, "--json")) };
+}
+
+/** @param {string} host */
+async function freeAddress(host) {
+  const listener = createServer().listen(0, host);
+  await once(listener, "listening");
+  const { port } = listener.address();
+  await once(listener.close(), "close");
+  return `${host}:${port}`;
+}
+
+/** Starts a node with failover on each of these loopback addresses. They have yet to elect their masters.
+ * @param {string[]} hosts @param {string[]} more flags */
+export async function nodesAt(hosts, ...more) {
+  const peers = await Promise.all(hosts.map(freeAddress));
+  const flags = ["--peers", peers.join(";"), "--grpc", "off", ...more];
+  return Promise.all(hosts.map((host, at) => up({ nameserver: peers[at], broker: `${host}:0`, flags })));
 }
 
 /** Joins a group with a client id and tags that no client library would allow. Returns the connection.

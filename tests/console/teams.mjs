@@ -64,6 +64,31 @@ describe("teams", () => {
     assert.deepEqual([sendRate, connections, topics], [524_288, 20, null]);
   }, { refused: /^400 PATCH / });
 
+  test("sh_13: control and bidirectional characters are escaped", async (tab) => {
+    const [name, shown] = ["ab\u202egnp.exe", "ab\\u{202e}gnp.exe"];
+    await metaq.run("user", "create", name);
+    await metaq.run("topic", "create", "Turned", "--queues", "1");
+    await metaq.run("send", "Turned", `${name}\x1b`, "--key", name);
+    const isEscaped = async (...texts) => {
+      await tab.sees(...texts);
+      for (const raw of ["\u202e", "\x1b"]) assert.ok(!(await tab.page.locator("html").textContent()).includes(raw), tab.page.url());
+    };
+    for (const route of ["/changes", "/users"]) {
+      await tab.open(route);
+      await isEscaped(shown);
+    }
+    await tab.click(shown);
+    await tab.isAt(shown);
+    await isEscaped(shown);
+    assert.equal(await tab.page.title(), `${shown} · metaq`);
+
+    await tab.open("/messages?topic=Turned");
+    await isEscaped(`${shown}\\u{1b}`);
+    await tab.click(`${shown}\\u{1b}`);
+    await tab.top.locator("pre").waitFor();
+    await isEscaped(`${shown}\\u{1b}`);
+  }, { refused: /^40[49] GET .*\/trace$/ });
+
   test("the pages are in Chinese", async (tab) => {
     await tab.open(`/users/${encodeURIComponent(hostile("user"))}`);
     await tab.click("设置限额");

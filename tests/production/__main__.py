@@ -11,9 +11,10 @@ from pathlib import Path
 from harness import toolchain
 from harness.report import Report
 
-from . import bucket, commands, figures, growth, keep, lite, matrix, procedures, soak, teams, trial
+from . import bucket, commands, cuts, figures, growth, keep, lite, matrix, procedures, soak, teams, trial
 from .bucket import servers
 from .cases import CASES, MANUAL, SHORT
+from .cuts import rows
 from .deployment import Plan, hosts_for
 from .folder import in_folder
 from .load import Shape
@@ -44,6 +45,8 @@ def main() -> int:
             options, action, programs = growth_parser().parse_args(words), play_growth, FOR_HOSTS | FOR_CLIENTS
         case ["commands", *words]:
             options, action, programs = parse_for_commands(words), play_commands, FOR_HOSTS | FOR_CLIENTS
+        case ["cuts", *words]:
+            options, action, programs = parse_for_cuts(words), play_cuts, FOR_HOSTS | FOR_CLIENTS
         case ["lite", *words]:
             parser = common_parser("tests/production/run lite", "Lite topics at two replica groups, with elections.")
             options, action, programs = parser.parse_args(words), play_lite, FOR_HOSTS | FOR_CLIENTS
@@ -113,6 +116,16 @@ def play_commands(options: argparse.Namespace, folder: Path) -> int:
     report = Report()
     names = commands.matching(options.cases or ["*"])
     commands.play(names, plan(options, options.service_address, old=None), report, folder)
+    code: int = report.close()
+    return code
+
+
+def play_cuts(options: argparse.Namespace, folder: Path) -> int:
+    toolchain.java_sdk()
+    toolchain.python_sdk()
+    report = Report()
+    names = rows.matching(options.rows or (rows.SHORT if options.short else ["*"]))
+    cuts.play(names, plan(options, service_address=True, old=None), report, folder)
     code: int = report.close()
     return code
 
@@ -231,6 +244,18 @@ def parse_for_commands(words: list[str]) -> argparse.Namespace:
     options = parser.parse_intermixed_args(words)
     if unknown := [pattern for pattern in options.cases if not commands.matching([pattern])]:
         parser.error(f"no such case: {', '.join(unknown)}; there are {', '.join(commands.matching(['*']))}")
+    return options
+
+
+def parse_for_cuts(words: list[str]) -> argparse.Namespace:
+    parser = common_parser("tests/production/run cuts", "Cut single links behind the balancer, and stop hosts.")
+    parser.add_argument("rows", nargs="*", metavar="ROW", help="such as one-master-all or '*-8081' (default: all)")
+    parser.add_argument("--short", action="store_true", help=f"only {', '.join(rows.SHORT)}")
+    options = parser.parse_intermixed_args(words)
+    if unknown := [pattern for pattern in options.rows if not rows.matching([pattern])]:
+        parser.error(f"no such row: {', '.join(unknown)}; there are {', '.join(rows.ROWS)}")
+    if options.short and options.rows:
+        parser.error("give either rows or --short")
     return options
 
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from harness import toolchain
-from harness.process import wait_until
+from harness.process import Child, wait_until
 
 from . import names
 from .network import COMMAND_SECONDS, START_SECONDS, Network, address
@@ -57,6 +57,7 @@ class Deployment:
         self.secret = ""  # of USER
         self.nameservers = f"{SERVICE}:9876" if plan.service_address else ";".join(f"{name}:9876" for name in NODES)
         self.grpc_endpoints = [f"{name}:8081" for name in ([SERVICE] if plan.service_address else GRPC_NAMES)]
+        self._balancer: Child | None = None
         self._contexts = 0
         self._zone = names.Zone()
         self._zone_file = directory / "dns/zone.json"
@@ -80,10 +81,16 @@ class Deployment:
         for node in self.nodes.values():
             node.start(self.plan.first_binary)
         if self.plan.service_address:
-            argv = ["haproxy", "-db", "--", *map(str, BALANCER_FILES)]
-            self.network.hosts[SERVICE].start("haproxy", argv, {"METAQ_CA": str(self.ca)})
+            self.restart_balancer()
         self.await_whole()
         self.create_user()
+
+    def restart_balancer(self) -> None:
+        """Starts HAProxy. One that runs ends first, with all its connections."""
+        if self._balancer:
+            self._balancer.kill()
+        argv = ["haproxy", "-db", "--", *map(str, BALANCER_FILES)]
+        self._balancer = self.network.hosts[SERVICE].start("haproxy", argv, {"METAQ_CA": str(self.ca)})
 
     def create_user(self) -> None:
         self.secret = self.metaq("user", "create", USER).strip()
@@ -137,6 +144,11 @@ class Deployment:
         master = self.master()
         return next(node for node in self.nodes.values() if node is not master)
 
+    def trusted_members(self) -> list[list[str]]:
+        """The role and the address of each trusted member that responds."""
+        listed = self.metaq("cluster", "list", "--format", "{state} {inSet} {doubted} {role} {address}")
+        return [line.split()[3:] for line in listed.splitlines() if line.startswith("up yes no ")]
+
     def await_whole(self) -> None:
         members = len(NODES) * self.plan.groups
         self.await_master(lambda _, trusted: trusted == members, "a master with all nodes in its in-sync set")
@@ -148,8 +160,7 @@ class Deployment:
             for node in self.nodes.values():
                 node.expect_no_exit()
             with contextlib.suppress(RuntimeError):
-                listed = self.metaq("cluster", "list", "--format", "{state} {inSet} {doubted} {role} {address}")
-                trusted = [line.split()[3:] for line in listed.splitlines() if line.startswith("up yes no ")]
+                trusted = self.trusted_members()
                 by_host = {node.host.address: node for node in self.nodes.values()} | self.nodes
                 masters = [by_host[at.split(":")[0]] for role, at in trusted if role == "master"]
                 if masters and holds(masters[0], len(trusted)):

@@ -5,7 +5,7 @@ import time
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from .load import AGENTS, Pair
+from .load import AGENTS, Load, Pair
 
 COLUMNS = ["sends stop (s)", "failed calls", "consumption stops (s)", "longest delay (s)", "repeated", "at repair (s)"]
 
@@ -93,6 +93,12 @@ def table(titles: list[str], lines: list[list[str]]) -> str:
     widths = [max(map(len, column)) for column in zip(titles, *lines, strict=True)]
     rows = [titles, ["-" * width for width in widths], *lines]
     return "\n".join("| " + " | ".join(map(str.ljust, row, widths)) + " |" for row in rows)
+
+
+def log_failures(load: Load) -> None:
+    failures = sorted((at, pair.name, error) for pair in load.pairs for at, error in pair.failures)
+    lines = (f"{clock(at)} {name} {' '.join(error.split())}\n" for at, name, error in failures)
+    (load.deployment.client.home / "failed-calls.log").write_text("".join(lines))
 
 
 def clock(at: float) -> str:

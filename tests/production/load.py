@@ -37,6 +37,8 @@ class Shape:
     body_bytes: int
     # The clients start over this time, which spreads their route polls.
     spread_seconds: float
+    # The only replica group of each topic. Without these, each topic is at all groups.
+    brokers: tuple[str, ...] = ()
 
 
 @dataclass
@@ -129,7 +131,8 @@ class Load(contextlib.ExitStack):
         deployment = self.deployment
         agents = start_agents(self, deployment)
         for number, topic in enumerate(self._topics):
-            deployment.metaq("topic", "create", topic, "--queues", "4")
+            scope = ["--broker", self.shape.brokers[number]] if self.shape.brokers else []
+            deployment.metaq("topic", "create", topic, "--queues", "4", *scope)
             for name in AGENTS.values():
                 deployment.metaq("group", "create", f"{name}-{number}")
         pool = ThreadPoolExecutor()
@@ -217,6 +220,12 @@ class Load(contextlib.ExitStack):
     def unconsumed(self) -> Counter[str]:
         """How many acknowledged messages each consumer lacks, if any."""
         return +Counter({pair.name: len(self.owed(pair).keys() - dict(pair.deliveries())) for pair in self.pairs})
+
+    def await_consumers(self) -> None:
+        with contextlib.suppress(TimeoutError):
+            wait_until(lambda: not self.unconsumed(), LIMIT_SECONDS, "the consumers")
+        if lacking := self.unconsumed():
+            raise AssertionError(f"after {LIMIT_SECONDS} s, consumers lack acknowledged messages: {dict(lacking)}")
 
     def read_back(self) -> tuple[int, list[str]]:
         """Reads every topic from its start. Returns the number of acknowledged messages, and those that are lost."""

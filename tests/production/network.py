@@ -106,8 +106,17 @@ class Network:
     def separate(self, name: str, others: Sequence[str]) -> None:
         """Drops all IP packets between a host and the others. ARP passes, as if a router stood between them."""
         for other in others:
-            for source, target in ((name, other), (other, name)):
-                self._nft(f"add rule bridge faults forward iif to-{source} oif to-{target} ether type ip drop")
+            self.drop(name, other)
+            self.drop(other, name)
+
+    def drop(self, source: str, target: str, match: str = "ether type ip") -> None:
+        """Drops packets in one direction. `match` chooses them, in the words of nftables."""
+        self._nft(f"add rule bridge faults forward iif to-{source} oif to-{target} {match} drop")
+
+    def block_port(self, client: str, server: str, port: int) -> None:
+        """Drops the packets of a host's open and new connections to one port of another, in both directions."""
+        self.drop(client, server, f"tcp dport {port}")
+        self.drop(server, client, f"tcp sport {port}")
 
     def block_new_connections(self, name: str, port: int) -> None:
         """Drops a host's attempts to connect to this port. Its open connections go on."""

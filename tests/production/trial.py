@@ -1,11 +1,9 @@
 """Plays one case on a deployment of its own: load, fault, repair, and the count of what is left."""
 
-import contextlib
 import time
 from collections.abc import Callable
 from pathlib import Path
 
-from harness.process import wait_until
 from harness.report import Report
 
 from . import figures
@@ -48,8 +46,8 @@ class Trial:
         timeline = figures.Timeline(self._fault, repair, time.time())
         load.stop_sending()
         self._check("nothing-lost", self._read_back)
-        self._check("all-consumed", self._await_consumers)
-        self._log_failures()
+        self._check("all-consumed", load.await_consumers)
+        figures.log_failures(load)
         rows = [figures.measure(pair, load.owed(pair), timeline) for pair in load.pairs]
         print(f"\n{figures.by_client(rows)}\n")
         return figures.Outcome(self.name, rows, *self._counts) if self._counts else None
@@ -79,14 +77,3 @@ class Trial:
         self._counts = acknowledged, len(lost)
         if lost:
             raise AssertionError(f"{len(lost)} of {acknowledged} acknowledged messages are lost: {lost[:10]}")
-
-    def _await_consumers(self) -> None:
-        with contextlib.suppress(TimeoutError):
-            wait_until(lambda: not self.load.unconsumed(), LIMIT_SECONDS, "the consumers")
-        if lacking := self.load.unconsumed():
-            raise AssertionError(f"after {LIMIT_SECONDS} s, consumers lack acknowledged messages: {dict(lacking)}")
-
-    def _log_failures(self) -> None:
-        failures = sorted((at, pair.name, error) for pair in self.load.pairs for at, error in pair.failures)
-        lines = (f"{figures.clock(at)} {name} {' '.join(error.split())}\n" for at, name, error in failures)
-        (self.deployment.client.home / "failed-calls.log").write_text("".join(lines))

@@ -17,6 +17,7 @@ use crate::actors::controller::apache;
 use crate::actors::controller::{service as controller_service, ControllerHandle};
 use crate::actors::security::Security;
 use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
+use crate::config::broker::budgets::fitted;
 use crate::env::{BoxFuture, ConnectionId, ConnectionSlot, Party, Stream};
 use crate::nameserver::{Freshness, Side, GROUP_ID};
 use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
@@ -42,6 +43,7 @@ pub(super) struct NameServerService {
     controller: Option<ControllerHandle>,
     shedder: Option<Arc<Shedder>>,
     flow: ByteBudget,
+    request_bytes_per_connection_max: usize,
     budget: Arc<Budget>,
     entrance: Arc<Entrance>,
     guard: Option<Arc<Guard>>,
@@ -90,11 +92,18 @@ impl NameServerService {
         shedder: Option<Arc<Shedder>>,
         security: &Security,
     ) -> NameServerService {
-        let bounds = BudgetOptions { unwritten_bytes_max: UNWRITTEN_BYTES_MAX, ..BudgetOptions::default() };
+        let memory = security.env.disk.memory();
+        let full = BudgetOptions::default();
+        let bounds = BudgetOptions {
+            unwritten_bytes_max: fitted(UNWRITTEN_BYTES_MAX, memory),
+            frame_bytes_max: fitted(full.frame_bytes_max, memory),
+            ..full
+        };
         NameServerService {
             side: Side::Inside,
             actor,
-            flow: ByteBudget::new(REQUEST_BYTES_MAX),
+            flow: ByteBudget::new(fitted(REQUEST_BYTES_MAX, memory)),
+            request_bytes_per_connection_max: fitted(REQUEST_BYTES_PER_CONNECTION_MAX, memory),
             budget: Budget::new(&security.env.clock, bounds),
             entrance: Arc::clone(&security.entrance),
             guard: Guard::new(security, controller.is_some()),
@@ -182,7 +191,7 @@ impl Service for NameServerService {
         let slot = handle.slot.clone();
         self.shedder.iter().for_each(|shedder| shedder.connected(&handle));
         let _ = self.actor.cast(NameServerMessage::Connected { handle });
-        let flow = SessionFlow::new(REQUEST_BYTES_PER_CONNECTION_MAX, self.flow.clone());
+        let flow = SessionFlow::new(self.request_bytes_per_connection_max, self.flow.clone());
         NameServerConnection { id, peer, is_local: false, flow, sends_heartbeats: false, slot, is_new: true }
     }
 

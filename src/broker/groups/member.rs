@@ -1,21 +1,17 @@
 //! Replicates the consumer group table under automatic failover, where a slave mirrors its master's exactly.
 
+use std::sync::Arc;
+
 use super::GroupTable;
 use crate::broker::table_copy::Delta;
 use crate::broker::Effect;
 use crate::proto::body::group_history::{GroupEntry, StoredGroups};
 
 impl GroupTable {
-    /// For a slave that has the first `seen` of the recent changes; `None` if that is too long ago.
+    /// For a slave that has the first `seen` of the recent changes; `None` if that is too long ago, or too much.
     pub(crate) fn delta(&self, seen: u64) -> Option<Delta<GroupEntry>> {
-        let mut delta = Delta { version: self.version, put: Vec::new(), removed: Vec::new() };
-        for name in self.recent.since(seen)? {
-            match self.groups.get(name) {
-                Some(group) => delta.put.push(group.entry()),
-                None => delta.removed.push(name.to_string()),
-            }
-        }
-        Some(delta)
+        let change = |name: &Arc<str>| (Arc::clone(name), self.groups.get(name).map(|group| group.entry()));
+        Delta::of(self.version, self.recent.since(seen)?.into_iter().map(change))
     }
 
     /// What makes this table equal to the master's, whatever their versions are.

@@ -2,6 +2,7 @@
 
 mod idle;
 mod member;
+mod size;
 pub(crate) mod start;
 
 use std::collections::BTreeMap;
@@ -146,7 +147,7 @@ impl GroupTable {
             role: Role::master(),
         };
         for entry in loaded.into_entries() {
-            table.put_entry(entry);
+            table.put_entry(entry).warn_if_too_large();
         }
         let missing: Vec<&str> =
             system::BOOT_GROUPS.into_iter().filter(|group| !table.groups.contains_key(*group)).collect();
@@ -217,6 +218,26 @@ impl GroupTable {
         wall: Millis,
         out: &mut Vec<Effect>,
     ) -> Result<(), BrokerError> {
+        self.update_within(size::SETTINGS_BYTES_MAX, asked, wall, out)
+    }
+
+    /// The same for settings that another master has. An earlier release may have stored them, so they can have any size.
+    pub(crate) fn copy(
+        &mut self,
+        theirs: SubscriptionGroupConfig,
+        wall: Millis,
+        out: &mut Vec<Effect>,
+    ) -> Result<(), BrokerError> {
+        self.update_within(usize::MAX, vec![theirs], wall, out)
+    }
+
+    fn update_within(
+        &mut self,
+        bytes_max: usize,
+        asked: Vec<SubscriptionGroupConfig>,
+        wall: Millis,
+        out: &mut Vec<Effect>,
+    ) -> Result<(), BrokerError> {
         let mut new = Vec::new();
         for config in asked {
             let current = self.groups.get(config.group_name.as_str());
@@ -227,6 +248,7 @@ impl GroupTable {
                 alter(&SETTABLE_GROUP_ATTRIBUTES, current.map(|found| &found.config.attributes), &config.attributes)
                     .map_err(|error| BrokerError::GroupConfig { what: error.to_string() })?;
             let config = SubscriptionGroupConfig { attributes, ..config };
+            size::check_settings(&config, current.map(|found| &found.config), bytes_max)?;
             super::lite::check_attributes(&config)?;
             if current.is_none_or(|found| found.config.attributes != config.attributes) {
                 start::check_policy(&config, wall)?;
@@ -280,6 +302,10 @@ impl GroupTable {
         };
         let now = !found.is_read_forbidden(topic);
         let Some(wanted) = readable.filter(|wanted| *wanted != now) else { return Ok(now) };
+        if !wanted && found.forbidden.len() >= size::TOPICS_MAX {
+            let what = format!("group {group} is at its limit of {} topics that it may not read", size::TOPICS_MAX);
+            return Err(BrokerError::GroupConfig { what });
+        }
         let mut forbidden = found.forbidden.clone();
         let bits = forbidden.get(topic).copied().unwrap_or(0);
         let bits = if wanted { bits & !permission::READ } else { bits | permission::READ };
@@ -374,13 +400,7 @@ impl GroupTable {
         after: Option<&str>,
         bytes: usize,
     ) -> (StoredGroups, Option<String>) {
-        // Each entry has its name up to four times, and the names and values of its members.
-        let (page, next) = page_of(groups, (after, bytes), |group| {
-            3 * group.config.group_name.len()
-                + group.forbidden.keys().map(|topic| topic.len() + 16).sum::<usize>()
-                + group.starts().map(|(topic, _)| topic.len() + 150).sum::<usize>()
-                + 400
-        });
+        let (page, next) = page_of(groups, (after, bytes), |group| group.row_bytes());
         (self.stored_of(page.into_iter().map(|(_, group)| group)), next)
     }
 

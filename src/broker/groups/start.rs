@@ -8,6 +8,7 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use super::size::TOPICS_MAX;
 use super::{GroupTable, GroupView};
 use crate::broker::lite::LiteGroup;
 use crate::broker::{BrokerError, Effect};
@@ -191,13 +192,14 @@ impl GroupView {
 }
 
 impl GroupTable {
-    /// [Merges](merged) starts into those of a group. The table takes no further one once it has `limit`.
+    /// [Merges](merged) starts into those of a group. The table takes no further one once it has `limit`, or the group
+    /// has [`TOPICS_MAX`].
     pub(crate) fn begin(&mut self, group: &str, starts: &[(&str, GroupStart)], limit: usize, out: &mut Vec<Effect>) {
         let mut room = limit.saturating_sub(self.start_count);
         self.change_history(group, out, |history| {
             for &(topic, new) in starts {
                 let own = history.starts.get(topic).copied();
-                if own.is_some() || room > 0 {
+                if own.is_some() || room > 0 && history.starts.len() < TOPICS_MAX {
                     room -= usize::from(own.is_none());
                     history.starts.insert(topic.to_owned(), merged(own, new));
                 }

@@ -9,7 +9,7 @@ use super::{QueueLocks, SavedLocks, LEASE_WITHOUT_CONNECTION_MS, UNKNOWN_MS};
 use crate::broker::{Effect, QueueKey};
 use crate::env::Millis;
 use crate::proto::body::{from_slice, to_vec};
-use crate::proto::pages::Paged;
+use crate::proto::pages::{json_len, Paged};
 
 /// An elected master grants and renews locks for this long after it sent a probe that was confirmed.
 pub(crate) const MASTER_LEASE_MS: i64 = 3_000;
@@ -91,7 +91,8 @@ impl QueueLocks {
         for ((group, queue), lock) in all.filter(|(key, lock)| is_behind(*key) && lock.is_live(now)) {
             let topics = page.groups.entry(group.to_string()).or_default().entry(lock.client.to_string()).or_default();
             topics.entry(queue.topic.to_string()).or_default().push(queue.queue_id);
-            left = left.saturating_sub(group.len() + lock.client.len() + queue.topic.len() + LOCK_BYTES);
+            // A name may be any text, which JSON makes up to six times as long.
+            left = left.saturating_sub(json_len(&(&**group, &*lock.client, &*queue.topic)) + LOCK_BYTES);
             if left == 0 {
                 return (page, String::from_utf8(to_vec(&(&**group, &*queue.topic, queue.queue_id))).ok());
             }
@@ -121,6 +122,16 @@ mod tests {
     fn lock(locks: &mut QueueLocks, client: &str, id: i32, now: Millis) -> Option<u64> {
         let held = locks.lock_batch("g", client, ConnectionId(1), vec![QueueKey::new("t", id)], now);
         (!held.queues.is_empty()).then_some(held.change)
+    }
+
+    #[test]
+    fn st_4_a_page_of_locks_counts_names_as_they_are_written() {
+        let mut master = QueueLocks::new(100);
+        for id in 0..100 {
+            assert!(lock(&mut master, &format!("{id}{}", "\u{1}".repeat(500)), id, Millis(0)).is_some());
+        }
+        let (page, next) = master.page(None, 30_000, Millis(0));
+        assert!(next.is_some() && json_len(&page) < 34_000, "{} bytes", json_len(&page));
     }
 
     #[test]

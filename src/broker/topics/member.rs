@@ -8,16 +8,9 @@ use crate::broker::Effect;
 use crate::proto::body::{TopicConfig, TopicConfigSerializeWrapper};
 
 impl TopicTable {
-    /// For a slave that has the first `seen` changes; `None` if that is too long ago.
+    /// For a slave that has the first `seen` changes; `None` if that is too long ago, or too much.
     pub(crate) fn delta(&self, seen: u64) -> Option<Delta<TopicConfig>> {
-        let mut delta = Delta { version: self.version, put: Vec::new(), removed: Vec::new() };
-        for (name, config) in self.changes_since(seen)? {
-            match config {
-                Some(config) => delta.put.push(config.clone()),
-                None => delta.removed.push(name.to_string()),
-            }
-        }
-        Some(delta)
+        Delta::of(self.version, self.changes_since(seen)?.into_iter().map(|(name, config)| (name, config.cloned())))
     }
 
     /// What makes this table equal to the master's, whatever their versions are.

@@ -24,7 +24,7 @@ use crate::env::Millis;
 use crate::proto::body::{permission, DataVersion, TopicConfig, TopicConfigSerializeWrapper};
 use crate::proto::message::names;
 use crate::proto::message::system::{self, BootOptions};
-use crate::proto::pages::page_of;
+use crate::proto::pages::{json_len, page_of};
 
 use super::attributes::{alter, unserved, CREATOR, STORED_TOPIC_ATTRIBUTES};
 use super::changes::Changes;
@@ -203,12 +203,7 @@ impl TopicTable {
 
     /// A part of that, with the key it ends with unless it is the last one; see [`pages`](crate::proto::pages).
     pub fn page(&self, after: Option<&str>, bytes: usize) -> (TopicConfigSerializeWrapper, Option<String>) {
-        let attributes = |topic: &TopicView| {
-            topic.config().attributes.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>()
-        };
-        // Each entry has its name twice, and the names and values of seven members.
-        let (page, next) =
-            page_of(&self.topics, (after, bytes), |topic| topic.config().topic_name.len() + attributes(topic) + 200);
+        let (page, next) = page_of(&self.topics, (after, bytes), |topic| json_len(topic.config()));
         let page = page.into_iter().map(|(name, topic)| (name.to_string(), topic.config().clone()));
         (TopicConfigSerializeWrapper { data_version: self.version, topic_config_table: page.collect() }, next)
     }

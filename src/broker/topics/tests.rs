@@ -1,6 +1,7 @@
 use super::*;
 use crate::broker::changes::RECENT_CHANGES_MIN;
 use crate::proto::body::config_files::ConfigFile;
+use crate::proto::pages::PAGE_BYTES;
 
 const WALL: Millis = Millis(1_700_000_000_000);
 
@@ -243,4 +244,19 @@ fn dj_10_a_large_table_tells_a_thousand_changes_by_themselves() {
     assert_eq!(table.delta(before).unwrap().removed.len(), 1_001);
     assert_eq!(effects.iter().filter(|effect| **effect == Effect::PersistTopics).count(), 1);
     assert_eq!(["%RETRY%g+t7", "%RETRY%g+t3000", "%RETRY%g_t7"].map(|it| table.get(it).is_some()), [false, true, true]);
+}
+
+#[test]
+fn st_4_a_padded_number_is_refused_and_one_that_is_stored_is_copied_in_pages() {
+    let padded = "0".repeat(PAGE_BYTES);
+    let mut table = table();
+    assert!(table.update(vec![asked("t", &[("+reserve.time", &padded[..21])])], WALL, &mut Vec::new()).is_err());
+
+    let before = table.changes();
+    table.put(asked("t", &[("reserve.time", &padded)]));
+    assert!(table.delta(before).is_none());
+    let (page, next) = table.page(None, PAGE_BYTES);
+    assert!(!page.topic_config_table.contains_key("t"));
+    let (page, _) = table.page(next.as_deref(), PAGE_BYTES);
+    assert_eq!(Vec::from_iter(page.topic_config_table.into_keys()), ["t"]);
 }

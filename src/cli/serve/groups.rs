@@ -28,8 +28,6 @@ use crate::server::{BrokerHandle, Watched};
 
 /// From the ports of one group to those of the next.
 const PORTS_BETWEEN: u16 = 100;
-/// The smallest share of a byte budget. It holds the largest frame four times.
-const SHARE_BYTES_MIN: usize = 64 << 20;
 
 #[derive(Clone, Debug, Args)]
 pub struct GroupsArgs {
@@ -78,20 +76,6 @@ pub fn place(settings: &mut BrokerSettings, first: &BrokerSettings, group: u16) 
         }
     }
     Ok(())
-}
-
-/// Splits the byte budgets that have their defaults, so that the process needs no more memory than with one group.
-pub fn share_budgets(settings: &mut BrokerSettings, groups: u16) {
-    let defaults = BrokerSettings::default();
-    for (own, default) in [
-        (&mut settings.config.in_flight_bytes_per_broker, defaults.config.in_flight_bytes_per_broker),
-        (&mut settings.config.in_flight_request_bytes_per_broker, defaults.config.in_flight_request_bytes_per_broker),
-        (&mut settings.extra.unwritten_bytes_per_broker, defaults.extra.unwritten_bytes_per_broker),
-    ] {
-        if *own == default {
-            *own = (default / usize::from(groups)).max(SHARE_BYTES_MIN);
-        }
-    }
 }
 
 /// The groups beyond `--groups` that have a store here.

@@ -100,7 +100,7 @@ pub fn up(
         let security = share_with_nameserver(&env, &mut configs[0], &args.data).await?;
         for settings in &mut configs {
             settings.security = security.clone();
-            groups::share_budgets(settings, groups.groups);
+            settings.fit_budgets(env.disk.memory(), groups.groups + args.slaves);
             settings.other_stores.0 = groups.groups - 1 + args.slaves;
             if let Some(secrets) = &secrets {
                 secrets.add_administrator(&env, settings).await?;

@@ -160,6 +160,7 @@ impl Table for BrokerSettings {
         self.min_in_sync_is_set.0 = before.min_in_sync_is_set.0 || key == "minInSyncReplicas";
         self.segment_size_is_set.0 = before.segment_size_is_set.0 || key == super::SEGMENT_SIZE_KEY;
         self.other_stores = before.other_stores;
+        self.note_set_budgets(before, key);
         if matches!(key, "diskMaxUsedSpaceRatio" | "diskSpaceCleanForciblyRatio" | "diskSpaceWarningLevelRatio") {
             self.extra.on_disk_ratio_set();
         }

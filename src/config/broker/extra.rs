@@ -34,7 +34,7 @@ settings! {
     outside_address: String = String::new(), live;
 
     /// Maximum bytes of responses that clients have not read yet, over all connections. Above it, pulls and queries
-    /// wait. metaq only.
+    /// wait. The default is lower with less than 4 GiB of memory. metaq only.
     unwritten_bytes_per_broker: usize = 256 << 20, min(1);
 
     /// While memory for responses or frames is short, close a connection that transfers less than a tenth of its
@@ -286,6 +286,9 @@ pub struct BrokerSettings {
     /// `mappedFileSizeCommitLog` was set by its key.
     #[serde(skip)]
     pub(crate) segment_size_is_set: Note<bool>,
+    /// Which of the [byte budgets](super::budgets::KEYS) were set by their keys.
+    #[serde(skip)]
+    pub(crate) budgets_are_set: Note<[bool; 4]>,
     /// How many other stores the process has on the same disk.
     #[serde(skip)]
     pub(crate) other_stores: Note<u16>,

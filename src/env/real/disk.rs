@@ -14,6 +14,8 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::UNIX_EPOCH;
 
 use self::lock::{DirectoryLock, RecordLock};
+#[cfg(target_os = "linux")]
+use super::file_system::{is_copy_on_write, writes_in_place};
 use super::mapping::SharedMapping;
 use crate::env::{BoxFuture, DirEntry, Disk, File, FileLock, Mapping, Metadata, Millis, OpenMode, Space};
 
@@ -208,6 +210,10 @@ impl File for OpenFile {
         *self.copy_on_write.get_or_init(|| is_copy_on_write(&self.file))
     }
 
+    fn writes_in_place(&self) -> bool {
+        writes_in_place(&self.file)
+    }
+
     fn set_len(&self, len: u64) -> io::Result<()> {
         self.file.set_len(len)
     }
@@ -231,30 +237,15 @@ impl File for OpenFile {
     }
 }
 
-#[cfg(target_os = "linux")]
-fn is_copy_on_write(file: &fs::File) -> bool {
-    const BTRFS: u32 = 0x9123_683E;
-    const ZFS: u32 = 0x2FC1_2FC1;
-    const BCACHEFS: u32 = 0xCA45_1A4E;
-    const NILFS: u32 = 0x3434;
-    matches!(file_system(file), None | Some(BTRFS | ZFS | BCACHEFS | NILFS))
-}
-
-/// The magic number of the file's file system.
-#[cfg(target_os = "linux")]
-pub(super) fn file_system(file: &fs::File) -> Option<u32> {
-    // SAFETY: the descriptor is open for the whole call, and the kernel fills the `statfs` we own; an all-zero one is a
-    // valid value.
-    unsafe {
-        let mut stat: libc::statfs = std::mem::zeroed();
-        (libc::fstatfs(file.as_raw_fd(), &mut stat) == 0).then_some(stat.f_type as u32)
-    }
-}
-
 /// Assumes copy-on-write, which is right for APFS and safe for any other file system.
 #[cfg(not(target_os = "linux"))]
 fn is_copy_on_write(_: &fs::File) -> bool {
     true
+}
+
+#[cfg(not(target_os = "linux"))]
+fn writes_in_place(_: &fs::File) -> bool {
+    false
 }
 
 /// Sets the length without preallocating, so a later write may fail on a full disk.

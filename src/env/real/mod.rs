@@ -5,6 +5,8 @@
 
 mod clock;
 mod disk;
+#[cfg(target_os = "linux")]
+mod file_system;
 mod mapping;
 mod net;
 mod page_cache;

@@ -12,13 +12,11 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use memmap2::{Advice, MmapMut, MmapOptions};
 use tokio::runtime::Handle;
 
-use super::disk::file_system;
+use super::file_system::{self, EXT4, XFS};
 use super::page_cache::PAGE_BITS;
 use super::wanted::Wanted;
 
 const HUGE_PAGE: usize = 2 << 20;
-const EXT4: u32 = 0xEF53;
-const XFS: u32 = 0x5846_5342;
 
 /// Whether the kernel takes the advice: it has to be built with transparent huge pages.
 static IS_SUPPORTED: LazyLock<bool> = LazyLock::new(|| {
@@ -62,7 +60,7 @@ fn gets_huge_pages(file: &File) -> bool {
         CStr::from_ptr(name.release.as_ptr()).to_string_lossy().into_owned()
     };
     // With larger base pages, a huge page has 32 MiB or more.
-    *PAGE_BITS == 12 && *IS_SUPPORTED && file_system(file).is_some_and(|kind| has_large_folios(kind, &release))
+    *PAGE_BITS == 12 && *IS_SUPPORTED && file_system::magic(file).is_some_and(|kind| has_large_folios(kind, &release))
 }
 
 fn has_large_folios(file_system: u32, kernel_release: &str) -> bool {

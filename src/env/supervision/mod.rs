@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use futures::future::{select, Either};
 
-pub(crate) use self::actor::spawn_actor;
+pub(crate) use self::actor::{spawn_actor, StartError};
 pub(crate) use self::panic::{catch_panic, isolate_connection};
 use super::{BoxFuture, Clock, Published};
 

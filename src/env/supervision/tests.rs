@@ -95,3 +95,27 @@ async fn a_stop_that_waits_for_a_dead_task_is_given_up() {
     assert_eq!(scope.run(&NoWait, ready(7)).await, Ok(7));
     assert_eq!(scope.run(&NoWait, pending::<()>()).await, Err(failure));
 }
+
+/// Runs its argument as its start.
+struct Starter;
+
+impl Actor for Starter {
+    type Msg = ();
+    type State = ();
+    type Arguments = fn() -> Result<(), ActorProcessingErr>;
+
+    async fn pre_start(&self, _: ActorRef<()>, start: Self::Arguments) -> Result<(), ActorProcessingErr> {
+        start()
+    }
+}
+
+#[tokio::test]
+async fn io_2_an_actor_that_does_not_start_gives_its_cause_and_only_a_panic_is_called_one() {
+    async fn failure(start: fn() -> Result<(), ActorProcessingErr>) -> String {
+        let error = spawn_actor(Starter, start, None).await.unwrap_err();
+        format!("{:#}", anyhow::Error::from(error))
+    }
+    assert_eq!(failure(|| Err("cannot read the consume queue".into())).await, "cannot read the consume queue");
+    let line = failure(|| panic!("a bug")).await;
+    assert!(line.contains("Starter has panicked") && line.contains("a bug"), "{line}");
+}

@@ -32,6 +32,7 @@ use crate::actors::state::{lock, BackCheck, Displacement, FrontEnd, Node};
 use crate::broker::clients::EXPIRY_MS;
 use crate::broker::flow::ByteBudget;
 use crate::broker::pop::Holder;
+use crate::config::broker::budgets::fitted;
 use crate::env::{spawn, Canary, Changes, ConnectionId, LogLimit, Millis};
 use crate::frontend::Backend;
 use crate::net::{next_connection_id, CallError, Charge, Gauge};
@@ -79,7 +80,7 @@ impl Clients {
         Clients {
             all: Mutex::default(),
             requests: ByteBudget::new(Clients::request_bytes_max(node)),
-            kept: Gauge::new(KEPT_BYTES_MAX),
+            kept: Gauge::new(fitted(KEPT_BYTES_MAX, node.env.disk.memory())),
             facts: Facts::default(),
             avoided: Avoided::default(),
             detours: Detours::default(),

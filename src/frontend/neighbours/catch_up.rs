@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use anyhow::{anyhow, Context, Result};
 
-use super::survey::{self, body_at, master_of, table_at};
+use super::survey::{self, master_of, table_at};
 use super::Parts;
 use crate::access::Table;
 use crate::actors::broker::slave_sync::users::fetch_from;
@@ -15,7 +15,7 @@ use crate::broker::neighbours::catch_up::{
 };
 use crate::env::Canary;
 use crate::ops::access::change_users;
-use crate::ops::admin::changes::{delete_groups, delete_topics, save_topics, set_readable, update_groups};
+use crate::ops::admin::changes::{copy_group_settings, delete_groups, delete_topics, save_topics, set_readable};
 use crate::ops::assignment::set_mode;
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{SubscriptionGroupWrapper, TopicConfig, TopicConfigSerializeWrapper};
@@ -162,7 +162,7 @@ impl<'a> Source<'a> {
             }
             Row::Group(_) if self.groups.is_none() => {
                 let groups = table_at(node, master, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?;
-                self.groups = Some((groups, body_at(node, master, request::GET_ALL_MESSAGE_REQUEST_MODE).await?));
+                self.groups = Some((groups, table_at(node, master, request::GET_ALL_MESSAGE_REQUEST_MODE).await?));
             }
             Row::User(_) | Row::AllUsers if self.users.is_none() => self.users = Some(fetch_from(node, master).await?),
             _ => {}
@@ -200,7 +200,7 @@ async fn copy_group<'a>(
     let Some(update) = group_update(pending, own.as_ref().map(|own| own.config()), theirs) else {
         return Ok(Progress::NothingToDo);
     };
-    update_groups(node, tables, vec![update]).await?;
+    copy_group_settings(node, tables, update).await?;
 
     let permissions = read_permissions(own.as_ref().map(|own| own.forbidden()), groups.forbidden_table.get(name));
     for (topic, is_readable) in permissions {

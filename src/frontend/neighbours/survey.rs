@@ -108,9 +108,3 @@ pub(super) async fn table_at<T: Paged>(node: &Node, master: &str, code: i32) -> 
     }
     pages.into_table().with_context(|| format!("{master} sent no table"))
 }
-
-/// Reads one of another master's tables that comes in a single response.
-pub(super) async fn body_at<T: DeserializeOwned>(node: &Node, master: &str, code: i32) -> Result<T> {
-    let connection = connect_to(&node.env, master).await.with_context(|| format!("cannot connect to {master}"))?;
-    body_of(&connection.call(&*node.env.clock, Command::request(code), PAGE_LIMIT).await?)
-}

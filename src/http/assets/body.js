@@ -93,7 +93,7 @@ export function bodyViewer(body, name) {
     const shown = form === "GBK" ? new TextDecoder("gbk").decode(data) : text;
     const isCut = form === "Hex" ? data.length > HEX_MAX : shown.length > TEXT_MAX;
     output.className = form.toLowerCase();
-    size.textContent = isCut ? t("{0}; only the beginning is shown", bytes(data.length)) : bytes(data.length);
+    fill(size, isCut ? t("{0}; only the beginning is shown", bytes(data.length)) : bytes(data.length));
     fill(output, form === "JSON" ? indented(text) : form === "Hex" ? hex(data.subarray(0, HEX_MAX)) : shown.slice(0, TEXT_MAX));
   });
   return h("div", "", h("div", "toolbar", forms, size, button("Download", () => download([data], `${name}.bin`))), output);

@@ -1,11 +1,11 @@
 // A live line chart: the masters' samples of the last hour, then the values that the page has polled.
 
-import { call } from "./api.js";
+import { ApiError, call } from "./api.js";
 import { fill, h } from "./dom.js";
 import { number, short, time } from "./format.js";
 import { t } from "./language.js";
 
-/** @typedef {{at: number, inPerSecond: number | null, outPerSecond: number | null, lag: number}} Minute */
+/** @typedef {{at: number, inPerSecond: number | null, outPerSecond: number | null, lag: number, isPartial: boolean}} Minute */
 
 const [WIDTH, HEIGHT] = [600, 100];
 const [SPAN_MIN_MS, SPAN_MAX_MS] = [30_000, 3_600_000];
@@ -30,11 +30,14 @@ export class Chart {
   /** Where the pointer is, from 0 at the left to 1 at the right. @type {number | null} */
   #pointer = null;
   #hasAskedForPast = false;
+  /** The time of the newest sample that lacks a replica group. */
+  #partialUntil = 0;
   #names;
   #plot = svg("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", role: "img" });
   #legend = h("div", "legend");
   #yAxis = h("div", "y");
   #xAxis = h("div", "x");
+  #caveat = h("small", { className: "caveat", hidden: true });
 
   /** @param {string[]} names one for each line, at most two */
   constructor(...names) {
@@ -45,18 +48,22 @@ export class Chart {
       this.#pointer = event.type === "pointermove" ? (event.clientX - left) / width : null;
       this.#draw();
     };
-    this.element = h("div", "chart", this.#legend, this.#yAxis, this.#plot, this.#xAxis);
+    this.element = h("div", "chart", this.#legend, this.#yAxis, this.#plot, this.#xAxis, this.#caveat);
   }
 
-  /** Puts the last hour before the polled values. It asks once, and without a response the chart has only those.
+  /** Puts the last hour before the polled values. It asks once, and again at the next call if the cluster did not respond.
    * @param {(minute: Minute) => (number | null)[]} pick a value for each line @param {string} [group] */
   async addPast(pick, group) {
     if (this.#hasAskedForPast) return;
     this.#hasAskedForPast = true;
-    const answer = await call("GET", "/stats/last-hour", { group }).catch(() => null);
+    const answer = await call("GET", "/stats/last-hour", { group }).catch((error) => {
+      this.#hasAskedForPast = error instanceof ApiError && error.status >= 400 && error.status < 500;
+      return null;
+    });
     const minutes = /** @type {Minute[]} */ (answer?.data ?? []);
     const firstPoll = this.#samples[0]?.at ?? Date.now();
     const past = minutes.filter(({ at }) => at < firstPoll && at >= firstPoll - SPAN_MAX_MS);
+    this.#partialUntil = past.findLast((minute) => minute.isPartial)?.at ?? 0;
     this.#samples.unshift(...past.map((minute) => ({ at: minute.at, values: pick(minute).map((value) => value ?? 0) })));
     this.#draw();
   }
@@ -93,5 +100,7 @@ export class Chart {
     fill(this.#xAxis, ...[start, start + span / 2, last.at].map((at) => h("span", "", time(at).slice(11))));
     const values = this.#names.map((name, line) => h("span", `line${line}`, `${name} `, h("b", "", number(read.values[line]))));
     fill(this.#legend, ...values, this.#pointer !== null && h("small", "", time(read.at).slice(11)));
+    this.#caveat.hidden = this.#partialUntil < samples[0].at;
+    fill(this.#caveat, t("Up to {0}, some replica groups are not counted.", time(this.#partialUntil).slice(11)));
   }
 }

@@ -3,7 +3,7 @@
 import { ApiError, call, path } from "./api.js";
 import { download, LISTED_BYTES, preview } from "./body.js";
 import { ask, confirmPlan, toast } from "./dialog.js";
-import { action, badge, button, card, field, h, input, link, mono, select } from "./dom.js";
+import { action, badge, button, card, field, fill, h, input, link, mono, select } from "./dom.js";
 import { number } from "./format.js";
 import { t } from "./language.js";
 import { messageColumns } from "./message.js";
@@ -141,7 +141,7 @@ export function groupDeadLettersPage(view, _, group) {
       last = found[LISTED - 1]?.cursor;
       [previous.disabled, next.disabled] = [!trail.length, found.length <= LISTED];
       pager.hidden = previous.disabled && next.disabled;
-      range.textContent = t("Page {0}", trail.length + 1);
+      fill(range, t("Page {0}", trail.length + 1));
       table.show(found.slice(0, LISTED));
     })),
   ];

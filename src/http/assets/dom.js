@@ -1,13 +1,16 @@
 // Elements. Strings only ever become text nodes, so no value from a broker is parsed as markup.
+// All text enters a page through `h` and `fill`, which escape its control and bidirectional characters.
 // The titles, labels and help texts that these functions take are translated; their children are not.
 
 import { ApiError, session } from "./api.js";
+import { escaped } from "./format.js";
 import { sentence, t } from "./language.js";
 
 /** @typedef {Node | string | null | undefined | false} Child */
 
 /** @param {Child[]} children */
-const present = (children) => /** @type {(Node | string)[]} */ (children.filter(Boolean));
+const present = (children) =>
+  children.flatMap((child) => child || []).map((child) => (typeof child === "string" ? escaped(child) : child));
 
 /**
  * @template {keyof HTMLElementTagNameMap} K

@@ -49,5 +49,13 @@ export const inOwnZone = (text) =>
  * @param {string | null | undefined} name */
 export const version = (name) => name?.replace(/^V(\d+)_(\d+)_(\d+)/, "$1.$2.$3");
 
+/** Control characters, and those that reorder the text around them. Tabs and line breaks are not among them. */
+const UNSAFE = /(?!\t|\r?\n)[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
+
+/** The text with unsafe characters written as the command line does: `\r` or `\u{202e}`.
+ * @param {string} text */
+export const escaped = (text) =>
+  text.replace(UNSAFE, (letter) => (letter === "\r" ? "\\r" : `\\u{${letter.charCodeAt(0).toString(16)}}`));
+
 /** @param {string} text @param {number} length */
 export const cut = (text, length) => (text.length > length ? `${text.slice(0, length)}…` : text);

@@ -1,7 +1,7 @@
 // The lite topics of a parent, on its page.
 
 import { path } from "./api.js";
-import { card, h, link } from "./dom.js";
+import { card, fill, h, link } from "./dom.js";
 import { number } from "./format.js";
 import { sentence, t } from "./language.js";
 import { Table } from "./table.js";
@@ -32,13 +32,13 @@ export function liteCard() {
     if (element.hidden) return;
     /** @param {{names: number, lags: Lag[]}} found */
     const known = ({ names, lags }) => {
-      summary.textContent = t("{0} in all. The table has the largest lags.", number(names));
+      fill(summary, t("{0} in all. The table has the largest lags.", number(names)));
       table.show(lags);
     };
     // Only masters know them, and the rest of the page works without one.
     /** @param {ApiError} error */
     const unknown = (error) => {
-      summary.textContent = sentence(error.message);
+      fill(summary, sentence(error.message));
       table.show([]);
     };
     await get(path`/topics/${topic}/lite`).then(known, unknown);

@@ -64,7 +64,7 @@ function render() {
   closeDialogs();
   const isLoggedOut = session.loginRequired && !session.user;
   document.body.classList.toggle("logged-out", isLoggedOut);
-  byId("who").textContent = isLoggedOut ? "" : (session.user ?? (session.mayChange ? "" : t("Read-only")));
+  fill(byId("who"), isLoggedOut ? "" : (session.user ?? (session.mayChange ? "" : t("Read-only"))));
   byId("logout").hidden = !session.user;
   const [, section = "", name = "", params] = /^#\/([^/?]*)\/?([^?]*)(.*)/.exec(location.hash) ?? [];
   for (const item of document.querySelectorAll("nav a")) {
@@ -102,7 +102,7 @@ async function start() {
 function setTheme(chosen) {
   const isDark = chosen ? chosen === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
   document.documentElement.dataset.theme = chosen ?? "";
-  byId("theme").textContent = t(isDark ? "Light" : "Dark");
+  fill(byId("theme"), t(isDark ? "Light" : "Dark"));
   byId("theme").ariaLabel = t(isDark ? "Light theme" : "Dark theme");
   byId("theme").onclick = () => {
     localStorage.setItem("theme", isDark ? "light" : "dark");
@@ -113,9 +113,10 @@ function setTheme(chosen) {
 function translateFrame() {
   document.documentElement.lang = isChinese ? "zh-CN" : "en";
   for (const { lastChild } of document.querySelectorAll("nav a, #skip, #logout")) {
-    if (lastChild) lastChild.textContent = t(lastChild.textContent ?? "");
+    if (lastChild) lastChild.replaceWith(t(lastChild.textContent ?? ""));
   }
-  Object.assign(byId("language"), { textContent: isChinese ? "English" : "中文", lang: isChinese ? "en" : "zh-CN", onclick: switchLanguage });
+  fill(byId("language"), isChinese ? "English" : "中文");
+  Object.assign(byId("language"), { lang: isChinese ? "en" : "zh-CN", onclick: switchLanguage });
 }
 
 byId("skip").onclick = () => main.focus();

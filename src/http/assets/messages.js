@@ -66,7 +66,7 @@ function searchForm(params) {
   const modes = switcher(Object.keys(fields), Object.keys(fields).find((name) => name === params.get("mode")) ?? "Browse", (name) => {
     mode.value = name;
     topic.required = name !== "By id";
-    submit.textContent = t(name === "Follow" ? "Start" : "Search");
+    fill(submit, t(name === "Follow" ? "Start" : "Search"));
     fill(row, topicField, ...fields[name], submit);
   });
   const form = h("form", "stack search", modes, row, mode, suggestions(topic));

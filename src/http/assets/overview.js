@@ -7,7 +7,7 @@ import { action, badge, card, fill, h, link, mono, tile } from "./dom.js";
 import { troubleCard } from "./explanation.js";
 import { bytes, number, sum, version } from "./format.js";
 import { sentence, t } from "./language.js";
-import { isDenied, isOutage } from "./outage.js";
+import { isAlarm, isDenied, isOutage, OutageAlert } from "./outage.js";
 import { allWritten } from "./sentence.js";
 import { Table } from "./table.js";
 import { heading, POLL_MS, SLOW_POLL_MS } from "./view.js";
@@ -15,7 +15,7 @@ import { heading, POLL_MS, SLOW_POLL_MS } from "./view.js";
 /** @import {Group} from "./groups.js" */
 /** @import {View} from "./view.js" */
 /** @typedef {{state: string, kind: string, name: string | null, address: string, what: string, denied: boolean,
- *   sentences: import("./sentence.js").Sentence[]}} Check */
+ *   host: string | null, sentences: import("./sentence.js").Sentence[]}} Check */
 /** @typedef {{cluster: string, broker: string, id: number | null, role: string | null, address: string,
  *   memberId: number | null, epoch: number | null, inSync: string | null, isInSync: boolean | null, slaves: number | null,
  *   lag: string | null, version: string | null, state: string}} Broker */
@@ -32,9 +32,13 @@ const NO_ACCESS = "no access";
 const TONES = new Map([["up", "good"], ["joining", "warn"], [NO_ACCESS, ""]]);
 
 /** Messages a second between two polls. The brokers' own rates are averages that trail by ten seconds.
+ * An election gives id 0 to a process with other counters, so a replica group whose ids have changed counts with its own rates.
  * @param {Stats[]} now @param {Stats[]} before @param {number} seconds @param {"in" | "out"} way */
 function rate(now, before, seconds, way) {
+  /** @param {Stats[]} all @param {string} broker */
+  const ids = (all, broker) => String(all.filter((stats) => stats.broker === broker).map(({ id }) => id));
   return sum(now.filter((stats) => way === "out" || stats.id === 0), (stats) => {
+    if (ids(now, stats.broker) !== ids(before, stats.broker)) return stats[`${way}PerSecond`];
     const old = before.find(({ broker, id }) => broker === stats.broker && id === stats.id);
     const count = (stats[`${way}Today`] ?? NaN) - (old?.[`${way}Today`] ?? NaN);
     return count >= 0 ? count / seconds : stats[`${way}PerSecond`];
@@ -57,7 +61,7 @@ function ratesPanel(view) {
     const seconds = (at - before.at) / 1000;
     chart.add(rate(stats, before.stats, seconds, "in"), rate(stats, before.stats, seconds, "out"));
     before = { at, stats };
-  }, POLL_MS);
+  }, POLL_MS, { keepsContent: true });
 }
 
 /** @param {View} view */
@@ -69,7 +73,7 @@ function lagPanel(view) {
     chart.addPast((minute) => [minute.lag]);
     const worst = groups.filter((group) => group.lag > 0).sort((a, b) => b.lag - a.lag).slice(0, LAGGING_MAX);
     fill(lagging, ...worst.map(({ group, lag }) => link(path`/groups/${group}`, `${group} · ${number(lag)}`)));
-  }, SLOW_POLL_MS);
+  }, SLOW_POLL_MS, { keepsContent: true });
 }
 
 /** @param {number | null | undefined} ratio */
@@ -153,27 +157,20 @@ function checksTable() {
   ], { empty: "" });
 }
 
-/** Failures are alerts, and warnings a table below them. The other checks fold away.
+/** Failures and hosts that are down are an alert, and warnings a table below it. The other checks fold away.
  * @param {View} view @param {HTMLElement} verdict @param {(checks: Check[]) => void} report */
 function healthPanel(view, verdict, report) {
-  const [failures, warnings, others, count] = [h("div", "failures"), checksTable(), checksTable(), h("summary")];
+  const [failures, warnings, others, count] = [new OutageAlert(), checksTable(), checksTable(), h("summary")];
   const folded = h("details", "", count, others.element);
-  let shown = "";
-  return view.panel([failures, warnings.element, folded], async (get) => {
+  return view.panel([failures.element, warnings.element, folded], async (get) => {
     const checks = /** @type {Check[]} */ (await get("/health").catch((error) => {
       fill(verdict, badge("Health unknown", "bad"));
       throw error;
     }));
     fill(verdict, verdictOf(checks));
+    failures.show(checks);
 
-    const failed = checks.filter(isOutage);
-    const alert = h("div", { className: "notice bad", role: "alert" }, h("div", "findings", ...failed.map((row) =>
-      h("p", "", h("b", "", row.name ?? t(row.kind)), " ", mono(row.address), "\n", ...allWritten(row.sentences)))));
-    // An unchanged alert stays in place, or screen readers would announce it at every poll.
-    if (alert.textContent !== shown) fill(failures, failed.length > 0 && alert);
-    shown = alert.textContent ?? "";
-
-    const warned = checks.filter(({ state }) => state === "warning");
+    const warned = checks.filter((check) => check.state === "warning" && !isAlarm(check) && !check.host);
     warnings.show(warned).hidden = warned.length === 0;
 
     const [passed, denied] = [checks.filter(({ state }) => state === "ok"), checks.filter(isDenied)];
@@ -184,14 +181,21 @@ function healthPanel(view, verdict, report) {
   }, SLOW_POLL_MS);
 }
 
-/** Adds what only the health checks know: brokers that have died and are no longer registered, and those that refuse the user.
+/** Adds what only the health checks know: brokers that have died and are no longer registered, those that refuse the user, and
+ * those whose host is down. The routes drop the members of such a host one by one, but they all read "down" from the start.
  * @param {BrokerRow[]} registered @param {Check[]} checks @returns {BrokerRow[]} */
 function withHealth(registered, checks) {
   const denied = new Set(checks.filter(isDenied).map(({ address }) => address));
+  const onDownHost = new Set(checks.filter(({ host }) => host).map(({ address }) => address));
+  /** @param {BrokerRow} row */
+  const stateOf = ({ address, state }) => {
+    if (denied.has(address)) return NO_ACCESS;
+    return state !== "up" && onDownHost.has(address) ? "down" : state;
+  };
   const lost = checks.filter((check) =>
     check.kind === "broker" && isOutage(check) && registered.every(({ address }) => address !== check.address));
   return [
-    ...registered.map((row) => (denied.has(row.address) ? { ...row, state: NO_ACCESS } : row)),
+    ...registered.map((row) => ({ ...row, state: stateOf(row) })),
     ...lost.map(({ name, address }) => ({ broker: name ?? address, address, state: "down" })),
   ];
 }

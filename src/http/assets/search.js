@@ -26,7 +26,7 @@ export function contentSearch(view, topic, params) {
 
   /** @param {string} phase */
   const tell = (phase) => {
-    state.textContent = t("{0}: read {1} of {2} messages, found {3}", t(phase), number(read), number(read + left), number(matched));
+    fill(state, t("{0}: read {1} of {2} messages, found {3}", t(phase), number(read), number(read + left), number(matched)));
     Object.assign(bar, { max: Math.max(read + left, 1), value: read + left ? read : Number(phase === "Finished") });
   };
 

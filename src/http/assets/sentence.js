@@ -26,7 +26,7 @@ function span(millis) {
 function shown({ name, command, millis, rate, phrase, reported, ...counts }) {
   if (phrase !== undefined) return written(phrase);
   if (reported !== undefined) return prose(reported);
-  if (name !== undefined) return h("bdi", "", name.replace(/\p{Bidi_Control}/gu, "\ufffd"));
+  if (name !== undefined) return h("bdi", "", name.replaceAll("\r", "\\r").replaceAll("\n", "\\n"));
   if (command !== undefined) return mono(command);
   if (millis !== undefined) return sentence(span(millis));
   if (rate !== undefined) return number(rate);

@@ -103,9 +103,9 @@ export class Table {
     this.#shownData = data;
     this.#table.hidden = !found.length;
     this.#nothing.hidden = found.length > 0;
-    this.#nothing.textContent = this.#rows.length ? t("Nothing matches the search.") : this.#empty;
+    fill(this.#nothing, this.#rows.length ? t("Nothing matches the search.") : this.#empty);
     this.#pager.hidden = found.length <= this.#pageRows;
-    this.#range.textContent = t("{0}–{1} of {2}", number(first + 1), number(first + rows.length), number(found.length));
+    fill(this.#range, t("{0}–{1} of {2}", number(first + 1), number(first + rows.length), number(found.length)));
     this.#previous.disabled = first === 0;
     this.#next.disabled = first + this.#pageRows >= found.length;
   }

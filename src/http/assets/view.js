@@ -2,6 +2,7 @@
 
 import { call, warnings } from "./api.js";
 import { failure, fill, h, link, warning } from "./dom.js";
+import { escaped } from "./format.js";
 import { t } from "./language.js";
 
 /** @import {Params} from "./api.js" */
@@ -30,9 +31,9 @@ export class View {
   /** Loads all panels again. */
   refresh = () => this.#loaders.forEach((load) => load());
 
-  /** Shows `content` once `work` has filled it. If `work` fails, shows the error in its place.
+  /** Shows `content` once `work` has filled it. If `work` fails, shows the error in its place, or with `keepsContent` above it.
    * @param {Child[]} content @param {(get: Get) => Promise<unknown>} work @param {number} [everyMs] */
-  panel(content, work, everyMs) {
+  panel(content, work, everyMs, { keepsContent = false } = {}) {
     const status = h("div", "status", h("p", "empty loading", t("Loading…")));
     const body = h("div", { className: "stack", hidden: true }, ...content);
     let [timer, newest, shown] = [0, 0, /** @type {string | null} */ (null)];
@@ -54,7 +55,7 @@ export class View {
       const summary = String(error ?? notes);
       if (summary !== shown) fill(status, ...(error ? [failure(error, load)] : [...new Set(notes)].map(warning)));
       shown = summary;
-      body.hidden = Boolean(error);
+      if (!error || !keepsContent) body.hidden = Boolean(error);
       if (everyMs) timer = setTimeout(poll, Math.max(everyMs, PAUSE_PER_LOAD * (performance.now() - began)));
     };
     const poll = () => {
@@ -70,7 +71,7 @@ export class View {
 /** The head of a page.
  * @param {string} title @param {[route: string, title: string] | null} parent @param {Child[]} actions */
 export function heading(title, parent = null, ...actions) {
-  document.title = `${title} · metaq`;
+  document.title = `${escaped(title)} · metaq`;
   return h("header", "", h("div", "", parent && link(parent[0], parent[1]), h("h1", "", title)), h("div", "actions", ...actions));
 }
 

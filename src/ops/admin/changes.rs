@@ -155,6 +155,18 @@ pub(crate) async fn update_groups(
     save(node, tables, effects, Effect::PersistGroups).await
 }
 
+/// Creates or changes a group as another master has it.
+pub(crate) async fn copy_group_settings(
+    node: &Node,
+    tables: &Tables,
+    config: SubscriptionGroupConfig,
+) -> Result<(), BrokerError> {
+    only_on_master(node, "its groups are")?;
+    let mut effects = Vec::new();
+    tables.groups().copy(config, node.wall(), &mut effects)?;
+    save(node, tables, effects, Effect::PersistGroups).await
+}
+
 pub(crate) async fn delete_groups(
     node: &Node,
     tables: &Tables,

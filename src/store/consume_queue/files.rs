@@ -11,8 +11,7 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use super::{ConsumeQueue, EntryBlock, QueueEntry, CQ_UNIT_SIZE};
 use crate::env::{BoxFuture, Descriptors, Disk, Env, File, FileKey, OpenMode, QueueDescriptors};
 use crate::store::cold::Wait;
-use crate::store::error::is_out_of_descriptors;
-use crate::store::error::Unreadable;
+use crate::store::error::{at_path, is_out_of_descriptors, Unreadable};
 use crate::store::paths;
 
 /// Reads and writes queue files by byte position in a queue's family of files. Keeps a bounded number of them open and
@@ -84,10 +83,9 @@ impl QueueFiles {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => break,
                 Err(error) => return Err(error),
             };
-            let place = || self.directory(queue).join(paths::file_name(base));
             let got = wait
                 .read_at(&*file, at - base, &mut into[read..read + len])
-                .map_err(|error| Unreadable::at(&place(), at - base)(error))?;
+                .map_err(|error| Unreadable::at(&self.path(queue, base), at - base)(error))?;
             read += got;
             at += got as u64;
             if got < len {
@@ -144,7 +142,7 @@ impl QueueFiles {
             let base = self.base(at);
             let (now, later) = bytes.split_at(bytes.len().min((base + self.file_size - at) as usize));
             let file = self.open(queue, base, true)?;
-            file.write_at(at - base, now)?;
+            file.write_at(at - base, now).map_err(|error| at_path(&self.path(queue, base))(error))?;
             self.note_unsynced(queue, base);
             at += now.len() as u64;
             bytes = later;
@@ -160,8 +158,8 @@ impl QueueFiles {
         let base = self.base(end);
         if end > base && bases.contains(&base) {
             let file = self.open(queue, base, false)?;
-            file.set_len(end - base)?;
-            file.set_len(self.file_size)?;
+            let zeroed = file.set_len(end - base).and_then(|()| file.set_len(self.file_size));
+            zeroed.map_err(at_path(&self.path(queue, base)))?;
             self.note_unsynced(queue, base);
         }
         Ok(())
@@ -183,9 +181,9 @@ impl QueueFiles {
         let key = (queue.serial(), base);
         self.open.files.forget(key);
         self.unsynced().files.remove(&key);
-        let directory = self.directory(queue);
-        self.disk.remove_file(&directory.join(paths::file_name(base)))?;
-        self.unsynced().directories.insert(directory);
+        let path = self.path(queue, base);
+        self.disk.remove_file(&path).map_err(at_path(&path))?;
+        self.unsynced().directories.insert(self.directory(queue));
         Ok(())
     }
 
@@ -215,7 +213,7 @@ impl QueueFiles {
 
     async fn sync_each(&self, taken: &Unsynced) -> io::Result<()> {
         if self.has_failed_sync() {
-            return Err(io::Error::other("an earlier fsync of consume queues failed"));
+            return Err(at_path(&self.root)(io::Error::other("an earlier fsync of consume queues failed")));
         }
         let mut syncs = FuturesUnordered::new();
         let mut result = Ok(());
@@ -236,22 +234,23 @@ impl QueueFiles {
         for directory in taken.directories.iter().rev() {
             match self.disk.sync_dir(directory).await {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                synced => self.note_failure(synced)?,
+                synced => self.note_failure(synced).map_err(at_path(directory))?,
             }
         }
         Ok(())
     }
 
     pub(super) async fn sync_directory(&self, queue: &ConsumeQueue) -> io::Result<()> {
-        self.disk.sync_dir(&self.directory(queue)).await
+        let directory = self.directory(queue);
+        self.disk.sync_dir(&directory).await.map_err(at_path(&directory))
     }
 
     async fn sync_file(&self, path: PathBuf) -> io::Result<()> {
         match self.disk.open(&path, OpenMode::Write) {
-            Ok(file) => self.note_failure(file.sync().await),
+            Ok(file) => self.note_failure(file.sync().await).map_err(at_path(&path)),
             // Deleted meanwhile, by retention or with its topic.
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            Err(error) => Err(error),
+            Err(error) => Err(at_path(&path)(error)),
         }
     }
 
@@ -276,7 +275,7 @@ impl QueueFiles {
         let entries = match self.disk.read_dir(&self.directory(queue)) {
             Ok(entries) => entries,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            Err(error) => return Err(error),
+            Err(error) => return Err(at_path(&self.directory(queue))(error)),
         };
         Ok(entries.iter().filter(|entry| !entry.is_dir).filter_map(|entry| paths::file_base(&entry.name)).collect())
     }
@@ -288,8 +287,8 @@ impl QueueFiles {
 
     /// Whether a file has the length of all.
     pub(crate) fn is_whole(&self, queue: &ConsumeQueue, base: u64) -> io::Result<bool> {
-        let path = self.directory(queue).join(paths::file_name(base));
-        Ok(self.disk.metadata(&path)?.len == self.file_size)
+        let path = self.path(queue, base);
+        Ok(self.disk.metadata(&path).map_err(at_path(&path))?.len == self.file_size)
     }
 
     /// Brings a file of another length to that of all, as a crash may have left it.
@@ -303,6 +302,10 @@ impl QueueFiles {
         paths::queue_dir(&self.root, queue.topic(), queue.id())
     }
 
+    fn path(&self, queue: &ConsumeQueue, base: u64) -> PathBuf {
+        self.directory(queue).join(paths::file_name(base))
+    }
+
     pub(super) fn open(&self, queue: &ConsumeQueue, base: u64, create: bool) -> io::Result<Arc<dyn File>> {
         let key = (queue.serial(), base);
         if let Some(file) = self.open.files.get(key) {
@@ -312,6 +315,12 @@ impl QueueFiles {
         if queue.is_deleted() {
             return Err(io::ErrorKind::NotFound.into());
         }
+        let file = self.open_anew(queue, base, create).map_err(|error| at_path(&self.path(queue, base))(error))?;
+        self.open.files.put(key, Arc::clone(&file));
+        Ok(file)
+    }
+
+    fn open_anew(&self, queue: &ConsumeQueue, base: u64, create: bool) -> io::Result<Arc<dyn File>> {
         let directory = self.directory(queue);
         let path = directory.join(paths::file_name(base));
         let file = match self.disk.open(&path, OpenMode::Write) {
@@ -326,7 +335,6 @@ impl QueueFiles {
             file.set_len(self.file_size)?;
             self.note_unsynced(queue, base);
         }
-        self.open.files.put(key, Arc::clone(&file));
         Ok(file)
     }
 

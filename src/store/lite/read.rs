@@ -38,8 +38,9 @@ impl Store {
     /// Only if nothing was read. With [`Wait::Never`], a read that needs a run is [cold](StoreError::is_cold).
     pub(crate) fn read_lite(&self, wait: Wait, wanted: Wanted) -> Result<LiteRead, StoreError> {
         let mut read = LiteRead { next: wanted.from, ..LiteRead::default() };
-        let (entries, end) =
-            self.lite_entries(wait, wanted).map_err(StoreError::io("read the index of lite topics"))?;
+        let (entries, end) = self
+            .lite_entries(wait, wanted)
+            .map_err(|error| StoreError::io_at("read the index of lite topics", &self.lite_folder())(error))?;
         if entries.is_empty() {
             read.next = end.min(wanted.to).max(wanted.from);
         }

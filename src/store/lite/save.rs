@@ -27,7 +27,7 @@ impl Store {
             self.repair_runs().await?;
             self.seal(safe, 0).await
         };
-        maintained.await.map_err(StoreError::io("save the index of lite topics"))
+        maintained.await.map_err(StoreError::io_at("save the index of lite topics", &self.lite_folder()))
     }
 
     /// Once it exists, a start looks for lite records.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use crate::env::{BuggifySite, Disk, Env, File, FileCache, FileKey, OpenMode};
+use crate::store::error::at_path;
 
 /// A file that is either pinned open, or kept in the process's cache of old segments and reopened when needed.
 ///
@@ -60,7 +61,7 @@ impl SegmentFile {
         if let Some(file) = pinned.or_else(|| self.cache.get(self.key)) {
             return Ok(file);
         }
-        let file = self.disk.open(&self.path, OpenMode::Write)?;
+        let file = self.disk.open(&self.path, OpenMode::Write).map_err(at_path(&self.path))?;
         self.cache.put(self.key, Arc::clone(&file));
         Ok(file)
     }

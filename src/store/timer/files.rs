@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::{Unit, UnitLog, UnitPosition, UNIT_SIZE};
 use crate::env::{Disk, File, OpenMode};
+use crate::store::error::at_path;
 use crate::store::paths;
 
 /// Bytes of a file: 95,000 units.
@@ -43,9 +44,13 @@ impl TimerLog {
     /// The disk's.
     pub async fn open(disk: Arc<dyn Disk>, root: &Path) -> io::Result<TimerLog> {
         let directory = paths::timer_log_dir(root);
-        disk.create_dir_all(&directory)?;
-        let bases: Vec<u64> =
-            disk.read_dir(&directory)?.iter().filter_map(|entry| paths::file_base(&entry.name)).collect();
+        disk.create_dir_all(&directory).map_err(at_path(&directory))?;
+        let bases: Vec<u64> = disk
+            .read_dir(&directory)
+            .map_err(at_path(&directory))?
+            .iter()
+            .filter_map(|entry| paths::file_base(&entry.name))
+            .collect();
         let begin = bases.iter().copied().find(|base| base.is_multiple_of(FILE_SIZE)).unwrap_or(0);
         let mut log = TimerLog {
             disk,
@@ -71,7 +76,7 @@ impl TimerLog {
             if !self.disk.exists(&path) {
                 return Ok(base);
             }
-            let units = self.disk.metadata(&path)?.len.min(FILE_SIZE) / UNIT_SIZE as u64;
+            let units = self.disk.metadata(&path).map_err(at_path(&path))?.len.min(FILE_SIZE) / UNIT_SIZE as u64;
             let mut at = base;
             let end = base + units * UNIT_SIZE as u64;
             self.written = end;
@@ -98,23 +103,23 @@ impl TimerLog {
         self.block.1 = Vec::new();
         self.tail.clear();
         let mut changed = false;
-        for entry in self.disk.read_dir(&self.directory)? {
+        for entry in self.disk.read_dir(&self.directory).map_err(at_path(&self.directory))? {
             let Some(base) = paths::file_base(&entry.name) else { continue };
             let path = self.directory.join(&entry.name);
             let living = base >= self.begin && base < keep && base.is_multiple_of(FILE_SIZE);
             if !living {
                 self.open.remove(&base);
                 self.unsynced.remove(&base);
-                self.disk.remove_file(&path)?;
+                self.disk.remove_file(&path).map_err(at_path(&path))?;
                 changed = true;
-            } else if base + self.disk.metadata(&path)?.len > keep {
+            } else if base + self.disk.metadata(&path).map_err(at_path(&path))?.len > keep {
                 let file = self.file(base)?;
-                file.set_len(keep - base)?;
-                file.sync().await?;
+                file.set_len(keep - base).map_err(at_path(&path))?;
+                file.sync().await.map_err(at_path(&path))?;
             }
         }
         if changed {
-            self.disk.sync_dir(&self.directory).await?;
+            self.disk.sync_dir(&self.directory).await.map_err(at_path(&self.directory))?;
         }
         Ok(())
     }
@@ -125,11 +130,11 @@ impl TimerLog {
     /// The disk's.
     pub async fn sync(&mut self) -> io::Result<()> {
         while let Some(base) = self.unsynced.first().copied() {
-            self.file(base)?.sync().await?;
+            self.file(base)?.sync().await.map_err(at_path(&self.path(base)))?;
             self.unsynced.remove(&base);
         }
         if self.names_unsynced {
-            self.disk.sync_dir(&self.directory).await?;
+            self.disk.sync_dir(&self.directory).await.map_err(at_path(&self.directory))?;
             self.names_unsynced = false;
         }
         Ok(())
@@ -151,7 +156,8 @@ impl TimerLog {
         if self.open.len() >= OPEN_MAX {
             self.open.clear();
         }
-        let file = self.disk.open(&self.path(base), OpenMode::CreateOrOpen)?;
+        let path = self.path(base);
+        let file = self.disk.open(&path, OpenMode::CreateOrOpen).map_err(at_path(&path))?;
         self.open.insert(base, Arc::clone(&file));
         Ok(file)
     }
@@ -172,7 +178,7 @@ impl TimerLog {
                 let mut buffer = std::mem::take(&mut self.block.1);
                 buffer.clear();
                 buffer.resize((end - start) as usize, 0);
-                let read = file.read_at(start - base, &mut buffer)?;
+                let read = file.read_at(start - base, &mut buffer).map_err(at_path(&self.path(base)))?;
                 buffer.truncate(read);
                 self.block = (start, buffer);
                 match inside(&self.block) {
@@ -238,7 +244,7 @@ impl UnitLog for TimerLog {
             crate::sometimes!(base > 0 && self.written == base, "the timer log went on in another file");
             self.names_unsynced |= self.written == base;
             self.unsynced.insert(base);
-            file.write_at(self.written - base, &self.tail[..len])?;
+            file.write_at(self.written - base, &self.tail[..len]).map_err(at_path(&self.path(base)))?;
             self.written += len as u64;
             self.tail.drain(..len);
             // What was read before ended where the file did.
@@ -252,7 +258,8 @@ impl UnitLog for TimerLog {
         if self.written <= end {
             return Ok(());
         }
-        self.disk.remove_file(&self.path(self.begin))?;
+        let path = self.path(self.begin);
+        self.disk.remove_file(&path).map_err(at_path(&path))?;
         self.open.remove(&self.begin);
         self.unsynced.remove(&self.begin);
         self.begin = end;

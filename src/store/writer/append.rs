@@ -277,11 +277,10 @@ impl LogWriter {
         Ok(true)
     }
 
-    /// Refuses writes until the store is opened again: what reached the disk is uncertain.
+    /// Refuses writes until the store is opened again: what reached the disk is uncertain. `error` names its path.
     pub(super) fn poison(&self, action: &'static str, error: io::Error) -> StoreError {
-        let directory = self.store.options.commit_log_dir.display();
         self.store.state.refuse(Refusal::Poisoned, || {
-            format!("cannot {action} in {directory}: {error}; the store refuses writes until it is reopened")
+            format!("cannot {action}: {error}; the store refuses writes until it is reopened")
         })
     }
 }

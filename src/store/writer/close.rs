@@ -35,8 +35,8 @@ impl LogWriter {
         self.remove_segment_ahead().await?;
         let disk = &self.store.env.disk;
         let root = &self.store.options.root;
-        disk.remove_file(&paths::abort(root)).map_err(StoreError::io("remove the abort marker"))?;
-        disk.sync_dir(root).await.map_err(StoreError::io("fsync the store's directory"))
+        disk.remove_file(&paths::abort(root)).map_err(StoreError::io_at("remove the abort marker", root))?;
+        disk.sync_dir(root).await.map_err(StoreError::io_at("fsync the store's directory", root))
     }
 
     async fn write_all_queues(&mut self) -> Result<(), StoreError> {

@@ -13,8 +13,8 @@
 //! A producer that waits for each response would pay for a new piece once in a hundred sends. So after a lone send, the
 //! writer prepares a smaller piece while the response is in flight.
 //!
-//! A copy-on-write file system gets only `pwrite`. Zeros would use up the preallocated space, and a mapped write on a
-//! full disk raises SIGBUS.
+//! A mapped write that needs a new block on a full disk raises SIGBUS. So the mapping is used only on a file system that
+//! writes in place. A copy-on-write one gets no zeros either, since they would use up the preallocated space.
 //!
 //! Writeback of mapped writes starts piece by piece, so that an fsync has little left to do. The writer does all this
 //! itself, about 100 µs at a time. Only where [`Lookahead`] says so does a second thread *prepare* the pages instead.
@@ -23,7 +23,7 @@ use std::io;
 use std::ops::Range;
 
 use super::lookahead::Lookahead;
-use crate::store::error::StoreError;
+use crate::store::error::{at_path, StoreError};
 use crate::store::options::FlushMode;
 use crate::store::segment::Segment;
 use crate::store::LogWriter;
@@ -55,6 +55,7 @@ pub(super) struct Pages {
     pub(super) lookahead: Lookahead,
     /// What the log's file system is; asked at the first write.
     copy_on_write: Option<bool>,
+    writes_in_place: bool,
 }
 
 impl Pages {
@@ -63,7 +64,9 @@ impl Pages {
         let base = segment.base();
         let end = at + bytes.len() as u64;
         if self.copy_on_write.is_none() {
-            self.copy_on_write = Some(segment.file()?.is_copy_on_write());
+            let file = segment.file()?;
+            self.copy_on_write = Some(file.is_copy_on_write());
+            self.writes_in_place = file.writes_in_place();
         }
         if self.copy_on_write == Some(true) {
             return segment.file()?.write_at(at - base, bytes);
@@ -89,7 +92,7 @@ impl Pages {
             segment.file()?.make_pages(from, len)?;
         }
         // A mapped write dirties its whole huge page, and a `pwrite` only its blocks.
-        let is_mapped = piece == PIECE_OF_SMALL && !(is_prepared && self.lookahead.is_slow());
+        let is_mapped = self.writes_in_place && piece == PIECE_OF_SMALL && !(is_prepared && self.lookahead.is_slow());
         let Some(Ok(mapping)) = is_mapped.then(|| segment.mapping()) else {
             return segment.file()?.write_at(at - base, bytes);
         };
@@ -165,7 +168,7 @@ impl LogWriter {
     pub(super) fn put(&mut self, action: &'static str, bytes: &[u8]) -> Result<(), StoreError> {
         let segment = self.active.as_ref().expect("a segment with the room");
         let written = self.pages.write(segment, self.position, bytes, self.store.options.flush, self.syncing);
-        written.map_err(|error| self.poison(action, error))?;
+        written.map_err(at_path(segment.path())).map_err(|error| self.poison(action, error))?;
         let end = self.position + bytes.len() as u64;
         if self.store.options.flush == FlushMode::Async {
             self.pages.prepare_after(segment, self.position..end, self.has_spare_core);

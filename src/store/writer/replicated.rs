@@ -216,7 +216,10 @@ impl LogWriter {
         }
         // This slave's table may lack the parent, so after a crash only the folder would tell of these records.
         if !self.store.lite.is_used() && records.iter().any(|record| lite::is_marked(record.bytes())) {
-            self.store.make_lite_folder().await.map_err(StoreError::io("create the folder for lite topics"))?;
+            self.store
+                .make_lite_folder()
+                .await
+                .map_err(StoreError::io_at("create the folder for lite topics", &self.store.options.root))?;
         }
         self.put("write to the commit log", bytes)?;
         // Each record's entry by itself: a master that lost something may take any of them back.

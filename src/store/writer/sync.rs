@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::LogWriter;
 use crate::env::{debug_invariant, BoxFuture, Canary, Millis};
 use crate::proto::PhysicalOffset;
-use crate::store::error::StoreError;
+use crate::store::error::{at_path, StoreError};
 use crate::store::options::FlushMode;
 use crate::store::segment::Segment;
 
@@ -96,7 +96,7 @@ async fn sync_all(dirty: &[Arc<Segment>], up_to: u64, mapped: Option<Range<u64>>
         if let Some(written) = &mapped {
             segment.release(written).await;
         }
-        segment.file()?.sync().await?;
+        segment.file()?.sync().await.map_err(at_path(segment.path()))?;
         if segment.end() <= up_to {
             segment.unpin();
         }

@@ -14,7 +14,8 @@ use crate::env::{pause_point, Canary, Millis};
 use crate::proto::message::record::BodyCrc;
 use crate::proto::PhysicalOffset;
 use crate::store::consume_queue::{ConsumeQueue, EntryBlock};
-use crate::store::error::StoreError;
+use crate::store::error::{at_path, StoreError};
+use crate::store::paths;
 use crate::store::recovery::{self, Scanner};
 
 /// Zeros written at once.
@@ -93,9 +94,11 @@ impl LogWriter {
             let _ = oldest.pin();
             match disk.remove_file(oldest.path()) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                removed => removed.map_err(StoreError::io("remove an expired segment"))?,
+                removed => removed.map_err(StoreError::io_at("remove an expired segment", oldest.path()))?,
             }
-            disk.sync_dir(&directory).await.map_err(StoreError::io("fsync the commit log's directory"))?;
+            disk.sync_dir(&directory)
+                .await
+                .map_err(StoreError::io_at("fsync the commit log's directory", &directory))?;
             self.store.log.change_segments(|segments| segments.remove_oldest(&oldest));
         }
         self.active = None;
@@ -137,7 +140,10 @@ impl LogWriter {
         crate::sometimes!("the end of a log was taken back");
         if park {
             if !self.store.env.canary(Canary::SurplusDropped) {
-                self.store.park(end..self.position).await.map_err(StoreError::io("quarantine the tail of the log"))?;
+                self.store
+                    .park(end..self.position)
+                    .await
+                    .map_err(StoreError::io_at("quarantine the tail of the log", self.store.root()))?;
             }
             tracing::warn!(
                 from = end,
@@ -154,12 +160,17 @@ impl LogWriter {
             );
         }
         self.forget_lengths(end).await?;
-        self.store.forget_lite_beyond(end).await.map_err(StoreError::io("discard the index of lite topics"))?;
+        self.store
+            .forget_lite_beyond(end)
+            .await
+            .map_err(StoreError::io_at("discard the index of lite topics", &paths::lite_dir(self.store.root())))?;
         pause_point!(self.store.env, Truncation);
         self.confirm_limit = Some(confirmed);
         self.cut_queues(end)?;
         self.store.tier.on_log_cut();
-        self.cut_log(end).await.map_err(StoreError::io("truncate the commit log"))?;
+        self.cut_log(end)
+            .await
+            .map_err(StoreError::io_at("truncate the commit log", &self.store.options.commit_log_dir))?;
         if let Some(index) = &self.store.index {
             index.feed.cut(end);
         }
@@ -170,7 +181,7 @@ impl LogWriter {
 
     /// A table that is only partly made would give offsets out twice, so a failure poisons the store.
     async fn fit_lite_to_log(&mut self) -> Result<(), StoreError> {
-        let fitted = self.store.fit_lite_to_log().await;
+        let fitted = self.store.fit_lite_to_log().await.map_err(at_path(&paths::lite_dir(self.store.root())));
         fitted.map_err(|error| self.poison("rebuild the index of lite topics", error))
     }
 
@@ -296,8 +307,8 @@ impl LogWriter {
     pub(super) async fn remove_segment_ahead(&mut self) -> Result<(), StoreError> {
         let Some(unused) = self.upkeep.take_unused().await else { return Ok(()) };
         let disk = &self.store.env.disk;
-        disk.remove_file(unused.path()).map_err(StoreError::io("remove a preallocated segment"))?;
+        disk.remove_file(unused.path()).map_err(StoreError::io_at("remove a preallocated segment", unused.path()))?;
         let directory = &self.store.options.commit_log_dir;
-        disk.sync_dir(directory).await.map_err(StoreError::io("fsync the commit log's directory"))
+        disk.sync_dir(directory).await.map_err(StoreError::io_at("fsync the commit log's directory", directory))
     }
 }

@@ -68,9 +68,10 @@ fn the_last_hour_begins_at_the_start() {
     let port = up.http();
     let first = eventually_blocking(|| port.data("GET", "/stats/last-hour", "").get(0).cloned());
     let at = first["at"].as_i64().unwrap();
-    assert_eq!(first, json!({ "at": at, "inPerSecond": 0.0, "outPerSecond": 0.0, "lag": 0 }));
+    assert_eq!(first, json!({ "at": at, "inPerSecond": 0.0, "outPerSecond": 0.0, "lag": 0, "isPartial": false }));
     let of_group = port.data("GET", "/stats/last-hour?group=billing", "");
-    assert_eq!(of_group[0], json!({ "at": at, "inPerSecond": null, "outPerSecond": null, "lag": 0 }));
+    let expected = json!({ "at": at, "inPerSecond": null, "outPerSecond": null, "lag": 0, "isPartial": false });
+    assert_eq!(of_group[0], expected);
 }
 
 #[test]

@@ -90,6 +90,20 @@ async fn dsk_4_a_failed_sync_or_write_ends_writing_but_not_reading() {
     }
 }
 
+#[tokio::test]
+async fn io_3_an_error_of_the_disk_names_the_file_on_which_it_happened() {
+    let world = World::new(FlushMode::Async);
+    let mut running = world.open().await;
+    running.send("T", 0, b"old").await.unwrap();
+    running.sync().await.unwrap();
+    world.disk.faults.syncs_fail.store(true, Ordering::Relaxed);
+    running.maintain(START + 60_000).await;
+    let refused = running.send("T", 0, b"new").await.unwrap_err().to_string();
+    let file = world.path("consumequeue/T/0/00000000000000000000");
+    assert!(refused.starts_with(&format!("cannot fsync the consume queues: {}: ", file.display())), "{refused}");
+    assert!(!refused.contains("commitlog"), "{refused}");
+}
+
 /// A full disk refuses the batch that needs a segment, and nothing else.
 #[tokio::test]
 async fn without_space_for_a_segment_sends_are_refused_until_there_is() {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::phrases::listed;
 use crate::admin::text::{sentence, Value};
+use crate::config::broker::budgets;
 use crate::proto::body::access::{AclInfo, UserInfo};
 use crate::proto::body::permission::WRITE;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
@@ -37,7 +38,8 @@ pub type Settings = BTreeMap<String, String>;
 
 /// Whether the members of a group should agree on this key.
 pub fn is_group_key(key: &str) -> bool {
-    key == "serviceAddress" || !OWN_KEYS.contains(&key) && PLACES.iter().all(|place| !key.contains(place))
+    let is_own = OWN_KEYS.contains(&key) || budgets::KEYS.contains(&key);
+    key == "serviceAddress" || !is_own && PLACES.iter().all(|place| !key.contains(place))
 }
 
 /// The shared keys that differ, in words. A key that only one side has is one that the other's release lacks.

@@ -106,6 +106,7 @@ pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
     default_acl_file(&mut layers, args.config.as_deref());
     layers.apply(|key, value| settings.set(key, value))?;
     settings.check_role().map_err(UsageError)?;
+    settings.fit_budgets(real::env().disk.memory(), 1);
     Ok(settings)
 }
 

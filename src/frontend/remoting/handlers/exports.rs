@@ -3,13 +3,15 @@
 //!
 //! Tools newer than 5.3.3 ask for pages of another kind; an answer without a total counts as the last one.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
 use super::{Call, Refused};
 use crate::env::Threshold;
 use crate::proto::body::group_history::WITH_HISTORY;
 use crate::proto::body::to_vec;
-use crate::proto::pages::{ONLY_DECLARED, PAGE_BYTES};
+use crate::proto::pages::{json_len, page_of, ONLY_DECLARED, PAGE_BYTES};
 use crate::proto::remoting::requests::{NextPage, TablePage};
 use crate::proto::remoting::Response;
 
@@ -60,6 +62,15 @@ fn table<T: Serialize>(
         None => body(&whole()),
         Some((after, bytes)) => page(part(after.as_deref(), bytes)),
     })
+}
+
+/// Leaves only the page that was asked for in `rows`, and returns the key it ends with unless it is the last one.
+pub fn keep_page<V: Clone + Serialize>(call: &Call, rows: &mut BTreeMap<String, V>) -> Result<Option<String>, Refused> {
+    let Some((after, bytes)) = asked(call)? else { return Ok(None) };
+    let (page, next) = page_of(&*rows, (after.as_deref(), bytes), json_len);
+    let kept = page.into_iter().map(|(key, row)| (key.clone(), row.clone())).collect();
+    *rows = kept;
+    Ok(next)
 }
 
 /// Behind which key, and how many bytes; `None` if all is wanted.

@@ -1,5 +1,6 @@
 //! Assignment of queues by the broker, and whether a group pulls a topic or receives it by POP.
 
+use super::exports::{keep_page, page};
 use super::{json, Call, Refused};
 use crate::broker::modes::Mode;
 use crate::frontend::Backend;
@@ -25,7 +26,8 @@ pub async fn set(call: &Call) -> Result<Response, Refused> {
 }
 
 /// 402
-pub fn all(call: &Call) -> Response {
-    let modes = call.backend.tables.modes().snapshot();
-    json(&modes)
+pub fn all(call: &Call) -> Result<Response, Refused> {
+    let mut modes = call.backend.tables.modes().snapshot();
+    let next = keep_page(call, &mut modes.by_topic)?;
+    Ok(page((modes, next)))
 }

@@ -1,11 +1,12 @@
 //! Handlers for replication: metadata sync, promotion, fencing and HA status.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::select;
 use futures::pin_mut;
 
-use super::exports::{asked, page};
+use super::exports::{asked, keep_page, page};
 use super::{Call, Refused};
 use crate::actors::broker::role::promotion::KNOWN_STATE_VERSION;
 use crate::actors::broker::slave_sync::{header, marks};
@@ -100,13 +101,16 @@ pub async fn deleted_topics(call: &Call) -> Result<Response, Refused> {
     }
     let deleted = backend.log.store.deletions().await;
     let epoch = backend.replication.ha.epochs().last().map(|epoch| epoch.number);
-    let deleted = deleted.into_iter().map(|(topic, end)| (topic.to_string(), end.0)).collect();
-    Ok(Response::success().with_body(to_vec(&DeletedTopics { deleted, epoch })))
+    let mut deleted = BTreeMap::from_iter(deleted.into_iter().map(|(topic, end)| (topic.to_string(), end.0)));
+    let next = keep_page(call, &mut deleted)?;
+    Ok(page((DeletedTopics { deleted, epoch }, next)))
 }
 
 /// 70009
-pub fn expired_queues(call: &Call) -> Response {
-    Response::success().with_body(to_vec(&call.backend.log.store.expired_queues()))
+pub fn expired_queues(call: &Call) -> Result<Response, Refused> {
+    let mut expired = call.backend.log.store.expired_queues();
+    let next = keep_page(call, &mut expired.next)?;
+    Ok(page((expired, next)))
 }
 
 /// 70003

@@ -12,13 +12,19 @@ use crate::support::{bodies, send_command};
 
 /// The real disk as a copy-on-write file system: once it is full every write fails, also into space that was taken.
 struct CopyOnWrite<T: ?Sized> {
+    /// It does not show as one, like btrfs below an overlay, or XFS with shared blocks.
+    is_hidden: bool,
     is_full: Arc<AtomicBool>,
     inner: Arc<T>,
 }
 
 impl Disk for CopyOnWrite<dyn Disk> {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
-        Ok(Arc::new(CopyOnWrite { is_full: Arc::clone(&self.is_full), inner: self.inner.open(path, mode)? }))
+        Ok(Arc::new(CopyOnWrite {
+            is_hidden: self.is_hidden,
+            is_full: Arc::clone(&self.is_full),
+            inner: self.inner.open(path, mode)?,
+        }))
     }
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
         self.inner.create_dir_all(path)
@@ -52,7 +58,10 @@ impl Disk for CopyOnWrite<dyn Disk> {
 
 impl File for CopyOnWrite<dyn File> {
     fn is_copy_on_write(&self) -> bool {
-        true
+        !self.is_hidden
+    }
+    fn writes_in_place(&self) -> bool {
+        false
     }
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
         match self.is_full.load(Ordering::Relaxed) {
@@ -80,13 +89,22 @@ impl File for CopyOnWrite<dyn File> {
     }
 }
 
-/// A write through the mapping would succeed here, and be a SIGBUS on btrfs.
 #[tokio::test]
 async fn mm_7_a_full_copy_on_write_disk_refuses_sends() {
+    a_full_disk_refuses_sends(false).await;
+}
+
+#[tokio::test]
+async fn st_2_a_full_disk_that_may_copy_blocks_refuses_sends() {
+    a_full_disk_refuses_sends(true).await;
+}
+
+/// A write through the mapping would succeed here, and be a SIGBUS on the real file system.
+async fn a_full_disk_refuses_sends(is_hidden: bool) {
     let mut env = real::env();
     let root = TempDir::new().unwrap();
     let is_full = Arc::new(AtomicBool::new(false));
-    env.disk = Arc::new(CopyOnWrite { is_full: Arc::clone(&is_full), inner: env.disk });
+    env.disk = Arc::new(CopyOnWrite { is_hidden, is_full: Arc::clone(&is_full), inner: env.disk });
     let broker = BrokerHandle::start_with(&env, config(root.path(), ""), any_port()).await.unwrap();
     let client = Client::connect(broker.address()).await;
     client.send("Orders", "kept", &[]).await;

@@ -80,7 +80,7 @@ impl Fetch<'_> {
         let mut fetched = Fetched {
             topics: self.pages(news.topics.is_none(), request::GET_ALL_TOPIC_CONFIG).await?,
             groups: self.pages(news.groups.is_none(), request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?,
-            modes: self.table(moved(|marks| marks.modes), request::GET_ALL_MESSAGE_REQUEST_MODE).await?,
+            modes: self.pages(moved(|marks| marks.modes), request::GET_ALL_MESSAGE_REQUEST_MODE).await?,
             locks: self.pages(moved(|marks| marks.locks), own_request::GET_QUEUE_LOCKS).await?,
             ..Fetched::default()
         };
@@ -102,8 +102,8 @@ impl Fetch<'_> {
         }
         // A deletion takes the numbers of a newer topic.
         let has_missed = news.log_min > 0 && (was_reset || self.has_new_start);
-        fetched.expired = self.table(has_missed, own_request::GET_EXPIRED_QUEUES).await?;
-        fetched.deleted = self.table(was_reset, own_request::GET_DELETED_TOPICS).await?;
+        fetched.expired = self.pages(has_missed, own_request::GET_EXPIRED_QUEUES).await?;
+        fetched.deleted = self.pages(was_reset, own_request::GET_DELETED_TOPICS).await?;
 
         if fetched.has_tables() {
             // A connection outlasts the run of a master, and any broker responds to those requests.

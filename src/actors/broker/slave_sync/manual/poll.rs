@@ -91,7 +91,7 @@ pub(super) async fn poll(
         pages(node, &connection, wanted.offsets || wanted.groups, request::GET_ALL_CONSUMER_OFFSET).await?;
     let rewinds = answer.ext(REWINDS).and_then(|text| from_slice(text.as_bytes()).ok());
     let modes = match marks.is_none() || answer.ext(HAS_MODES).is_some() {
-        true => table(node, &connection, wanted.groups, request::GET_ALL_MESSAGE_REQUEST_MODE).await?,
+        true => pages(node, &connection, wanted.groups, request::GET_ALL_MESSAGE_REQUEST_MODE).await?,
         false => Some(RequestModes::default()),
     };
     let delays = table(node, &connection, wanted.delays, request::GET_ALL_DELAY_OFFSET).await?;
@@ -109,9 +109,9 @@ pub(super) async fn poll(
     let own_min = log.store.min();
     let has_missed =
         marks.is_some() && log_min > Some(PhysicalOffset(0)) && (wanted.topics || numbered_at != Some(own_min));
-    let expired = table(node, &connection, has_missed, own_request::GET_EXPIRED_QUEUES).await?.zip(Some(own_min));
+    let expired = pages(node, &connection, has_missed, own_request::GET_EXPIRED_QUEUES).await?.zip(Some(own_min));
     // Behind the topics: whatever is missing among them has been noted as deleted.
-    let deleted = table(node, &connection, marks.is_some() && wanted.topics, own_request::GET_DELETED_TOPICS).await?;
+    let deleted = pages(node, &connection, marks.is_some() && wanted.topics, own_request::GET_DELETED_TOPICS).await?;
     let took = clock.monotonic().saturating_sub(begun);
     Ok(Copied {
         marks,
