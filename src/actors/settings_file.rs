@@ -41,7 +41,19 @@ impl SettingsFile {
         Encoding::decode(&bytes).map_err(io::Error::other)
     }
 
-    /// The same; nothing if the file is not there.
+    /// The same for a file that an operator has named, which must not be JSON: on one line, that would pass for
+    /// one unknown key.
+    #[cfg(feature = "tokio")]
+    pub(crate) fn read_given(disk: &dyn Disk, path: &Path) -> io::Result<String> {
+        let text = SettingsFile::read(disk, path)?;
+        if properties::parse(&text).first().is_some_and(|(key, _)| key.starts_with('{')) {
+            let why = "it is JSON, but needs one `key=value` a line; docs/migrate.md has the keys of rmq-proxy.json";
+            return Err(io::Error::other(why));
+        }
+        Ok(text)
+    }
+
+    /// [`SettingsFile::read`]; nothing if the file is not there.
     ///
     /// # Errors
     /// All others.

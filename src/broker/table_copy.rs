@@ -104,6 +104,8 @@ pub(crate) struct News {
     /// All promised settings that are in effect at the master. Older releases name none.
     #[serde(default)]
     pub promises: Values,
+    /// The size of the master's segments. Older releases do not say.
+    pub segment_size: Option<u64>,
     /// The clients' subscriptions, if the slave has others.
     pub subscriptions: Option<Vec<CopiedSubscription>>,
 }

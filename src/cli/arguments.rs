@@ -64,7 +64,7 @@ const OTHER_WORDS: &[(&str, &str, &str)] = &[
 
 const LISTEN: &str = "Apache's NameServer ignores `-n`: leave it out, or choose the address with `--listen HOST:PORT`";
 const NO_PROXY: &str =
-    "a broker serves gRPC clients itself: give it `--grpc HOST:PORT`, and its settings with `-c FILE`";
+    "a broker serves gRPC clients itself: give it `--grpc HOST:PORT`, and its settings as `key=value` lines with `-c FILE`";
 const NO_CONTROLLER: &str = "controllers run in the NameServers: start three with `metaq nameserver --peers`";
 
 /// The options of Apache's proxy that have one dash and two letters, and their long names.

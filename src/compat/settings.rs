@@ -7,7 +7,7 @@ use crate::broker::pull::PullRules;
 use crate::broker::role::Role;
 use crate::broker::send::SendRules;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
-use crate::config::promises;
+use crate::config::{promises, used};
 
 /// The settings and what the rules make of them; replaced as a whole when a request changes settings.
 #[derive(Clone, Debug)]
@@ -25,7 +25,7 @@ pub struct Settings {
 impl Settings {
     /// What follows from a broker's settings, the address it tells clients, and its role.
     pub fn new(config: BrokerConfig, advertised: SocketAddr, role: &Role) -> Self {
-        Settings::of(Snapshot::new(config.into(), advertised, role))
+        Settings::of(Snapshot::new(as_used(config).into(), advertised, role))
     }
 
     pub(super) fn of(Snapshot { running, stored, send, pull, .. }: Snapshot) -> Settings {
@@ -34,8 +34,8 @@ impl Settings {
 
     /// The other keys come from `running` and `stored`.
     pub(super) fn into_snapshot(self, running: BrokerSettings, stored: BrokerSettings) -> Snapshot {
-        let running = BrokerSettings { config: self.config, ..running };
-        let stored = BrokerSettings { config: self.stored, ..stored };
+        let running = BrokerSettings { config: as_used(self.config), ..running };
+        let stored = BrokerSettings { config: as_used(self.stored), ..stored };
         Snapshot {
             promises: promises::of(&running),
             stored_promises: promises::of(&stored),
@@ -45,4 +45,10 @@ impl Settings {
             pull: self.pull,
         }
     }
+}
+
+/// These settings have passed no start, which would have replaced such values as an interval of 0.
+fn as_used(mut config: BrokerConfig) -> BrokerConfig {
+    used::replace(&mut config, &mut Vec::new());
+    config
 }

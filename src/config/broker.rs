@@ -2,6 +2,7 @@
 
 pub(crate) mod budgets;
 mod changes;
+mod effective;
 mod extra;
 
 use std::path::{Path, PathBuf};
@@ -15,6 +16,7 @@ use crate::proto::remoting::frame::MAX_FRAME_LEN;
 pub use super::keys::SetError;
 pub(crate) use changes::MOVED_TO;
 pub use changes::{Update, UpdateError, Warning};
+pub(crate) use effective::{Conflict, InEffect};
 pub use extra::{BrokerSettings, ExtraConfig};
 
 /// What a broker is to its group.
@@ -42,6 +44,8 @@ pub enum FlushDiskType {
 }
 
 pub(crate) const SEGMENT_SIZE_KEY: &str = "mappedFileSizeCommitLog";
+/// The largest body that a frame can bring to a consumer. 64 KiB are for the record's other fields and the frame's header.
+pub(super) const BODY_BYTES_MAX: u32 = (MAX_FRAME_LEN - (64 << 10)) as u32;
 
 settings! {
     /// Settings of a broker, with RocketMQ's keys and defaults. Times are in milliseconds, sizes in bytes, unless a key's
@@ -76,9 +80,9 @@ settings! {
     namesrv_addr: String = String::new(), live;
     /// Permission of the whole broker: 4 read, 2 write, 6 both.
     broker_permission: i32 = 6, live;
-    /// Interval between registrations with the NameServers, in ms. Clamped to between 10 s and 60 s.
-    register_name_server_period: u64 = 30_000;
-    /// Timeout of a registration with a NameServer, in ms.
+    /// Interval between registrations with the NameServers, in ms.
+    register_name_server_period: u64 = 30_000, clamp(10_000, 60_000);
+    /// Timeout of a registration with a NameServer, in ms. The next registration also ends the wait.
     #[serde(rename = "registerBrokerTimeoutMills")]
     register_broker_timeout_ms: u64 = 24_000, live, min(1);
     /// Compress registrations with zlib.
@@ -113,7 +117,7 @@ settings! {
 
     // Sending.
     /// Maximum size of a message body, in bytes; at most 16 MiB.
-    max_message_size: u32 = 4 * 1024 * 1024, live;
+    max_message_size: u32 = 4 * 1024 * 1024, live, clamp(0, BODY_BYTES_MAX as u64);
     /// Durations of the delay levels, from level 1 up. Consumer retries use them too.
     message_delay_level: String = crate::proto::message::delay_levels::DEFAULT.to_owned();
     /// Refuse sends before this time, in ms since 1970.
@@ -186,15 +190,15 @@ settings! {
     max_transfer_bytes_on_message_in_disk: u32 = 256 * 1024, live, min(1);
     /// Size of the part of the log that counts as recent for the limits of pulls, in percent of the machine's
     /// memory.
-    access_message_in_memory_max_ratio: u32 = 40, live;
+    access_message_in_memory_max_ratio: u32 = 40, live, clamp(0, 100);
     /// Interval between writes of the consumer offsets to disk, in ms.
-    flush_consumer_offset_interval: u64 = 5_000;
+    flush_consumer_offset_interval: u64 = 5_000, floor(100);
     /// Interval between writes of the delay levels' offsets to disk, in ms.
-    flush_delay_offset_interval: u64 = 10_000;
+    flush_delay_offset_interval: u64 = 10_000, floor(100);
     /// Offset commits per increment of the consumer offsets' data version.
-    consumer_offset_update_version_step: u64 = 500;
+    consumer_offset_update_version_step: u64 = 500, floor(1);
     /// Deliveries per increment of the delay offsets' data version.
-    delay_offset_update_version_step: u64 = 200;
+    delay_offset_update_version_step: u64 = 200, floor(1);
 
     // Transactions.
     /// Refuse transactional (half) messages.
@@ -204,7 +208,7 @@ settings! {
     /// Back-checks of one transaction before the broker gives up on it.
     transaction_check_max: u32 = 15, live;
     /// Interval between back-checks, in ms.
-    transaction_check_interval: u64 = 30_000, live;
+    transaction_check_interval: u64 = 30_000, live, floor(100);
 
     // The store.
     /// Store directory. If it is not set, `metaq broker` uses `./store` if that holds a store, otherwise `$HOME/store`.
@@ -219,27 +223,27 @@ settings! {
     /// `SYNC_FLUSH` acknowledges a send after fsync. `ASYNC_FLUSH` acknowledges it once it is in the page cache.
     flush_disk_type: FlushDiskType = FlushDiskType::AsyncFlush;
     /// Interval between fsyncs of the commit log under `ASYNC_FLUSH`, in ms.
-    flush_interval_commit_log: u64 = 500, live;
+    flush_interval_commit_log: u64 = 500, live, clamp(10, 10_000);
     /// Hours of the day at which expired segments are deleted, separated by `;`.
     delete_when: String = "04".to_owned(), live;
     /// Retention: hours that a segment is kept after its last write.
-    file_reserved_time: u64 = 72, live;
-    /// Disk usage in percent (10 to 95) above which expired segments are deleted at any hour.
-    disk_max_used_space_ratio: u32 = 75, live;
-    /// Disk usage in percent (30 to 85) above which the oldest segments are deleted before they expire.
-    disk_space_clean_forcibly_ratio: u32 = 85, live;
-    /// Disk usage in percent (35 to 90) above which sends are refused.
-    disk_space_warning_level_ratio: u32 = 90, live;
+    file_reserved_time: u64 = 72, live, clamp(0, u32::MAX as u64);
+    /// Disk usage in percent above which expired segments are deleted at any hour.
+    disk_max_used_space_ratio: u32 = 75, live, clamp(10, 95);
+    /// Disk usage in percent above which the oldest segments are deleted before they expire.
+    disk_space_clean_forcibly_ratio: u32 = 85, live, clamp(30, 85);
+    /// Disk usage in percent above which sends are refused.
+    disk_space_warning_level_ratio: u32 = 90, live, clamp(35, 90);
     /// Allow deleting unexpired segments above `diskSpaceCleanForciblyRatio`.
     clean_file_forcibly_enable: bool = true, live;
     /// Interval between retention checks, in ms.
-    clean_resource_interval: u64 = 10_000;
+    clean_resource_interval: u64 = 10_000, floor(100);
     /// Index messages by key.
     message_index_enable: bool = true;
     /// Hash slots per index file.
-    max_hash_slot_num: u32 = 5_000_000;
+    max_hash_slot_num: u32 = 5_000_000, clamp(0, i32::MAX as u64);
     /// Entries per index file.
-    max_index_num: u32 = 20_000_000;
+    max_index_num: u32 = 20_000_000, clamp(0, i32::MAX as u64);
 
     // Bounds that RocketMQ has no key for.
     /// Maximum bytes of sends in flight on one connection. Its other requests have a limit of the same size. The
@@ -307,9 +311,7 @@ impl BrokerConfig {
 
     /// The most bytes of a body: `maxMessageSize`, as far as a frame can bring the record to a consumer.
     pub fn body_bytes_max(&self) -> u32 {
-        /// For the record's other fields, its properties and the frame's header.
-        const AROUND: usize = 64 << 10;
-        self.max_message_size.min((MAX_FRAME_LEN - AROUND) as u32)
+        self.max_message_size.min(BODY_BYTES_MAX)
     }
 
     /// The port for slaves.

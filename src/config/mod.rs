@@ -43,11 +43,13 @@ pub(crate) mod encoding;
 pub mod keys;
 pub mod nameserver;
 pub(crate) mod near_miss;
+pub(crate) mod pending;
 pub(crate) mod promises;
 pub mod properties;
 pub(crate) mod retirement;
 mod rows;
 pub mod security;
+pub(crate) mod used;
 pub(crate) mod values;
 pub(crate) mod yaml;
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::apache::Server;
 use super::controller::ControllerConfig;
 use super::keys::{self, SetError};
-use super::{security, values};
+use super::{security, used, values};
 
 settings! {
     /// Settings of a NameServer, with RocketMQ's keys where it has them.
@@ -24,7 +24,7 @@ settings! {
     /// directory.
     config_store_path: PathBuf = "namesrv/namesrv.properties".into(), path;
     /// Interval between scans for brokers whose heartbeat has expired, in ms.
-    scan_not_active_broker_interval: u64 = 5_000;
+    scan_not_active_broker_interval: u64 = 5_000, floor(100);
     /// Include the key queues of an ordered topic in its route.
     order_message_enable: bool = false, live;
     /// Return the configuration of ordered topics to brokers when they register.
@@ -89,6 +89,14 @@ impl NameServerSettings {
         Ok(())
     }
 
+    /// The settings as a NameServer uses them, for a start, `-p` and a request alike. Each warning names a value that was
+    /// replaced.
+    pub(crate) fn in_effect(mut self) -> (Self, Vec<String>) {
+        let mut warnings = Vec::new();
+        used::replace(&mut self, &mut warnings);
+        (self, warnings)
+    }
+
     /// Whether a change of `key` by request takes effect at once.
     pub(crate) fn is_live(key: &str) -> bool {
         super::rows::OF_NAME_SERVER.get(key).is_some_and(|row| row.is_live)
@@ -128,7 +136,8 @@ impl NameServerSettings {
                 Err(error) => return Err(error.into()),
             }
         }
-        Ok((changed, changes))
+        used::replace_changes(&mut changes);
+        Ok((changed.in_effect().0, changes))
     }
 
     /// All settings as a properties text.

@@ -4,10 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use Promise::{AtLeast, Compared, Keeps, SameValue};
+use Promise::{AtLeast, Compared, Keeps, SameValue, UpTo};
 
-use super::broker::{BrokerConfig, BrokerSettings};
-use super::keys;
+use super::broker::{BrokerConfig, BrokerSettings, BODY_BYTES_MAX};
+use super::{keys, used};
 
 /// Promised settings by key, as text.
 pub(crate) type Values = BTreeMap<String, String>;
@@ -17,6 +17,8 @@ pub(crate) type Values = BTreeMap<String, String>;
 pub(crate) enum Promise {
     /// If it is a smaller number.
     AtLeast,
+    /// The same, where more than this number counts as it. Apache's brokers and earlier releases show more.
+    UpTo(i64),
     /// If only the other has this value.
     Keeps(&'static str),
     /// If it differs.
@@ -34,9 +36,9 @@ pub(crate) const PROMISES: [(&str, Promise); 20] = [
     ("deduplicationWindowMs", AtLeast),
     ("defaultMessageRequestMode", SameValue),
     ("enablePropertyFilter", Keeps("true")),
-    ("fileReservedTime", AtLeast),
+    ("fileReservedTime", UpTo(u32::MAX as i64)),
     ("flushDiskType", Keeps("SYNC_FLUSH")),
-    ("maxMessageSize", AtLeast),
+    ("maxMessageSize", UpTo(BODY_BYTES_MAX as i64)),
     ("messageDelayLevel", Compared),
     ("priorityOrderAsc", SameValue),
     ("recallMessageEnable", Keeps("true")),
@@ -51,7 +53,8 @@ pub(crate) const PROMISES: [(&str, Promise); 20] = [
 impl Promise {
     pub(crate) fn is_broken(self, old: &str, new: &str) -> bool {
         match self {
-            AtLeast => old.parse::<i64>().is_ok_and(|old| new.parse::<i64>().is_ok_and(|new| new < old)),
+            AtLeast => UpTo(i64::MAX).is_broken(old, new),
+            UpTo(max) => old.parse::<i64>().is_ok_and(|old| new.parse::<i64>().is_ok_and(|new| new < old.min(max))),
             Keeps(value) => old == value && new != value,
             SameValue => old != new,
             Compared => false,
@@ -68,6 +71,11 @@ pub(crate) fn of(settings: &BrokerSettings) -> Values {
     keys::list(settings).into_iter().filter(|(key, _)| is_promised(key)).collect()
 }
 
+/// `running` with the promised values of `saved`.
+pub(crate) fn put_in_effect(running: &BrokerSettings, saved: &BrokerSettings) -> BrokerSettings {
+    keys::merged(running, saved, &PROMISES.map(|(key, _)| key))
+}
+
 /// Whether a member would break a promise of its master. A key that one of them lacks does not count.
 pub(crate) fn is_less(own: &Values, of_master: &Values) -> bool {
     PROMISES.iter().any(|(key, promise)| {
@@ -77,9 +85,11 @@ pub(crate) fn is_less(own: &Values, of_master: &Values) -> bool {
 
 /// The values of its replica group that differ from a member's `own`, and that a request could change there.
 pub(crate) fn to_take(config: &BrokerConfig, own: &Values, of_group: &Values) -> Values {
-    let mut values = of_group.clone();
-    values.retain(|key, value| own.get(key).is_some_and(|own| *own != *value) && !config.is_protected(key));
-    values
+    let mut values = Vec::from_iter(of_group.clone());
+    // An earlier release has saved them as they were asked for.
+    used::replace_changes(&mut values);
+    values.retain(|(key, value)| own.get(key).is_some_and(|own| *own != *value) && !config.is_protected(key));
+    Values::from_iter(values)
 }
 
 #[cfg(test)]
@@ -108,6 +118,14 @@ mod tests {
         let pairs = [("fileReservedTime", "720"), ("maxMessageSize", "9"), ("aclEnable", "true"), ("brokerName", "x")];
         let of_group = Values::from(pairs.map(|(key, value)| (key.to_owned(), value.to_owned())));
         assert_eq!(Vec::from_iter(to_take(&own.config, &of(&own), &of_group).into_keys()), ["fileReservedTime"]);
+    }
+
+    #[test]
+    fn a_value_that_an_earlier_release_shows_too_large_is_met() {
+        let own = with("maxMessageSize=16711680");
+        let of_master = Values::from([("maxMessageSize".to_owned(), "16777216".to_owned())]);
+        assert!(!is_less(&of(&own), &of_master));
+        assert_eq!(to_take(&own.config, &of(&own), &of_master), Values::new());
     }
 
     #[test]

@@ -55,7 +55,7 @@ fn table<T: Default + Serialize>(rows: &[Row], descriptions: &[&str], is_protect
             true => "live",
             false => "restart",
         };
-        format!("| `{key}` | {} | {change} | {}{} |\n", value(default), description.trim(), range(row))
+        format!("| `{key}` | {} | {change} | {}{}{} |\n", value(default), description.trim(), range(row), used(row))
     };
     defaults.iter().zip(rows).zip(descriptions).map(line).collect()
 }
@@ -66,6 +66,15 @@ fn range(row: &Row) -> String {
         (min, None) => format!(" Minimum {min}."),
         (0, Some((max, in_words))) => format!(" Maximum {max} ({in_words})."),
         (min, Some((max, in_words))) => format!(" From {min} to {max} ({in_words})."),
+    }
+}
+
+fn used(row: &Row) -> String {
+    match row.used {
+        (0, u64::MAX) => String::new(),
+        (min, u64::MAX) => format!(" Less than {min} counts as {min}."),
+        (0, max) => format!(" More than {max} counts as {max}."),
+        (min, max) => format!(" A value outside of {min} to {max} counts as the nearer bound."),
     }
 }
 

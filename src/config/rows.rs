@@ -20,11 +20,14 @@ pub(crate) struct Row {
     pub min: u64,
     /// With the same in words.
     pub max: Option<(u64, &'static str)>,
+    /// The smallest and the largest number that is used.
+    pub used: (u64, u64),
 }
 
 impl Row {
     /// A request may change the key, with effect from the next start.
-    pub(super) const PLAIN: Row = Row { is_live: false, is_path: false, locates_store: false, min: 0, max: None };
+    pub(super) const PLAIN: Row =
+        Row { is_live: false, is_path: false, locates_store: false, min: 0, max: None, used: (0, u64::MAX) };
 
     /// A change by request takes effect at once. So the code has to read the key at each use.
     pub(super) const fn live(self) -> Row {
@@ -47,6 +50,16 @@ impl Row {
 
     pub(super) const fn max(self, max: u64, in_words: &'static str) -> Row {
         Row { max: Some((max, in_words)), ..self }
+    }
+
+    /// A number beyond these bounds is accepted, and the nearer bound is used.
+    pub(super) const fn clamp(self, min: u64, max: u64) -> Row {
+        Row { used: (min, max), ..self }
+    }
+
+    /// [`Row::clamp`] without an upper bound.
+    pub(super) const fn floor(self, min: u64) -> Row {
+        self.clamp(min, u64::MAX)
     }
 
     /// The error is the reason.

@@ -83,12 +83,15 @@ pub(super) fn is_thread_count(value: &str) -> bool {
     value.trim() == "auto" || value.trim().parse::<u16>().is_ok_and(|count| (1..=256).contains(&count))
 }
 
-/// The further check of a value that a request changes. A start binds to `bindAddress`. A request cannot try that, so it
-/// may only save what cannot fail there.
+/// The further check of a value that a request changes. A start binds to these addresses. A request cannot try that, so
+/// it may only save what cannot fail there.
 pub(super) fn check_requested(key: &str, value: &str) -> Result<(), String> {
     let value = value.trim();
     let reason = match key {
-        "bindAddress" if !ip(value).is_some_and(|ip| ip.is_unspecified() || ip.is_loopback()) => {
+        "metricsPromExporterHost" if value.is_empty() => return Ok(()),
+        "bindAddress" | "metricsPromExporterHost"
+            if !ip(value).is_some_and(|ip| ip.is_unspecified() || ip.is_loopback()) =>
+        {
             "a request can only set a loopback or wildcard address; set others in the settings file"
         }
         _ => return Ok(()),

@@ -1,6 +1,9 @@
 //! [`NameServer`]: dispatches each request, and returns its response and effects.
 
+use crate::config::keys::SetError;
 use crate::config::nameserver::{ChangeError, NameServerSettings};
+use crate::config::pending::Pending;
+use crate::config::used;
 use crate::env::{Canaries, ConnectionId, Millis};
 use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::{self, KvTable, TopicList, KV_DIGESTS};
@@ -28,7 +31,11 @@ pub struct NameServer {
     pub(super) unsaved_names: UnsavedNames,
     pub(super) managed_groups: Vec<ManagedGroup>,
     started: Millis,
+    /// The keys that need a restart still have these values.
+    started_with: NameServerSettings,
     has_standby_routes: bool,
+    /// 0: none.
+    outside_port: u16,
 }
 
 impl NameServer {
@@ -39,12 +46,14 @@ impl NameServer {
     pub fn new(settings: NameServerSettings, kv: KvConfig, now: Millis) -> Self {
         let unsaved_names = UnsavedNames::new();
         NameServer {
-            routes: RouteTable::new(settings),
+            routes: RouteTable::new(settings.clone()),
             kv,
             unsaved_names,
             managed_groups: Vec::new(),
             started: now,
+            started_with: settings,
             has_standby_routes: false,
+            outside_port: 0,
         }
     }
 
@@ -57,6 +66,16 @@ impl NameServer {
     /// With the setting `standbyRoutes`.
     pub(crate) fn with_standby_routes(self, has_standby_routes: bool) -> Self {
         NameServer { has_standby_routes, ..self }
+    }
+
+    /// With the setting `outsidePort`.
+    pub(crate) fn with_outside_port(self, outside_port: u16) -> Self {
+        NameServer { outside_port, ..self }
+    }
+
+    /// The saved values that wait for a restart.
+    pub(crate) fn pending_settings(&self) -> Pending {
+        Pending::between(&self.started_with, self.settings(), |key| !NameServerSettings::is_live(key))
     }
 
     /// The settings in force.
@@ -152,7 +171,9 @@ impl NameServer {
         // A NameServer that has just started knows only some of the brokers: better no answer than one that makes
         // clients forget good routes.
         let settings = self.settings();
-        if settings.need_wait_for_service && now.since(self.started) < settings.wait_seconds_for_service * 1000 {
+        if settings.need_wait_for_service
+            && now.since(self.started) < settings.wait_seconds_for_service.saturating_mul(1000)
+        {
             return Ok(Response::error(response::SYSTEM_ERROR, "name server not ready"));
         }
         let zone = ext.str("__ZONE_NAME").filter(|_| ext.bool("__ZONE_MODE") == Some(true));
@@ -274,14 +295,20 @@ impl NameServer {
     }
 
     fn update_settings(&mut self, body: &[u8], effects: &mut Vec<Effect>) -> Response {
-        let changed = self.settings().changed_by(&String::from_utf8_lossy(body));
-        match changed {
+        let text = String::from_utf8_lossy(body);
+        match self.settings().changed_by(&text) {
+            Ok((settings, _)) if self.outside_port != 0 && settings.listen_port == self.outside_port => {
+                let reason = "it is this NameServer's outsidePort".to_owned();
+                let error = SetError::bad_value("listenPort", &self.outside_port.to_string(), reason);
+                Response::error(response::SYSTEM_ERROR, error.to_string())
+            }
             Ok((settings, changes)) => {
+                let remarks = used::remarks(&text, &changes);
                 if !changes.is_empty() {
                     effects.push(Effect::SaveSettings(changes));
                 }
                 self.routes.settings = settings;
-                Response::success()
+                Response { remark: (!remarks.is_empty()).then(|| remarks.join("; ")), ..Response::success() }
             }
             Err(error @ ChangeError::Protected) => {
                 Response::error(response::NO_PERMISSION, error.to_string()).with_reason(Some(Reason::ProtectedSetting))

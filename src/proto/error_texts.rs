@@ -82,6 +82,12 @@ pub(crate) fn needs_restart(remark: &str, key: &str) -> bool {
     keys.is_some_and(|keys| keys.split(", ").any(|listed| listed == key))
 }
 
+/// If a change of settings has given this key another value than the one asked for: the warning, and that value.
+pub(crate) fn replaced_setting<'a>(remark: &'a str, key: &str) -> Option<(&'a str, &'a str)> {
+    let part = remark.split("; ").find(|part| part.strip_prefix(key).is_some_and(|rest| rest.starts_with(' ')))?;
+    Some((part, part.strip_suffix(" is used")?.rsplit_once(": ")?.1))
+}
+
 /// Whether a change of settings has ignored this key.
 pub(crate) fn ignores_setting(remark: &str, key: &str) -> bool {
     remark.contains(&format!("`{key}`"))

@@ -14,10 +14,11 @@ use super::identity::OwnHosts;
 use super::run::{Run, Setup};
 use super::runs::{Runs, Watched};
 use super::security;
-use crate::actors::failover::{Failover, FailoverStatus, GroupSettings};
+use super::settings::at_start;
+use crate::actors::failover::{Failover, FailoverStatus};
 use crate::actors::ha::{HaMasterHandle, HaStatus};
 use crate::compat::Shared;
-use crate::config::broker::{BrokerConfig, BrokerSettings};
+use crate::config::broker::{BrokerConfig, BrokerSettings, InEffect};
 use crate::env::{Env, Listener, Published, TaskScope};
 use crate::frontend::metrics::{add_broker, Report};
 use crate::frontend::Backend;
@@ -63,15 +64,14 @@ impl BrokerHandle {
 
     async fn start_in_scope(
         env: &Env,
-        mut settings: BrokerSettings,
+        given: BrokerSettings,
         address: SocketAddr,
         grpc: Option<Box<dyn Listener>>,
     ) -> Result<Self> {
         let env = &env.with_own_failures().with_checked_clock();
-        settings.check().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
-        settings.check_role().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
-        if settings.extra.enable_failover {
-            settings.prepare_failover().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
+        let (InEffect { mut settings, warnings }, group_settings) = at_start(env, &given)?;
+        for warning in warnings {
+            tracing::warn!("{warning}");
         }
         let is_segment_size_open = settings.leaves_segment_size_open();
         let (env, protection, authentication) = security::open(env, &settings).await?;
@@ -80,12 +80,6 @@ impl BrokerHandle {
         let address = extra.bind(address).map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         let hosts = OwnHosts::resolve(env, config).await?;
         env.look_up_servers(config.name_servers().collect()).await;
-        if config.broker_name.is_empty() {
-            config.broker_name = match env.net.own_name() {
-                name if name.is_empty() => "broker-a".to_owned(),
-                name => name,
-            };
-        }
         // First of all: a port that is taken is said before anything is touched, and port 0 becomes the one that clients
         // are told. What connects meanwhile waits to be accepted.
         let listener = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
@@ -101,12 +95,7 @@ impl BrokerHandle {
         if extra.advertised_port != 0 {
             advertised.set_port(extra.advertised_port);
         }
-        let failover = if settings.extra.enable_failover {
-            let group_settings = GroupSettings::load_into(env, &mut settings)?;
-            Some(Failover::new(env, &settings, group_settings, failure.clone()))
-        } else {
-            None
-        };
+        let failover = group_settings.map(|of_group| Failover::new(env, &settings, of_group, failure.clone()));
         let authentication = Arc::new(authentication);
         let setup = Setup {
             env: env.clone(),

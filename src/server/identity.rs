@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 
 use crate::actors::state::options::is_slave;
 use crate::broker::role::Role;
-use crate::config::broker::{BrokerConfig, BrokerRole};
+use crate::config::broker::BrokerConfig;
 use crate::env::Env;
 
 /// The role that the settings ask for. A master's id is 0, whatever is set.
@@ -14,13 +14,7 @@ pub(super) fn role_of(config: &mut BrokerConfig) -> Role {
     if is_slave(config) {
         return Role::slave(config.broker_id);
     }
-    if config.broker_role == BrokerRole::SyncMaster && config.in_sync_replicas == 1 {
-        tracing::warn!("inSyncReplicas=1: this SYNC_MASTER does not wait for slaves");
-    }
-    if config.broker_id != 0 {
-        tracing::warn!(id = config.broker_id, "brokerId is 0 for every master");
-        config.broker_id = 0;
-    }
+    config.broker_id = 0;
     Role::master()
 }
 

@@ -15,6 +15,7 @@ pub(crate) mod restore;
 mod run;
 mod runs;
 mod security;
+mod settings;
 mod tier;
 
 pub use broker::BrokerHandle;
@@ -23,8 +24,6 @@ pub use embedded::Embedded;
 pub(crate) use identity::OwnHosts;
 #[cfg(feature = "tokio")]
 pub(crate) use membership::check_history;
-#[cfg(feature = "tokio")]
-pub(crate) use opening::find_segment_size;
 #[cfg(feature = "sim")]
 pub use probe::HealthProbe;
 pub use probe::PopProbe;
@@ -34,6 +33,8 @@ pub(crate) use runs::Watched;
 pub(crate) use security::new_secret;
 #[cfg(feature = "tokio")]
 pub(crate) use security::{new_inner_credentials, share_with_nameserver};
+#[cfg(feature = "tokio")]
+pub(crate) use settings::preview_settings;
 
 #[cfg(all(test, feature = "tokio"))]
 mod panic_tests;

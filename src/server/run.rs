@@ -152,7 +152,7 @@ impl Run {
             ha: replication.ha.clone(),
             dispatcher,
             guard: disk_guard(&settings, &store),
-            clean_every: Duration::from_millis(config.clean_resource_interval.max(100)),
+            clean_every: Duration::from_millis(config.clean_resource_interval),
         };
         let (maintenance, dispatch) = LogMaintenance::start(arguments, &root).await?;
         let signals = (replication.quorum.clone(), replication.signal.clone());

@@ -11,7 +11,7 @@ use super::run::{Run, Setup};
 use crate::actors::failover::{Failover, Phase};
 use crate::actors::state::{lock, Settings};
 use crate::config::broker::BrokerRole;
-use crate::config::retirement;
+use crate::config::{promises, retirement};
 use crate::env::spawn;
 use crate::frontend::Backend;
 use crate::ha::member::messages::StartRefusal;
@@ -53,9 +53,10 @@ impl Runs {
         if let Err(error) = run.stop(CLOSE_LIMIT, file).await {
             tracing::warn!("the store was not closed cleanly: {error:#}");
         }
-        // What requests have saved for the next start waits for that of the process.
+        // What requests have saved for the next start waits for that of the process, unless it is a promise.
         let node = &run.backend.node;
-        let Settings { running: mut settings, stored, .. } = (*node.settings()).clone();
+        let Settings { running, stored, .. } = (*node.settings()).clone();
+        let mut settings = promises::put_in_effect(&running, &stored);
         if node.member().is_some() {
             // Unless its group was released, the next run is a member again and takes no role from here.
             settings.config.broker_role = BrokerRole::AsyncMaster;

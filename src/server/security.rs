@@ -3,12 +3,11 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::{anyhow, bail, Result};
+use anyhow::{anyhow, Result};
 use base64::prelude::{Engine, BASE64_URL_SAFE_NO_PAD};
 
 use crate::actors::ha::SlaveAuthentication;
 use crate::actors::security::{ensure_self_signed, with_tls_file, AccessControl, Security, Site};
-use crate::actors::state::options::is_slave;
 use crate::actors::state::Protection;
 use crate::config::broker::BrokerSettings;
 use crate::config::security::SecurityConfig;
@@ -18,12 +17,7 @@ use crate::store::private_file;
 
 /// The `Env` for the broker's own connections, and what guards its ports.
 pub(super) async fn open(env: &Env, settings: &BrokerSettings) -> Result<(Env, Protection, SlaveAuthentication)> {
-    let BrokerSettings { config, extra, security, access, .. } = settings;
-    access.check().map_err(|reason| anyhow!("settings: {reason}"))?;
-    if (is_slave(config) || extra.enable_failover) && access.authentication_enabled && !security.has_inner_credentials()
-    {
-        bail!("settings: with authenticationEnabled, a slave needs innerClientAuthenticationCredentials or innerCredentialsFile");
-    }
+    let BrokerSettings { config, security, access, .. } = settings;
     let folder = Path::new(&config.store_path_root_dir);
     let names = settings.host_names();
     let opened = Security::open(env, security, Site { folder, names, member_cas: &access.ha_trust_cert_path }).await?;

@@ -62,6 +62,8 @@ pub struct Store {
     pub(super) segment_size: AtomicU64,
     /// See [`Store::may_change_segment_size`].
     pub(super) is_segment_size_open: AtomicBool,
+    /// See [`Store::allow_bodies_of`].
+    pub(super) record_size_max: AtomicU64,
     /// See [`Store::await_successor`].
     pub(crate) successor: Mutex<Option<Fitness>>,
     /// This process has made the [`ballast`](super::ballast), and has shed none of it since.

@@ -1,7 +1,9 @@
 //! The options of a store, such as its folders, file sizes and flush mode.
 
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 
+use super::handle::Store;
 use crate::proto::message::DelayLevels;
 
 /// When a send counts as stored.
@@ -68,6 +70,22 @@ impl StoreOptions {
 
     /// The largest record: body, properties and fixed fields.
     pub fn max_record_size(&self) -> u64 {
-        u64::from(self.max_message_size) + 65_536
+        record_size_max(self.max_message_size)
+    }
+}
+
+fn record_size_max(body_bytes_max: u32) -> u64 {
+    u64::from(body_bytes_max) + 65_536
+}
+
+impl Store {
+    /// The largest record that is appended.
+    pub(super) fn record_size_max(&self) -> u64 {
+        self.record_size_max.load(Ordering::Relaxed)
+    }
+
+    /// After a change of `maxMessageSize`. The bound never falls, because delayed messages and retries are appended again.
+    pub(crate) fn allow_bodies_of(&self, bytes: u32) {
+        self.record_size_max.fetch_max(record_size_max(bytes), Ordering::Relaxed);
     }
 }

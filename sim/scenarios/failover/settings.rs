@@ -1,12 +1,14 @@
-//! A longer retention belongs to the replica group (GP-6, INV-FO-8). Every member starts with one hour, as if by `--set`.
+//! Promised settings belong to the replica group (GP-6, OP-4, INV-FO-8). Every member starts with lesser ones, as if by
+//! `--set`.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
+use metaq::config::broker::FlushDiskType::AsyncFlush;
 use metaq::proto::remoting::{request, Command};
 
-use super::caller::{Caller, TOPIC};
+use super::caller::{send, Caller, TOPIC};
 use super::drafts::{cluster, kill};
 use crate::checkers::Violation;
 use crate::client::body_of;
@@ -14,7 +16,7 @@ use crate::draft::Draft;
 use crate::faults::{Fault, GroupFault};
 use crate::kit::requests::{self, SendMessage};
 use crate::plan::Plan;
-use crate::replicas::log_index::segments;
+use crate::replicas::log_index::{segments, LogIndex};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::failover::checkers::TABLES;
@@ -29,6 +31,15 @@ pub const SETTINGS: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+pub const FLUSH: Scenario = Scenario {
+    name: "failover_flush",
+    mark: "a returning member synced as its group promises",
+    story: "SYNC_FLUSH is set while a member is down or wiped; it returns, and acknowledges only what it has synced",
+    draft: draft_flush,
+    play: |world, plan| play_flush(world, plan).boxed_local(),
+};
+
+const SYNC_FLUSH: &str = "flushDiskType=SYNC_FLUSH";
 const LONGER: &str = "fileReservedTime=720";
 const AGE_MS: i64 = 2 * 3_600_000;
 const DOWN_MS: u64 = 4_000;
@@ -53,16 +64,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 
     let old = caller.master();
     let members = &stage.members[0];
-    let absent = *members.iter().find(|node| **node != old).expect("the group has slaves");
-    let machine = world.name(absent);
-    let fault = match world.random("absence").chance(500) {
-        true => Fault::Group(GroupFault::DiskEmptied { machine, down_us: DOWN_MS * 1_000 }),
-        false => kill(&machine, DOWN_MS),
-    };
-    fault.apply(&world);
-    caller.insist(requests::configure(LONGER.to_owned())).await?;
-    world.sleep(Duration::from_millis(DOWN_MS + 100)).await;
-    stage.become_whole().await?;
+    let absent = change_in_absence(&caller, LONGER).await?;
 
     stage.promote(absent, false).await;
     caller.await_successor(old).await?;
@@ -84,6 +86,24 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     stage.judge(&workload).await
 }
 
+/// Changes a setting while a slave is down or wiped. Returns that slave once it is in the in-sync set again.
+async fn change_in_absence(caller: &Caller, setting: &str) -> Result<NodeId, Violation> {
+    let stage = &caller.stage;
+    let world = &stage.world;
+    let master = caller.master();
+    let absent = *stage.members[0].iter().find(|node| **node != master).expect("the group has slaves");
+    let machine = world.name(absent);
+    let fault = match world.random("absence").chance(500) {
+        true => Fault::Group(GroupFault::DiskEmptied { machine, down_us: DOWN_MS * 1_000 }),
+        false => kill(&machine, DOWN_MS),
+    };
+    fault.apply(world);
+    caller.insist(requests::configure(setting.to_owned())).await?;
+    world.sleep(Duration::from_millis(DOWN_MS + 100)).await;
+    stage.become_whole().await?;
+    Ok(absent)
+}
+
 /// Each member has its whole log, and the master has the setting.
 async fn check_kept(caller: &Caller, members: &[NodeId]) -> Verdict {
     let world = &caller.stage.world;
@@ -97,4 +117,40 @@ async fn check_kept(caller: &Caller, members: &[NodeId]) -> Verdict {
         true => Ok(()),
         false => Err(broken(caller.master(), "lacks it")),
     }
+}
+
+fn draft_flush(draft: &mut Draft) {
+    cluster(draft).flush(&[AsyncFlush]).set("flushIntervalCommitLog", 2_000).failover().apart = true;
+}
+
+async fn play_flush(world: World, plan: Arc<Plan>) -> Verdict {
+    let stage = Stage::start(&world, &plan).await?;
+    let caller = Caller::start(&stage).await?;
+    let workload = stage.begin();
+    caller.fill(3).await?;
+    let absent = change_in_absence(&caller, SYNC_FLUSH).await?;
+
+    for _ in 0..10 {
+        let message = world.next_message();
+        caller.insist(send(TOPIC, message, &[])).await?;
+        // A send waits only for the in-sync set.
+        if stage.is_whole(0).is_ok() {
+            check_synced(&world, absent, message)?;
+            sometimes!("a returning member synced as its group promises");
+        }
+    }
+
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
+}
+
+/// An acknowledged message would survive a power cut at this member.
+fn check_synced(world: &World, member: NodeId, message: u64) -> Verdict {
+    let disk = world.disk(member);
+    let mut log = LogIndex::default();
+    if log.update(&disk).of(message).iter().any(|record| record.is_durable_on(&disk)) {
+        return Ok(());
+    }
+    let finding = format!("{SYNC_FLUSH} was acknowledged, and {} has not synced {message}", world.name(member));
+    Err(Violation::new(TABLES, finding))
 }

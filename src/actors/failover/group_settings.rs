@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::actors::locking::lock;
 use crate::actors::saved::Saved;
-use crate::config::broker::BrokerSettings;
+use crate::config::broker::InEffect;
 use crate::config::promises::{self, Values};
 use crate::env::Env;
 use crate::proto::body::config_files::ConfigFile;
@@ -34,13 +34,13 @@ impl ConfigFile for Content {
 }
 
 impl GroupSettings {
-    /// Reads the store's copy, and puts its values into `settings`. It writes nothing.
-    pub(crate) fn load_into(env: &Env, settings: &mut BrokerSettings) -> Result<GroupSettings> {
-        let root = PathBuf::from(&settings.config.store_path_root_dir);
+    /// Reads the store's copy, and puts its values into the member's `own` settings. It writes nothing.
+    pub(crate) fn load_into(env: &Env, own: &mut InEffect) -> Result<GroupSettings> {
+        let root = PathBuf::from(&own.settings.config.store_path_root_dir);
         let mut values = Values::new();
         if files(&root).iter().any(|path| env.disk.exists(path)) {
             values = Saved::open::<Content>(env, &root)?.1.settings;
-            override_own(settings, &values);
+            override_own(own, &values);
         }
         Ok(GroupSettings { env: env.clone(), root, values: Mutex::new(values), saving: Default::default() })
     }
@@ -72,16 +72,14 @@ impl GroupSettings {
     }
 }
 
-fn override_own(settings: &mut BrokerSettings, of_group: &Values) {
+fn override_own(InEffect { settings, warnings }: &mut InEffect, of_group: &Values) {
     for (key, value) in promises::to_take(&settings.config, &promises::of(settings), of_group) {
-        match settings.set(&key, &value) {
-            Ok(()) => tracing::warn!(
-                key,
-                value,
-                "the replica group's value overrides this member's; change it with `metaq cluster config set`"
+        warnings.push(match settings.set(&key, &value) {
+            Ok(()) => format!(
+                "{key}={value}: the replica group's value overrides this member's; change it with `metaq cluster config set`"
             ),
-            Err(error) => tracing::warn!(%error, "cannot take a setting of the replica group"),
-        }
+            Err(error) => format!("cannot take a setting of the replica group: {error}"),
+        });
     }
 }
 

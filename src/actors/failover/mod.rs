@@ -48,7 +48,7 @@ pub(crate) struct Inner {
     pub(super) promises_less: AtomicBool,
     /// When a master last responded at its port for clients.
     pub(super) master_responded: Mutex<Option<Millis>>,
-    /// Set before the failure, if that is a refusal by the controllers.
+    /// Set before the failure, if that is a refusal of its start.
     start_refusal: OnceLock<StartRefusal>,
     /// The run has to end.
     pub(super) reopen: Notify,
@@ -126,12 +126,12 @@ impl Failover {
         }
     }
 
-    /// Fails the broker because the controllers refuse its start.
-    pub(crate) fn fail_as_refused(&self, kind: StartRefusal, why: &str) {
+    /// Fails the broker because its start is refused.
+    pub(crate) fn fail_as_refused(&self, kind: StartRefusal, reason: String) {
         if self.failure.borrow().is_none() {
             let _ = self.start_refusal.set(kind);
         }
-        self.fail(format!("the controllers refuse this broker: {why}"));
+        self.fail(reason);
     }
 
     pub(crate) fn start_refusal(&self) -> Option<StartRefusal> {

@@ -20,6 +20,20 @@ pub(crate) struct Followed {
     pub unsure_epoch: i32,
     /// The epoch of the last forced election, in which an operator accepted the loss of records from older epochs.
     pub forced_epoch: i32,
+    /// This slave is in the in-sync set, so it has saved every confirmed change of its group's settings.
+    pub is_in_set: bool,
+}
+
+/// How far a run of a slave is with the promised settings of its replica group.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum SettingsCopy {
+    /// No master has told them yet.
+    #[default]
+    Unheard,
+    /// They are saved, but the store was opened with other values.
+    AwaitsReopening,
+    /// The run has those that its first master told.
+    InEffect,
 }
 
 #[derive(Default)]
@@ -31,6 +45,7 @@ pub(super) struct MemberState {
     heard: Mutex<Option<Millis>>,
     left_behind: Mutex<Option<PhysicalOffset>>,
     has_fetched: AtomicBool,
+    settings_copy: Mutex<SettingsCopy>,
     turned: Notify,
 }
 
@@ -91,6 +106,15 @@ impl HaState {
     /// Whether lost segments were fetched from the master. Putting them back needs the store to be reopened.
     pub(crate) fn has_fetched(&self) -> bool {
         self.member().is_some_and(|member| member.has_fetched.load(Ordering::Acquire))
+    }
+
+    pub(crate) fn set_settings_copy(&self, copy: SettingsCopy) {
+        self.member().inspect(|member| *lock(&member.settings_copy) = copy);
+        self.signal().notify();
+    }
+
+    pub(crate) fn settings_copy(&self) -> SettingsCopy {
+        self.member().map(|member| *lock(&member.settings_copy)).unwrap_or_default()
     }
 
     /// [`HaState::begin_epoch`] with the number that the controllers have given out.

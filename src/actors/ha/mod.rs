@@ -23,6 +23,6 @@ mod state;
 pub use super::log_writer::{LogSignal, Quorum, QuorumLimits};
 pub(crate) use authentication::SlaveAuthentication;
 pub use master::{HaMaster, HaMasterHandle, HaOptions};
-pub(crate) use member::Followed;
+pub(crate) use member::{Followed, SettingsCopy};
 pub use replica::{Leader, Replica, ReplicaArguments, ReplicaHandle};
 pub use state::{FollowState, HaState, HaStatus};

@@ -18,7 +18,7 @@ use tokio::sync::oneshot;
 
 use super::damage::MasterDamage;
 use super::master_link::{MasterLink, RECORD_BYTES_MAX};
-use super::{FollowState, Followed, HaState};
+use super::{FollowState, Followed, HaState, SettingsCopy};
 use crate::actors::log_writer::{Change, LogWriterHandle};
 use crate::env::{spawn, spawn_actor, Canary, Millis, Retry};
 use crate::ha::follower::{FollowError, Protocol};
@@ -246,6 +246,7 @@ pub(super) struct Following {
 
 impl Following {
     async fn run(self) {
+        self.await_group_settings().await;
         let mut protocol = Protocol::Switch;
         let mut said = String::new();
         let began = self.now();
@@ -293,6 +294,15 @@ impl Following {
         }
     }
 
+    /// A new member copies no record before it runs with its group's settings: its consume queues keep the delivery times
+    /// that its delay levels give.
+    async fn await_group_settings(&self) {
+        if self.followed.is_some_and(|followed| !followed.is_in_set) && self.ha.store().end().0 == 0 {
+            self.tell(FollowState::Connecting);
+            self.until(|| self.is_stopped() || self.ha.settings_copy() == SettingsCopy::InEffect).await;
+        }
+    }
+
     /// Sleeps for `pause`, or until the task is stopped.
     async fn rest(&self, pause: Duration) {
         let clock = &self.ha.env().clock;
@@ -308,10 +318,15 @@ impl Following {
 
     /// Completes when the task is told to stop.
     pub(super) async fn stopped(&self) {
+        self.until(|| self.is_stopped()).await;
+    }
+
+    /// Whoever makes `holds` true has to notify the signal.
+    async fn until(&self, holds: impl Fn() -> bool) {
         let mut seen = 0;
         std::future::poll_fn(|cx| {
             while self.ha.signal().poll_changed(&mut seen, cx).is_ready() {}
-            if self.is_stopped() {
+            if holds() {
                 Poll::Ready(())
             } else {
                 Poll::Pending

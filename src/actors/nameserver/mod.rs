@@ -35,7 +35,7 @@ use crate::env::{spawn, spawn_actor, Canary, ConnectionId, Env, Millis, TaskScop
 use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer, Side};
 use crate::net::tls::Expiry;
 use crate::net::{Charge, ConnectionHandle, Gauge, ListenerHandle};
-use crate::proto::body::route::NAMESERVER_ID;
+use crate::proto::body::route::{NAMESERVER_ID, SETTINGS_IN_EFFECT};
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
 use crate::proto::remoting::{request, response, Command, Head, Response, Serialization};
@@ -120,6 +120,10 @@ impl NameServerHandle {
         observer: Option<Observer>,
     ) -> Result<Self> {
         config.check().map_err(anyhow::Error::msg).context("the controller's settings are not valid")?;
+        let (settings, warnings) = settings.in_effect();
+        for warning in warnings {
+            tracing::warn!("{warning}");
+        }
         let (files, kv, _lock) = Files::open(env, &settings, data).await?;
         let site = Site { folder: files.folder(), names: vec![address.ip().to_string()], member_cas: "" };
         let security = Security::open(env, security, site).await?;
@@ -128,9 +132,10 @@ impl NameServerHandle {
         let bound = ports.inside.local_addr()?;
         let settings =
             NameServerSettings { bind_address: bound.ip().to_string(), listen_port: bound.port(), ..settings };
-        let scan_every = Duration::from_millis(settings.scan_not_active_broker_interval.max(100));
+        let scan_every = Duration::from_millis(settings.scan_not_active_broker_interval);
         let rules = NameServer::new(settings, kv, now(env))
             .with_canaries(env.canaries())
+            .with_outside_port(config.outside_port)
             .with_standby_routes(config.standby_routes);
         let peers = config.peers();
         let mut controller = None;
@@ -385,6 +390,9 @@ impl State {
         match Head::parse(request.serialization, &request.header) {
             Ok(head) if head.code == request::GET_NAMESRV_CONFIG => {
                 let mut response = Response::success().with(NAMESERVER_ID, self.id.clone());
+                if let Some(values) = self.rules.pending_settings().in_effect() {
+                    response = response.with(SETTINGS_IN_EFFECT, values);
+                }
                 let warnings = self.warnings();
                 if !warnings.is_empty() {
                     response.remark = Some(warnings.join("; "));
@@ -408,6 +416,7 @@ impl State {
     /// What `metaq cluster health` shows in this NameServer's row.
     fn warnings(&self) -> Vec<String> {
         let mut warnings = self.expiry.warnings();
+        warnings.extend(self.rules.pending_settings().warning());
         if self.has_outside_port {
             warnings.extend(self.rules.routes().outside_warnings());
         }

@@ -10,8 +10,9 @@ use crate::broker::admin::balancer_checks::BalancerChecks;
 use crate::broker::admin::statistics::Statistics;
 use crate::broker::flow::ByteBudget;
 use crate::broker::modules::Modules;
-use crate::broker::role::Role;
-use crate::config::broker::BrokerSettings;
+use crate::broker::role::{Role, MASTER_ID};
+use crate::config::broker::{BrokerRole, BrokerSettings, SEGMENT_SIZE_KEY};
+use crate::config::pending::Pending;
 use crate::config::promises;
 use crate::env::{Env, Millis};
 use crate::net::Entrance;
@@ -172,6 +173,23 @@ impl Node {
     /// The settings as they are now.
     pub(crate) fn settings(&self) -> Arc<Settings> {
         Arc::clone(&self.settings.read().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// The saved values that wait for a restart.
+    pub(crate) fn pending_settings(&self) -> Pending {
+        let settings = self.settings();
+        let saved = &settings.stored.config;
+        let starts_as_slave = saved.broker_role == BrokerRole::Slave;
+        Pending::between(&settings.running, &settings.stored, |key| match key {
+            // An empty slave takes its master's.
+            SEGMENT_SIZE_KEY => false,
+            "brokerIP1" | "brokerIP2" | "advertisedPort" => !self.moves_by_request(),
+            // Elections and promotions change the role of a running broker, and a master changes its kind at once.
+            "brokerRole" | "brokerId" if self.failover.is_some() => false,
+            "brokerRole" => starts_as_slave == (self.role.broker_id() == MASTER_ID),
+            "brokerId" => starts_as_slave && saved.broker_id != self.role.broker_id(),
+            _ => true,
+        })
     }
 
     /// Takes other settings. The delay levels stay as they were at the start: each has a queue and its progress, and a

@@ -15,7 +15,7 @@ use crate::store::{FlushMode, Store, StoreOptions};
 
 /// What counts as being in memory: that part of it which `accessMessageInMemoryMaxRatio` says.
 pub(crate) fn memory_window(config: &BrokerConfig, env: &Env) -> u64 {
-    env.disk.memory() / 100 * u64::from(config.access_message_in_memory_max_ratio.min(100))
+    env.disk.memory() / 100 * u64::from(config.access_message_in_memory_max_ratio)
 }
 
 pub(crate) fn store_options(config: &BrokerConfig, env: &Env) -> StoreOptions {
@@ -81,7 +81,7 @@ pub(crate) fn writer_options(config: &BrokerConfig) -> LogWriterOptions {
         flush: flush_mode(config),
         sync_timeout: Duration::from_millis(config.sync_flush_timeout),
         slave_timeout: Duration::from_millis(config.slave_timeout),
-        flush_interval: Duration::from_millis(config.flush_interval_commit_log.clamp(10, 10_000)),
+        flush_interval: Duration::from_millis(config.flush_interval_commit_log),
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod compare;
 mod differences;
+mod drift;
 mod failover;
 mod findings;
 mod hosts;

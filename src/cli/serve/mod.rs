@@ -27,7 +27,7 @@ use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::{anyhow, Result};
+use anyhow::Result;
 use futures::future::{select, select_all, Either, LocalBoxFuture};
 
 use self::args::{BrokerArgs, NameserverArgs};
@@ -38,7 +38,6 @@ use self::peers::PeersArgs;
 use self::secure::Secrets;
 use self::settings::{Given, OfNameServer};
 use self::supervision::{stop_needed, supervise};
-use crate::actors::failover::GroupSettings;
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::{own_client_tls, with_tls_file};
 use crate::admin::address::{reachable, resolve, resolve_bind_address};
@@ -53,7 +52,7 @@ use crate::client::ClientOptions;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{real, spawn, Credentials, Env};
 use crate::http::{Host, Http, HttpArgs, Protection};
-use crate::server::{find_segment_size, BrokerHandle, OwnHosts};
+use crate::server::{preview_settings, BrokerHandle, OwnHosts};
 
 /// How long a stop may take before the process ends anyway; what is not flushed by then is recovered at the next start.
 const STOP_LIMIT: Duration = Duration::from_secs(30);
@@ -85,9 +84,11 @@ pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs
     }
     if args.print {
         let security = with_tls_file(&real::env(), &security)?;
-        (settings.to_properties() + &controller.to_properties() + &security.to_properties())
-            .lines()
-            .for_each(|line| say!("{line}"));
+        let (settings, warnings) = settings.in_effect();
+        print_settings(
+            &(settings.to_properties() + &controller.to_properties() + &security.to_properties()),
+            &warnings,
+        );
         return Ok(ExitCode::SUCCESS);
     }
     let address = listen.map_or_else(|| resolve_bind_address(&settings.bind_address, settings.listen_port), Ok)?;
@@ -144,16 +145,8 @@ pub fn broker(
     }
     config.check_ports().map_err(UsageError)?;
     if args.print {
-        settings.access.check().map_err(|reason| anyhow!("settings: {reason}"))?;
-        settings.security = with_tls_file(&real::env(), &settings.security)?;
-        if settings.extra.enable_failover {
-            settings.prepare_failover().map_err(|reason| anyhow!("settings: {reason}"))?;
-            GroupSettings::load_into(&real::env(), &mut settings)?;
-        }
-        if settings.leaves_segment_size_open() {
-            find_segment_size(&real::env(), &mut settings)?;
-        }
-        settings.to_properties().lines().for_each(|line| say!("{line}"));
+        let in_effect = preview_settings(&real::env(), &settings)?;
+        print_settings(&in_effect.settings.to_properties(), &in_effect.warnings);
         return Ok(ExitCode::SUCCESS);
     }
     let address = listen.map_or_else(|| resolve_bind_address(&settings.extra.bind_address, config.listen_port), Ok)?;
@@ -203,6 +196,14 @@ pub fn broker(
         stop_members(members.into()).await?;
         Ok(code)
     })
+}
+
+/// `-p`
+fn print_settings(properties: &str, warnings: &[String]) {
+    for warning in warnings {
+        tell!("warning: {warning}");
+    }
+    properties.lines().for_each(|line| say!("{line}"));
 }
 
 /// Completes with the reason when one of these brokers can go on no longer.

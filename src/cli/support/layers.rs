@@ -27,7 +27,12 @@ struct Entry {
 }
 
 enum Origin {
-    File { path: PathBuf, line: usize },
+    /// `is_saved`: only requests write this file.
+    File {
+        path: PathBuf,
+        line: usize,
+        is_saved: bool,
+    },
     Set,
     Flag(String),
 }
@@ -36,10 +41,15 @@ impl Entry {
     /// A message about this entry, with the place where it can be corrected.
     fn located(&self, message: &str) -> String {
         match &self.origin {
-            Origin::File { path, line } => format!("{}: {message} (line {line})", path.display()),
+            Origin::File { path, line, .. } => format!("{}: {message} (line {line})", path.display()),
             Origin::Set => message.to_owned(),
             Origin::Flag(flag) => format!("{flag}: {message}"),
         }
+    }
+
+    fn warn_ignored(&self, reason: String) {
+        let error = SetError::bad_value(&self.key, &self.value, reason);
+        tell!("warning: {}", self.located(&format!("ignored: {error}")));
     }
 
     fn error(&self, error: &SetError) -> String {
@@ -66,19 +76,16 @@ impl Layers {
 
     /// Adds a settings file.
     pub(crate) fn file(&mut self, path: &Path) -> Result<()> {
-        self.entries.extend(entries(path, SettingsFile::read(&*real::env().disk, path))?);
+        self.entries.extend(entries(path, SettingsFile::read_given(&*real::env().disk, path), false)?);
         Ok(())
     }
 
     /// Adds the file in which requests saved their changes, if it exists. Earlier releases checked fewer values before they
     /// saved them, and their folders must open: such a value is skipped with a warning.
     pub(crate) fn saved(&mut self, path: &Path) -> Result<()> {
-        for entry in entries(path, SettingsFile::read_if_there(&*real::env().disk, path))? {
+        for entry in entries(path, SettingsFile::read_if_there(&*real::env().disk, path), true)? {
             match values::check(&entry.key, &entry.value) {
-                Err(reason) => {
-                    let error = SetError::bad_value(&entry.key, &entry.value, reason);
-                    tell!("warning: {}", entry.located(&format!("ignored: {error}")));
-                }
+                Err(reason) => entry.warn_ignored(reason),
                 Ok(()) => self.entries.push(entry),
             }
         }
@@ -130,6 +137,32 @@ impl Layers {
         self.entries.iter().rfind(|entry| entry.key == key).map(|entry| entry.value.trim())
     }
 
+    /// The keys and values that count so far.
+    pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+        let entries = keys::that_count(Vec::from_iter(&self.entries), |entry| (&entry.key, &entry.value));
+        entries.into_iter().map(|entry| (entry.key.as_str(), entry.value.as_str()))
+    }
+
+    /// Forgets the first value of these keys that counts and was saved by a request, with a warning. Returns whether
+    /// there was one.
+    pub(crate) fn ignore_saved(&mut self, keys: &[&str], reason: &str) -> bool {
+        let is_saved = |at: &usize| matches!(self.entries[*at].origin, Origin::File { is_saved: true, .. });
+        let Some(at) = self.positions(keys).into_iter().find(is_saved) else { return false };
+        self.entries.remove(at).warn_ignored(reason.to_owned());
+        true
+    }
+
+    /// `message` with the file and line of the first value of these keys that counts and is from a file.
+    pub(crate) fn located_in_file(&self, keys: &[&str], message: &str) -> Option<String> {
+        let mut entries = self.positions(keys).into_iter().map(|at| &self.entries[at]);
+        entries.find(|entry| matches!(entry.origin, Origin::File { .. })).map(|entry| entry.located(message))
+    }
+
+    /// Where the last values of these keys are.
+    fn positions(&self, keys: &[&str]) -> Vec<usize> {
+        keys.iter().filter_map(|key| self.entries.iter().rposition(|entry| entry.key == *key)).collect()
+    }
+
     /// Passes the last value of each key to `set`, and prints the warnings.
     ///
     /// # Errors
@@ -163,12 +196,12 @@ impl Layers {
     }
 }
 
-fn entries(path: &Path, text: std::io::Result<String>) -> Result<Vec<Entry>> {
+fn entries(path: &Path, text: std::io::Result<String>, is_saved: bool) -> Result<Vec<Entry>> {
     let text = text.with_context(|| format!("settings file {} cannot be read", path.display()))?;
     let entry = |pair: properties::Pair| Entry {
         key: pair.key,
         value: pair.value,
-        origin: Origin::File { path: path.to_owned(), line: pair.line },
+        origin: Origin::File { path: path.to_owned(), line: pair.line, is_saved },
     };
     Ok(properties::pairs(&text).into_iter().map(entry).collect())
 }

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::proto::body::route::NAMESERVER_ID;
+use crate::proto::body::route::{NAMESERVER_ID, SETTINGS_IN_EFFECT};
 use crate::proto::body::{ConsumeStatsList, KvTable, ProducerTableInfo, KV_DIGESTS};
 use crate::proto::remoting::requests::{
     AddWritePermOfBroker, DeleteKvConfig, GetBrokerConsumeStats, GetKvListByNamespace, PutKvConfig, QueryConsumeQueue,
@@ -42,6 +42,13 @@ pub(crate) struct NameServerStatus {
     pub warning: Option<String>,
 }
 
+/// A server's settings, as `key=value` lines.
+pub(crate) struct ShownSettings {
+    pub saved: String,
+    /// Of the keys whose saved value waits for a restart. Apache's servers and earlier releases name none.
+    pub in_effect: String,
+}
+
 impl Admin {
     pub(crate) fn nameservers(&self) -> Vec<String> {
         self.client.all_nameservers()
@@ -56,6 +63,13 @@ impl Admin {
     pub(crate) async fn nameserver_settings(&self, address: &str) -> Result<String, Error> {
         let answer = self.ask(address, Command::request(request::GET_NAMESRV_CONFIG)).await?;
         Ok(String::from_utf8_lossy(&answer.body).into_owned())
+    }
+
+    /// `code` is GET_BROKER_CONFIG or GET_NAMESRV_CONFIG.
+    pub(crate) async fn shown_settings(&self, address: &str, code: i32) -> Result<ShownSettings, Error> {
+        let answer = self.ask(address, Command::request(code)).await?;
+        let in_effect = answer.ext(SETTINGS_IN_EFFECT).unwrap_or_default().to_owned();
+        Ok(ShownSettings { saved: String::from_utf8_lossy(&answer.body).into_owned(), in_effect })
     }
 
     pub(crate) async fn nameserver_status(&self, address: &str) -> Result<NameServerStatus, Error> {

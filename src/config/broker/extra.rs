@@ -90,7 +90,7 @@ settings! {
     max_delay_time_mills: u64 = 86_400_000, live;
 
     /// Shortest invisible time, in ms, that a gRPC receive may ask for.
-    min_invisible_time_mills_for_recv: u64 = 10_000, live, max(INVISIBLE_MS_MAX, "12 hours");
+    min_invisible_time_mills_for_recv: u64 = 10_000, live, max(INVISIBLE_MS_MAX, "12 hours"), floor(1);
 
     /// Longest invisible time, in ms, that a gRPC client may ask for.
     max_invisible_time_mills: u64 = INVISIBLE_MS_MAX, live, min(1), max(INVISIBLE_MS_MAX, "12 hours");
@@ -356,33 +356,11 @@ impl BrokerSettings {
         values::addresses(list).map(str::to_owned).collect()
     }
 
-    /// Fills in the defaults that differ with failover, and checks the keys that only count then.
-    pub(crate) fn prepare_failover(&mut self) -> Result<(), String> {
-        if !self.min_in_sync_is_set.0 {
-            self.config.min_in_sync_replicas = self.config.min_in_sync_replicas.max(2);
-        }
-        let interval = self.extra.broker_heartbeat_interval;
-        let extra = &self.extra;
-        let longest = extra.controller_heart_beat_timeout_mills.min(extra.ha_max_time_slave_not_catchup);
-        if self.controllers().is_empty() {
-            Err("failover needs controllers: list the NameServers that run with --peers in namesrvAddr".to_owned())
-        } else if !(10..=10_000).contains(&interval) || longest < 2 * interval {
-            Err("brokerHeartbeatInterval has to be 10 to 10000, and at most half of controllerHeartBeatTimeoutMills and \
-                 of haMaxTimeSlaveNotCatchup"
-                .to_owned())
-        } else if !self.config.ha_master_address.is_empty() {
-            Err("haMasterAddress cannot be used with failover, because the controllers name the master".to_owned())
-        } else if self.config.broker_id >= 1 << 32 {
-            Err("with failover, brokerId has to be below 4294967296".to_owned())
-        } else {
-            Ok(())
-        }
-    }
-
     /// GET_BROKER_CONFIG: all keys with their values, `key=value` a line. Secrets are hidden.
     pub fn to_properties(&self) -> String {
         let extra = keys::to_properties(&self.extra);
         let access = keys::to_properties(&self.access);
-        [self.config.to_properties(), extra, self.security.to_properties(), access].concat()
+        let config = BrokerConfig { broker_id: self.used_id(), ..self.config.clone() };
+        [config.to_properties(), extra, self.security.to_properties(), access].concat()
     }
 }

@@ -76,7 +76,7 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
         Hide::WhileAlive(call.client.holder)
     } else {
         let extra = &call.node().settings().extra;
-        let min = extra.min_invisible_time_mills_for_recv.max(1);
+        let min = extra.min_invisible_time_mills_for_recv;
         let max = extra.max_invisible_time_mills;
         Hide::For(invisible_ms(&request.invisible_duration, min, max)?)
     };

@@ -67,6 +67,8 @@ pub(crate) struct Facts {
     pub is_left_behind: bool,
     /// It has fetched segments that its disk had lost. They count once the store is opened again.
     pub has_fetched_segments: bool,
+    /// It has saved promised settings of its group that count once the store is opened again.
+    pub lacks_group_settings: bool,
     /// At a slave: it is still reading the log for timed messages.
     pub timer_lags: bool,
     /// At a slave: its settings promise less than its master's.
@@ -145,7 +147,7 @@ pub(crate) enum Command {
     },
 }
 
-/// Why the controllers refuse a broker's start.
+/// Why a member's start is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum StartRefusal {
     /// An operator has retired its replica group.

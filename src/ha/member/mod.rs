@@ -112,7 +112,7 @@ impl Member {
             awaits_save: None,
             leader: None,
             lost_before: start.lost_before(),
-            silence_ms_max: start.settings.extra.controller_heart_beat_timeout_mills * 3 / 4,
+            silence_ms_max: start.settings.extra.controller_heart_beat_timeout_mills.saturating_mul(3) / 4,
             looked_up: None,
             is_stopping: false,
             standing: start.standing,
@@ -336,6 +336,7 @@ impl Member {
                 self.resign("the master lacks records that were confirmed here", out);
             }
             State::Slave(_) if facts.has_fetched_segments => self.resign("it has fetched its lost segments", out),
+            State::Slave(_) if facts.lacks_group_settings => self.resign("it has taken its group's settings", out),
             _ => {}
         }
         if matches!(

@@ -259,9 +259,11 @@ fn time_passes() {
     let ends = |phases| (phases, Some(Reopening), "Resign Reopen");
     in_each_phase(Event::Tick(Facts::default()), &[REVIEWS_SET, REOPENS]);
     in_each_phase(Event::Tick(Facts { is_fenced: true, ..Facts::default() }), &[ends(REVIEWS_SET.0), REOPENS]);
-    for facts in
-        [Facts { is_left_behind: true, ..Facts::default() }, Facts { has_fetched_segments: true, ..Facts::default() }]
-    {
+    for facts in [
+        Facts { is_left_behind: true, ..Facts::default() },
+        Facts { has_fetched_segments: true, ..Facts::default() },
+        Facts { lacks_group_settings: true, ..Facts::default() },
+    ] {
         in_each_phase(Event::Tick(facts), &[ends(&[Slave]), REVIEWS_SET, REOPENS]);
     }
 }

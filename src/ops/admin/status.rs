@@ -130,6 +130,7 @@ impl Status<'_> {
                 "corrupt records that no other broker has: {corrupt}; consumers pass over them, see its log"
             ));
         }
+        health.warnings.extend(node.pending_settings().warning());
         health.warnings.extend(super::usage::warnings(node, self.tables));
         health.warnings.extend(node.env.checked_clock.iter().flat_map(|clock| clock_warnings(clock)));
         // No error, even once expired: replicas would stop being ready together, also for clients that do not verify.

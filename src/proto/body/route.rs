@@ -34,6 +34,9 @@ pub(crate) const ASKED_OUTSIDE: &str = "askedOutside";
 
 /// Ext field of the answer to 319, unknown to RocketMQ: an id that one running NameServer gives at all its addresses.
 pub(crate) const NAMESERVER_ID: &str = "nameServerId";
+/// A field of the responses to GET_NAMESRV_CONFIG and GET_BROKER_CONFIG: the values in effect of the keys whose saved value
+/// waits for a restart, `key=value` a line.
+pub(crate) const SETTINGS_IN_EFFECT: &str = "inEffect";
 
 /// Ends the write-only broker names that NameServers with `standbyRoutes` add.
 pub(crate) const STANDBY_SUFFIX: &str = "@standby";

@@ -155,6 +155,7 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
         lite: Lite::new(options.segment_size),
         segment_size: AtomicU64::new(options.segment_size),
         is_segment_size_open: AtomicBool::new(false),
+        record_size_max: AtomicU64::new(options.max_record_size()),
         options,
         queues,
         files,

@@ -1,6 +1,7 @@
 //! Validates the retention settings, and derives the policy in force.
 
 use super::used_percent;
+use crate::config::used;
 use crate::env::{Millis, Space};
 use crate::proto::controller::Fitness;
 
@@ -100,17 +101,19 @@ pub struct RetentionPolicy {
 impl RetentionPolicy {
     /// Applies the limits to `settings` and adds a warning for each setting that will not act as written.
     pub fn new(settings: &RetentionSettings, warnings: &mut Vec<RetentionWarning>) -> RetentionPolicy {
-        let mut limited = |key, given: u32, min: u32, max: u32| {
+        let mut limited = |key, given: u32, (min, max): (u64, u64)| {
+            let (min, max) = (min as u32, max as u32);
             let used = given.clamp(min, max);
             if used != given {
                 warnings.push(RetentionWarning::OutOfLimits { key, given, min, max, used });
             }
             used
         };
-        let max_used = limited("diskMaxUsedSpaceRatio", settings.disk_max_used_space_ratio, 10, 95);
-        let forcibly = limited("diskSpaceCleanForciblyRatio", settings.disk_space_clean_forcibly_ratio, 30, 85);
-        let warning = limited("diskSpaceWarningLevelRatio", settings.disk_space_warning_level_ratio, 35, 90);
-        let batch = limited("deleteFileBatchMax", settings.delete_file_batch_max, 1, 1000);
+        let mut ratio = |key: &'static str, given: u32| limited(key, given, used::bounds(key));
+        let max_used = ratio("diskMaxUsedSpaceRatio", settings.disk_max_used_space_ratio);
+        let forcibly = ratio("diskSpaceCleanForciblyRatio", settings.disk_space_clean_forcibly_ratio);
+        let warning = ratio("diskSpaceWarningLevelRatio", settings.disk_space_warning_level_ratio);
+        let batch = limited("deleteFileBatchMax", settings.delete_file_batch_max, (1, 1000));
         check_order(max_used, forcibly, warning, warnings);
         RetentionPolicy {
             delete_hours: parse_hours(&settings.delete_when, warnings),
@@ -206,9 +209,9 @@ fn check_order(max_used: u32, forcibly: u32, warning: u32, warnings: &mut Vec<Re
 fn parse_hours(text: &str, warnings: &mut Vec<RetentionWarning>) -> u32 {
     let mut hours = 0;
     for part in text.split(';').map(str::trim).filter(|part| !part.is_empty()) {
-        match part.parse::<u8>() {
-            Ok(hour) if hour < 24 => hours |= 1 << hour,
-            _ => warnings.push(RetentionWarning::NotAnHour { part: part.to_string() }),
+        match used::hour(part) {
+            Some(hour) => hours |= 1 << hour,
+            None => warnings.push(RetentionWarning::NotAnHour { part: part.to_string() }),
         }
     }
     if hours == 0 {

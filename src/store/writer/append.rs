@@ -151,7 +151,7 @@ impl LogWriter {
 
     /// The bytes a unit takes, or why it can never be stored.
     fn check(&self, group: &[AppendItem], bytes: &[u8]) -> Result<u64, StoreError> {
-        let options = &self.store.options;
+        let record_size_max = self.store.record_size_max();
         let mut size = 0;
         let mut end = group.first().map_or(0, |item| item.start);
         for item in group {
@@ -160,8 +160,8 @@ impl LogWriter {
             if item.len < OVERHEAD_V1 || total_size != Some(item.len as u32) || item.start != end {
                 return Err(StoreError::Malformed);
             }
-            if item.len as u64 > options.max_record_size() {
-                return Err(StoreError::TooLarge { bytes: item.len as u64, limit: options.max_record_size() });
+            if item.len as u64 > record_size_max {
+                return Err(StoreError::TooLarge { bytes: item.len as u64, limit: record_size_max });
             }
             if item.queue.is_deleted() {
                 let topic = Arc::clone(item.queue.topic());

@@ -194,7 +194,11 @@ impl LogWriter {
                 }
                 Ok(Parsed::Blank { size }) => len += size as usize,
                 Err(RecordError::Truncated { total_size, .. }) if at.0 + total_size as u64 > segment.end() => {
-                    let what = format!("it has {total_size} bytes and extends past the end of the segment");
+                    let what = format!(
+                        "it has {total_size} bytes and extends past the end of the segment; check that the master has \
+                         mappedFileSizeCommitLog={} too",
+                        segment.end() - segment.base()
+                    );
                     wrong = Some(ReplicateError::Damaged { at, what });
                     break;
                 }

@@ -1,6 +1,7 @@
 //! Settings files and the keys of Apache RocketMQ.
 
 mod files;
+mod in_effect;
 mod keys;
 mod places;
 mod protecting;

@@ -53,3 +53,46 @@ fn gp_6_a_member_that_promises_less_is_the_last_choice() {
     trio.done(&["broker", "promote", NAME, "--yes"]);
     assert_ne!(trio.group_when(|next| next.epoch != group.epoch).master, Some(*id));
 }
+
+#[test]
+fn st_3_no_member_saves_what_its_next_start_would_refuse() {
+    let trio = Trio::start(&[]);
+    for (setting, why) in [
+        ("brokerHeartbeatInterval=2000", "at most half of"),
+        ("enableFailover=false", "metaq broker manual"),
+        ("brokerClusterName=Other", "refuse another name"),
+    ] {
+        trio.until(&["cluster", "config", "set", NAME, "--slaves", setting], |it| it.code == Some(1) && it.says(why));
+    }
+}
+
+#[test]
+fn op_4_op_6_an_empty_member_takes_the_promises_of_its_group_but_not_another_segment_size() {
+    let mut trio = Trio::start(&[]);
+    let promises = ["cluster", "config", "set", NAME, "flushDiskType=SYNC_FLUSH", "messageDelayLevel=1s 1h"];
+    trio.until(&promises, |ran| ran.code == Some(0));
+    let wiped = (trio.master() + 1) % 3;
+    trio.stop(wiped);
+
+    // The controller keeps its files.
+    let wipe = |trio: &Trio| {
+        for entry in std::fs::read_dir(&trio.nodes[wiped].data).unwrap().map(Result::unwrap) {
+            match entry.file_name().to_str() {
+                Some("controller" | "namesrv") => {}
+                _ if entry.path().is_dir() => std::fs::remove_dir_all(entry.path()).unwrap(),
+                _ => std::fs::remove_file(entry.path()).unwrap(),
+            }
+        }
+    };
+    wipe(&trio);
+    let refused = trio.up(wiped, &["--peers", &trio.nameservers, "--set", "mappedFileSizeCommitLog=8388608"]).ended();
+    assert!(refused.code == Some(1) && refused.says("=8388608, but its master has 4194304"), "{refused:?}");
+
+    wipe(&trio);
+    trio.start_node(wiped);
+    trio.whole();
+    let show = ["cluster", "config", &trio.nodes[wiped].broker, "--json"];
+    let shown = trio.until(&show, |ran| ran.code == Some(0)).out;
+    assert!(shown.contains("SYNC_FLUSH\"") && shown.contains("1s 1h") && !shown.contains("inEffect"), "{shown}");
+    assert!(!shown.contains("ASYNC_FLUSH"), "{shown}");
+}

@@ -295,7 +295,7 @@ impl State {
     }
 
     fn save_every(&self) -> Duration {
-        Duration::from_millis(self.node.settings().config.flush_delay_offset_interval.max(100))
+        Duration::from_millis(self.node.settings().config.flush_delay_offset_interval)
     }
 
     fn now(&self) -> Now {

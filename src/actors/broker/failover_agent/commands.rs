@@ -38,7 +38,8 @@ impl Agent {
             Command::Follow { master, hello, unsure_epoch, forced_epoch } => {
                 replication.replica.stop().await;
                 tracing::info!(master = master.address, epoch = hello.epoch, "following the elected master");
-                replication.ha.set_followed(Followed { hello, unsure_epoch, forced_epoch });
+                let is_in_set = failover.standing().group.is_some_and(|group| group.set.contains(&hello.id));
+                replication.ha.set_followed(Followed { hello, unsure_epoch, forced_epoch, is_in_set });
                 following::start(replication, slave_sync, master, None);
             }
             Command::AwaitElection => {
@@ -82,7 +83,9 @@ impl Agent {
             Command::Reopen => failover.reopen.notify_one(),
             Command::SendHeartbeat(heartbeat) => failover.links.tell(*heartbeat, is_urgent),
             Command::StopHeartbeats => failover.links.stop(),
-            Command::Fail { kind, refusal } => failover.fail_as_refused(kind, &refusal),
+            Command::Fail { kind, refusal } => {
+                failover.fail_as_refused(kind, format!("the controllers refuse this broker: {refusal}"));
+            }
         }
         None
     }

@@ -28,7 +28,7 @@ use crate::actors::broker::registration::RegistrarHandle;
 use crate::actors::broker::slave_sync::SlaveSyncHandle;
 use crate::actors::broker::timed::TimerStatus;
 use crate::actors::failover::Failover;
-use crate::actors::ha::FollowState;
+use crate::actors::ha::{FollowState, SettingsCopy};
 use crate::actors::state::options::checked_retention_policy;
 use crate::actors::state::{lock, Log, Node, Replication, Tables};
 use crate::broker::role::MASTER_ID;
@@ -265,6 +265,7 @@ impl Parts {
             master_confirmed: ha.master_confirmed(),
             is_left_behind: ha.left_behind().is_some(),
             has_fetched_segments: ha.has_fetched(),
+            lacks_group_settings: ha.settings_copy() == SettingsCopy::AwaitsReopening,
             timer_lags: self.timer.scan_lags(node.now()),
             promises_less: self.failover.promises_less.load(Ordering::Relaxed),
         }

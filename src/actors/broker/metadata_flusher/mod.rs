@@ -6,6 +6,7 @@
 
 mod confirm;
 mod deletions;
+mod next_start;
 mod reconfigure;
 
 use std::pin::pin;
@@ -172,7 +173,7 @@ impl Actor for MetadataFlusher {
 /// The next save is asked for once the last one is over: a slow disk would gather them, and whoever waits for a change
 /// would wait for all of them.
 fn save_offsets_later(myself: &ActorRef<FlusherMessage>, node: &Node) {
-    let every = node.settings().config.flush_consumer_offset_interval.max(100);
+    let every = node.settings().config.flush_consumer_offset_interval;
     myself.send_after(Duration::from_millis(every), || FlusherMessage::SaveOffsets);
 }
 

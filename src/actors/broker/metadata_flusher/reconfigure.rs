@@ -1,10 +1,8 @@
 //! Changes the settings of a running broker: saves them, then hands the new values to the parts that hold a copy.
 
 use std::path::Path;
-use std::time::Duration;
 
-use futures::future::{select, Either};
-
+use super::next_start::{self, HOST_KEYS};
 use super::FlusherArguments;
 use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
 use crate::actors::overrides::Overrides;
@@ -14,13 +12,7 @@ use crate::actors::state::options::{
 };
 use crate::actors::state::{Node, Settings, SettingsError, Tables};
 use crate::broker::Effect;
-use crate::config::broker::{BrokerRole, SetError, Update, UpdateError};
-use crate::config::values;
-
-/// The hosts that a broker advertises.
-const HOST_KEYS: [&str; 2] = ["brokerIP1", "brokerIP2"];
-/// How long a request waits for the address of one. No table is saved meanwhile.
-const RESOLVE_LIMIT: Duration = Duration::from_secs(2);
+use crate::config::broker::{BrokerRole, Update};
 
 /// All changes of `text` or none. They are saved first, so that none is lost which was answered.
 pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Update, SettingsError> {
@@ -31,7 +23,7 @@ pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Updat
     // A slave may have taken its master's since the start.
     stored.config.mapped_file_size_commit_log = parts.log.store.segment_size();
     let mut update = stored.update(text)?;
-    check_hosts(node, &before, &update).await?;
+    let stored = next_start::settings(node, &stored, &mut update).await?;
     save(node, file, text, &update, stored.config.broker_role).await.map_err(SettingsError::NotSaved)?;
     node.set_stored_settings(stored);
     let after = node.settings();
@@ -61,23 +53,6 @@ pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Updat
 fn addresses(node: &Node) -> [String; 4] {
     let extra = &node.settings().extra;
     [node.route_address(), node.route_ha_address(), extra.service_address.clone(), extra.outside_address.clone()]
-}
-
-/// A start needs the IP addresses of the advertised hosts, so a new name has to resolve.
-async fn check_hosts(node: &Node, before: &Settings, update: &Update) -> Result<(), UpdateError> {
-    let known = ["", &before.stored.config.broker_ip1, &before.stored.config.broker_ip2];
-    for (key, host) in update.changes.iter().filter(|(key, _)| HOST_KEYS.contains(&key.as_str())) {
-        let host = host.trim();
-        if known.contains(&host) || values::ip(host).is_some() {
-            continue;
-        }
-        let found = select(Box::pin(node.env.resolve(host)), node.env.clock.sleep(RESOLVE_LIMIT)).await;
-        if !matches!(found, Either::Left((Ok(_), _))) {
-            let reason = "the broker cannot resolve this name; give an IP address".to_owned();
-            return Err(SetError::bad_value(key, host, reason).into());
-        }
-    }
-    Ok(())
 }
 
 /// `role` is the one for the next start.
@@ -115,6 +90,7 @@ fn hand_out(parts: &FlusherArguments, settings: &Settings) {
     tables.groups().set_rules(group_rules(config));
     maintenance.set_retention(retention_policy(settings));
     log.store.set_memory_window(memory_window(config, &node.env));
+    log.store.allow_bodies_of(config.max_message_size);
     log.writer.set_timing(&writer_options(config));
     replication.ha.quorum().set_limits(quorum_limits(config));
     replication.ha.set_transfer(ha_options(config));

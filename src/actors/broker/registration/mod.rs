@@ -227,7 +227,7 @@ impl Actor for Registrar {
         RegistrarArguments { node, tables, role }: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
         let settings = node.settings();
-        let period = Duration::from_millis(settings.config.register_name_server_period.clamp(10_000, 60_000));
+        let period = Duration::from_millis(settings.config.register_name_server_period);
         myself.send_interval(period, || RegistrarMessage::Tick);
         if node.failover.is_some() {
             spawn(refresh(Arc::downgrade(&node), myself.clone()));

@@ -262,7 +262,7 @@ impl State {
     }
 
     fn retention_every_ms(&self) -> i64 {
-        self.node.settings().config.clean_resource_interval.max(100) as i64
+        self.node.settings().config.clean_resource_interval as i64
     }
 
     fn is_trimming(&self) -> bool {
@@ -303,7 +303,7 @@ impl State {
     }
 
     fn sync_every_ms(&self) -> i64 {
-        self.node.settings().config.flush_delay_offset_interval.max(100) as i64
+        self.node.settings().config.flush_delay_offset_interval as i64
     }
 
     /// The last settling, with all that was delivered.

@@ -178,7 +178,8 @@ impl State {
         CheckRules {
             timeout_ms: config.transaction_time_out,
             checks_max: config.transaction_check_max,
-            age_max_ms: reserved_ms.saturating_sub(config.transaction_check_interval * ROUNDS_BEFORE_EXPIRY),
+            age_max_ms: reserved_ms
+                .saturating_sub(config.transaction_check_interval.saturating_mul(ROUNDS_BEFORE_EXPIRY)),
         }
     }
 

@@ -35,9 +35,6 @@ use crate::store::{AppendBatch, GroupId, StoreError, Stored, Trouble};
 
 use checks::Pass;
 
-/// The shortest time between two rounds of back-checks, whatever the settings say.
-const CHECK_INTERVAL_MIN_MS: u64 = 100;
-
 /// How often an elected slave with missing op records checks whether its promotion is over, so that it can write them.
 const ELECTED_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
@@ -311,7 +308,7 @@ impl State {
     }
 
     fn arm_check(&self, myself: &ActorRef<TransactionMessage>) {
-        let every = self.node.settings().config.transaction_check_interval.max(CHECK_INTERVAL_MIN_MS);
+        let every = self.node.settings().config.transaction_check_interval;
         myself.send_after(Duration::from_millis(every), || TransactionMessage::Check);
     }
 
@@ -319,7 +316,7 @@ impl State {
         let progress = self.ledger.as_mut().map(HalfLedger::progress);
         let dirty = self.progress.is_staged() || progress.is_some() && progress != self.saved;
         if dirty && !std::mem::replace(&mut self.save_armed, true) {
-            let every = self.node.settings().config.flush_consumer_offset_interval.max(100);
+            let every = self.node.settings().config.flush_consumer_offset_interval;
             myself.send_after(Duration::from_millis(every), || TransactionMessage::Save);
         }
     }

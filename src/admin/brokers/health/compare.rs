@@ -43,7 +43,7 @@ pub fn is_group_key(key: &str) -> bool {
 }
 
 /// The shared keys that differ, in words. A key that only one side has is one that the other's release lacks.
-pub fn settings([one, other]: [&Settings; 2], is_shared: fn(&str) -> bool) -> Option<Value> {
+pub fn settings([one, other]: [&Settings; 2], is_shared: impl Fn(&str) -> bool) -> Option<Value> {
     let differing = one.iter().filter_map(|(key, value)| {
         let theirs = other.get(key).filter(|theirs| *theirs != value && is_shared(key))?;
         Some(sentence!("{0} ({1}, {2})", key, Value::Command(value.clone()), Value::Command(theirs.clone())))

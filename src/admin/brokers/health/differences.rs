@@ -10,7 +10,7 @@ use futures::stream::{self, StreamExt};
 
 use super::compare::{self, Settings, Side, Table, INNER_CREDENTIALS};
 use super::findings::State;
-use super::{HealthCheck, PROBES_MAX};
+use super::{drift, HealthCheck, PROBES_MAX};
 use crate::admin::brokers::Broker;
 use crate::admin::text::{sentence, words, Sentence, Value};
 use crate::admin::topics::Kinds;
@@ -90,9 +90,8 @@ async fn of_slaves(cluster: &Cluster, master: &Known<'_>, slaves: &[&Known<'_>])
     };
     let mut rows = Vec::new();
     for slave in slaves {
-        if let Some(keys) = compare::settings([&master.settings, &slave.settings], compare::is_group_key) {
-            let set = words!("`metaq cluster config set {} --slaves KEY=VALUE`", name);
-            let step = sentence!("run {0}, or edit their settings files", Value::command(&set));
+        let set = words!("`metaq cluster config set {} --slaves KEY=VALUE`", name);
+        for (keys, step) in drift::find([&master.settings, &slave.settings], compare::is_group_key, &set) {
             rows.push(row(slave, sentence!("settings differ between the master and this slave: {0}; {1}", keys, step)));
         }
     }
@@ -130,10 +129,10 @@ async fn of_masters(cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>])
     };
     let mut rows = Vec::new();
     for other in others {
-        let keys = compare::settings([&first.settings, &other.settings], promises::is_promised);
-        let set = Value::command("`metaq cluster config set all --slaves KEY=VALUE`");
-        let step = sentence!("run {0}, or edit their settings files", set);
-        rows.extend(keys.map(|keys| row(other, sentence!("settings"), keys, step)));
+        let set = "`metaq cluster config set all --slaves KEY=VALUE`";
+        for (keys, step) in drift::find([&first.settings, &other.settings], promises::is_promised, set) {
+            rows.push(row(other, sentence!("settings"), keys, step));
+        }
     }
     for (subject, plural, noun, repair) in [
         (

@@ -4,12 +4,12 @@ use futures::future::join_all;
 
 use super::compare::{self, Settings};
 use super::findings::State;
-use super::HealthCheck;
-use crate::admin::text::{sentence, Value};
+use super::{drift, HealthCheck};
+use crate::admin::text::sentence;
 use crate::admin::Cluster;
 use crate::config::properties;
 
-/// One warning for each NameServer that differs from the first.
+/// Warns of each NameServer that differs from the first.
 pub async fn find(cluster: &Cluster, responding: &[&str]) -> Vec<HealthCheck> {
     if responding.len() < 2 {
         return Vec::new();
@@ -17,14 +17,16 @@ pub async fn find(cluster: &Cluster, responding: &[&str]) -> Vec<HealthCheck> {
     let answers = join_all(responding.iter().map(|address| settings_at(cluster, address))).await;
     let mut known = responding.iter().zip(answers).filter_map(|(address, settings)| Some((*address, settings?)));
     let Some((first, of_first)) = known.next() else { return Vec::new() };
-    let row = |(other, of_other): (&str, Settings)| {
-        let keys = compare::settings([&of_first, &of_other], is_shared)?;
-        let set = Value::command("`metaq cluster config set nameserver KEY=VALUE`");
-        let step = sentence!("run {0}, or edit their settings files", set);
-        let what = sentence!("settings differ between the NameServers {0} and {1}: {2}; {3}", first, other, keys, step);
-        Some(HealthCheck::new("cluster", None, "-", (State::Warning, what)))
-    };
-    known.filter_map(row).collect()
+    let mut rows = Vec::new();
+    for (other, of_other) in known {
+        let set = "`metaq cluster config set nameserver KEY=VALUE`";
+        for (keys, step) in drift::find([&of_first, &of_other], is_shared, set) {
+            let what =
+                sentence!("settings differ between the NameServers {0} and {1}: {2}; {3}", first, other, keys, step);
+            rows.push(HealthCheck::new("cluster", None, "-", (State::Warning, what)));
+        }
+    }
+    rows
 }
 
 /// `None` also for Apache's NameServer, which has other keys and defaults.

@@ -202,7 +202,7 @@ fn settings_differ_unless_they_are_each_members_own() {
     slave.remove("traceOn");
     assert_eq!(compare::settings([&master, &slave], compare::is_group_key), None);
     let slave = settings("fileReservedTime=48\nslaveReadEnable=true");
-    let found = |is_shared| compare::settings([&master, &slave], is_shared).unwrap().to_string();
+    let found = |is_shared: fn(&str) -> bool| compare::settings([&master, &slave], is_shared).unwrap().to_string();
     assert_eq!(found(compare::is_group_key), "fileReservedTime (`72`, `48`), slaveReadEnable (`false`, `true`)");
     assert_eq!(found(crate::config::promises::is_promised), "fileReservedTime (`72`, `48`)");
 }

@@ -38,6 +38,7 @@ record! {
     address: String, "ADDRESS";
     key: String, "KEY";
     old: Option<String>, "OLD";
+    /// As the server uses it.
     new: String, "NEW";
     /// `now`, `restart`, `none` for an ignored key, or `unknown` at Apache's servers.
     effect: &'static str, "EFFECT";
@@ -115,12 +116,17 @@ async fn change(cluster: &Cluster, server: Server, changes: &Settings) -> Result
         );
     }
 
+    let replaced = |key: &str| error_texts::replaced_setting(&remark, key);
+    for (warning, _) in changes.keys().filter_map(|key| replaced(key)) {
+        note!(cluster, "warning: {} at {}: {warning}", target.name, target.address);
+    }
+
     let rows = changes.iter().zip(effects).map(|((key, value), effect)| ChangedSetting {
         server: target.name.clone(),
         address: target.address.clone(),
         key: key.clone(),
         old: before.get(key).cloned(),
-        new: keys::hidden(key, value).to_owned(),
+        new: replaced(key).map_or(keys::hidden(key, value), |(_, used)| used).to_owned(),
         effect,
     });
     Ok(rows.collect())

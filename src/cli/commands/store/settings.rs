@@ -17,7 +17,7 @@ impl StoreSettings {
     /// Reads the file, if one is given.
     pub(super) fn read(disk: &dyn Disk, path: Option<&Path>) -> Result<StoreSettings> {
         let Some(path) = path else { return Ok(StoreSettings::default()) };
-        let text = SettingsFile::read(disk, path);
+        let text = SettingsFile::read_given(disk, path);
         let text = text.with_context(|| format!("settings file {} cannot be read", path.display()))?;
         Ok(StoreSettings(properties::parse(&text).into_iter().collect()))
     }

@@ -1,5 +1,6 @@
 //! Builds a server's settings from its files, its flags and the environment.
 
+mod conflicts;
 mod given;
 mod places;
 
@@ -104,7 +105,7 @@ pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
     }
     default_tls_file(&mut layers);
     default_acl_file(&mut layers, args.config.as_deref());
-    layers.apply(|key, value| settings.set(key, value))?;
+    conflicts::apply(layers, &mut settings)?;
     settings.check_role().map_err(UsageError)?;
     settings.fit_budgets(real::env().disk.memory(), 1);
     Ok(settings)
@@ -133,7 +134,7 @@ pub fn member(defaults: BrokerConfig, data: &Path, sets: &[String], has_peers: b
     layers.extend(sets);
     layers.retain(|key| !is_only_nameservers(key));
     default_acl_file(&mut layers, None);
-    layers.apply(|key, value| settings.set(key, value))?;
+    conflicts::apply(layers, &mut settings)?;
     Ok(settings)
 }
 

@@ -8,6 +8,7 @@ use crate::access::shown;
 use crate::actors::state::SettingsError;
 use crate::broker::{attributes, BrokerError, Effect};
 use crate::config::broker::{UpdateError, MOVED_TO};
+use crate::config::used;
 use crate::frontend::remoting::responses::refusal;
 use crate::frontend::Backend;
 use crate::ops::admin::{changes, closing};
@@ -192,12 +193,13 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
         return Err(Refused(Response::error(response::SERVICE_NOT_AVAILABLE, BrokerError::NotAMaster.to_string())));
     }
     let old_address = node.route_address();
-    match tables.flusher.update_settings(text).await? {
+    match tables.flusher.update_settings(text.clone()).await? {
         Ok(update) => {
             tracing::info!(now = ?update.now, at_next_start = ?update.at_next_start, "settings were changed by request");
             changes::share_settings(node, &call.backend.replication, &update).await?;
             let address = node.route_address();
             let mut remarks = vec![update.to_string()];
+            remarks.extend(used::remarks(&text, &update.changes));
             closing::await_sends(node, &call.backend.log, &update).await?;
             if address != old_address || update.now.iter().any(|key| key == "outsideAddress") {
                 // A NameServer that misses it is told again.

@@ -20,6 +20,7 @@ use self::fetch::{Fetch, Fetched, Refusal};
 use super::history::MasterConnection;
 use super::{users, MetadataSyncArguments, RELEASE_POLL_INTERVAL};
 use crate::actors::failover::{Failover, Standing};
+use crate::actors::ha::SettingsCopy;
 use crate::actors::security::Upstream;
 use crate::actors::state::lock;
 use crate::broker::log_progress::{HeldProgress, LogProgress};
@@ -43,6 +44,8 @@ const RETRY_ANEW: Duration = Duration::from_millis(500);
 pub(super) struct Mirror {
     parts: MetadataSyncArguments,
     failover: Failover,
+    /// The log was empty when this run began.
+    began_empty: bool,
     /// A task copies while this is what it was at the task's start.
     round: Changes,
     /// Locked while tables are taken over.
@@ -78,7 +81,14 @@ struct Session {
 
 impl Mirror {
     pub(super) fn new(parts: MetadataSyncArguments, failover: Failover) -> Arc<Mirror> {
-        Arc::new(Mirror { parts, failover, round: Changes::default(), held: futures::lock::Mutex::default() })
+        let began_empty = parts.log.store.end().0 == 0;
+        Arc::new(Mirror {
+            parts,
+            failover,
+            began_empty,
+            round: Changes::default(),
+            held: futures::lock::Mutex::default(),
+        })
     }
 
     /// Copies from each master that the standing names, until [`Mirror::stop`].
@@ -238,6 +248,13 @@ impl Mirror {
         // Only the master knows which messages still wait for their time, and which retention is in force.
         log.store.pin(Some(PhysicalOffset(news.log_min)));
         settings::follow(node, tables, &self.failover, &news).await?;
+        let ha = &self.parts.replication.ha;
+        if ha.settings_copy() != SettingsCopy::InEffect {
+            if self.began_empty {
+                settings::check_segment_size(&log.store, &self.failover, &news)?;
+            }
+            settings::finish_first_copy(node, ha)?;
+        }
         if let Some(users) = users {
             users::replace(node, users).await?;
         }

@@ -3,14 +3,17 @@
 
 use std::sync::atomic::Ordering;
 
-use anyhow::Result;
+use anyhow::{bail, Result};
 
 use crate::actors::failover::Failover;
+use crate::actors::ha::{HaState, SettingsCopy};
 use crate::actors::state::{Node, SettingsError, Tables};
 use crate::broker::table_copy::News;
 use crate::config::{promises, properties, retirement};
 use crate::env::Canary;
+use crate::ha::member::messages::StartRefusal;
 use crate::proto::body::permission::WRITE;
+use crate::store::Store;
 
 /// When this returns `Ok`, they are saved.
 pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, news: &News) -> Result<()> {
@@ -36,12 +39,42 @@ pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, ne
     Ok(())
 }
 
+/// Fails the broker if a setting has given its new store other segments than the master's. It could not copy the log.
+pub(super) fn check_segment_size(store: &Store, failover: &Failover, news: &News) -> Result<()> {
+    let own = store.segment_size();
+    let Some(of_master) = news.segment_size else { return Ok(()) };
+    if of_master == own || store.may_change_segment_size() {
+        return Ok(());
+    }
+    let reason = format!(
+        "this member has mappedFileSizeCommitLog={own}, but its master has {of_master}: set that size, and start it on \
+         an empty folder"
+    );
+    failover.fail_as_refused(StartRefusal::WrongSetup, reason.clone());
+    bail!("{reason}")
+}
+
+/// After the first [`follow`] of a run. A member that was down or wiped may have got values that need a restart. Then it
+/// acknowledges no copy, and so cannot join the in-sync set, until it has opened its store again.
+pub(super) fn finish_first_copy(node: &Node, ha: &HaState) -> Result<()> {
+    let settings = node.settings();
+    if settings.promises != settings.stored_promises {
+        ha.set_settings_copy(SettingsCopy::AwaitsReopening);
+        bail!("this member first opens its store again, with the settings of its replica group");
+    }
+    ha.set_settings_copy(SettingsCopy::InEffect);
+    Ok(())
+}
+
 /// Changes a setting as a request does.
 async fn take(tables: &Tables, key: &str, value: &str) -> Result<()> {
     let mut text = String::new();
     properties::write(&mut text, key, value);
     match tables.flusher.update_settings(text).await? {
-        Ok(_) => tracing::info!(key, value, "copied a setting from the master"),
+        Ok(update) => {
+            let needs_restart = !update.at_next_start.is_empty();
+            tracing::info!(key, value, needs_restart, "copied a setting from the master");
+        }
         // `configBlackList` pins this member's value, or its other settings rule this one out. `metaq cluster health`
         // shows the difference.
         Err(SettingsError::Refused(_)) => {}

@@ -86,6 +86,7 @@ pub(crate) async fn news(
                 retirement: Some(settings.extra.unfinished_retirement.clone()),
                 group_settings: Some(failover.group_settings.values()),
                 promises: settings.promises.clone(),
+                segment_size: Some(log.store.segment_size()),
                 subscriptions,
             });
         }

@@ -1,0 +1,91 @@
+//! Refuses a change of settings with which the broker would not start again.
+
+use std::time::Duration;
+
+use futures::future::{select, Either};
+
+use crate::actors::state::Node;
+use crate::config::broker::{BrokerSettings, Conflict, SetError, Update, UpdateError};
+use crate::config::{used, values};
+
+/// The hosts that a broker advertises.
+pub(super) const HOST_KEYS: [&str; 2] = ["brokerIP1", "brokerIP2"];
+/// How long a request waits for the address of one. No table is saved meanwhile.
+const RESOLVE_LIMIT: Duration = Duration::from_secs(2);
+
+/// The settings that the next start would make of `changed`. The changes in `update` get the values that it would use.
+pub(super) async fn settings(
+    node: &Node,
+    changed: &BrokerSettings,
+    update: &mut Update,
+) -> Result<BrokerSettings, UpdateError> {
+    let mut next = changed.in_effect().map_err(|conflict| refusal(update, conflict))?.settings;
+    for (key, value) in &update.changes {
+        let checked = check_membership(node, &next, key).and_then(|()| check_port(&next, key));
+        checked.map_err(|reason| SetError::bad_value(key, value, reason))?;
+    }
+    check_hosts(node, update).await?;
+    if node.failover.is_none() {
+        // This key is live, and failover's default for it has to wait for the start that turns failover on.
+        next.config.min_in_sync_replicas = changed.config.min_in_sync_replicas;
+    }
+    used::replace_changes(&mut update.changes);
+    Ok(next)
+}
+
+/// Blames a change that the conflict names, or else the first.
+fn refusal(update: &Update, Conflict { keys, reason }: Conflict) -> SetError {
+    let named = update.changes.iter().find(|(key, _)| keys.contains(&key.as_str()));
+    let (key, value) = named.or(update.changes.first()).cloned().unwrap_or_default();
+    SetError::bad_value(&key, &value, reason)
+}
+
+/// What the store and the controllers demand of a member. The error is the reason.
+fn check_membership(node: &Node, next: &BrokerSettings, key: &str) -> Result<(), String> {
+    let running = node.settings();
+    let cluster = &running.config.broker_cluster_name;
+    match key {
+        _ if node.member().is_none() => Ok(()),
+        "enableFailover" if !next.extra.enable_failover => {
+            Err("the store of a member opens only with failover; leave that mode with `metaq broker manual`".to_owned())
+        }
+        "brokerClusterName" if next.config.broker_cluster_name != *cluster => {
+            Err(format!("the controllers have this replica group in the cluster {cluster}, and refuse another name"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// A broker cannot listen twice on one port. The error is the reason.
+fn check_port(BrokerSettings { config, extra, .. }: &BrokerSettings, key: &str) -> Result<(), String> {
+    let ports = [
+        ("listenPort", config.listen_port),
+        ("haListenPort", config.ha_listen_port),
+        ("grpcServerPort", extra.grpc_server_port),
+        ("metricsPromExporterPort", if extra.exports_metrics() { extra.metrics_prom_exporter_port } else { 0 }),
+    ];
+    let key = if key == "metricsExporterType" { "metricsPromExporterPort" } else { key };
+    let Some((_, port)) = ports.iter().find(|(own, port)| *own == key && *port != 0) else { return Ok(()) };
+    match ports.iter().find(|(other, of_other)| *other != key && of_other == port) {
+        Some((other, _)) => Err(format!("{key} and {other} are both {port}; they have to differ")),
+        None => Ok(()),
+    }
+}
+
+/// A start needs the IP addresses of the advertised hosts, so a new name has to resolve.
+async fn check_hosts(node: &Node, update: &Update) -> Result<(), UpdateError> {
+    let before = node.settings();
+    let known = ["", &before.stored.config.broker_ip1, &before.stored.config.broker_ip2];
+    for (key, host) in update.changes.iter().filter(|(key, _)| HOST_KEYS.contains(&key.as_str())) {
+        let host = host.trim();
+        if known.contains(&host) || values::ip(host).is_some() {
+            continue;
+        }
+        let found = select(Box::pin(node.env.resolve(host)), node.env.clock.sleep(RESOLVE_LIMIT)).await;
+        if !matches!(found, Either::Left((Ok(_), _))) {
+            let reason = "the broker cannot resolve this name; give an IP address".to_owned();
+            return Err(SetError::bad_value(key, host, reason).into());
+        }
+    }
+    Ok(())
+}

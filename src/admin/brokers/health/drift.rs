@@ -1,0 +1,60 @@
+//! Groups the settings in which two servers differ by the step that makes them equal.
+
+use super::compare::{self, Settings};
+use crate::admin::text::{sentence, Sentence, Value};
+use crate::config::broker::{BrokerConfig, SEGMENT_SIZE_KEY};
+use crate::config::controller::ControllerConfig;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Remedy {
+    Request,
+    /// No request may change the key.
+    Restart,
+    /// The store's files have the value.
+    NewStore,
+}
+
+/// The shared keys that differ, in words, each list with its step. `set` is the command that changes both servers.
+pub fn find(both: [&Settings; 2], is_shared: fn(&str) -> bool, set: &str) -> Vec<(Value, Sentence)> {
+    let listed = Vec::from_iter(both.iter().filter_map(|settings| settings.get("configBlackList")).cloned());
+    let broker = BrokerConfig { config_black_list: listed.join(";"), ..BrokerConfig::default() };
+    let is_nameserver = both[0].contains_key("maxRouteEntries");
+    let remedy = |key: &str| match key {
+        SEGMENT_SIZE_KEY | "mappedFileSizeConsumeQueue" => Remedy::NewStore,
+        _ if broker.is_protected(key) || (is_nameserver && ControllerConfig::has(key)) => Remedy::Restart,
+        _ => Remedy::Request,
+    };
+    let steps = [
+        (Remedy::Request, sentence!("run {0}, or edit their settings files", Value::command(set))),
+        (Remedy::Restart, sentence!("no request can change that: start both with the same value")),
+        (
+            Remedy::NewStore,
+            sentence!("a store keeps its file sizes: start this slave on an empty folder, with the master's value"),
+        ),
+    ];
+    let differing = |wanted: Remedy| compare::settings(both, |key| is_shared(key) && remedy(key) == wanted);
+    steps.into_iter().filter_map(|(wanted, step)| Some((differing(wanted)?, step))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sh_10_the_advice_works_for_the_key() {
+        for (key, advice) in [
+            ("fileReservedTime", "run "),
+            ("tieredStoreUrl", "no request can change that"),
+            ("traceOn", "no request can change that"),
+            ("mappedFileSizeCommitLog", "a store keeps its file sizes"),
+        ] {
+            let [one, other] = ["1", "2"].map(|value| {
+                let pairs = [(key, value), ("configBlackList", "traceOn")];
+                Settings::from(pairs.map(|(key, value)| (key.to_owned(), value.to_owned())))
+            });
+            let found = find([&one, &other], compare::is_group_key, "`set`");
+            let [(keys, step)] = &found[..] else { panic!("{key}: {found:?}") };
+            assert!(keys.to_string().starts_with(key) && step.to_string().starts_with(advice), "{key}: {found:?}");
+        }
+    }
+}

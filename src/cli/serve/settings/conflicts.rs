@@ -1,0 +1,33 @@
+//! Traces values that do not go together back to the files that hold them.
+
+use anyhow::{bail, Result};
+
+use crate::cli::support::layers::Layers;
+use crate::config::broker::{BrokerSettings, Conflict};
+
+/// Gives `settings` the values of `layers`. Earlier releases saved some values with which no broker starts, and their
+/// folders must open: such a value is skipped with a warning.
+pub(super) fn apply(mut layers: Layers, settings: &mut BrokerSettings) -> Result<()> {
+    let mut located = None;
+    while let Some(Conflict { keys, reason }) = conflict_of(&layers, settings) {
+        if !layers.ignore_saved(keys, &reason) {
+            located = layers.located_in_file(keys, &reason);
+            break;
+        }
+    }
+    layers.apply(|key, value| settings.set(key, value))?;
+    // A conflict among flags is left to the start.
+    if let Some(located) = located {
+        bail!("{located}");
+    }
+    Ok(())
+}
+
+fn conflict_of(layers: &Layers, defaults: &BrokerSettings) -> Option<Conflict> {
+    let mut settings = defaults.clone();
+    for (key, value) in layers.pairs() {
+        // `Layers::apply` reports these errors.
+        let _ = settings.set(key, value);
+    }
+    settings.check_failover().err()
+}

@@ -1,0 +1,102 @@
+//! The settings in effect. A start, `-p` and a request all get them here, so they refuse and replace the same values.
+
+use super::{BrokerRole, BrokerSettings};
+use crate::config::used;
+
+/// Settings as a broker uses them.
+pub(crate) struct InEffect {
+    pub settings: BrokerSettings,
+    /// Each names a value that does not act as it is written.
+    pub warnings: Vec<String>,
+}
+
+/// Why no broker starts with some settings.
+#[derive(Debug, thiserror::Error)]
+#[error("{reason}")]
+pub(crate) struct Conflict {
+    /// The keys of which one has to change, the likeliest first. Empty if a broker must not do without the given values.
+    pub keys: &'static [&'static str],
+    pub reason: String,
+}
+
+impl From<String> for Conflict {
+    fn from(reason: String) -> Conflict {
+        Conflict { keys: &[], reason }
+    }
+}
+
+impl BrokerSettings {
+    /// Checks every rule of a start that needs neither disk nor network, and gives each key the value that is used.
+    pub(crate) fn in_effect(&self) -> Result<InEffect, Conflict> {
+        self.check()?;
+        self.check_role()?;
+        self.check_failover()?;
+        self.check_members()?;
+
+        let mut settings = self.clone();
+        let mut warnings = Vec::new();
+        let config = &mut settings.config;
+        used::replace(config, &mut warnings);
+        used::replace(&mut settings.extra, &mut warnings);
+        if self.extra.enable_failover && !self.min_in_sync_is_set.0 {
+            config.min_in_sync_replicas = config.min_in_sync_replicas.max(2);
+        }
+        if config.broker_role == BrokerRole::SyncMaster && config.in_sync_replicas == 1 && !self.extra.enable_failover {
+            warnings.push("inSyncReplicas=1: this SYNC_MASTER does not wait for slaves".to_owned());
+        }
+        if self.used_id() != config.broker_id {
+            warnings.push(format!("brokerId is {}, but this is a master: 0 is used", config.broker_id));
+        }
+        Ok(InEffect { settings, warnings })
+    }
+
+    /// A master's id is 0. The key keeps its value, because `mqadmin` sets id and role in two requests.
+    pub(crate) fn used_id(&self) -> u64 {
+        if self.extra.enable_failover || self.config.broker_role == BrokerRole::Slave {
+            self.config.broker_id
+        } else {
+            0
+        }
+    }
+
+    /// The rules for values that count only with failover.
+    pub(crate) fn check_failover(&self) -> Result<(), Conflict> {
+        let BrokerSettings { config, extra, .. } = self;
+        let interval = extra.broker_heartbeat_interval;
+        let longest = extra.controller_heart_beat_timeout_mills.min(extra.ha_max_time_slave_not_catchup);
+        let refuse = |keys: &'static [&'static str], reason: &str| Err(Conflict { keys, reason: reason.to_owned() });
+        if !extra.enable_failover {
+            Ok(())
+        } else if !(10..=10_000).contains(&interval) || longest < 2 * interval {
+            refuse(
+                &["brokerHeartbeatInterval", "controllerHeartBeatTimeoutMills", "haMaxTimeSlaveNotCatchup"],
+                "brokerHeartbeatInterval has to be 10 to 10000, and at most half of controllerHeartBeatTimeoutMills and \
+                 of haMaxTimeSlaveNotCatchup",
+            )
+        } else if !config.ha_master_address.is_empty() {
+            refuse(
+                &["haMasterAddress"],
+                "haMasterAddress cannot be used with failover, because the controllers name the master",
+            )
+        } else if config.broker_id >= 1 << 32 {
+            refuse(&["brokerId"], "with failover, brokerId has to be below 4294967296")
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Whether it can reach its controllers, and be trusted by the other members.
+    fn check_members(&self) -> Result<(), String> {
+        if self.extra.enable_failover && self.controllers().is_empty() {
+            let reason = "failover needs controllers: list the NameServers that run with --peers in namesrvAddr";
+            return Err(reason.to_owned());
+        }
+        self.access.check()?;
+        let may_be_slave = self.extra.enable_failover || self.config.broker_role == BrokerRole::Slave;
+        if may_be_slave && self.access.authentication_enabled && !self.security.has_inner_credentials() {
+            let keys = "innerClientAuthenticationCredentials or innerCredentialsFile";
+            return Err(format!("with authenticationEnabled, a slave needs {keys}"));
+        }
+        Ok(())
+    }
+}

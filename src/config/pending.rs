@@ -1,0 +1,46 @@
+//! Saved values that wait for a restart.
+
+use serde::Serialize;
+
+use super::{keys, properties};
+
+/// The keys whose saved value is not in effect. Its values are for display: short, and without secrets.
+#[derive(Default)]
+pub(crate) struct Pending(Vec<Entry>);
+
+struct Entry {
+    key: String,
+    in_effect: String,
+    saved: String,
+}
+
+impl Pending {
+    /// Of the keys that differ, those that `wait`.
+    pub(crate) fn between<S: PartialEq + Serialize>(running: &S, saved: &S, wait: impl Fn(&str) -> bool) -> Pending {
+        let mut pending = Pending::default();
+        if running == saved {
+            return pending;
+        }
+        for ((key, in_effect), (_, saved)) in keys::list(running).into_iter().zip(keys::list(saved)) {
+            if in_effect != saved && wait(&key) {
+                let [in_effect, saved] = [in_effect, saved].map(|value| keys::shown(keys::hidden(&key, &value)));
+                pending.0.push(Entry { key, in_effect, saved });
+            }
+        }
+        pending
+    }
+
+    /// For `metaq cluster health`.
+    pub(crate) fn warning(&self) -> Option<String> {
+        let named = |Entry { key, in_effect, saved }: &Entry| format!("`{key}={saved}` (`{in_effect}` is in effect)");
+        let all: Vec<String> = self.0.iter().map(named).collect();
+        (!all.is_empty()).then(|| format!("saved settings wait for a restart: {}", all.join(", ")))
+    }
+
+    /// The values in effect, `key=value` a line; `None` if nothing waits.
+    pub(crate) fn in_effect(&self) -> Option<String> {
+        let mut text = String::new();
+        self.0.iter().for_each(|entry| properties::write(&mut text, &entry.key, &entry.in_effect));
+        (!text.is_empty()).then_some(text)
+    }
+}

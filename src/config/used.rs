@@ -1,0 +1,116 @@
+//! Values that are accepted, but used as another one: a number beyond its key's `clamp`, or a `deleteWhen` with a part
+//! that is no hour. They are replaced when settings take effect, so what a server shows is what it uses.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::de::DeserializeOwned;
+use serde::Serialize;
+
+use super::{keys, properties, rows};
+
+/// The value that is used in place of a given one. Its text is the warning.
+pub(super) struct Replacement {
+    pub used: String,
+    /// A clause that begins with the key.
+    cause: String,
+}
+
+impl fmt::Display for Replacement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {} is used", self.cause, self.used)
+    }
+}
+
+/// `None` if the value is used as it is.
+pub(super) fn replacement(key: &str, value: &str) -> Option<Replacement> {
+    if key == "deleteWhen" {
+        return of_hours(value);
+    }
+    let given = value.trim().parse::<u64>().ok()?;
+    let (min, max) = bounds(key);
+    let used = given.clamp(min, max);
+    if used == given {
+        return None;
+    }
+    let place = match (min, max) {
+        (0, _) => format!("above {max}"),
+        (_, u64::MAX) => format!("below {min}"),
+        _ => format!("outside of {min} to {max}"),
+    };
+    Some(Replacement { used: used.to_string(), cause: format!("{key} is {given}, which is {place}") })
+}
+
+fn of_hours(value: &str) -> Option<Replacement> {
+    let parts = value.split(';').map(str::trim).filter(|part| !part.is_empty());
+    let (hours, others): (Vec<&str>, Vec<&str>) = parts.partition(|part| hour(part).is_some());
+    if hours.is_empty() {
+        return Some(Replacement { used: "04".to_owned(), cause: "deleteWhen names no hour from 00 to 23".to_owned() });
+    }
+    let cause = "deleteWhen has a part that is no hour from 00 to 23".to_owned();
+    (!others.is_empty()).then(|| Replacement { used: hours.join(";"), cause })
+}
+
+/// The hour that a part of `deleteWhen` names.
+pub(crate) fn hour(part: &str) -> Option<u8> {
+    part.parse().ok().filter(|hour| *hour < 24)
+}
+
+/// The smallest and the largest number that is used for a key.
+pub(crate) fn bounds(key: &str) -> (u64, u64) {
+    rows::of(key).used
+}
+
+/// Gives a table of settings the values that are used, with a warning for each that changes.
+pub(crate) fn replace<S: Serialize + DeserializeOwned>(table: &mut S, warnings: &mut Vec<String>) {
+    for (key, value) in keys::list(&*table) {
+        let Some(replacement) = replacement(&key, &value) else { continue };
+        // A key's bounds fit its type.
+        if let Ok(changed) = keys::with(&*table, &key, &replacement.used) {
+            *table = changed;
+            warnings.push(replacement.to_string());
+        }
+    }
+}
+
+/// Gives the changes of a request the values that are used, so that those are saved.
+pub(crate) fn replace_changes(changes: &mut [(String, String)]) {
+    for (key, value) in changes {
+        if let Some(replacement) = replacement(key, value) {
+            *value = replacement.used;
+        }
+    }
+}
+
+/// For the response to the request `text`: a warning for each of its `changes` that has got another value.
+pub(crate) fn remarks(text: &str, changes: &[(String, String)]) -> Vec<String> {
+    let asked = BTreeMap::from_iter(properties::parse(text));
+    changes.iter().filter_map(|(key, _)| replacement(key, asked.get(key)?)).map(|it| it.to_string()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::error_texts::replaced_setting;
+
+    #[test]
+    fn a_response_names_each_value_that_is_used_instead() {
+        for (key, given, used) in [
+            ("diskSpaceCleanForciblyRatio", "95", Some("85")),
+            ("diskSpaceCleanForciblyRatio", "85", None),
+            ("cleanResourceInterval", "0", Some("100")),
+            ("accessMessageInMemoryMaxRatio", "101", Some("100")),
+            ("maxMessageSize", "16777216", Some("16711680")),
+            ("scanNotActiveBrokerInterval", "99", Some("100")),
+            ("deleteWhen", "04; 24; 5", Some("04;5")),
+            ("deleteWhen", "", Some("04")),
+            ("deleteWhen", "04; 5", None),
+        ] {
+            let mut changes = [(key.to_owned(), given.to_owned())];
+            replace_changes(&mut changes);
+            assert_eq!(changes[0].1, used.unwrap_or(given));
+            let remark = remarks(&format!("{key}={given}"), &changes).join("; ");
+            assert_eq!(replaced_setting(&remark, key).map(|(_, used)| used), used, "{remark}");
+        }
+    }
+}
