@@ -16,7 +16,7 @@ pub struct Interruptions {
     pub points: Points,
 }
 
-/// What happens when a command has sent the request of a point.
+/// What happens when a command has sent the request of a point, or just before its first one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Mishap {
@@ -26,6 +26,8 @@ pub enum Mishap {
     LostResponse,
     /// The host that gets the request is killed.
     LostHost,
+    /// The host of a master is killed just before the command begins. Its points are the replica groups.
+    LostMaster,
     /// The command stands still, and a producer with an old route sends to the case's [`Case::removes`].
     StaleSend,
 }

@@ -1,4 +1,5 @@
-//! Makes a change at the master of one replica group, and repeats it while its outcome is unknown.
+//! Makes a change at the master of one replica group, and repeats it while its outcome is unknown. A read that no slave
+//! may serve is repeated during an election.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -6,6 +7,7 @@ use std::time::Duration;
 use anyhow::Result;
 use futures::future::{select, Either};
 
+use super::each_broker::only_master;
 use super::failure::{is_passing, story};
 use super::persist::FAILING_LIMIT;
 use super::{note, Cluster, Failure};
@@ -73,6 +75,36 @@ impl Cluster {
                     break;
                 }
             }
+        }
+    }
+
+    /// Runs `read` with the group's master and its address, and again during an election. No slave answers in its place.
+    pub async fn read_master<T>(
+        &self,
+        broker: &BrokerData,
+        mut read: impl AsyncFnMut(&BrokerData, &str) -> Result<T>,
+    ) -> Result<T> {
+        let name = &broker.broker_name;
+        let mut election = self.admin.election_wait(name);
+        let mut routed = only_master(broker);
+        loop {
+            let outcome = match routed.broker_addrs.get(&0) {
+                Some(master) => Box::pin(read(&routed, master.as_str())).await,
+                None => Err(Failure::unreachable(format!("broker `{name}` has no master")).into()),
+            };
+            let may_pass = match (&outcome, routed.broker_addrs.get(&0)) {
+                (Err(error), _) if is_passing(error) => true,
+                (Err(error), Some(master)) if may_be_of_an_election(error) => {
+                    self.admin.is_no_living_master(name, master).await
+                }
+                _ => false,
+            };
+            if !may_pass || !election.pause().await {
+                return outcome;
+            }
+            let brokers = self.admin.all_clusters().await.unwrap_or_default().broker_addr_table;
+            let Some(now) = brokers.get(name) else { return outcome };
+            routed = only_master(now);
         }
     }
 

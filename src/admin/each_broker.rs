@@ -4,7 +4,7 @@
 use std::future::Future;
 
 use anyhow::{Context, Result};
-use futures::future::{join, join_all};
+use futures::future::{join, join_all, try_join_all};
 
 use super::{note, Cluster};
 use crate::client::Error;
@@ -57,6 +57,21 @@ impl Cluster {
         F: Future<Output = Result<T, Error>>,
     {
         let answers = named(self.ask(brokers, ask).await)?;
+        self.name_lost_brokers().await;
+        Ok(answers)
+    }
+
+    /// [`Cluster::ask_all`] for what only masters know. It follows an election.
+    pub async fn ask_masters<T>(
+        &self,
+        brokers: &[BrokerData],
+        ask: impl AsyncFn(&BrokerData) -> Result<T, Error>,
+    ) -> Result<Vec<(String, T)>> {
+        let read = async |master: &BrokerData, _: &str| {
+            let name = &master.broker_name;
+            of_broker(name, ask(master).await).map(|answer| (name.clone(), answer))
+        };
+        let answers = try_join_all(brokers.iter().map(|broker| self.read_master(broker, &read))).await?;
         self.name_lost_brokers().await;
         Ok(answers)
     }

@@ -97,9 +97,16 @@ impl Cluster {
         }
     }
 
+    /// Waits while a replica group that matters elects its master. It is no error if none comes.
+    pub async fn await_elections(&self, matters: impl Fn(&String) -> bool) -> Result<()> {
+        self.once_caught_up(matters, Needs::Master).await.map(drop)
+    }
+
     /// Gives the groups that matter a moment for their pending changes, and for an election if their masters are needed.
     async fn once_caught_up(&self, matters: impl Fn(&String) -> bool, needs: Needs) -> Result<KnownGroups> {
-        let mut retry = Retry::every(&self.env.clock, Duration::from_millis(100)).within(PATIENCE);
+        let schedule = || Retry::every(&self.env.clock, Duration::from_millis(100));
+        let mut retry = schedule().within(PATIENCE);
+        let election = schedule().within(ELECTION_LIMIT);
         loop {
             let known = self.admin.known_groups().await?;
             let catches_up = |(name, it): (&String, &Listed)| {
@@ -109,7 +116,13 @@ impl Cluster {
                 };
                 matters(name) && is_busy
             };
-            if !known.roster.iter().any(catches_up) || retry.is_over() {
+            // The controllers may have spent most of the moment on electing their leader.
+            let gets_master = |(name, it): (&String, &Listed)| {
+                it.routed_master().is_none()
+                    && known.controllers.as_ref().is_some_and(|all| all.have_majority() && all.can_elect(name))
+            };
+            let is_awaited = |group: (&String, &Listed)| catches_up(group) && (!retry.is_over() || gets_master(group));
+            if !known.roster.iter().any(is_awaited) || election.is_over() {
                 return Ok(known);
             }
             retry.pause().await;

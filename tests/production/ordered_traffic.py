@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import subprocess
 import threading
 from collections import defaultdict
 from collections.abc import Collection, Iterator
@@ -77,14 +78,48 @@ class Traffic(contextlib.ExitStack):
     def await_consumers(self) -> None:
         owed = {topic: set(bodies) for topic, bodies in self.acknowledged.items()}
 
-        def lacking() -> dict[str, int]:
-            counts = {group: len(owed[topic] - set(bodies)) for group, topic, bodies in self._deliveries()}
-            return {group: count for group, count in counts.items() if count}
+        def lacking() -> dict[tuple[str, str], set[str]]:
+            missing = {(group, topic): owed[topic] - set(bodies) for group, topic, bodies in self._deliveries()}
+            return {reader: bodies for reader, bodies in missing.items() if bodies}
 
-        with contextlib.suppress(TimeoutError):
-            wait_until(lambda: not lacking(), LIMIT_SECONDS, "the consumers")
-        if lacking():
-            raise AssertionError(f"consumers lack acknowledged messages: {lacking()}")
+        def wait() -> None:
+            with contextlib.suppress(TimeoutError):
+                wait_until(lambda: not lacking(), LIMIT_SECONDS, "the consumers")
+
+        wait()
+        late = lacking()
+        if not late:
+            return
+        for (group, topic), bodies in late.items():
+            self._describe(group, topic, bodies)
+        # Waiting on tells a stall from a loss. Both are failures.
+        wait()
+        counts = {group: len(bodies) for (group, _), bodies in late.items()}
+        left = {group: len(bodies) for (group, _), bodies in lacking().items()}
+        raise AssertionError(
+            f"consumers lack acknowledged messages after {LIMIT_SECONDS} s: {counts}; "
+            f"after twice that time: {left or 'none'}"
+        )
+
+    def _describe(self, group: str, topic: str, bodies: set[str]) -> None:
+        """Prints where the messages are that a group lacks, and what the brokers say of the group."""
+
+        def output(*words: str) -> str:
+            try:
+                return self.deployment.metaq(*words)
+            except (RuntimeError, subprocess.TimeoutExpired) as error:
+                print(f"  {error}")
+                return ""
+
+        places: dict[str, list[str]] = defaultdict(list)
+        template = "{broker}/{queue} at offset {offset}|{body}"
+        for line in output("tail", topic, "--from", "begin", "--partial", "--format", template).splitlines():
+            place, _, body = line.partition("|")
+            places[body].append(place)
+        for body in sorted(bodies):
+            print(f"  {group} lacks `{body}`: {', '.join(places[body]) or 'not found'}")
+        print(output("group", "lag", group))
+        print(output("group", "explain", group))
 
     def stop_sending(self) -> None:
         self._stopping.set()

@@ -1,6 +1,7 @@
 //! A command can stop anywhere. Each line of `table.yaml` runs once undisturbed, on three hosts with three replica groups.
 //! Then it runs again for each point among its requests, and meets a mishap there.
 
+mod election;
 mod operator;
 mod rolling;
 mod servers;
@@ -37,26 +38,30 @@ pub(crate) const NOT_STRANDED: &str = "a command strands no acknowledged message
 pub(crate) const KEYS_STAY: &str = "keys move only when asked, and behind their messages";
 pub(crate) const SAFE_TO_STOP: &str = "a host may stop only if sends go on without it";
 pub(crate) const ONE_TIME_OUT: &str = "a silent host costs a report one time-out";
+const FOLLOWS: &str = "a command follows an election";
 const WORKS: &str = "a healthy cluster carries out a command";
 
 pub const SUBJECT: Subject = Subject {
     name: "commands",
     about: "Commands that are interrupted",
-    scenarios: &[(INTERRUPTED, 24), (EVERY_POINT, 1), (ROLLING, 3)],
+    scenarios: &[(INTERRUPTED, 24), (EVERY_POINT, 1), (ROLLING, 3), (ELECTION, 6)],
 };
 
 /// The marks that only these scenarios reach.
 pub const MARKS: &[&str] = &[
     STRUCK,
     "all hosts were restarted in turn",
+    "commands ran during an election",
     "health named an unfinished command",
     "a send with an old route was acknowledged",
 ];
 
 const STRUCK: &str = "a command met a mishap at one of its requests";
 
-/// Seeds take these in turn. Few cases have a stale send, so it needs no runs of its own.
-const MISHAPS: [&[Mishap]; 3] = [&[Mishap::End, Mishap::StaleSend], &[Mishap::LostResponse], &[Mishap::LostHost]];
+/// Seeds take these in turn. Few cases have a stale send, so it needs no runs of its own. Nor does a lost master,
+/// which has only three points.
+const MISHAPS: [&[Mishap]; 3] =
+    [&[Mishap::End, Mishap::StaleSend], &[Mishap::LostResponse], &[Mishap::LostHost, Mishap::LostMaster]];
 
 const INTERRUPTED: Scenario = scenario("interrupted", "related commands are each interrupted at one point", |d| {
     let families = table::families();
@@ -82,6 +87,14 @@ const ROLLING: Scenario = Scenario {
     story: "each host is stopped as soon as `cluster may-stop` allows it",
     draft: |d| draft_hosts(d, Security::default()),
     play: |world, plan| as_operator(world, plan, rolling::restart_all).boxed_local(),
+};
+
+const ELECTION: Scenario = Scenario {
+    name: "during_election",
+    mark: "commands ran during an election",
+    story: "commands begin just after a master is killed, loses its power, or hands over",
+    draft: |d| draft_hosts(d, Security::default()),
+    play: |world, plan| as_operator(world, plan, election::run_during_elections).boxed_local(),
 };
 
 const fn scenario(name: &'static str, story: &'static str, draft: fn(&mut Draft)) -> Scenario {

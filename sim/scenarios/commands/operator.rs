@@ -11,7 +11,7 @@ use metaq::proto::message::ids::parse_offset_message_id;
 use metaq::proto::remoting::{request, Command};
 use serde_json::Value;
 
-use super::servers::{credentials, master, Servers};
+use super::servers::{credentials, master, master_of, Servers};
 use super::tap::Tap;
 use super::traffic::{FIFO, PLAIN, READERS};
 use super::{table, WORKS};
@@ -19,6 +19,7 @@ use crate::checkers::Violation;
 use crate::interruptions::Step;
 use crate::kit::hosts::{Hosts, GROUPS};
 use crate::kit::requests::{self, SendMessage};
+use crate::plan::broker_name;
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
 use crate::{manual, security};
@@ -141,6 +142,15 @@ impl Operator {
         let world = self.hosts.world.clone();
         self.servers.disconnect();
         eventually(&world, async || self.check_whole(groups_min).await).await.context("the cluster is not whole")
+    }
+
+    /// The host that has the master of this replica group.
+    pub async fn host_of_master(&mut self, group: usize) -> Result<NodeId> {
+        let world = self.hosts.world.clone();
+        let brokers = eventually(&world, async || self.servers.brokers().await).await?;
+        let address = master_of(&brokers, &broker_name(group))?;
+        let has_it = |host: &NodeId| self.hosts.address(*host, group).to_string() == *address;
+        self.hosts.nodes.iter().copied().find(has_it).with_context(|| format!("no host has {address}"))
     }
 
     async fn check_whole(&mut self, groups_min: usize) -> Result<()> {

@@ -35,6 +35,7 @@ pub(super) fn split(line: &str) -> (String, Vec<&str>) {
     let mut words = Vec::from_iter(line.split_whitespace());
     let name_len = match words[..] {
         ["cluster", "kv", ..] | ["cluster", "config", "set", ..] => 3,
+        ["tail", ..] => 1,
         _ => 2,
     };
     let arguments = words.split_off(words.len().min(name_len));

@@ -15,6 +15,7 @@ use super::traffic::{Traffic, FIFO, PLAIN};
 use super::{views, FINISHES, REPORTED, WORKS};
 use crate::checkers::Violation;
 use crate::interruptions::{Case, Mishap, Points};
+use crate::kit::hosts::GROUPS;
 use crate::random::Stream;
 use crate::scenarios::Verdict;
 use crate::sometimes;
@@ -26,6 +27,16 @@ const COMMAND_LIMIT: Duration = Duration::from_secs(15);
 const TAKES_EFFECT: Duration = Duration::from_millis(60);
 /// A host is lost before it gets the request, while it works on it, or soon after.
 const HOST_LOST_AFTER_US: [u64; 3] = [0, 500, 5_000];
+/// The NameServers may or may not have noticed a lost host when the command begins.
+const BEGINS_AFTER_US: [u64; 3] = [0, 5_000, 100_000];
+
+/// Where a run is disturbed.
+#[derive(Clone, Copy)]
+enum Aim {
+    Request(Position, Mishap),
+    /// Before its first request, at the master of this replica group.
+    Master(usize),
+}
 
 pub(super) struct Trials<'a> {
     operator: &'a mut Operator,
@@ -65,13 +76,9 @@ impl<'a> Trials<'a> {
         let mut failures: Vec<Violation> = Vec::new();
         for &mishap in mishaps {
             for number in self.chosen(mishap, points) {
-                self.story = format!("`{}`, {mishap:?} at point {number} of {}", self.case.line, self.points.len());
-                let mut position = self.points[number];
-                // The others come after the last read of a stretch, when all checks are made.
-                if position.reads > 0 && matches!(mishap, Mishap::LostResponse | Mishap::LostHost) {
-                    position.reads = 1 + self.random.below(position.reads);
-                }
-                failures.extend(self.trial(Some((position, mishap))).await.err());
+                self.story = format!("`{}`, {mishap:?} at point {number} of {}", self.case.line, self.count(mishap));
+                let aim = self.aim(mishap, number);
+                failures.extend(self.trial(Some(aim)).await.err());
                 if failures.last().is_some_and(|failure| failure.checker == WORKS) {
                     return failures;
                 }
@@ -80,8 +87,28 @@ impl<'a> Trials<'a> {
         failures
     }
 
+    /// The number of points at which this mishap can strike.
+    fn count(&self, mishap: Mishap) -> usize {
+        match mishap {
+            Mishap::LostMaster => GROUPS,
+            _ => self.points.len(),
+        }
+    }
+
+    fn aim(&mut self, mishap: Mishap, number: usize) -> Aim {
+        if mishap == Mishap::LostMaster {
+            return Aim::Master(number);
+        }
+        let mut position = self.points[number];
+        // The others come after the last read of a stretch, when all checks are made.
+        if position.reads > 0 && matches!(mishap, Mishap::LostResponse | Mishap::LostHost) {
+            position.reads = 1 + self.random.below(position.reads);
+        }
+        Aim::Request(position, mishap)
+    }
+
     fn chosen(&self, mishap: Mishap, points: &Points) -> Vec<usize> {
-        let count = self.points.len();
+        let count = self.count(mishap);
         let is_stale_send = mishap == Mishap::StaleSend;
         let is_chosen = |number: &usize| match points {
             _ if is_stale_send && self.case.removes.is_none() => false,
@@ -92,13 +119,13 @@ impl<'a> Trials<'a> {
         (0..count).filter(is_chosen).collect()
     }
 
-    async fn trial(&mut self, aim: Option<(Position, Mishap)>) -> Verdict {
+    async fn trial(&mut self, aim: Option<Aim>) -> Verdict {
         self.operator.note(&self.story);
         let verdict = self.under_traffic(aim).boxed_local().await;
         verdict.map_err(|it| Violation::new(it.checker, format!("{}: {}", self.story, it.finding)))
     }
 
-    async fn under_traffic(&mut self, aim: Option<(Position, Mishap)>) -> Verdict {
+    async fn under_traffic(&mut self, aim: Option<Aim>) -> Verdict {
         self.prepare().await?;
         let may_move_keys = self.case.line.contains("--ordered pause");
         let mut traffic = Traffic::new(&self.operator.hosts, self.operator.node, may_move_keys);
@@ -110,7 +137,7 @@ impl<'a> Trials<'a> {
         traffic.insist_on_send().await.map_err(finding_of(WORKS))?;
         let command = match aim {
             None => self.undisturbed().map(|outcome| outcome.map_err(finding_of(WORKS))).boxed_local(),
-            Some((position, mishap)) => self.disturbed(position, mishap).boxed_local(),
+            Some(aim) => self.disturbed(aim).boxed_local(),
         };
         match select(command, traffic.run().boxed_local()).await {
             Either::Left((verdict, _)) => verdict?,
@@ -140,16 +167,23 @@ impl<'a> Trials<'a> {
         Ok(())
     }
 
-    async fn disturbed(&mut self, position: Position, mishap: Mishap) -> Verdict {
+    async fn disturbed(&mut self, aim: Aim) -> Verdict {
         self.await_state(self.before.clone()).await.context("after the preparation").map_err(finding_of(WORKS))?;
         let mut stale = Traffic::new(&self.operator.hosts, self.operator.node, false);
-        let outcome = self.interrupt(position, mishap, &mut stale).await;
+        let (mishap, outcome) = match aim {
+            Aim::Request(position, mishap) => (mishap, self.interrupt(position, mishap, &mut stale).await),
+            Aim::Master(group) => {
+                let host = self.operator.host_of_master(group).await.map_err(finding_of(WORKS))?;
+                (Mishap::LostMaster, self.run_without(host).await)
+            }
+        };
+        let has_lost_host = matches!(mishap, Mishap::LostHost | Mishap::LostMaster);
         self.story += &match &outcome {
             Ok(()) => " (it succeeded)".to_owned(),
             Err(error) => format!(" ({error:#})"),
         };
         self.world.sleep(TAKES_EFFECT).await;
-        if mishap == Mishap::LostHost || self.case.places_masters {
+        if has_lost_host || self.case.places_masters {
             self.operator.hosts.nodes.iter().for_each(|host| self.world.boot(*host));
             self.operator.await_whole(1).await.map_err(finding_of(WORKS))?;
         }
@@ -158,7 +192,7 @@ impl<'a> Trials<'a> {
         }
 
         // A command may succeed with a queue left for its consumers, and an election may move a master again.
-        let has_new_work = mishap == Mishap::StaleSend || (mishap == Mishap::LostHost && self.case.places_masters);
+        let has_new_work = mishap == Mishap::StaleSend || (has_lost_host && self.case.places_masters);
         let mut reported = Ok(());
         if !has_new_work {
             let world = self.world.clone();
@@ -166,6 +200,15 @@ impl<'a> Trials<'a> {
         }
         self.repeat().await.map_err(finding_of(FINISHES))?;
         reported.map_err(finding_of(REPORTED))
+    }
+
+    /// Kills a host, runs the line during the election, and returns how it has ended.
+    async fn run_without(&mut self, host: NodeId) -> Result<()> {
+        self.world.kill(host);
+        self.story += &format!(", {} at {:.3?}", self.world.name(host), self.world.now());
+        let delay_us = *self.random.pick(&BEGINS_AFTER_US);
+        self.world.sleep(Duration::from_micros(delay_us)).await;
+        self.outcome(self.operator.launch(&self.case.line, self.case.logins.first())).await
     }
 
     /// Runs the line into its mishap, and returns how it has ended.
@@ -189,6 +232,7 @@ impl<'a> Trials<'a> {
                 bail!("it was killed");
             }
             Mishap::LostResponse => {}
+            Mishap::LostMaster => unreachable!("it strikes at no request"),
             Mishap::LostHost => {
                 let delay_us = *self.random.pick(&HOST_LOST_AFTER_US);
                 self.world.sleep(Duration::from_micros(delay_us)).await;

@@ -1,5 +1,7 @@
 //! Lists and changes the controllers: the NameServers that elect masters by Raft.
 
+use std::time::Duration;
+
 use anyhow::Result;
 use clap::Args;
 
@@ -8,7 +10,12 @@ use crate::admin::text::{sentence, Sentence, Value};
 use crate::admin::{note, record, Cluster, Failure, Plan};
 use crate::client::Controllers;
 use crate::config::controller::check_peer;
-use crate::proto::controller::{ControllerChange, ControllerReport, Order};
+use crate::env::Retry;
+use crate::proto::controller::{ControllerChange, ControllerReport, Group, Order};
+use crate::proto::remoting::response;
+
+/// How often an order is given again after other changes of its group have overtaken it.
+const OVERTAKEN_REPEATS: u32 = 4;
 
 #[derive(Debug, Args)]
 pub struct ControllersArgs {
@@ -130,13 +137,36 @@ pub(super) fn leader<'a>(cluster: &Cluster, all: &'a Controllers) -> Result<&'a 
 
 /// Gives an order to whichever controller leads, until it is judged. `is_done` recognizes a try whose response was lost.
 pub(super) async fn give_order(cluster: &Cluster, order: &Order, is_done: impl Fn(&Controllers) -> bool) -> Result<()> {
-    ask_again(cluster, async || {
-        let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
+    let is_due = |all: &Controllers| anyhow::Ok(!is_done(all));
+    ask_again(cluster, async || order_if_due(cluster, order, &is_due).await).await.map(drop)
+}
+
+/// Gives an order to the leader, and returns the group afterwards.
+///
+/// The leader refuses an order that another change of the group overtakes. So a refusal counts only if the group is still
+/// the same. `is_due` judges the group before each try.
+pub(super) async fn order_if_due(
+    cluster: &Cluster,
+    order: &Order,
+    is_due: &impl Fn(&Controllers) -> Result<bool>,
+) -> Result<Group> {
+    let group_in = |all: &Controllers| all.overview.groups.get(order.name()).and_then(|report| report.group.clone());
+    let mut retry = Retry::every(&cluster.env.clock, Duration::from_millis(100)).at_most(OVERTAKEN_REPEATS);
+    let mut all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
+    loop {
         let leader = leader(cluster, &all)?;
-        if !is_done(&all) {
-            cluster.admin.order(leader, order).await?;
+        let before = group_in(&all);
+        if !is_due(&all)? {
+            return Ok(before.unwrap_or_default());
         }
-        Ok(())
-    })
-    .await
+        let refusal = match cluster.admin.order(leader, order).await {
+            Err(error) if error.code() == Some(response::SYSTEM_ERROR) && !retry.is_over() => error,
+            outcome => return Ok(outcome?),
+        };
+        retry.pause().await;
+        match cluster.admin.controllers().await {
+            Ok(Some(now)) if now.have_majority() && group_in(&now) != before => all = now,
+            _ => return Err(refusal.into()),
+        }
+    }
 }

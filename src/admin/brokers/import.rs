@@ -15,7 +15,7 @@ use crate::admin::text::count;
 use crate::admin::topics::keys::{KeyPlan, OrderedArgs, Wanted};
 use crate::admin::topics::removal::Removal;
 use crate::admin::{record, Cluster, Plan};
-use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
+use crate::proto::body::{BrokerData, SubscriptionGroupConfig, TopicConfig};
 
 #[derive(Debug, Args)]
 pub struct ImportArgs {
@@ -105,11 +105,14 @@ fn wanted_keys<T: Entry>(masters: &[Master<T>]) -> BTreeMap<String, Wanted> {
 
 /// Checks the entries against every master, before any is changed.
 async fn prepare<T: Entry>(cluster: &Cluster, entries: &[T]) -> Result<Vec<Master<T>>> {
+    let read = async |broker: &BrokerData, address: &str| {
+        T::all_on(cluster, broker).await.map(|old| (address.to_owned(), old))
+    };
     let mut masters = Vec::new();
-    for (broker, address) in cluster.every_master().await? {
+    for (broker, _) in cluster.every_master().await? {
         let name = broker.broker_name.clone();
-        let old =
-            T::all_on(cluster, &broker).await.with_context(|| format!("cannot list the {}s of {name}", T::NOUN))?;
+        let found = cluster.read_master(&broker, &read).await;
+        let (address, old) = found.with_context(|| format!("cannot list the {}s of {name}", T::NOUN))?;
         let mut new = entries.to_vec();
         for entry in &mut new {
             entry.check(cluster, &name, old.get(entry.name())).await?;

@@ -41,11 +41,12 @@ record! {
 
 pub async fn lag(cluster: Cluster, args: BrokerLagArgs) -> Result<Vec<BrokerLag>> {
     let mut rows = Vec::new();
-    for target in target::brokers(&cluster, &args.of.broker, false).await? {
+    let read = async |address: &str| anyhow::Ok(cluster.admin.broker_progress(address, args.ordered).await?);
+    for mut target in target::brokers(&cluster, &args.of.broker, false).await? {
+        let progress = target.read(&cluster, &read).await?;
         if target.id == Some(0) {
             note_scheduled(&cluster, &target.name).await;
         }
-        let progress = cluster.admin.broker_progress(&target.address, args.ordered).await?;
         for (group, topics) in progress.consume_stats_list.iter().flatten() {
             for (queue, offsets) in topics.iter().flat_map(|topic| &topic.offset_table) {
                 let lag = offsets.broker_offset.saturating_sub(offsets.consumer_offset).max(0);
@@ -79,8 +80,10 @@ record! {
 
 pub async fn producers(cluster: Cluster, args: InspectArgs) -> Result<Vec<ConnectedProducer>> {
     let mut rows = Vec::new();
-    for target in target::brokers(&cluster, &args.broker, false).await? {
-        for (group, producers) in cluster.admin.broker_producers(&target.address).await?.data {
+    let read = async |address: &str| anyhow::Ok(cluster.admin.broker_producers(address).await?);
+    for mut target in target::brokers(&cluster, &args.broker, false).await? {
+        let connected = target.read(&cluster, &read).await?;
+        for (group, producers) in connected.data {
             rows.extend(producers.into_iter().map(|producer| ConnectedProducer {
                 broker: target.name.clone(),
                 group: group.clone(),

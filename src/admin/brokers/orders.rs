@@ -8,7 +8,7 @@ use anyhow::Result;
 use clap::Args;
 
 use super::clean::BrokerAddress;
-use super::controllers::{give_order, leader, no_controller};
+use super::controllers::{give_order, leader, no_controller, order_if_due};
 use super::health::differing_users;
 use super::promote::{Candidates, PromoteArgs};
 use crate::admin::persist::ask_again;
@@ -63,7 +63,8 @@ pub(super) async fn promote(cluster: Cluster, all: Controllers, args: PromoteArg
     if let Some(((group, report), id)) = all.managed(&name).zip(id) {
         warn_of_other_users(&cluster, group, report, id).await;
     }
-    Ok(Plan::new(what, changes, async move { elect(&cluster, &name, id, args.force).await }))
+    let planned = all.managed(&name).map(|(group, _)| group.clone());
+    Ok(Plan::new(what, changes, async move { elect(&cluster, &name, id, args.force, planned.as_ref()).await }))
 }
 
 /// The group, if this member runs and is its master.
@@ -72,15 +73,29 @@ fn led_by<'a>(all: &'a Controllers, name: &str, id: u64) -> Option<&'a Group> {
     (group.master == Some(id) && report.living.contains_key(&id)).then_some(group)
 }
 
-async fn elect(cluster: &Cluster, name: &str, id: Option<u64>, force: bool) -> Result<()> {
-    let order = async || -> Result<Group> {
-        let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
-        let leader = leader(cluster, &all)?;
-        match id.and_then(|id| led_by(&all, name, id)) {
-            Some(group) => Ok(group.clone()),
-            None => Ok(cluster.admin.order(leader, &Order::Promote { name: name.to_owned(), id, force }).await?),
+/// Whether a forced promotion can now lose messages that it could not when it was `planned` (INV-OP-3).
+fn may_lose_more(planned: Option<&Group>, now: &Group, id: Option<u64>) -> bool {
+    if id.is_some_and(|id| now.trusts(id)) {
+        return false;
+    }
+    let has_new_master = now.master.is_some() && planned.is_none_or(|group| group.epoch != now.epoch);
+    has_new_master || planned.zip(id).is_some_and(|(group, id)| group.trusts(id))
+}
+
+/// `planned` is the group that the plan was made for; `None` before its adoption.
+async fn elect(cluster: &Cluster, name: &str, id: Option<u64>, force: bool, planned: Option<&Group>) -> Result<()> {
+    let is_due = |all: &Controllers| -> Result<bool> {
+        if id.and_then(|id| led_by(all, name, id)).is_some() {
+            return Ok(false);
         }
+        if force && all.managed(name).is_some_and(|(now, _)| may_lose_more(planned, now, id)) {
+            let failure = Failure::refused(format!("{name} has changed, so the promotion could lose further messages"));
+            return Err(failure.hint("repeat the command to see its new plan").into());
+        }
+        Ok(true)
     };
+    let promotion = Order::Promote { name: name.to_owned(), id, force };
+    let order = async || order_if_due(cluster, &promotion, &is_due).await;
     // An order that names no member would elect another one each time.
     let mut group = if id.is_some() { ask_again(cluster, order).await? } else { order().await? };
     // A group that was adopted by this order elects its master afterwards.
@@ -230,7 +245,7 @@ pub async fn forget(cluster: Cluster, MemberArgs { id, of: args }: MemberArgs) -
 pub async fn manual(cluster: Cluster, args: GroupArgs) -> Result<Plan<Vec<MemberLog>>> {
     let name = &args.broker;
     let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
-    let leader = leader(&cluster, &all)?;
+    leader(&cluster, &all)?;
     if all.overview.groups.get(name).and_then(|report| report.group.as_ref()).is_some_and(|group| group.manual) {
         note!(cluster, "{name} is back to promotion by hand already");
         return Ok(Plan::without_change(async { Ok(()) }));
@@ -238,11 +253,11 @@ pub async fn manual(cluster: Cluster, args: GroupArgs) -> Result<Plan<Vec<Member
     let (group, report) = managed(&cluster, &all, name)?;
     let what = format!("end automatic failover for {name}; its members keep their present roles");
     let changes = members(name, group, report, group.members.keys().copied());
-    let leader = leader.to_owned();
     let name = name.clone();
     let report = report.clone();
     Ok(Plan::new(what, changes, async move {
-        let group = cluster.admin.order(&leader, &Order::Manual { name: name.clone() }).await?;
+        let is_due = |all: &Controllers| anyhow::Ok(all.managed(&name).is_some());
+        let group = order_if_due(&cluster, &Order::Manual { name: name.clone() }, &is_due).await?;
         note!(cluster, "{name} is back to promotion by hand; its members save their present roles");
         for (id, member) in group.members.iter().filter(|(id, _)| !report.living.contains_key(id)) {
             note!(

@@ -4,7 +4,8 @@ use crate::admin::Cluster;
 use crate::config::properties;
 
 /// The registered address of the broker that listens at `typed`; `None` if `typed` needs no translation or leads to none.
-/// An address from an HTTP request is never contacted.
+/// If it is another host or port, the command goes on connecting to `typed`. An address from an HTTP request is never
+/// contacted.
 pub async fn registered_address(cluster: &Cluster, typed: &str) -> Option<String> {
     let (host, port) = typed.rsplit_once(':').filter(|_| cluster.caller().is_at_terminal())?;
     let brokers = cluster.admin.all_clusters().await.ok()?.broker_addr_table;
@@ -28,13 +29,24 @@ pub async fn registered_address(cluster: &Cluster, typed: &str) -> Option<String
     let setting = |key: &str| settings.iter().find(|(name, _)| name == key).map(|(_, value)| value);
     let broker =
         brokers.get(setting("brokerName")?).filter(|broker| Some(&broker.cluster) == setting("brokerClusterName"))?;
-    let own = broker.broker_addrs.values().find(|address| {
-        Some(address.as_str())
-            == setting("brokerIP1")
-                .map(|ip| format!("{ip}:{}", setting("listenPort").map_or(port, String::as_str)))
-                .as_deref()
-    });
+    let advertised_port = setting("advertisedPort").filter(|port| *port != "0").or(setting("listenPort"));
+    let advertised = setting("brokerIP1").map(|ip| format!("{ip}:{}", advertised_port.map_or(port, String::as_str)));
+    let own = broker.broker_addrs.values().find(|address| Some(*address) == advertised.as_ref());
     // With failover, the id in the routes is not that of the settings.
     let id = setting("brokerId").filter(|_| setting("enableFailover").is_none_or(|it| it != "true"));
-    own.or_else(|| broker.broker_addrs.get(&id?.parse().ok()?)).cloned()
+    let registered = own.or_else(|| broker.broker_addrs.get(&id?.parse().ok()?))?;
+    #[cfg(feature = "tokio")]
+    connect_as_typed(cluster, registered.clone(), typed).await;
+    Some(registered.clone())
+}
+
+/// Has this process reach the broker where it has responded. Its registered address may work only outside.
+#[cfg(feature = "tokio")]
+async fn connect_as_typed(cluster: &Cluster, registered: String, typed: &str) {
+    const CONNECT_LIMIT: std::time::Duration = std::time::Duration::from_secs(3);
+    // A connection shows which address of a host name works.
+    let connected = cluster.env.connect_within(typed, CONNECT_LIMIT).await;
+    if let Ok(at) = connected.and_then(|stream| stream.peer_addr()) {
+        cluster.env.own_servers.add(Box::new(move |address: &str| (address == registered).then_some(at)));
+    }
 }

@@ -26,6 +26,20 @@ impl Target {
         self.id.is_none()
     }
 
+    /// Runs `read` with its address. For a master it follows an election, and takes the new master's address.
+    pub async fn read<T>(&mut self, cluster: &Cluster, read: impl AsyncFn(&str) -> Result<T>) -> Result<T> {
+        if self.id != Some(0) {
+            return read(self.address.as_str()).await;
+        }
+        let broker_addrs = [(0, self.address.clone())].into();
+        let broker = BrokerData { broker_name: self.name.clone(), broker_addrs, ..BrokerData::default() };
+        let at_master =
+            async |_: &BrokerData, master: &str| read(master).await.map(|answer| (master.to_owned(), answer));
+        let (address, answer) = cluster.read_master(&broker, at_master).await?;
+        self.address = address;
+        Ok(answer)
+    }
+
     /// The properties text of its settings.
     pub async fn settings(&self, cluster: &Cluster) -> Result<String> {
         Ok(match self.id {
@@ -55,6 +69,9 @@ pub(super) async fn brokers(cluster: &Cluster, word: &str, with_slaves: bool) ->
     if word == ALL && !table.contains_key(ALL) {
         // It waits for an election.
         cluster.every_group(Needs::Master).await?;
+        table = cluster.admin.clusters().await?.broker_addr_table;
+    } else if !with_slaves && table.get(word).is_some_and(|broker| !broker.broker_addrs.contains_key(&0)) {
+        cluster.await_elections(|name| name == word).await?;
         table = cluster.admin.clusters().await?.broker_addr_table;
     }
     let registered = super::spelling::registered_address(cluster, word).await;

@@ -171,14 +171,15 @@ pub async fn check(cluster: Cluster, args: CheckTier) -> Result<Partial<Vec<Buck
 
 pub(super) async fn masters(cluster: &Cluster) -> Result<Vec<(Target, TierStatus)>> {
     let mut all = Vec::new();
-    for master in target::brokers(cluster, target::ALL, false).await? {
-        match cluster.admin.tier_status(&master.address).await {
-            Err(Error::Refused { code: response::REQUEST_CODE_NOT_SUPPORTED, .. }) => {}
-            Ok(status) if status.url.is_empty() => {}
-            status => {
-                let status = of_broker(&master.name, status)?;
-                all.push((master, status));
-            }
+    for mut master in target::brokers(cluster, target::ALL, false).await? {
+        let name = master.name.clone();
+        let read = async |address: &str| match cluster.admin.tier_status(address).await {
+            Err(Error::Refused { code: response::REQUEST_CODE_NOT_SUPPORTED, .. }) => Ok(None),
+            status => of_broker(&name, status).map(Some),
+        };
+        let status = master.read(cluster, read).await?;
+        if let Some(status) = status.filter(|status| !status.url.is_empty()) {
+            all.push((master, status));
         }
     }
     Ok(all)

@@ -122,8 +122,13 @@ impl Inventory {
 pub async fn users_of(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap<String, User>> {
     let name = &broker.broker_name;
     let infos = match cluster.admin.users(broker).await {
-        Err(Error::Refused { code: response::SYSTEM_ERROR | response::REQUEST_CODE_NOT_SUPPORTED, .. }) => {
-            return Ok(BTreeMap::new())
+        Err(error @ Error::Refused { code: response::SYSTEM_ERROR | response::REQUEST_CODE_NOT_SUPPORTED, .. }) => {
+            // A former master refuses in the same way while it reopens its store.
+            let is_deposed = match broker.broker_addrs.get(&0) {
+                Some(master) => cluster.admin.is_no_living_master(name, master).await,
+                None => false,
+            };
+            return if is_deposed { Err(error.into()) } else { Ok(BTreeMap::new()) };
         }
         infos => of_broker(name, infos)?,
     };

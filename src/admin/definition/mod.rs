@@ -134,11 +134,13 @@ pub async fn apply_text(
 
 /// It fails if there is no master.
 async fn survey(cluster: &Cluster) -> Result<Vec<Surveyed>> {
+    let read = async |broker: &BrokerData, address: &str| {
+        let has = Inventory::of(cluster, broker).await?;
+        anyhow::Ok(Surveyed { broker: broker.clone(), address: address.to_owned(), has })
+    };
     let mut surveyed = Vec::new();
-    for (broker, address) in cluster.every_master().await? {
-        let broker = only_master(&broker);
-        let has = Inventory::of(cluster, &broker).await?;
-        surveyed.push(Surveyed { broker, address, has });
+    for (broker, _) in cluster.every_master().await? {
+        surveyed.push(cluster.read_master(&broker, &read).await?);
     }
     Ok(surveyed)
 }
@@ -161,7 +163,8 @@ async fn plan(
     let mut ordered = BTreeMap::new();
     for Surveyed { broker, address, mut has } in surveyed {
         if definition.users.is_some() {
-            has.users = users_of(&cluster, &broker).await?;
+            let read = async |master: &BrokerData, _: &str| users_of(&cluster, master).await;
+            has.users = cluster.read_master(&broker, read).await?;
         }
         let name = &broker.broker_name;
         let mut wants = definition.wanted_at(name, &has, prunes)?;

@@ -8,7 +8,6 @@ use futures::{stream, StreamExt, TryStreamExt};
 use super::own_topics;
 use super::remove::{self, DeletionScope};
 use super::undo::name_line;
-use crate::admin::each_broker::only_master;
 use crate::admin::record::record;
 use crate::admin::text::{count, duration_of, span};
 use crate::admin::{note, topics, Cluster, Failure, Plan};
@@ -43,8 +42,8 @@ pub fn idle_time(text: &str) -> Result<i64, String> {
 
 /// It fails unless every replica group has a master that tells its idle times.
 async fn idle_groups(cluster: &Cluster, for_ms: i64) -> Result<Vec<IdleGroup>> {
-    let masters = Vec::from_iter(cluster.every_group_despite_partial().await?.iter().map(only_master));
-    let answers = cluster.ask_all(&masters, |master| cluster.admin.group_summaries(master)).await?;
+    let brokers = cluster.every_group_despite_partial().await?;
+    let answers = cluster.ask_masters(&brokers, async |master| cluster.admin.group_summaries(master).await).await?;
     cluster.hint_if_partial(answers.iter().any(|(_, answer)| answer.is_partial), "groups");
     let mut groups = BTreeMap::<String, Vec<GroupSummary>>::new();
     for (broker, answer) in answers {

@@ -8,7 +8,7 @@ use super::lag::{lag_of, QueueLag};
 use super::reset::offsets_subject;
 use super::undo::name_line;
 use super::{require_known, settings};
-use crate::admin::each_broker::{of_broker, only_master};
+use crate::admin::each_broker::of_broker;
 use crate::admin::failure::{self, Kind};
 use crate::admin::moving::rules::named;
 use crate::admin::text::{count, flag, words};
@@ -160,9 +160,9 @@ pub async fn forget(mut cluster: Cluster, args: ForgetTopic) -> Result<Plan<Vec<
     name_line(&mut cluster, &args);
     let ForgetTopic { group, topic } = args;
     refuse_system_group(&group)?;
-    let masters = cluster.every_master().await?;
-    let brokers = Vec::from_iter(masters.iter().map(|(broker, _)| only_master(broker)));
-    let reports = cluster.ask_all(&brokers, |broker| cluster.admin.group_report(broker, &group, None)).await?;
+    let brokers = Vec::from_iter(cluster.every_master().await?.into_iter().map(|(broker, _)| broker));
+    let reports =
+        cluster.ask_masters(&brokers, async |master| cluster.admin.group_report(master, &group, None).await).await?;
     require_known(&cluster, &group, &reports).await?;
     if reports
         .iter()

@@ -6,7 +6,6 @@ use std::fmt::Debug;
 
 use anyhow::Result;
 
-use crate::admin::each_broker::only_master;
 use crate::admin::messages::range::Range;
 use crate::admin::text::words;
 use crate::admin::{Cluster, Failure};
@@ -69,9 +68,10 @@ pub(super) async fn last_move(cluster: &Cluster, group: &str, topic: &str, whole
         limit: usize::MAX,
         ..Default::default()
     };
-    let masters = Vec::from_iter(cluster.route(topic).await?.broker_datas.iter().map(only_master));
+    let brokers = cluster.route(topic).await?.broker_datas;
+    let lists = cluster.ask_masters(&brokers, async |master| cluster.admin.changes(master, &query).await).await?;
     let mut moves = Vec::new();
-    for (broker, list) in cluster.ask_all(&masters, |master| cluster.admin.changes(master, &query)).await? {
+    for (broker, list) in lists {
         let is_of_it = |change: &RecordedChange| change.name == group && change.topic.as_deref() == Some(topic);
         let has_moved = |change: &RecordedChange| change.lacks_values || change.old != change.new;
         moves
@@ -87,7 +87,7 @@ pub(super) async fn last_move(cluster: &Cluster, group: &str, topic: &str, whole
         _ if moves.last().is_some_and(|(_, last)| last.lacks_values) => {
             Err(Failure::refused("the last reset had too many queues to be recorded").into())
         }
-        Some(last) if was_deleted_since(cluster, &masters, topic, last.time).await? => Err(Failure::refused(format!(
+        Some(last) if was_deleted_since(cluster, &brokers, topic, last.time).await? => Err(Failure::refused(format!(
             "topic {topic} was deleted after that reset, so the old offsets name other messages"
         ))
         .into()),
@@ -99,14 +99,14 @@ pub(super) async fn last_move(cluster: &Cluster, group: &str, topic: &str, whole
 }
 
 /// As far as the caller may see the topic's changes.
-async fn was_deleted_since(cluster: &Cluster, masters: &[BrokerData], topic: &str, time: Millis) -> Result<bool> {
+async fn was_deleted_since(cluster: &Cluster, brokers: &[BrokerData], topic: &str, time: Millis) -> Result<bool> {
     let query = ChangeQuery {
         kind: Some(TOPIC.to_owned()),
         name: Some(topic.to_owned()),
         limit: usize::MAX,
         ..Default::default()
     };
-    let lists = cluster.ask_all(masters, |master| cluster.admin.changes(master, &query)).await?;
+    let lists = cluster.ask_masters(brokers, async |master| cluster.admin.changes(master, &query).await).await?;
     let is_deletion = |it: &RecordedChange| it.name == topic && it.request.starts_with("DELETE_") && it.error.is_none();
     Ok(lists.iter().flat_map(|(_, list)| &list.changes).any(|it| is_deletion(it) && it.time >= time))
 }

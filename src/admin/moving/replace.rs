@@ -21,9 +21,10 @@ use crate::admin::failure::{self, story, Kind};
 use crate::admin::persist::FAILING_LIMIT;
 use crate::admin::text::{count, span, words};
 use crate::admin::topics::order::is_ordered;
-use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::admin::{note, record, Cluster, Failure, Needs, Plan};
 use crate::env::Retry;
 use crate::proto::body::permission::is_writable;
+use crate::proto::body::BrokerData;
 use crate::proto::key_queues;
 use crate::store::private_file;
 
@@ -267,6 +268,9 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
     } else if args.ordered.is_none() {
         warn_of_locked_topics(cluster, &locked);
     }
+    // A replica group that the pause leaves out would take sends while the keys move.
+    let pauses = args.ordered == Some(Ordered::Pause) && !ordered.is_empty();
+    let pausing = if pauses { cluster.every_group(Needs::Master).await? } else { Vec::new() };
     for topic in &ordered {
         let list = key_queues::in_route(&cluster.route(topic).await?);
         journal.lists.extend(list.contains_key(&args.broker).then(|| (topic.clone(), list)));
@@ -291,13 +295,11 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
         return Err(reasons.into_iter().fold(failure, Failure::hint).into());
     }
     journal.pins.retain(|topic, list| ordered.contains(topic) || list.contains_key(&args.broker));
-    if args.ordered == Some(Ordered::Pause) {
-        for broker in cluster.admin.brokers().await? {
-            for (name, topic) in
-                cluster.admin.topics_on(&broker).await?.into_iter().filter(|(name, _)| ordered.contains(name))
-            {
-                journal.paused.entry(name).or_default().insert(broker.broker_name.clone(), topic.perm);
-            }
+    let read = async |master: &BrokerData, _: &str| anyhow::Ok(cluster.admin.topics_on(master).await?);
+    for broker in &pausing {
+        let topics = cluster.read_master(broker, &read).await?;
+        for (name, topic) in topics.into_iter().filter(|(name, _)| ordered.contains(name)) {
+            journal.paused.entry(name).or_default().insert(broker.broker_name.clone(), topic.perm);
         }
     }
     journal.open_before =

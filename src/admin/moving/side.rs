@@ -7,7 +7,7 @@ use anyhow::Result;
 use crate::admin::definition::inventory::Inventory;
 use crate::admin::each_broker::of_broker;
 use crate::admin::text::duration_of;
-use crate::admin::{Cluster, Failure};
+use crate::admin::Cluster;
 use crate::broker::lite::is_lite_parent;
 use crate::config::properties;
 use crate::proto::body::lite::LiteReport;
@@ -31,22 +31,22 @@ pub struct Side {
 
 impl Side {
     pub async fn of(cluster: &Cluster, name: &str) -> Result<Side> {
-        let side = Side::without_tables(cluster, name).await?;
-        Ok(Side { has: Inventory::of(cluster, &side.broker).await?, ..side })
+        let read = async |broker: &BrokerData, master: &str| {
+            let side = Side::at(cluster, broker, master).await?;
+            anyhow::Ok(Side { has: Inventory::of(cluster, broker).await?, ..side })
+        };
+        cluster.read_master(&registered(cluster, name).await?, read).await
     }
 
     pub async fn without_tables(cluster: &Cluster, name: &str) -> Result<Side> {
-        let mut all = cluster.admin.clusters().await?.broker_addr_table;
-        let mut broker = all.remove(name).ok_or_else(|| cluster.no_broker(name, all.keys()))?;
-        broker.broker_addrs.retain(|id, _| *id == 0);
-        let master = broker
-            .broker_addrs
-            .get(&0)
-            .cloned()
-            .ok_or_else(|| Failure::unreachable(format!("broker `{name}` has no master")))?;
-        let settings =
-            properties::parse(&of_broker(name, cluster.admin.broker_settings(&master).await)?).into_iter().collect();
-        Ok(Side { has: Inventory::default(), broker, master, settings })
+        let read = async |broker: &BrokerData, master: &str| Side::at(cluster, broker, master).await;
+        cluster.read_master(&registered(cluster, name).await?, read).await
+    }
+
+    async fn at(cluster: &Cluster, broker: &BrokerData, master: &str) -> Result<Side> {
+        let text = of_broker(&broker.broker_name, cluster.admin.broker_settings(master).await)?;
+        let settings = properties::parse(&text).into_iter().collect();
+        Ok(Side { has: Inventory::default(), broker: broker.clone(), master: master.to_owned(), settings })
     }
 
     pub fn name(&self) -> &str {
@@ -99,4 +99,9 @@ impl Side {
         });
         Ok(keyed.collect())
     }
+}
+
+async fn registered(cluster: &Cluster, name: &str) -> Result<BrokerData> {
+    let mut all = cluster.admin.clusters().await?.broker_addr_table;
+    all.remove(name).ok_or_else(|| cluster.no_broker(name, all.keys()).into())
 }

@@ -11,12 +11,13 @@ use serde::{Deserialize, Serialize};
 use super::groups_of;
 use super::keys::{at_all_brokers, KeyPlan, OrderedArgs, Wanted};
 use super::order::{configs_at, is_ordered_anywhere};
+use super::present;
 use super::removal::Removal;
 use super::shrink::{warn_of_unread_queues, Backlog};
 use super::unfinished::refuse_existing;
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::definition::checks::{refusal, stored_value};
-use crate::admin::each_broker::{only_master, ROUTE_CHANGES_AT_ONCE};
+use crate::admin::each_broker::ROUTE_CHANGES_AT_ONCE;
 use crate::admin::failure::{self, Kind};
 use crate::admin::groups::remove::members_of;
 use crate::admin::messages::waiting;
@@ -257,8 +258,11 @@ async fn wanted_by_create(cluster: &Cluster, config: &TopicConfig) -> Result<Wan
         stores_at_nameservers: config.order,
         ..Wanted::default()
     };
-    for (name, _) in cluster.admin.known_groups().await?.roster.iter().filter(|(_, it)| it.routed_master().is_some()) {
-        wanted.add(name, None, config);
+    for (name, listed) in &cluster.admin.known_groups().await?.roster {
+        // The plan of an ordered topic waits for an election.
+        if listed.routed_master().is_some() || listed.managed.is_some() && listed.routed.is_some() {
+            wanted.add(name, None, config);
+        }
     }
     Ok(wanted)
 }
@@ -282,7 +286,7 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
             .hint("pass an option such as `--queues N` or `--perm rw`")
             .into());
     }
-    let before = present_configs(&cluster, &args.topic).await?;
+    let before = present::configs(&cluster, &args).await?;
     if args.keys.cancels() {
         return pause::cancel::plan(&cluster, &[&args.topic], &args.keys).await?.apply.await.map(drop);
     }
@@ -366,29 +370,6 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
         cluster.hint("once they are drained, remove them with", &again);
     }
     Ok(())
-}
-
-/// The topic at each master that responds and has missed no change of it.
-async fn present_configs(cluster: &Cluster, topic: &String) -> Result<Vec<(String, TopicConfig)>> {
-    let route = cluster.route(topic).await?;
-    let mut configs = Vec::new();
-    let mut last_error = None;
-    for broker in cluster.brokers_with(&Row::Topic(topic.clone())).await? {
-        if route.broker_datas.iter().any(|it| it.broker_name == broker.broker_name) {
-            match configs_at(cluster, &only_master(&broker), &[topic]).await {
-                Ok(found) => configs.extend(found.into_iter().map(|config| (broker.broker_name.clone(), config))),
-                Err(error) => last_error = Some(error),
-            }
-        }
-    }
-    match last_error {
-        _ if !configs.is_empty() => Ok(configs),
-        Some(error) if failure::kind(&error) != Kind::Unreachable => Err(error),
-        _ => {
-            let failure = Failure::unreachable(format!("no broker of topic `{topic}` has a master"));
-            Err(failure.hint(cluster.command("cluster health") + " shows what to do").into())
-        }
-    }
 }
 
 /// Sets the numbers of queues. What waits in queues that would go keeps them readable, and is returned.

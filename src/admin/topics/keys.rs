@@ -171,6 +171,9 @@ impl KeyPlan {
     }
 
     async fn survey(cluster: &Cluster, mut wanted: BTreeMap<String, Wanted>, args: &OrderedArgs) -> Result<KeyPlan> {
+        if args.ordered.is_some() || wanted.values().any(|it| !it.is_plain()) {
+            cluster.await_elections(|_| true).await?;
+        }
         let topics = Vec::from_iter(wanted.keys());
         let brokers = brokers_of(cluster, &topics).await?;
         let stored = match args.ordered {
@@ -350,13 +353,15 @@ async fn moves_of(
 ) -> Result<Vec<Move>> {
     let known = cluster.admin.known_groups().await?;
     let at_nameservers = cluster.admin.key_queues_by_topic().await?;
-    let drained = drained(cluster, known.roster.keys()).await;
+    let mut masterless = BTreeSet::new();
+    let drained = drained(cluster, known.roster.keys(), &mut masterless).await;
     let mut moves = Vec::new();
     for (topic, wanted) in wanted {
         let route = match cluster.admin.route(&topic).await {
             Err(Error::NoRoute { .. }) => TopicRouteData::default(),
             route => route?,
         };
+        masterless.extend(without_master(&route));
         let stored = stored.get(&topic).cloned().unwrap_or_default();
         let recorded = stored.pause().filter(|_| !cluster.env.canary(Canary::PauseNotResumed));
         let is_resumed = recorded.is_some();
@@ -382,16 +387,32 @@ async fn moves_of(
     }
     // A group that is down would return with the old list. It may have a topic that seems new, and a narrowed route lacks its keys.
     if cluster.is_narrowed() || moves.iter().any(|it| it.moves_keys() || it.from.is_empty()) {
-        cluster.every_group(Needs::Master).await?;
+        let brokers = cluster.every_group(Needs::Master).await?;
+        if let Some(elected) = brokers.iter().find(|it| masterless.contains(&it.broker_name)) {
+            let what = format!("nothing was changed: {} was electing its master", elected.broker_name);
+            return Err(Failure::unreachable(what).hint("repeat the command").into());
+        }
     }
     Ok(moves)
 }
 
-/// Every broker has a topic of its own name, whose route shows that.
-async fn drained(cluster: &Cluster, brokers: impl Iterator<Item = &String>) -> BTreeSet<String> {
+/// The replica groups whose queues the route shows as read-only, whatever their permission is.
+fn without_master(route: &TopicRouteData) -> Vec<String> {
+    let brokers = route.broker_datas.iter().filter(|it| !it.broker_addrs.contains_key(&0));
+    brokers.map(|it| it.broker_name.clone()).collect()
+}
+
+/// Every broker has a topic of its own name, whose route shows that. `masterless` gets those that may only seem drained.
+async fn drained(
+    cluster: &Cluster,
+    brokers: impl Iterator<Item = &String>,
+    masterless: &mut BTreeSet<String>,
+) -> BTreeSet<String> {
     let mut drained = BTreeSet::new();
     for broker in brokers {
-        let queues = cluster.admin.route(broker).await.map(|route| route.queue_datas).unwrap_or_default();
+        let route = cluster.admin.route(broker).await.unwrap_or_default();
+        masterless.extend(without_master(&route));
+        let queues = route.queue_datas;
         drained
             .extend(queues.iter().any(|it| it.broker_name == *broker && !is_writable(it.perm)).then(|| broker.clone()));
     }

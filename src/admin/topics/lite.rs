@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use clap::Args;
 
-use crate::admin::each_broker::only_master;
 use crate::admin::{record, Cluster, Failure};
 use crate::broker::lite::is_lite_parent;
 use crate::client::Error;
@@ -69,8 +68,9 @@ pub async fn show(cluster: Cluster, args: ShowLite) -> Result<LiteTopics> {
         lite_topic: name.as_ref().map(Into::into),
         group: group.as_ref().map(Into::into),
     };
-    let brokers = Vec::from_iter(cluster.route(topic).await?.broker_datas.iter().map(only_master));
-    let reports = cluster.ask_all(&brokers, |broker| cluster.admin.lite_report(broker, &header)).await?;
+    let brokers = cluster.route(topic).await?.broker_datas;
+    let reports =
+        cluster.ask_masters(&brokers, async |master| cluster.admin.lite_report(master, &header).await).await?;
 
     let mut names = 0;
     let mut unsubscribed = 0;

@@ -4,6 +4,7 @@ pub mod change;
 pub mod keys;
 pub mod lite;
 pub mod order;
+mod present;
 pub(super) mod removal;
 pub(super) mod routes;
 pub(super) mod shrink;

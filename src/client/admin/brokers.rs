@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::MutexGuard;
 
+use super::elections::may_have_lost_master;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::error::ANY_BROKER;
@@ -39,7 +40,8 @@ impl Admin {
     }
 
     /// Reads from a broker's master or, if it is not registered or cannot be connected to, from its first slave that can.
-    /// A master that is only slow is not passed over, because its slaves may be behind.
+    /// A master that is only slow is not passed over, because its slaves may be behind. With failover, the controllers
+    /// tell a master that is slow or refuses from one that is lost or deposed.
     pub(crate) async fn read_with<'a, T, F>(
         &self,
         broker: &'a BrokerData,
@@ -51,19 +53,38 @@ impl Admin {
         if let Some(slave) = self.client.scope.named_slave(broker) {
             return read(slave).await;
         }
-        let mut first_error = None;
+        let mut failure = None;
         for (id, address) in &broker.broker_addrs {
-            match read(address).await {
-                Err(error @ Error::Unreachable { .. }) => first_error = first_error.or(Some(error)),
-                answer => {
-                    if *id != MASTER_ID {
-                        self.missed_masters().read_from_slave.insert(broker.broker_name.clone());
+            let mut is_repeat = false;
+            let error = loop {
+                match read(address).await {
+                    // The next connection shows whether the broker is gone.
+                    Err(Error::Disconnected { .. }) if !is_repeat => is_repeat = true,
+                    Err(error) if may_have_lost_master(&error) => break error,
+                    answer => {
+                        self.note_read(broker, *id);
+                        return answer;
                     }
-                    return answer;
                 }
+            };
+            let is_gone = matches!(error, Error::Unreachable { .. } | Error::Disconnected { .. });
+            let has_others = broker.broker_addrs.len() > 1;
+            if !(is_gone || has_others && self.is_no_living_master(&broker.broker_name, address).await) {
+                self.note_read(broker, *id);
+                return Err(error);
+            }
+            // A refusal may be the answer that every member gives.
+            if failure.is_none() || error.code().is_some() {
+                failure = Some(error);
             }
         }
-        Err(first_error.unwrap_or_else(|| Error::NoBroker { broker: broker.broker_name.clone() }))
+        Err(failure.unwrap_or_else(|| Error::NoBroker { broker: broker.broker_name.clone() }))
+    }
+
+    fn note_read(&self, broker: &BrokerData, id: i64) {
+        if id != MASTER_ID {
+            self.missed_masters().read_from_slave.insert(broker.broker_name.clone());
+        }
     }
 
     /// [`Admin::read_with`] for one request.

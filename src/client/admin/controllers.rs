@@ -58,6 +58,11 @@ impl Controllers {
         Some((report.group.as_ref().filter(|group| !group.manual)?, report))
     }
 
+    /// Whether the group has failover, and a member runs that may be its master.
+    pub fn can_elect(&self, name: &str) -> bool {
+        self.managed(name).is_some_and(|(group, report)| group.trusted().any(|id| report.living.contains_key(&id)))
+    }
+
     pub(super) fn rank(&self) -> (bool, bool, u64) {
         let versions = self.overview.groups.values().filter_map(|report| Some(report.group.as_ref()?.version));
         (self.have_majority(), self.overview.leads, versions.fold(0, u64::saturating_add))

@@ -61,7 +61,7 @@ impl Admin {
         let mut gone = Error::NoBroker { broker: address.clone() };
         if let Some(owner) = owner {
             match self.ask(&address, command.clone()).await {
-                Err(error @ Error::Unreachable { .. }) => gone = error,
+                Err(error @ (Error::Unreachable { .. } | Error::Disconnected { .. })) => gone = error,
                 answer => return first(&owner.broker_name, answer?),
             }
         }

@@ -5,6 +5,7 @@ mod as_client;
 mod brokers;
 mod controllers;
 mod departed;
+mod elections;
 mod groups;
 mod lag;
 mod members;
@@ -29,6 +30,7 @@ mod transactions;
 mod unfinished;
 mod users;
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -59,7 +61,8 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 /// The admin API: what `mqadmin` and the `metaq` commands do. Cheap to clone; created by [`Client::admin`].
 ///
 /// A change goes to each master of the cluster in turn. The first error ends it, and masters already changed stay
-/// changed. All changes are safe to repeat. Reads go to a slave while its master is down.
+/// changed. All changes are safe to repeat. Reads go to a slave while its master is down. With automatic failover, a
+/// read of one queue waits up to 10 s for an election.
 ///
 /// ```
 /// # #[tokio::main(flavor = "current_thread")]
@@ -83,6 +86,9 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 pub struct Admin {
     client: Arc<Shared>,
     missed: Arc<Mutex<MissedMasters>>,
+    /// The broker names that were found to have no controllers. Apache's brokers refuse many reads, which must not each
+    /// cost requests to the NameServers.
+    without_failover: Arc<Mutex<BTreeSet<String>>>,
     /// The name of the command line that it moves offsets for.
     line: Option<String>,
 }
@@ -90,7 +96,7 @@ pub struct Admin {
 impl Client {
     /// Returns the admin API of the cluster.
     pub fn admin(&self) -> Admin {
-        Admin { client: Arc::clone(&self.shared), missed: Arc::default(), line: None }
+        Admin { client: Arc::clone(&self.shared), missed: Arc::default(), without_failover: Arc::default(), line: None }
     }
 }
 

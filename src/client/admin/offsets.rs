@@ -52,7 +52,7 @@ impl Admin {
     /// # Errors
     /// [`Error::NoBroker`] if the queue's broker is not in the routes; other errors if it does not respond.
     pub async fn min_offset(&self, queue: &MessageQueue) -> Result<i64, Error> {
-        self.client.min_offset(queue).await
+        self.read_queue(queue, || self.client.min_offset(queue)).await
     }
 
     /// The offset that a queue's next message will have.
@@ -60,7 +60,7 @@ impl Admin {
     /// # Errors
     /// As [`Admin::min_offset`].
     pub async fn max_offset(&self, queue: &MessageQueue) -> Result<i64, Error> {
-        self.client.max_offset(queue).await
+        self.read_queue(queue, || self.client.max_offset(queue)).await
     }
 
     /// The offset of a queue's first message stored at `time` or later; its end if there is none.
@@ -68,7 +68,7 @@ impl Admin {
     /// # Errors
     /// As [`Admin::min_offset`].
     pub async fn search_offset(&self, queue: &MessageQueue, time: Millis) -> Result<i64, Error> {
-        self.client.search_offset(queue, time).await
+        self.read_queue(queue, || self.client.search_offset(queue, time)).await
     }
 
     /// A group's committed offset in a queue; `None` if it never committed one.
@@ -76,7 +76,7 @@ impl Admin {
     /// # Errors
     /// As [`Admin::min_offset`].
     pub async fn committed(&self, group: &str, queue: &MessageQueue) -> Result<Option<i64>, Error> {
-        self.client.committed(group, queue, true).await
+        self.read_queue(queue, || self.client.committed(group, queue, true)).await
     }
 
     /// Commits an offset for a group. Running members may overwrite it; use [`Admin::reset`] for a running group.

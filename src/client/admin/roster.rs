@@ -77,6 +77,12 @@ impl Admin {
         Ok(KnownGroups { roster, retired, controllers })
     }
 
+    /// The best informed controller among the client's NameServers. It waits for no leader that is silent.
+    pub(super) async fn nearest_controllers(&self) -> Option<Controllers> {
+        let told = Box::pin(self.ask_for_groups()).await.ok()?;
+        told.into_iter().filter_map(|one| one.controllers).max_by_key(Controllers::rank)
+    }
+
     /// One that has lost its files lacks the names that are down, so all are asked.
     async fn ask_for_groups(&self) -> Result<Vec<Told>, Error> {
         let awaited = self.awaited_nameservers();

@@ -142,7 +142,9 @@ impl Admin {
             count: 1,
             consumer_group: None,
         };
-        let entries = self.queue_entries(&self.client.broker_of(queue).await?, &query).await?;
+        let query = &query;
+        let read = move || async move { self.queue_entries(&self.client.broker_of(queue).await?, query).await };
+        let entries = self.read_queue(queue, read).await?;
         Ok(entries.queue_data.first().map(|entry| entry.physic_offset))
     }
 

@@ -32,7 +32,8 @@ impl Admin {
     /// # Errors
     /// If the queue's broker does not respond.
     pub async fn resumed_transactions(&self, queue: &MessageQueue) -> Result<BTreeSet<i64>, Error> {
-        match self.client.ask_broker(queue, Command::request(own_request::GET_RESUMED_TRANSACTIONS)).await {
+        let ask = || self.client.ask_broker(queue, Command::request(own_request::GET_RESUMED_TRANSACTIONS));
+        match self.read_queue(queue, ask).await {
             Err(error) if error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED) => Ok(BTreeSet::new()),
             answer => read_body(&answer?),
         }

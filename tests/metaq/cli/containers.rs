@@ -117,6 +117,17 @@ async fn mo_6_a_process_reaches_its_brokers_behind_a_mapped_port() {
 }
 
 #[test]
+fn yr_10_a_command_reaches_a_broker_at_the_address_that_it_was_given() {
+    let mapped = format!("{ELSEWHERE}:7000");
+    let own = free_address();
+    let server = Server::with(&["--broker", &own, "--advertise", &mapped]);
+    server.done(&format!("mqadmin updateTopic -b {own} -t Orders"));
+    assert_eq!(routed(&server, "nameserver"), [mapped]);
+    server.done(&format!("send Orders book -b {own}"));
+    assert_eq!(server.rows(&format!("tail Orders -b {own}"), "{body}"), "book");
+}
+
+#[test]
 fn mo_13_a_nameserver_names_the_flag_for_its_address() {
     assert!(run("nameserver -n 127.0.0.1:9876").says("`--listen HOST:PORT`"));
 }

@@ -10,6 +10,7 @@ use metaq::env::real;
 use metaq::proto::body::{to_vec, BrokerData, ClusterInfo, HaClientRuntimeInfo, HaRuntimeInfo};
 use metaq::proto::remoting::requests::PromoteBrokerResponse;
 use metaq::proto::remoting::{own_request, request, response, Command, Response};
+use serde_json::json;
 use tempfile::TempDir;
 
 use super::group::Group;
@@ -169,4 +170,59 @@ async fn a_promotion_looks_again_when_another_slave_turns_out_to_have_more() {
     let given_up = promote(&[&one, &other], &[]).await;
     assert_eq!(given_up.code, Some(1), "{given_up:?}");
     assert_eq!(given_up.lines_with("was not promoted").count(), 2, "{given_up:?}");
+}
+
+/// A controller that refuses its first order. By then the group has `version` in place of 1, and the in-sync set `set`.
+/// Member 1 is the master, and member 2 is down.
+async fn refusing_controller(version: u64, set: &'static [u64]) -> ScriptedServer {
+    let unknown = || Response::error(response::REQUEST_CODE_NOT_SUPPORTED, "unknown");
+    let address = ScriptedServer::start(move |_| Some(unknown())).await.address;
+    let has_refused = AtomicBool::new(false);
+    ScriptedServer::start(move |command| {
+        let (version, set) = if has_refused.load(Ordering::SeqCst) { (version, set) } else { (1, &[1, 3][..]) };
+        let member = json!({ "address": address });
+        let members = json!({ "1": member, "2": member, "3": member });
+        let group = json!({ "version": version, "epoch": 1, "master": 1, "members": members, "set": set });
+        let body = match command.code {
+            own_request::GET_CONTROLLERS => json!({
+                "leads": true,
+                "leader": "self",
+                "controllers": [{ "id": 1, "address": "self", "votes": true }],
+                "groups": { "a": { "group": group, "living": { "1": { "ready": true }, "3": { "ready": true } } } },
+            }),
+            own_request::ORDER_GROUP if has_refused.swap(true, Ordering::SeqCst) => group,
+            own_request::ORDER_GROUP => return Some(Response::error(response::SYSTEM_ERROR, "not now")),
+            request::GET_BROKER_CLUSTER_INFO => {
+                let broker_addrs = [(0, address.clone())].into();
+                let broker = BrokerData { broker_name: "a".into(), broker_addrs, ..BrokerData::default() };
+                let info = ClusterInfo { broker_addr_table: [("a".into(), broker)].into(), ..ClusterInfo::default() };
+                return Some(Response::success().with_body(to_vec(&info)));
+            }
+            _ => return Some(unknown()),
+        };
+        Some(Response::success().with_body(body.to_string().into_bytes()))
+    })
+    .await
+}
+
+#[tokio::test]
+async fn an_overtaken_order_is_given_again_unless_it_could_lose_more() {
+    let promote = "broker promote a --id 3 --force --yes";
+    let forget = "broker forget a --id 2 --yes";
+    let cases: [(&str, u64, &'static [u64], Option<&str>); 5] = [
+        (promote, 2, &[1, 3], None),
+        (forget, 2, &[1, 3], None),
+        ("broker manual a --yes", 2, &[1, 3], None),
+        (promote, 2, &[1], Some("could lose further messages")),
+        (forget, 1, &[1, 3], Some("not now")),
+    ];
+    for (line, version, set, refusal) in cases {
+        let controller = refusing_controller(version, set).await;
+        let ran = Tools::new(controller.address.clone()).run_async(line).await;
+        let orders = controller.asked(own_request::ORDER_GROUP).len();
+        match refusal {
+            None => assert!(ran.code == Some(0) && orders == 2, "{line}: {ran:?}"),
+            Some(text) => assert!(ran.code == Some(1) && orders == 1 && ran.says(text), "{line}: {ran:?}"),
+        }
+    }
 }

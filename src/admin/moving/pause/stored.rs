@@ -30,7 +30,8 @@ impl StoredTopic {
     ) -> Result<BTreeMap<String, StoredTopic>> {
         let mut configs = Vec::new();
         for broker in brokers {
-            configs.extend(configs_at(cluster, &only_master(broker), topics).await?);
+            let read = async |master: &BrokerData, _: &str| configs_at(cluster, master, topics).await;
+            configs.extend(cluster.read_master(broker, read).await?);
         }
         Ok(StoredTopic::by_name(configs))
     }

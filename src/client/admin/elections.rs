@@ -1,0 +1,94 @@
+//! Lets a read outlast the election of a master, and gives up early where none can come.
+
+use std::collections::BTreeSet;
+use std::future::Future;
+use std::sync::MutexGuard;
+use std::time::Duration;
+
+use super::Admin;
+use crate::client::error::Error;
+use crate::client::MessageQueue;
+use crate::env::Retry;
+use crate::proto::remoting::response;
+
+const PAUSE: Duration = Duration::from_millis(200);
+/// Enough for the controllers to elect a leader.
+const LEADER_LIMIT: Duration = Duration::from_secs(5);
+/// Enough for the leader to elect a master too.
+const MASTER_LIMIT: Duration = Duration::from_secs(10);
+
+/// The pauses between the attempts of one read at one replica group.
+pub(crate) struct ElectionWait<'a> {
+    admin: &'a Admin,
+    broker: &'a str,
+    for_leader: Retry,
+    for_master: Retry,
+}
+
+impl ElectionWait<'_> {
+    /// Waits until the next attempt is due. Returns `false` at once if no other master can be expected.
+    pub(crate) async fn pause(&mut self) -> bool {
+        if self.for_master.is_over() {
+            return false;
+        }
+        let Some(all) = self.admin.nearest_controllers().await else { return false };
+        let has_leader = all.have_majority() || !all.overview.leads && all.overview.leader.is_some();
+        if !all.can_elect(self.broker) || !has_leader && self.for_leader.is_over() {
+            return false;
+        }
+        self.for_master.pause().await;
+        true
+    }
+}
+
+impl Admin {
+    /// Its limits count from now, so call it before the first attempt.
+    pub(crate) fn election_wait<'a>(&'a self, broker: &'a str) -> ElectionWait<'a> {
+        let within = |limit: Duration| Retry::every(&self.client.env.clock, PAUSE).within(limit);
+        ElectionWait { admin: self, broker, for_leader: within(LEADER_LIMIT), for_master: within(MASTER_LIMIT) }
+    }
+
+    /// Runs `read`, which asks the broker of `queue`, and repeats it with new routes during an election.
+    pub(super) async fn read_queue<T, F>(&self, queue: &MessageQueue, read: impl Fn() -> F) -> Result<T, Error>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let mut election = self.election_wait(&queue.broker_name);
+        loop {
+            let error = match read().await {
+                Err(error) if may_have_lost_master(&error) && self.client.has_failover(&queue.broker_name) => error,
+                outcome => return outcome,
+            };
+            if !election.pause().await || self.client.fresh_route(&queue.topic).await.is_err() {
+                return Err(error);
+            }
+        }
+    }
+
+    /// Whether the replica group has failover, and the controllers do not hear its master at `address`.
+    pub(crate) async fn is_no_living_master(&self, broker: &str, address: &str) -> bool {
+        if self.without_failover().contains(broker) {
+            return false;
+        }
+        let controllers = self.nearest_controllers().await;
+        let Some((all, (group, report))) = controllers.as_ref().and_then(|all| Some((all, all.managed(broker)?)))
+        else {
+            self.without_failover().insert(broker.to_owned());
+            return false;
+        };
+        let is_heard = group.master.is_some_and(|id| report.living.contains_key(&id));
+        // The routes of an outside port have other addresses than the controllers.
+        let is_master = all.is_outside || group.master_member().is_some_and(|master| master.address == address);
+        !(is_heard && is_master)
+    }
+
+    fn without_failover(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.without_failover.lock().expect("no holder panics")
+    }
+}
+
+/// A broker that changes its role refuses with SYSTEM_ERROR.
+pub(super) fn may_have_lost_master(error: &Error) -> bool {
+    matches!(error, Error::Unreachable { .. } | Error::TimedOut { .. } | Error::Disconnected { .. })
+        || matches!(error.code(), Some(response::SYSTEM_ERROR | response::SERVICE_NOT_AVAILABLE))
+}
