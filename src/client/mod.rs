@@ -97,4 +97,6 @@ pub use rules::allocation::{Allocation, AllocationError, MachineRooms};
 pub(crate) use scope::Scope;
 pub use simple::{Leased, SimpleConsumer, SimpleConsumerBuilder};
 #[cfg(feature = "operations")]
-pub(crate) use {admin::Search, admin::UNFINISHED_COMMANDS, consumer::Scanner, unpacking::Allowance};
+pub(crate) use {
+    admin::Search, admin::REPLACEMENTS, admin::UNFINISHED_COMMANDS, consumer::Scanner, unpacking::Allowance,
+};

@@ -52,7 +52,7 @@ pub(crate) use reports::IN_FLIGHT;
 pub(crate) use roster::KnownGroups;
 pub use statistics::TopicTraffic;
 #[cfg(feature = "operations")]
-pub(crate) use unfinished::UNFINISHED_COMMANDS;
+pub(crate) use unfinished::{REPLACEMENTS, UNFINISHED_COMMANDS};
 
 /// How long a server may take to change something. One of Apache's brokers writes a file and tells all NameServers first, one
 /// change after the other: with many at once 3 s were not enough. A member that is asked through its broker has 10 s.

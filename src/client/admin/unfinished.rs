@@ -12,7 +12,7 @@ use crate::proto::remoting::requests::{DeleteKvConfig, GetKvListByNamespace, Put
 use crate::proto::remoting::{request, response, Command};
 
 /// A key is the name of the broker that is to go, and its value the line that finishes the replacement.
-const REPLACEMENTS: &str = "METAQ_REPLACEMENTS";
+pub(crate) const REPLACEMENTS: &str = "METAQ_REPLACEMENTS";
 /// A key is what a command changes, and its value the line that finishes the command.
 pub(crate) const UNFINISHED_COMMANDS: &str = "METAQ_UNFINISHED";
 

@@ -109,3 +109,14 @@ fn a_reset_removes_the_notes_of_narrower_ones_and_a_refusal_leaves_none() {
     server.fails("group delete nobody --with-topics --yes", 1, &["not found"]);
     assert!(!server.run("cluster health").says("unfinished"));
 }
+
+#[test]
+fn the_note_of_a_replacement_names_the_line_that_removes_it() {
+    let server = Server::start();
+    let line = "broker replace broker-a --with new --plan /lost.json";
+    server.done(&["cluster", "kv", "put", "METAQ_REPLACEMENTS", "broker-a", line]);
+    let removal = "cluster kv delete METAQ_REPLACEMENTS broker-a";
+    assert!(server.run("cluster health").says(&format!("or leave it so with `metaq {removal}`")));
+    server.done(&format!("{removal} --yes"));
+    assert!(!server.run("cluster health").says("unfinished"));
+}

@@ -8,6 +8,7 @@ use crate::admin::brokers::Broker;
 use crate::admin::text::{sentence, words, Value};
 use crate::admin::Cluster;
 use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNREAD_QUEUES, TOPICS_WITH_UNUSED_QUEUES};
+use crate::client::REPLACEMENTS;
 use crate::env::Canary;
 
 /// So many paused topics get a row each.
@@ -19,9 +20,11 @@ pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Ve
     for (broker, line) in cluster.admin.unfinished_replacements(nameservers).await {
         if all.iter().any(|it| it.name == broker) {
             crate::sometimes!("health named an unfinished replacement");
+            let drop = words!("`metaq cluster kv delete {} {}`", REPLACEMENTS, broker);
             let what = sentence!(
-                "its replacement is unfinished: unless it is running, finish it with {0}",
-                Value::Command(format!("metaq {line}"))
+                "its replacement is unfinished: unless it is running, finish it with {0}, or leave it so with {1}",
+                Value::Command(format!("metaq {line}")),
+                Value::command(&drop)
             );
             rows.push(HealthCheck::new("replicas", Some(&broker), "-", (State::Warning, what)));
         }
