@@ -9,7 +9,7 @@ import { go, heading } from "./view.js";
 
 /** @import {Broker} from "./overview.js" */
 /** @import {View} from "./view.js" */
-/** @typedef {{key: string, value: string}} Setting */
+/** @typedef {{key: string, value: string, inEffect?: string}} Setting */
 
 /** The bit of `brokerPermission` that allows sends. */
 const WRITABLE = 2;
@@ -40,7 +40,8 @@ export function settingsPage(view, params) {
   /** @type {Table<Setting>} */
   const table = new Table([
     { title: "Key", key: "key", kind: "wrap half" },
-    { title: "Value", key: "value", kind: "wrap", cell: ({ value }) => mono(value) },
+    { title: "Value", key: "value", kind: "wrap", cell: ({ value, inEffect }) =>
+      mono(inEffect === undefined ? value : t("{0} ({1} after a restart)", inEffect, value)) },
     { title: "", kind: "buttons", cell: (row) =>
       Object.assign(action("Change", () => edit(broker, row, view.refresh)), { ariaLabel: t("Change {0}", row.key) }) },
   ], { empty: "The broker reports no settings.", search: "Search settings" });

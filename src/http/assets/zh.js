@@ -411,6 +411,7 @@ export const TEXTS = new Map([
   ["topic", "主题"],
   ["no master", "无主节点"],
   ["up", "在线"],
+  ["{0} ({1} after a restart)", "{0}（重启后为 {1}）"],
   ["{0} (vacated)", "{0}（已腾空）"],
   ["update", "修改"],
   ["user", "用户"],
