@@ -35,7 +35,11 @@ pub(super) async fn liveness(site: &Site) -> Reply {
     verdict((!is_alive).then(|| STALLED.to_owned()))
 }
 
-pub(super) async fn readiness(site: &Arc<Site>) -> Result<Reply, Problem> {
+/// With `?relay`, it also fails where a slave would not relay to its master.
+pub(super) async fn readiness(site: &Arc<Site>, query: Option<&str>) -> Result<Reply, Problem> {
+    if query == Some("relay") && !brokers(site).all(|broker| broker.node.member().is_some()) {
+        return Ok(verdict(Some("a broker here has no automatic failover, so it does not relay".to_owned())));
+    }
     in_turn(site, |site| verdict(failure(site))).await
 }
 

@@ -28,29 +28,3 @@ pub(super) fn add_controller(report: &mut Report, status: &Status) {
         status.term as f64,
     );
 }
-
-#[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-
-    use super::*;
-    use crate::proto::controller::{Group, Member};
-
-    #[test]
-    fn a_slave_is_ready_only_if_it_could_take_over() {
-        let members = (1..=5).map(|id| (id, Member { learner: id == 5, ..Member::default() })).collect();
-        let group = Group { members, master: Some(1), set: [1, 2, 3].into(), doubted: [3].into(), ..Group::default() };
-        let is_ready = |group: &Group, id, phase| {
-            member_failure(&Standing {
-                group: Some(Arc::new(group.clone())),
-                id: Some(id),
-                phase,
-                ..Standing::default()
-            })
-            .is_none()
-        };
-        assert_eq!([2, 3, 4, 5].map(|id| is_ready(&group, id, Phase::Slave)), [true, false, false, true]);
-        assert!(is_ready(&group, 1, Phase::Master) && !is_ready(&group, 2, Phase::Joining));
-        assert!(!is_ready(&Group { master: None, ..group }, 2, Phase::Slave));
-    }
-}

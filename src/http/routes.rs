@@ -15,15 +15,18 @@ pub(super) async fn respond(site: &Arc<Site>, purpose: Purpose, peer: Peer, requ
 
 async fn route(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<Incoming>) -> Result<Reply, Problem> {
     let path = request.uri().path();
+    let query = request.uri().query();
     let only_reads = only_reads(&request);
     if let Err(problem) = admit(site, peer, &request).await {
         return match (purpose, path) {
             (Purpose::Exporter { .. }, "/healthz") if only_reads => Ok(status_only(probes::liveness(site).await)),
-            (Purpose::Exporter { .. }, "/readyz") if only_reads => probes::readiness(site).await.map(status_only),
+            (Purpose::Exporter { .. }, "/readyz") if only_reads => {
+                probes::readiness(site, query).await.map(status_only)
+            }
             (Purpose::Exporter { is_plain: true }, "/metrics") if only_reads => probes::metrics(site).await,
             // For `metaq ready`, which has no certificates.
             (Purpose::Console, "/readyz") if only_reads && !peer.meets_tls_mode => {
-                probes::readiness(site).await.map(status_only)
+                probes::readiness(site, query).await.map(status_only)
             }
             (Purpose::Console, _) if !peer.meets_tls_mode => Ok(reply(
                 StatusCode::BAD_REQUEST,
@@ -46,8 +49,8 @@ async fn route(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<
     match path {
         "/metrics" => probes::metrics(site).await,
         "/healthz" => Ok(probes::liveness(site).await),
-        "/readyz" => probes::readiness(site).await,
-        "/masterz" => Ok(probes::mastership(site, peer.remote.ip(), request.uri().query()).await),
+        "/readyz" => probes::readiness(site, query).await,
+        "/masterz" => Ok(probes::mastership(site, peer.remote.ip(), query).await),
         _ => {
             pages::find(path).filter(|_| is_console).ok_or_else(|| Problem::new(StatusCode::NOT_FOUND, "no such page"))
         }

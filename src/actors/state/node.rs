@@ -113,11 +113,13 @@ impl Node {
         })
     }
 
-    /// Notes a request for `/masterz`.
+    /// Notes a request for `/masterz`, if it has come over a link.
     #[cfg(feature = "operations")]
     pub(crate) fn on_balancer_check(&self, from: std::net::IpAddr, is_for_any: bool) {
         let checker = crate::proto::body::peers::Checker { from: from.to_canonical(), is_for_any };
-        super::lock(&self.balancer_checks).on_check(checker, self.now());
+        if !checker.from.is_loopback() {
+            super::lock(&self.balancer_checks).on_check(checker, self.now());
+        }
     }
 
     /// `Some` for the whole of a run in which the controllers decide this broker's role.

@@ -79,8 +79,18 @@ impl<'a> Reports<'a> {
             }
         }
         let checkers = BTreeSet::from_iter(witnesses.iter().map(|(checker, _)| *checker));
+        // A balancer can have another address for this host.
+        let has_own = |checker: &Checker| {
+            let mut fresh = own.checks.iter().filter(|it| it.series_ms.is_some_and(|ms| ms <= SERIES_MS_MAX));
+            fresh.any(|it| it.checker.is_for_any == checker.is_for_any && self.hosts_checked_by(it.checker) == 1)
+        };
         let count = |checker: &Checker| witnesses.iter().filter(|(it, _)| it == checker).count();
-        checkers.into_iter().filter(|checker| count(checker) >= WITNESSES_MIN).collect()
+        checkers.into_iter().filter(|checker| count(checker) >= WITNESSES_MIN && !has_own(checker)).collect()
+    }
+
+    fn hosts_checked_by(&self, checker: Checker) -> usize {
+        let checked = self.0.iter().filter(|(_, report)| report.checks.iter().any(|it| it.checker == checker));
+        BTreeSet::from_iter(checked.map(|(broker, _)| host(&broker.address))).len()
     }
 }
 
@@ -103,6 +113,11 @@ mod tests {
 
     /// The hosts that miss the checks, if each has last got one so long ago, and a series in so much time.
     fn missing(listened_ms: u64, checks: [Option<(u64, Option<u64>)>; 3]) -> Vec<String> {
+        missing_from([1; 3], listened_ms, checks)
+    }
+
+    /// `sources` has the last byte of the balancer's address, as each host sees it.
+    fn missing_from(sources: [u8; 3], listened_ms: u64, checks: [Option<(u64, Option<u64>)>; 3]) -> Vec<String> {
         let membership = Membership {
             id: 1,
             epoch: 1,
@@ -116,13 +131,13 @@ mod tests {
         };
         let members = ["a:1", "b:1", "c:1"]
             .map(|address| Broker { membership: Some(membership.clone()), ..Broker::unasked("", "g", 1, address) });
-        let checker = Checker { from: [192, 0, 2, 1].into(), is_for_any: false };
-        let report = |check: Option<(u64, Option<u64>)>| PeerReport {
-            listened_ms,
-            checks: Vec::from_iter(check.map(|(silent_ms, series_ms)| BalancerCheck { checker, silent_ms, series_ms })),
-            ..PeerReport::default()
+        let report = |(source, check): (u8, Option<(u64, Option<u64>)>)| {
+            let checker = Checker { from: [192, 0, 2, source].into(), is_for_any: false };
+            let check = check.map(|(silent_ms, series_ms)| BalancerCheck { checker, silent_ms, series_ms });
+            PeerReport { listened_ms, checks: Vec::from_iter(check), ..PeerReport::default() }
         };
-        let cuts = Reports(members.iter().zip(checks.map(report)).collect()).suspects(&BTreeSet::new());
+        let reports = sources.into_iter().zip(checks).map(report);
+        let cuts = Reports(members.iter().zip(reports).collect()).suspects(&BTreeSet::new());
         let to = |(Cut::Checks { to, .. } | Cut::Connection { to, .. }): Cut| to;
         cuts.into_iter().map(to).collect()
     }
@@ -132,6 +147,11 @@ mod tests {
         let fresh = Some((100, Some(2_000)));
         assert_eq!(missing(60_000, [fresh, Some((7_000, Some(9_000))), fresh]), ["b:1"]);
         assert_eq!(missing(60_000, [fresh, fresh, None]), ["c:1"]);
+    }
+
+    #[test]
+    fn a_balancer_may_have_another_address_for_one_host() {
+        assert_eq!(missing_from([1, 1, 2], 60_000, [Some((100, Some(2_000))); 3]), [""; 0]);
     }
 
     #[test]

@@ -59,7 +59,11 @@ impl Admin {
                 Err(error) if may_have_lost_master(&error) && self.client.has_failover(&queue.broker_name) => error,
                 outcome => return outcome,
             };
-            if !election.pause().await || self.client.fresh_route(&queue.topic).await.is_err() {
+            let is_final = match &error {
+                Error::Refused { address, .. } => !self.is_no_living_master(&queue.broker_name, address).await,
+                _ => false,
+            };
+            if is_final || !election.pause().await || self.client.fresh_route(&queue.topic).await.is_err() {
                 return Err(error);
             }
         }

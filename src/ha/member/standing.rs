@@ -104,3 +104,21 @@ pub struct FailoverStatus {
     /// Up to here consumers may read.
     pub confirmed: u64,
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slave_is_ready_only_if_it_could_take_over() {
+        let members = (1..=5).map(|id| (id, Member { learner: id == 5, ..Member::default() })).collect();
+        let group = Group { members, master: Some(1), set: [1, 2, 3].into(), doubted: [3].into(), ..Group::default() };
+        let is_ready = |group: &Group, id, phase| {
+            let group = Some(Arc::new(group.clone()));
+            Standing { group, id: Some(id), phase, ..Standing::default() }.why_not_ready().is_none()
+        };
+        assert_eq!([2, 3, 4, 5].map(|id| is_ready(&group, id, Phase::Slave)), [true, false, false, true]);
+        assert!(is_ready(&group, 1, Phase::Master) && !is_ready(&group, 2, Phase::Joining));
+        assert!(!is_ready(&Group { master: None, ..group }, 2, Phase::Slave));
+    }
+}

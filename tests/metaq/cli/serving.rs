@@ -58,6 +58,8 @@ fn yr_3_health_names_routes_that_are_read_only_and_op_6_the_probe_fails_if_all_a
     server.done("broker undrain broker-a --routes-only");
     assert_eq!(rows(&server, "", "replicas"), [""; 0]);
     server.done("cluster health --probe");
+    server.done("cluster health --probe --broker broker-b");
+    assert_eq!(rows(&Server::with(&["--set", "brokerTopicEnable=false"]), "", "replicas"), [""; 0]);
 }
 
 #[test]

@@ -52,6 +52,9 @@ fn check_membership(node: &Node, next: &BrokerSettings, key: &str) -> Result<(),
         "brokerClusterName" if next.config.broker_cluster_name != *cluster => {
             Err(format!("the controllers have this replica group in the cluster {cluster}, and refuse another name"))
         }
+        "brokerName" if next.config.broker_name != running.config.broker_name => {
+            Err("a member's store belongs to its replica group; start another group on an empty folder".to_owned())
+        }
         _ => Ok(()),
     }
 }
@@ -60,16 +63,21 @@ fn check_membership(node: &Node, next: &BrokerSettings, key: &str) -> Result<(),
 fn check_port(BrokerSettings { config, extra, .. }: &BrokerSettings, key: &str) -> Result<(), String> {
     let ports = [
         ("listenPort", config.listen_port),
-        ("haListenPort", config.ha_listen_port),
+        ("haListenPort", if config.listen_port == 0 { config.ha_listen_port } else { config.ha_port() }),
         ("grpcServerPort", extra.grpc_server_port),
         ("metricsPromExporterPort", if extra.exports_metrics() { extra.metrics_prom_exporter_port } else { 0 }),
     ];
-    let key = if key == "metricsExporterType" { "metricsPromExporterPort" } else { key };
-    let Some((_, port)) = ports.iter().find(|(own, port)| *own == key && *port != 0) else { return Ok(()) };
-    match ports.iter().find(|(other, of_other)| *other != key && of_other == port) {
-        Some((other, _)) => Err(format!("{key} and {other} are both {port}; they have to differ")),
-        None => Ok(()),
+    let moved: &[&str] = match key {
+        "metricsExporterType" => &["metricsPromExporterPort"],
+        "listenPort" => &["listenPort", "haListenPort"],
+        _ => &[key],
+    };
+    for (key, port) in ports.iter().filter(|(own, port)| moved.contains(own) && *port != 0) {
+        if let Some((other, _)) = ports.iter().find(|(other, of_other)| other != key && of_other == port) {
+            return Err(format!("{key} and {other} are both {port}; they have to differ"));
+        }
     }
+    Ok(())
 }
 
 /// A start needs the IP addresses of the advertised hosts, so a new name has to resolve.

@@ -28,6 +28,11 @@ async fn closed_clusters(cluster: &Cluster, brokers: &[BrokerData]) -> Vec<Healt
         *is_closed.entry(&broker.cluster).or_insert(true) &=
             route.is_ok_and(|it| is_read_only(&it, &broker.broker_name));
     }
+    // `--broker` leaves some out, which may take sends.
+    let registered = cluster.admin.all_clusters().await.unwrap_or_default().broker_addr_table;
+    for other in registered.values().filter(|other| brokers.iter().all(|it| it.broker_name != other.broker_name)) {
+        is_closed.remove(other.cluster.as_str());
+    }
     let row = |name: &str| {
         let what = sentence!(
             "no client can send: the routes of all replica groups of {0} are read-only; see `metaq broker undrain`",

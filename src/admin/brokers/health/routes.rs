@@ -10,7 +10,7 @@ use crate::admin::brokers::Broker;
 use crate::admin::text::{sentence, words, Value};
 use crate::admin::Cluster;
 use crate::config::properties;
-use crate::proto::body::permission::is_writable;
+use crate::proto::body::permission::{is_readable, is_writable};
 use crate::proto::body::TopicRouteData;
 
 /// `nameservers` are those that respond.
@@ -39,8 +39,8 @@ async fn row(cluster: &Cluster, nameservers: &[&str], master: &Broker) -> Option
     is_writable(permission.parse().ok()?).then(|| HealthCheck::new("replicas", Some(name), "-", (State::Warning, what)))
 }
 
-/// Whether the route has a master of this name, and no writable queue there.
+/// Whether the route has a master of this name, and read-only queues there. With `brokerTopicEnable=false` they are neither.
 pub fn is_read_only(route: &TopicRouteData, name: &str) -> bool {
     route.broker_datas.iter().any(|it| it.broker_name == name && it.broker_addrs.contains_key(&0))
-        && route.queue_datas.iter().any(|it| it.broker_name == name && !is_writable(it.perm))
+        && route.queue_datas.iter().any(|it| it.broker_name == name && is_readable(it.perm) && !is_writable(it.perm))
 }
