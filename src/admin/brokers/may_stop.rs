@@ -12,7 +12,7 @@ use futures::future::{join, join_all};
 use super::controllers::require_inside;
 use super::links::{Cut, Reports};
 use super::silent::SilentBrokers;
-use super::{host, survey_of, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
+use super::{host, survey_of, with_all_members, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
 use crate::admin::failure::{self, story};
 use crate::admin::text::{count, seconds, words};
 use crate::admin::{note, Cluster, Failure};
@@ -82,6 +82,7 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
     let silent = SilentBrokers::default();
     let surveying = survey_of(cluster, &table, ready(controllers), &silent);
     let (survey, responding) = join(surveying, probe(cluster, &nameservers)).await;
+    let survey = with_all_members(cluster, survey, &silent).await;
     let mut errors = survey.all.iter().filter_map(|it| it.state.as_ref().err());
     if let Some(denied) = errors.find(|error| error.code() == Some(response::NO_PERMISSION)) {
         return Err(denied.clone().into());

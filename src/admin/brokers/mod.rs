@@ -27,7 +27,7 @@ pub mod tier_orders;
 pub mod vacate;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::future::Future;
+use std::future::{ready, Future};
 use std::pin::pin;
 use std::time::Duration;
 
@@ -181,7 +181,17 @@ async fn survey(cluster: &Cluster) -> Result<Survey> {
     let silent = SilentBrokers::default();
     let surveying = survey_of(cluster, &table, controllers_if_known(cluster), &silent);
     let (survey, ()) = join(surveying, cluster.name_lost_brokers()).await;
-    Ok(survey)
+    Ok(with_all_members(cluster, survey, &silent).await)
+}
+
+/// A NameServer lacks the members behind a cut link. The leader's has all that the controllers hear.
+async fn with_all_members(cluster: &Cluster, survey: Survey, silent: &SilentBrokers) -> Survey {
+    let lacks_one = survey.unlisted.iter().any(|member| member.membership.as_ref().is_some_and(|it| it.is_alive));
+    let Some(all) = survey.controllers.as_ref().filter(|all| lacks_one && all.have_majority()) else { return survey };
+    match within(cluster, SIGN_OF_LIFE_LIMIT, &all.asked, cluster.admin.clusters_at(&all.asked)).await {
+        Ok(known) => Box::pin(survey_of(cluster, &known.broker_addr_table, ready(survey.controllers), silent)).await,
+        Err(_) => survey,
+    }
 }
 
 async fn controllers_if_known(cluster: &Cluster) -> Option<Controllers> {

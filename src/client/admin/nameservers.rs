@@ -13,9 +13,13 @@ impl Admin {
     /// What each of the client's NameServers says of the cluster. Healthy ones say the same.
     pub async fn each_nameserver(&self) -> Vec<(String, Result<ClusterInfo, Error>)> {
         let nameservers = self.client.look_up_nameservers().await;
-        let answers = join_all(nameservers.iter().map(|address| self.client.probe(address))).await;
-        let view = |answer: Result<Command, Error>| Ok(self.client.scope.narrow_clusters(read_body(&answer?)?));
-        nameservers.into_iter().zip(answers.into_iter().map(view)).collect()
+        let answers = join_all(nameservers.iter().map(|address| self.clusters_at(address))).await;
+        nameservers.into_iter().zip(answers).collect()
+    }
+
+    /// What one NameServer says of the cluster.
+    pub(crate) async fn clusters_at(&self, nameserver: &str) -> Result<ClusterInfo, Error> {
+        Ok(self.client.scope.narrow_clusters(read_body(&self.client.probe(nameserver).await?)?))
     }
 
     /// The NameServers that are not known to be silent; at least one.

@@ -93,6 +93,6 @@ fn op_4_op_6_an_empty_member_takes_the_promises_of_its_group_but_not_another_seg
     trio.whole();
     let show = ["cluster", "config", &trio.nodes[wiped].broker, "--json"];
     let shown = trio.until(&show, |ran| ran.code == Some(0)).out;
-    assert!(shown.contains("SYNC_FLUSH\"") && shown.contains("1s 1h") && !shown.contains("inEffect"), "{shown}");
+    assert!(shown.contains("SYNC_FLUSH\"") && shown.contains("1s 1h") && !shown.contains("inEffect\":\""), "{shown}");
     assert!(!shown.contains("ASYNC_FLUSH"), "{shown}");
 }

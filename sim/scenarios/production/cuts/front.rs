@@ -23,7 +23,7 @@ const CHECK_FAILING_EVERY: Duration = Duration::from_millis(250);
 const CHECK_DOWN_EVERY: Duration = Duration::from_millis(500);
 const FAILURES_MAX: u32 = 2;
 const ATTEMPTS_MAX: usize = 4;
-const HOLD: Duration = Duration::from_secs(2);
+const HOLD: Duration = Duration::from_millis(1_500);
 
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 /// A check is one byte: one of these for `/masterz?any` and `/readyz`, or a group's number for its `/masterz`.

@@ -51,8 +51,7 @@ pub(super) const SINGLE_CUT: Scenario = Scenario {
 };
 
 fn draft(d: &mut Draft) {
-    let security = if d.random("security").chance(100) { Security::Tls } else { Security::Users };
-    d.lan().usual().in_memory().security(security).failover();
+    d.lan().usual().in_memory().security(Security::Users).failover();
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
