@@ -43,19 +43,18 @@ impl Cluster {
         let mut is_repeat = false;
         loop {
             let master = self.admin.master(&routed)?;
-            let replaced = || Failure::unreachable(format!("{master} is no longer the master of {name}"));
             let mut error = match select(Box::pin(change(&routed, &master)), pin!(self.successor(name, &master))).await
             {
                 Either::Left((Err(error), _)) if may_be_of_an_election(&error) => error,
                 Either::Left((outcome, _)) => return outcome,
-                Either::Right(_) => replaced().into(),
+                Either::Right(_) => replaced(name, &master),
             };
             loop {
                 let Ok(known) = self.admin.known_groups().await else { return Err(error) };
                 let Some(listed) = known.roster.get(name) else { return Err(error) };
                 let has_failover = listed.managed.is_some();
                 if !is_passing(&error) && has_failover && listed.routed_master() != Some(&master) {
-                    error = replaced().into();
+                    error = replaced(name, &master);
                 }
                 let is_over = match has_failover {
                     true if can_defer() || known.leader().is_none() => election.is_over(),
@@ -89,7 +88,12 @@ impl Cluster {
         let mut routed = only_master(broker);
         loop {
             let outcome = match routed.broker_addrs.get(&0) {
-                Some(master) => Box::pin(read(&routed, master.as_str())).await,
+                Some(master) => {
+                    match select(Box::pin(read(&routed, master.as_str())), pin!(self.successor(name, master))).await {
+                        Either::Left((outcome, _)) => outcome,
+                        Either::Right(_) => Err(replaced(name, master)),
+                    }
+                }
                 None => Err(Failure::unreachable(format!("broker `{name}` has no master")).into()),
             };
             let may_pass = match (&outcome, routed.broker_addrs.get(&0)) {
@@ -119,6 +123,10 @@ impl Cluster {
             }
         }
     }
+}
+
+fn replaced(name: &str, master: &str) -> anyhow::Error {
+    Failure::unreachable(format!("{master} is no longer the master of {name}")).into()
 }
 
 /// A broker that is no longer the master refuses with SYSTEM_ERROR, as a master refuses an invalid change.

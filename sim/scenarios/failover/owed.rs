@@ -16,9 +16,10 @@ use super::proxied::{ack, change, Proxied};
 use super::sticky::{Sdk, SEND_LIMIT};
 use crate::checkers::Violation;
 use crate::client::body_of;
+use crate::cluster::BROKER_PORT;
 use crate::kit::promises::RENEWED;
 use crate::kit::requests::{self, SendMessage};
-use crate::net::LinkState;
+use crate::net::{Barred, LinkState};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
@@ -215,6 +216,10 @@ async fn silent_group(world: World, plan: Arc<Plan>) -> Verdict {
     };
     ensure(failed_attempts().await == 0, AVOIDED, "a send failed without a fault")?;
     world.shut_link(silent, port, LinkState::Cut, "cut");
+    // Otherwise the sends would take a detour.
+    for slave in stage.members[0].iter().filter(|member| **member != silent) {
+        world.network().bar_port(*slave, BROKER_PORT, Some(Barred::Silent));
+    }
     let failed = failed_attempts().await;
     ensure(failed <= 1, AVOIDED, format!("{failed} attempts went to the silent master"))?;
     world.open_all_links();
