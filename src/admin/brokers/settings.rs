@@ -58,6 +58,8 @@ async fn of_broker(cluster: &Cluster, word: &str, wanted: &str) -> Result<Vec<Se
     let admin = &cluster.admin;
     let code = request::GET_BROKER_CONFIG;
     let brokers = cluster.admin.clusters().await?.broker_addr_table;
+    let registered = super::spelling::registered_address(cluster, word).await;
+    let word = registered.as_deref().unwrap_or(word);
     let is_address = brokers.values().any(|broker| broker.broker_addrs.values().any(|at| at == word));
     let shown = match brokers.get(word) {
         Some(broker) => admin.read_with(broker, |address| admin.shown_settings(address, code)).await?,

@@ -35,8 +35,11 @@ pub async fn registered_address(cluster: &Cluster, typed: &str) -> Option<String
     // With failover, the id in the routes is not that of the settings.
     let id = setting("brokerId").filter(|_| setting("enableFailover").is_none_or(|it| it != "true"));
     let registered = own.or_else(|| broker.broker_addrs.get(&id?.parse().ok()?))?;
+    // A balancer may lead the next connection to another member.
     #[cfg(feature = "tokio")]
-    connect_as_typed(cluster, registered.clone(), typed).await;
+    if setting("serviceAddress").is_none_or(|service| super::host(service) != host) {
+        connect_as_typed(cluster, registered.clone(), typed).await;
+    }
     Some(registered.clone())
 }
 

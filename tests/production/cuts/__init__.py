@@ -169,4 +169,6 @@ class Trial:
         node.stop()
         self._judge_clients()
         node.start(self.deployment.plan.binary)
-        self.deployment.await_master(lambda _, trusted: trusted >= trusted_before, f"{host} to be in sync again")
+        # Otherwise it may not reach the leader or a master, and then rejoins only after the repair.
+        if self.row.ends_have_to_be_stoppable():
+            self.deployment.await_master(lambda _, trusted: trusted >= trusted_before, f"{host} to be in sync again")
