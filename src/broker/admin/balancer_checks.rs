@@ -9,6 +9,7 @@ use crate::proto::body::peers::{BalancerCheck, Checker};
 /// So many checks tell a balancer from a person, and show its pace.
 const SERIES: usize = 4;
 /// Beyond it, the checker that has been silent for longest is forgotten.
+#[cfg(feature = "operations")]
 const CHECKERS_MAX: usize = 64;
 
 /// Times are monotonic.
@@ -23,6 +24,7 @@ impl BalancerChecks {
         BalancerChecks { since: now, arrivals: BTreeMap::new() }
     }
 
+    #[cfg(feature = "operations")]
     pub(crate) fn on_check(&mut self, checker: Checker, now: Millis) {
         let arrivals = self.arrivals.entry(checker).or_default();
         arrivals.push_front(now);

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 /// The request's field that asks for a [`PeerReport`]. Without it, and up to 0.5.0, the response is the list of refusals.
 pub(crate) const REPORT: &str = "report";
 /// As its value: the broker tries all servers.
+#[cfg(feature = "operations")]
 pub(crate) const OF_ALL: &str = "all";
 /// As its value: the broker tries only its master.
 pub(crate) const OF_MASTER: &str = "master";
