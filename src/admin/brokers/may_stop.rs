@@ -108,8 +108,21 @@ pub(super) async fn objections(cluster: &Cluster, name: &str) -> Result<Vec<Stri
         let reports = Reports::ask(cluster, &survey.all).await;
         let cuts = reports.cuts(cluster, &survey, &responding.into_keys().collect()).await;
         objections.extend(cuts.iter().find_map(|cut| of_link(cut, &host)));
+        objections.extend(of_untried_links(cluster, &survey, &reports, &host).await);
     }
     Ok(objections)
+}
+
+/// Asks a member that has given no report once more. One that refuses is of a release without the request.
+async fn of_untried_links(cluster: &Cluster, survey: &Survey, reports: &Reports<'_>, host: &Host) -> Option<String> {
+    let has_reported = |address: &str| reports.0.iter().any(|(broker, _)| broker.address == address);
+    let left = survey.all.iter().filter(|it| it.membership.is_some() && it.state.is_ok() && !host.has(&it.address));
+    for Broker { address, .. } in left.filter(|member| !has_reported(&member.address)) {
+        if !matches!(cluster.admin.probe_peers(address).await, Err(Error::Refused { .. })) {
+            return Some(format!("{address} has not said in time whether it reaches the other hosts"));
+        }
+    }
+    None
 }
 
 /// The servers that are left need every link between them, since any of them may become a master or the leader.
