@@ -10,12 +10,23 @@ from harness import toolchain
 from harness.report import Report
 from production.folder import in_folder
 
-from . import chart_move, chart_own_secret, chart_secure, chart_values, compose, testcontainers
+from . import (
+    chart_move,
+    chart_own_secret,
+    chart_secure,
+    chart_values,
+    compose,
+    compose_released,
+    docker_run,
+    testcontainers,
+)
 
 CASES = {
     "compose": {
+        "docker-run": docker_run.case,
         "one-node": compose.one_node,
         "three-nodes": compose.three_nodes,
+        "released-volumes": compose_released.case,
         "testcontainers": testcontainers.case,
     },
     "chart": {

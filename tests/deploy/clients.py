@@ -12,7 +12,7 @@ from production.load import trusting
 from production.network import Host
 
 from .checks import Json, eventually, expect
-from .container import Container
+from .node import Node
 
 TOPIC = "Orders"
 # Twice around the queues of three replica groups.
@@ -41,7 +41,7 @@ class Clients(contextlib.ExitStack):
         self._acknowledged: set[str] = set()
         self._numbers = itertools.count()
 
-    def start(self, node: Container, place: Place, login: Login | None = None) -> None:
+    def start(self, node: Node, place: Place, login: Login | None = None) -> None:
         """Starts a producer and a push consumer of each protocol. The topic has to exist."""
         host = place.host
         credentials: Json = {"user": login.user, "secret": login.secret, "tls": True} if login else {}
@@ -63,7 +63,7 @@ class Clients(contextlib.ExitStack):
                 self._acknowledged.add(body)
         eventually(self._expect_consumed)
 
-    def expect_stored(self, node: Container, groups: int) -> None:
+    def expect_stored(self, node: Node, groups: int) -> None:
         """The topic has all acknowledged messages, and each producer has reached each replica group."""
         stored = [json.loads(line) for line in node.metaq("tail", TOPIC, "--from=begin", "--json").splitlines()]
         expect("lost messages", self._acknowledged - {message["body"] for message in stored}, set())

@@ -9,6 +9,7 @@ from harness.process import Child
 from production.network import Host
 
 from .checks import run
+from .node import Node
 
 USER = 10911
 HOME = "/var/lib/metaq"
@@ -16,7 +17,7 @@ HOME = "/var/lib/metaq"
 FROM_HOST = ("/proc", "/dev", "/etc/hosts", "/etc/resolv.conf", "/etc/nsswitch.conf", "/lib", "/lib64")
 
 
-class Container:
+class Container(Node):
     def __init__(
         self, name: str, host: Host, binary: Path, mounts: Mapping[str, Path], environment: Mapping[str, str]
     ) -> None:
@@ -45,12 +46,3 @@ class Container:
 
     def exec(self, *argv: str) -> str:
         return run([*self.host.prefix, *self._prefix, *argv])
-
-    def metaq(self, *words: str) -> str:
-        return self.exec("metaq", *words)
-
-    def master_host(self) -> str:
-        """The first label of the host that has the master of broker-a."""
-        rows = self.metaq("cluster", "list", "--broker=broker-a", "--format={role} {address}").splitlines()
-        (address,) = (row.split()[1] for row in rows if row.startswith("master "))
-        return address.split(":")[0].split(".")[0]

@@ -23,7 +23,7 @@ VIRTUAL_ADDRESSES = "203.0.113.0/24"
 RULES = """
 flush ruleset
 table ip ports {{
-    chain translate {{ type nat hook {hook} priority -100; {rules} }}
+    chain translate {{ type nat hook prerouting priority -100; {rules} }}
     chain hide {{ type nat hook postrouting priority 100; ct status dnat masquerade; }}
 }}
 """
@@ -31,17 +31,17 @@ table ip ports {{
 
 @dataclass(frozen=True)
 class Forward:
-    """Connections to an address go to the targets in turn. The loopback address is that of the outside host."""
+    """Connections to an address go to the targets in turn."""
 
     address: str
     port: int
     targets: Sequence[str]
     target_port: int
 
-    def rule(self, at: str) -> str:
+    def rule(self) -> str:
         choices = ", ".join(f"{number} : {target}" for number, target in enumerate(self.targets))
         target = f"numgen inc mod {len(self.targets)} map {{ {choices} }} : {self.target_port}"
-        return f"ip daddr {at} tcp dport {self.port} dnat to {target};"
+        return f"ip daddr {self.address} tcp dport {self.port} dnat to {target};"
 
 
 class Site:
@@ -84,11 +84,8 @@ class Site:
         if forwards == self._forwards:
             return
         self._forwards = forwards
-        rules = [it.rule(PUBLIC_ADDRESS if it.address == LOOPBACK else it.address) for it in forwards if it.targets]
-        self._gateway.run("nft", "-f", "-", stdin=RULES.format(hook="prerouting", rules=" ".join(rules)))
-        local = [Forward(LOOPBACK, it.port, [PUBLIC_ADDRESS], it.port) for it in forwards if it.address == LOOPBACK]
-        rules = [it.rule(LOOPBACK) for it in local]
-        self.outside.run("nft", "-f", "-", stdin=RULES.format(hook="output", rules=" ".join(rules)))
+        rules = [it.rule() for it in forwards if it.targets]
+        self._gateway.run("nft", "-f", "-", stdin=RULES.format(rules=" ".join(rules)))
 
     def expect_hidden(self, name: str) -> None:
         """The name resolves only inside, and the outside has no route to its address."""
@@ -101,7 +98,6 @@ class Site:
         for host, at in ((self._gateway, PUBLIC_ADDRESS), (self.outside, OUTSIDE_ADDRESS)):
             host.run("ip", "-batch", "-", stdin=f"address add {at}/24 dev eth1\nlink set eth1 up\n")
         self._gateway.run("tee", "/proc/sys/net/ipv4/ip_forward", stdin="1")
-        self.outside.run("tee", "/proc/sys/net/ipv4/conf/eth1/route_localnet", stdin="1")
         files = {
             "hosts": f"{LOOPBACK} localhost\n{OUTSIDE_ADDRESS} outside\n{PUBLIC_ADDRESS} {PUBLIC_NAME}\n",
             "resolv.conf": f"nameserver {LOOPBACK}\n",
