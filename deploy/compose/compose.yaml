@@ -14,6 +14,9 @@ services:
       - --http=0.0.0.0:8082
       - --http-allow-changes
       - --http-check-host
+    environment:
+      # A new volume takes 64 MiB instead of 1 GiB.
+      METAQ_SET_newSegmentSizeMax: 67108864
     ports:
       - 127.0.0.1:9876:9877 # the NameServer's port whose routes have the outside address
       - 127.0.0.1:10911:10911 # the broker
@@ -23,8 +26,10 @@ services:
       - data:/var/lib/metaq
     healthcheck:
       test: [CMD, metaq, ready]
-      interval: 2s
-      start_period: 5m
+      interval: 1s
+      # Five minutes for a recovery. In a start period Docker 25 checks only every 5 s, and 0 would mean the image's period.
+      retries: 300
+      start_period: 1ms
     restart: unless-stopped
     stop_grace_period: 45s
 

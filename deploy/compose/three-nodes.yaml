@@ -6,6 +6,8 @@ x-node: &node
   environment:
     # A power cut stops all three at once.
     METAQ_SET_flushDiskType: SYNC_FLUSH
+    # A new volume takes 64 MiB instead of 1 GiB.
+    METAQ_SET_newSegmentSizeMax: 67108864
     # For commands in the containers.
     NAMESRV_ADDR: metaq-1:9876;metaq-2:9876;metaq-3:9876
   networks:
@@ -14,8 +16,10 @@ x-node: &node
       aliases: [metaq]
   healthcheck:
     test: [CMD, metaq, ready]
-    interval: 2s
-    start_period: 5m
+    interval: 1s
+    # Five minutes for a recovery. In a start period Docker 25 checks only every 5 s, and 0 would mean the image's period.
+    retries: 300
+    start_period: 1ms
   restart: unless-stopped
   stop_grace_period: 45s
 
