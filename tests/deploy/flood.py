@@ -11,7 +11,8 @@ from harness import remoting
 
 from .checks import WAIT_SECONDS
 
-CONNECTIONS = 64
+# One body on each is twice the memory of the broker under test.
+CONNECTIONS = 128
 SENDS = 256
 BODY = b"x" * 4_000_000
 SEND_MESSAGE = 10
