@@ -29,6 +29,7 @@ use self::support::output::{self, tell};
 pub use self::support::{EXIT_BUG, EXIT_REFUSED, EXIT_UNREACHABLE, EXIT_USAGE};
 use crate::admin::failure;
 pub use crate::admin::failure::UsageError;
+use crate::env::real::process::end_at_stop_signals_as_init;
 use crate::http::HttpArgs;
 
 /// `build.rs` finds the commit.
@@ -165,6 +166,7 @@ enum Command {
 
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
+    end_at_stop_signals_as_init();
     let cli = arguments::parse(std::env::args_os()).unwrap_or_else(|error| error.exit());
     let outcome = run(cli).and_then(|code| output::all_written().map(|()| code));
     match outcome {

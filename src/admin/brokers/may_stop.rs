@@ -11,9 +11,12 @@ use futures::future::{join, join_all};
 
 use super::controllers::require_inside;
 use super::links::{Cut, Reports};
+use super::replica_groups::addresses;
 use super::silent::SilentBrokers;
 use super::{host, survey_of, with_all_members, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
 use crate::admin::failure::{self, story};
+use crate::admin::group_layout::{last_number, GROUPS_MAX};
+use crate::admin::moving::named;
 use crate::admin::text::{count, seconds, words};
 use crate::admin::{note, Cluster, Failure};
 use crate::client::{Controllers, Error};
@@ -30,6 +33,10 @@ pub struct MayStopArgs {
     /// Check every second until it may stop, at most for this time
     #[arg(long, value_name = "DURATION", value_parser = seconds)]
     wait: Option<Duration>,
+    /// Also fail if the host could not start again with this `metaq up --groups`, because a further replica group is not retired
+    #[arg(long, value_name = "N", env = "METAQ_NEXT_GROUPS", hide_env_values = true)]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(GROUPS_MAX)))]
+    next_groups: Option<u16>,
 }
 
 pub async fn may_stop(cluster: Cluster, args: MayStopArgs) -> Result<()> {
@@ -59,8 +66,27 @@ pub async fn may_stop(cluster: Cluster, args: MayStopArgs) -> Result<()> {
         }
         retry.pause().await;
     }
+    if let Some(groups) = args.next_groups {
+        refuse_fewer_groups(&cluster, &name, groups).await?;
+    }
     note!(cluster, "{name} may stop");
     Ok(())
+}
+
+/// Applies the rule by which `metaq up` refuses to start, while the host still runs.
+async fn refuse_fewer_groups(cluster: &Cluster, name: &str, groups: u16) -> Result<()> {
+    let known = cluster.admin.known_groups().await?;
+    let voters = known.controllers.iter().flat_map(|all| all.voters()).map(|voter| &voter.address);
+    let host = Host::find(cluster, name, known.roster.values().flat_map(addresses).chain(voters)).await?;
+    let its = known.roster.iter().filter(|(_, listed)| addresses(listed).any(|address| host.has(address)));
+    let its = Vec::from_iter(its.map(|(name, _)| name.as_str()));
+    let all = Vec::from_iter(known.roster.keys().chain(&known.retired).map(String::as_str));
+    let needed = last_number(&its, &all);
+    if needed <= groups {
+        return Ok(());
+    }
+    let failure = Failure::refused(format!("{name} needs `--groups {needed}`: it has members of {}", named(its)));
+    Err(failure.hint("first retire the replica groups that would be left out, with `metaq broker retire`").into())
 }
 
 /// What would fail if the host stopped now.
@@ -191,7 +217,10 @@ impl Host {
         let machine = |ip: &IpAddr| if has_network && ip.is_loopback() { this_machine } else { *ip };
         let its = BTreeSet::from_iter(its_ips.iter().map(machine));
         let is_it = |(spelling, ips): &(&str, Vec<IpAddr>)| {
-            *spelling == name || ips.iter().any(|ip| its.contains(&machine(ip)))
+            // The names of a pod that does not run have no address. One of them may add a domain to the other.
+            let adds_domain = spelling.strip_prefix(name).is_some_and(|domain| domain.starts_with('.'));
+            let is_unresolved = its.is_empty() && ips.is_empty();
+            *spelling == name || is_unresolved && adds_domain || ips.iter().any(|ip| its.contains(&machine(ip)))
         };
         Host(known.into_iter().filter(is_it).map(|(spelling, _)| spelling.to_owned()).collect())
     }
@@ -290,6 +319,13 @@ async fn of_manual(cluster: &Cluster, brokers: &[&Broker], all: &[Broker], host:
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_host_without_an_address_is_found_with_and_without_its_domain() {
+        let ip = IpAddr::from([192, 0, 2, 1]);
+        let known = vec![("mq-2", vec![]), ("mq-2.example", vec![]), ("mq-2.other", vec![ip]), ("mq-20", vec![])];
+        assert_eq!(Vec::from_iter(Host::among(("mq-2", vec![]), known, ip).0), ["mq-2", "mq-2.example"]);
+    }
 
     fn at<'a>(name: &'a str, ip: &str) -> (&'a str, Vec<IpAddr>) {
         (name, vec![ip.parse().unwrap()])

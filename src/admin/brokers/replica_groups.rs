@@ -36,10 +36,15 @@ pub async fn list(cluster: Cluster, _: NoArgs) -> Result<Vec<ReplicaGroup>> {
     Ok(known.roster.iter().map(|(name, listed)| row(&known, name, listed)).collect())
 }
 
-pub(super) fn row(known: &KnownGroups, name: &str, listed: &Listed) -> ReplicaGroup {
+/// Those of its members, also of the ones that are down.
+pub(super) fn addresses(listed: &Listed) -> impl Iterator<Item = &String> {
     let routed = listed.routed.iter().flat_map(|broker| broker.broker_addrs.values());
     let members = listed.managed.iter().flat_map(|group| group.members.values()).map(|member| &member.address);
-    let hosts: BTreeSet<&str> = routed.chain(members).map(|address| host(address)).collect();
+    routed.chain(members)
+}
+
+pub(super) fn row(known: &KnownGroups, name: &str, listed: &Listed) -> ReplicaGroup {
+    let hosts: BTreeSet<&str> = addresses(listed).map(|address| host(address)).collect();
     let vacated =
         known.controllers.as_ref().and_then(|all| all.managed(name)).into_iter().flat_map(|(group, report)| {
             report

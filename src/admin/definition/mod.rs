@@ -58,6 +58,9 @@ pub struct ApplyArgs {
     /// Remove the rights that a user has beyond its `rights` in the file
     #[arg(long)]
     pub prune_rights: bool,
+    /// The command line's `--strict`.
+    #[arg(skip)]
+    pub is_strict: bool,
     #[command(flatten)]
     pub keys: OrderedArgs,
 }
@@ -199,7 +202,12 @@ async fn plan(
         let plan = pause::cancel::plan(&cluster, &Vec::from_iter(ordered.keys()), &args.keys).await?;
         return Ok(Planned { has_drifted: plan.question.is_some(), plan });
     }
-    let keys = plan_keys(&cluster, &definition, &masters, ordered, &args.keys).await?;
+    if args.is_strict {
+        let users = masters.iter().map(|master| (master.address.as_str(), &master.has.users));
+        secrets.verify(&cluster, &Vec::from_iter(users)).await?;
+    }
+    let key_args = OrderedArgs { is_strict: args.is_strict, ..args.keys };
+    let keys = plan_keys(&cluster, &definition, &masters, ordered, &key_args).await?;
     keys.keep_closed(masters.iter_mut().flat_map(|master| &mut master.change.topics));
     refuse_lockout(&cluster, &masters)?;
     warn_of_shorter_retentions(&cluster, &masters).await?;

@@ -1,19 +1,21 @@
 //! Creates and updates the users of a definition file, which never holds their secrets.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use anyhow::{ensure, Context, Result};
 
 use super::inventory::{users_of, User};
 use crate::admin::failure::is_passing;
+use crate::admin::moving::named;
 use crate::admin::rights::change::save;
 use crate::admin::text::words;
 use crate::admin::users::{read_new_secret, warn};
 use crate::admin::{limits, note, Cluster, Failure};
+use crate::client::{Credentials, Error};
 use crate::proto::body::access::{UserCopy, UserInfo};
 use crate::proto::body::{to_vec, BrokerData};
-use crate::proto::remoting::{own_request, request};
+use crate::proto::remoting::{own_request, request, response, Reason};
 use crate::server::new_secret;
 use crate::store::paths::is_directory_name;
 use crate::store::private_file;
@@ -45,9 +47,44 @@ fn info(name: &str, user: &User, password: Option<String>) -> UserInfo {
     }
 }
 
+/// The request needs a valid signature but no right, and changes nothing.
+async fn accepts(cluster: &Cluster, master: &str, credentials: Credentials) -> Result<bool> {
+    let as_user = cluster.with_credentials(credentials)?;
+    let outcome = as_user.admin.change_with(master, request::UNREGISTER_CLIENT, Vec::new()).await;
+    as_user.client.close().await;
+    match outcome {
+        Err(error) if error.reason() == Some(Reason::Unauthenticated) => Ok(false),
+        Err(error @ Error::Refused { code: response::SERVICE_NOT_AVAILABLE, .. }) => Err(error.into()),
+        Ok(_) | Err(Error::Refused { .. }) => Ok(true),
+        Err(error) => Err(error.into()),
+    }
+}
+
 impl Secrets {
     pub fn in_folder(folder: Option<PathBuf>) -> Secrets {
         Secrets { folder, generated: BTreeMap::new() }
+    }
+
+    /// Fails if a master refuses the secret in the file of one of its users. Takes each master's address and users.
+    pub async fn verify(&self, cluster: &Cluster, masters: &[(&str, &BTreeMap<String, User>)]) -> Result<()> {
+        let mut refused = BTreeSet::new();
+        for (master, users) in masters {
+            for (name, _) in users.iter().filter(|(name, user)| user.enabled && is_directory_name(name)) {
+                let Some(secret) = self.known(cluster, name)? else { continue };
+                if !accepts(cluster, master, Credentials::new(name, secret)).await? {
+                    refused.insert(name);
+                }
+            }
+        }
+        let Some(first) = refused.first() else { return Ok(()) };
+        let failure = Failure::refused(format!(
+            "nothing was changed: the brokers have another secret than `--secrets` for {}",
+            named(&refused)
+        ));
+        let reset = cluster.command(&words!("user update {} --reset-secret --new-secret-file FILE", first));
+        Err(failure
+            .hint(format!("put the secret in use into the file, or give the brokers the file's with {reset}"))
+            .into())
     }
 
     /// Makes the master's users of these names as `wanted`.

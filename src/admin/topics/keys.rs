@@ -32,6 +32,9 @@ pub struct OrderedArgs {
     /// With `--ordered pause`: do not wait for this group; repeatable
     #[arg(long, value_name = "GROUP", requires = "ordered")]
     pub ignore_group: Vec<String>,
+    /// Without `ordered`, a move of keys is an error instead of a warning.
+    #[arg(skip)]
+    pub is_strict: bool,
 }
 
 impl OrderedArgs {
@@ -166,6 +169,9 @@ impl KeyPlan {
             return Ok(KeyPlan::default());
         }
         let plan = at_all_brokers(cluster, async |all| Box::pin(KeyPlan::survey(all, wanted, args)).await).await?;
+        if args.ordered.is_none() && args.is_strict {
+            refuse_moves(&named(plan.moves.iter().filter(|it| it.moves_keys()).map(|it| &it.topic)))?;
+        }
         plan.tell(cluster);
         Ok(plan)
     }
@@ -287,6 +293,14 @@ impl KeyPlan {
     }
 }
 
+fn refuse_moves(topics: &str) -> Result<(), Failure> {
+    if topics.is_empty() {
+        return Ok(());
+    }
+    let failure = Failure::refused(format!("nothing was changed: the keys of {topics} would move to other queues"));
+    Err(failure.hint("`--ordered pause` keeps their order, and `--ordered ignore` lets their messages overtake once"))
+}
+
 /// A list concerns all brokers of its topic, also under `--broker`.
 pub async fn at_all_brokers<T>(cluster: &Cluster, work: impl AsyncFnOnce(&Cluster) -> Result<T>) -> Result<T> {
     if !cluster.is_one_broker() {
@@ -334,6 +348,8 @@ async fn mark_keyed(
         if !others.is_empty() {
             note!(cluster, "note: not paused, because no connected group consumes them in order: {others}");
         }
+    } else if args.ordered.is_none() && args.is_strict {
+        refuse_moves(&named(Readers::of(cluster, brokers, &changed).await?.ordered_topics))?;
     } else if args.ordered.is_none() {
         let locked = named(Readers::of(cluster, brokers, &changed).await.unwrap_or_default().ordered_topics);
         warn_of_locked_topics(cluster, &locked);

@@ -19,7 +19,7 @@ use super::retired::LateNews;
 use super::{own_brokers, STOP_LIMIT};
 use crate::actors::state::Node;
 use crate::admin::failure::UsageError;
-use crate::cli::support::group_layout::{folder, name, GROUPS_MAX};
+use crate::admin::group_layout::{folder, name, GROUPS_MAX};
 use crate::cli::support::output::tell;
 use crate::config::broker::BrokerSettings;
 use crate::config::properties;

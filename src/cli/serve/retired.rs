@@ -13,9 +13,9 @@ use futures::FutureExt;
 
 use super::groups::left_out;
 use super::{own_cluster, store_of};
+use crate::admin::group_layout::{folder, name};
 use crate::admin::text::words;
 use crate::admin::{Cluster, Failure};
-use crate::cli::support::group_layout::{folder, name};
 use crate::cli::support::output::tell;
 use crate::config::broker::BrokerSettings;
 use crate::env::{Env, Retry};

@@ -4,7 +4,6 @@ pub mod command;
 pub mod connect;
 pub mod contexts;
 pub mod environment;
-pub mod group_layout;
 pub mod layers;
 pub mod login;
 pub mod output;

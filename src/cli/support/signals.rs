@@ -6,7 +6,7 @@ use std::io;
 use futures::future::select_all;
 use tokio::signal::unix::{signal, SignalKind};
 
-use crate::env::real::process::is_ignored;
+use crate::env::real::process::{is_ignored, leave_stop_signals_to_command};
 
 /// Completes when the process is asked to stop. The signals are caught from this call on, not from the first poll: one
 /// that came in between would end the process where it stands. A signal that was ignored at the start, as
@@ -15,6 +15,7 @@ pub fn stop_requested() -> impl Future<Output = io::Result<()>> {
     let kinds = [SignalKind::terminate(), SignalKind::interrupt(), SignalKind::hangup()];
     let caught: io::Result<Vec<_>> =
         kinds.into_iter().filter(|kind| !is_ignored(kind.as_raw_value())).map(signal).collect();
+    leave_stop_signals_to_command();
     async move {
         let mut signals = caught?;
         if signals.is_empty() {

@@ -276,6 +276,35 @@ pub(crate) fn is_ignored(signal: libc::c_int) -> bool {
     }
 }
 
+#[cfg(feature = "tokio")]
+static HANDLES_STOP_SIGNALS: AtomicBool = AtomicBool::new(false);
+
+/// Lets SIGINT, SIGTERM and SIGHUP end the first process of a container, to which the kernel delivers only the signals
+/// that it catches. The exit code is the one that a shell reports for the signal.
+#[cfg(feature = "tokio")]
+pub(crate) fn end_at_stop_signals_as_init() {
+    extern "C" fn on_signal(signal: libc::c_int) {
+        if !HANDLES_STOP_SIGNALS.load(Ordering::Relaxed) {
+            // SAFETY: a signal handler may call `_exit`.
+            unsafe { libc::_exit(128 + signal) }
+        }
+    }
+    if std::process::id() != 1 {
+        return;
+    }
+    let handler: extern "C" fn(libc::c_int) = on_signal;
+    for signal in [libc::SIGINT, libc::SIGTERM, libc::SIGHUP].into_iter().filter(|signal| !is_ignored(*signal)) {
+        // SAFETY: the handler only reads an atomic and exits.
+        unsafe { libc::signal(signal, handler as libc::sighandler_t) };
+    }
+}
+
+/// Turns [`end_at_stop_signals_as_init`] off for a command that stops by itself. tokio calls an earlier handler too.
+#[cfg(feature = "tokio")]
+pub(crate) fn leave_stop_signals_to_command() {
+    HANDLES_STOP_SIGNALS.store(true, Ordering::Relaxed);
+}
+
 /// From now on Ctrl-C and SIGTERM, unless they are ignored, end waits and set [`interrupted`] instead of ending the process.
 pub fn catch_interrupts() {
     extern "C" fn on_signal(_: libc::c_int) {

@@ -95,6 +95,45 @@ fn key_queues_are_set_follow_the_topic_and_are_freed() {
 }
 
 #[test]
+fn sh_3_a_strict_apply_moves_keys_only_with_ordered() {
+    let server = Server::start();
+    let apply = |queues: u32, flags: &str| {
+        let file = format!("topics: [{{name: T, type: fifo, queues: {queues}}}, {{name: Plain, queues: {queues}}}]");
+        server.run_with(&format!("cluster apply - --yes --strict {flags}"), &file)
+    };
+    assert_eq!(apply(2, "").code, Some(0));
+    let before = server.done("cluster export");
+    let refused = apply(3, "");
+    assert!(refused.code == Some(1) && refused.says("the keys of T would move"), "{refused:?}");
+    assert_eq!(server.done("cluster export"), before);
+    assert_eq!(apply(3, "--ordered ignore").code, Some(0));
+    assert_eq!(server.rows("topic order T", "{queues}"), "3");
+}
+
+#[test]
+fn sh_2_a_strict_apply_names_the_user_whose_secret_differs() {
+    let admin = r#"initAuthenticationUser={"username":"admin","password":"secret"}"#;
+    let mut server = Server::with(&set_flags(&["authenticationEnabled=true", "authorizationEnabled=true", admin]));
+    let secrets = server.directory().join("given");
+    std::fs::create_dir(&secrets).unwrap();
+    std::fs::write(secrets.join("admin"), "secret").unwrap();
+    server.tools.connection =
+        ["--user", "admin", "--secret-file", text(&secrets.join("admin"))].map(String::from).into();
+    let file = "users: [{name: mail}, {name: shop}, {name: gone, disabled: true}]";
+    let apply =
+        |flags: &str| server.run_with(&format!("cluster apply - --yes --secrets {} {flags}", text(&secrets)), file);
+    assert_eq!(apply("--strict").code, Some(0));
+    assert_eq!(apply("--strict").code, Some(0));
+
+    std::fs::write(secrets.join("mail"), "a secret that was drawn again").unwrap();
+    let refused = apply("--strict");
+    assert!(refused.code == Some(1) && refused.says("than `--secrets` for mail\n"), "{refused:?}");
+    assert_eq!(apply("").code, Some(0));
+    server.done(&format!("user update mail --reset-secret --new-secret-file {}", text(&secrets.join("mail"))));
+    assert_eq!(apply("--strict").code, Some(0));
+}
+
+#[test]
 fn og_14_up_applies_a_file_before_it_is_ready_and_a_secure_folder_is_private() {
     let folder = TempDir::new().unwrap();
     let [data, file, secrets] = ["data", "file", "secrets"].map(|name| folder.path().join(name));

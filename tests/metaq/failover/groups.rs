@@ -197,7 +197,8 @@ fn gr_9_three_nodes_grow_one_by_one_and_a_host_is_vacated() {
     let masters = || trio.rows("cluster groups", "{master}");
     let vacated = masters().split('|').next().unwrap().to_owned();
     assert!(!trio.exits(&format!("cluster vacate {vacated}"), 0, "has no master").says("may not stop"));
-    trio.exits(&format!("cluster may-stop {vacated} --wait 60s"), 0, "may stop");
+    trio.exits(&format!("cluster may-stop {vacated} --wait 60s --next-groups 3"), 0, "may stop");
+    trio.exits(&format!("cluster may-stop {vacated} --wait 60s --next-groups 2"), 1, "needs `--groups 3`");
     let now = masters();
     assert!(hosts.iter().all(|host| now.contains(host) == (*host != vacated)), "{now}");
     trio.fails("cluster vacate nowhere", 1, &["has a member on `nowhere`"]);

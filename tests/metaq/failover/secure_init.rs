@@ -145,6 +145,23 @@ fn dp_3_a_further_host_gets_the_shared_names() {
 }
 
 #[test]
+fn sh_9_a_further_hosts_line_has_the_service_address() {
+    let directory = TempDir::new().unwrap();
+    init(directory.path(), &["--hosts", "a", "--service-address", "front:10911"]);
+    let made = directory.path().join("made");
+    let add = |host: &str, flags: &[&str]| run(&[&["secure", "add", host, made.to_str().unwrap()], flags].concat());
+    assert!(add("b", &[]).out.ends_with(" --service-address front:10911\n"));
+    assert!(add("c", &["--service-address", "other:1"]).out.ends_with(" --service-address other:1\n"));
+    let of_other_group = add("d", &["--broker-name", "broker-d"]);
+    assert!(!of_other_group.out.contains("front") && of_other_group.says("a port of its own"), "{of_other_group:?}");
+
+    std::fs::write(made.join("service-address"), "front").unwrap();
+    assert!(add("e", &[]).says("HOST:PORT is expected") && !made.join("e").exists());
+    std::fs::remove_file(made.join("service-address")).unwrap();
+    assert!(add("e", &[]).says("add `--service-address`"), "as with 0.5.0's folder");
+}
+
+#[test]
 fn dp_3_a_node_warns_if_its_certificate_lacks_the_service_host() {
     let directory = TempDir::new().unwrap();
     let host = format!("localhost:{}", free_port());

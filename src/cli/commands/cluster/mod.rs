@@ -127,6 +127,10 @@ struct ApplyFile {
     /// With --dry-run: exit with 1 if the cluster is not as the files say
     #[arg(long, requires = "dry_run")]
     check: bool,
+    /// For unattended runs: change nothing and fail if keys would move without --ordered, or if an existing user's secret is not
+    /// that of its file in --secrets
+    #[arg(long, env = "METAQ_APPLY_STRICT", hide_env_values = true)]
+    strict: bool,
     #[command(flatten)]
     args: ApplyArgs,
     #[command(flatten)]
@@ -167,7 +171,8 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
             Ok(())
         }),
         ClusterCommand::Apply(it) => {
-            it.run_with(async |cluster, ApplyFile { files, check, args, secrets }, confirm| {
+            it.run_with(async |cluster, ApplyFile { files, check, strict, args, secrets }, confirm| {
+                let args = ApplyArgs { is_strict: strict, ..args };
                 let files = parse_definitions(files.iter().map(|file| read_definition(&cluster, file)))?;
                 let Planned { plan, has_drifted } =
                     definition::apply(cluster, Definition::join(files)?, args, secrets).await?;

@@ -7,10 +7,10 @@ use anyhow::{bail, ensure, Context, Result};
 use clap::Args;
 
 use super::unfinished_groups::UnfinishedGroups;
+use crate::admin::group_layout::{self, GROUPS_MAX};
 use crate::admin::text::{size, zoned_text, When, Zone};
 use crate::admin::{record, Failure};
 use crate::cli::support::environment;
-use crate::cli::support::group_layout::{self, GROUPS_MAX};
 use crate::cli::support::layers::Layers;
 use crate::cli::support::output::{start_logging, tell};
 use crate::cli::support::show::{ListArgs, Progress};

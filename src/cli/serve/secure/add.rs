@@ -9,7 +9,8 @@ use serde_json::json;
 
 use super::folder::{AUTHORITY, INNER_CREDENTIALS};
 use super::init::{
-    create_all, name, node, node_files, service, with_port, Node, AUTHORITY_KEY, BROKER_PORT, PEERS, SHARED_NAMES,
+    create_all, name, node, node_files, service, with_port, Node, AUTHORITY_KEY, BROKER_PORT, PEERS, SERVICE_ADDRESS,
+    SHARED_NAMES,
 };
 use crate::admin::text::{quoted, words};
 use crate::admin::Failure;
@@ -32,7 +33,8 @@ pub struct AddArgs {
     /// The cluster's NameServers, separated by `;` (default: those that `metaq secure init` was given)
     #[arg(long, value_name = "HOST:PORT;...")]
     peers: Option<String>,
-    /// The address of a load balancer in front of the replica group. It goes into the certificate and the start line
+    /// The address of a load balancer in front of the replica group. It goes into the certificate and the start line (default,
+    /// without --broker-name: the one that `metaq secure init` was given)
     #[arg(long, value_name = "HOST:PORT", value_parser = service)]
     service_address: Option<Node>,
     /// Another host name or IP address for the certificate, beside those that `metaq secure init` gave all hosts; repeatable
@@ -60,8 +62,9 @@ pub fn add(args: &AddArgs) -> Result<ExitCode> {
         Some(peers) => peers.clone(),
         None => read(&env, &args.dir.join(PEERS)).context("name the NameServers with --peers")?.trim().to_owned(),
     };
+    let service = service_address(&env, args)?;
     let shared = [(AUTHORITY, certificate), (INNER_CREDENTIALS, inner_credentials(&env, &args.dir)?)];
-    let hosts = std::iter::once(&args.host).chain(&args.service_address).map(|it| &it.host);
+    let hosts = std::iter::once(&args.host).chain(&service).map(|it| &it.host);
     let mut names = Vec::from_iter(hosts.chain(&args.also_name).cloned());
     for shared in shared_names(&env, args)? {
         if !names.contains(&shared) {
@@ -70,7 +73,7 @@ pub fn add(args: &AddArgs) -> Result<ExitCode> {
     }
     create_all(&env, &node_files(&authority, &folder, names, &shared).context("cannot make the certificate")?)?;
 
-    let line = args.start_line(&folder, &peers);
+    let line = args.start_line(&folder, &peers, service.as_ref());
     if args.json {
         say!("{}", json!({ "host": args.host.host, "folder": folder.display().to_string(), "command": line }));
         return Ok(ExitCode::SUCCESS);
@@ -91,7 +94,7 @@ pub fn add(args: &AddArgs) -> Result<ExitCode> {
 }
 
 impl AddArgs {
-    fn start_line(&self, folder: &Path, peers: &str) -> Vec<String> {
+    fn start_line(&self, folder: &Path, peers: &str, service: Option<&Node>) -> Vec<String> {
         let listen = if self.host.host.contains(':') { "::" } else { "0.0.0.0" };
         let mut words = vec!["metaq".to_owned()];
         let mut flags = vec![("--secure-dir", folder.display().to_string())];
@@ -110,7 +113,7 @@ impl AddArgs {
                 flags.push(("--peers", format!("{peers};{}", self.host.address())));
             }
         }
-        flags.extend(self.service_address.as_ref().map(|service| ("--service-address", service.address())));
+        flags.extend(service.map(|service| ("--service-address", service.address())));
         words.extend(flags.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]));
         words
     }
@@ -119,6 +122,33 @@ impl AddArgs {
 fn read(env: &Env, file: &Path) -> Result<String> {
     let unreadable = || format!("cannot read {}", file.display());
     String::from_utf8(env.disk.read_to_end(file, FILE_BYTES_MAX).with_context(unreadable)?).with_context(unreadable)
+}
+
+/// The flag's, or else that of `secure init`, which is only for the replica groups of `metaq up`. Up to 0.5.0, `secure init`
+/// did not record it.
+fn service_address(env: &Env, args: &AddArgs) -> Result<Option<Node>> {
+    if args.service_address.is_some() {
+        return Ok(args.service_address.clone());
+    }
+    let file = args.dir.join(SERVICE_ADDRESS);
+    if !env.disk.exists(&file) {
+        tell!(
+            "warning: {} is missing; if the cluster has a service address, add `--service-address` to the line",
+            file.display()
+        );
+        return Ok(None);
+    }
+    let text = read(env, &file)?;
+    let text = text.trim_start_matches('\u{feff}').trim();
+    if text.is_empty() {
+        return Ok(None);
+    }
+    let recorded = service(text).map_err(|why| anyhow!("{}: {why}", file.display()))?;
+    if args.broker_name.is_some() {
+        tell!("warning: the line has no `--service-address`; behind the balancer, a replica group needs a port of its own");
+        return Ok(None);
+    }
+    Ok(Some(recorded))
 }
 
 /// The names that `secure init` has put into all certificates. Before 0.5.0 it did not record them.

@@ -29,6 +29,8 @@ pub(super) const AUTHORITY_KEY: &str = "ca.key";
 pub(super) const PEERS: &str = "peers";
 /// Holds the names that all certificates have, such as the balancer's, one on each line.
 pub(super) const SHARED_NAMES: &str = "names";
+/// Holds the service address, or nothing.
+pub(super) const SERVICE_ADDRESS: &str = "service-address";
 const NAMESERVER_PORT: u16 = 9876;
 pub(super) const BROKER_PORT: usize = 10911;
 /// From the broker's port of one node to that of the next on the same host.
@@ -136,7 +138,7 @@ impl NewFile {
         NewFile {
             path: folder.join(name),
             content,
-            is_private: ![AUTHORITY, CERTIFICATE, PEERS, SHARED_NAMES].contains(&name),
+            is_private: ![AUTHORITY, CERTIFICATE, PEERS, SHARED_NAMES, SERVICE_ADDRESS].contains(&name),
         }
     }
 }
@@ -174,6 +176,7 @@ impl InitArgs {
             (AUTHORITY_KEY, authority.key()),
             (ADMIN_SECRET, secret.clone()),
             (PEERS, format!("{}\n", self.peers())),
+            (SERVICE_ADDRESS, self.service_address.as_ref().map_or_else(String::new, |it| it.address() + "\n")),
         ];
         let mut files = Vec::from(shared.map(|(name, content)| NewFile::new(&self.dir, name, content)));
         let for_nodes = [(AUTHORITY, authority.certificate()), (INNER_CREDENTIALS, inner), (ADMIN_SECRET, secret)];

@@ -1,5 +1,6 @@
 //! The names and folders of the replica groups of `metaq up --groups`.
 
+#[cfg(feature = "tokio")]
 use std::path::{Path, PathBuf};
 
 pub const GROUPS_MAX: u16 = 64;
@@ -13,6 +14,13 @@ pub fn name(first: &str, group: u16) -> String {
     }
 }
 
+/// The highest number that a group of these has, as `--groups` counts. `known` has the first group's name.
+pub fn last_number(names: &[&str], known: &[&str]) -> u16 {
+    let is_used = |group: &u16| known.iter().any(|first| names.contains(&name(first, *group).as_str()));
+    (2..=GROUPS_MAX).rfind(is_used).unwrap_or(1)
+}
+
+#[cfg(feature = "tokio")]
 pub fn folder(data: &Path, group: u16) -> PathBuf {
     data.join(format!("group-{group}"))
 }
@@ -20,6 +28,14 @@ pub fn folder(data: &Path, group: u16) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_retired_group_keeps_its_number() {
+        let known = ["broker-a", "broker-b", "broker-c"];
+        assert_eq!(last_number(&["broker-a"], &known), 1);
+        assert_eq!(last_number(&["broker-c"], &known), 3);
+        assert_eq!(last_number(&["orders", "orders-2"], &["orders", "orders-2"]), 2);
+    }
 
     #[test]
     fn further_groups_are_named_after_the_first() {
