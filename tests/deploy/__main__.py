@@ -13,6 +13,9 @@ from production.folder import in_folder
 from . import (
     chart_move,
     chart_own_secret,
+    chart_pod_down,
+    chart_release,
+    chart_rollback,
     chart_secure,
     chart_values,
     compose,
@@ -34,6 +37,9 @@ CASES = {
         "secure": chart_secure.case,
         "own-secret": chart_own_secret.case,
         "move": chart_move.case,
+        "pod-down": chart_pod_down.case,
+        "rollback": chart_rollback.case,
+        "release": chart_release.case,
     },
 }
 

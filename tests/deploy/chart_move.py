@@ -38,8 +38,7 @@ def case(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:
         values = f"--set=outside.type=NodePort,outside.host={PUBLIC_ADDRESS}"
         api.kubectl("delete", "statefulset", "metaq", "--cascade=orphan")
         api.helm("install", "metaq", CHART, values, "--take-ownership")
-        api.kubectl("rollout", "status", "statefulset/metaq", "--timeout=10m")
-        cluster.await_ready()
+        cluster.await_update()
         expect("the old pods' hooks", [pod.hook for pod in old_pods], ["passed"] * 3)
         expect("the claims and the service address", identities(), before)
         clients.expect_stored(node(), groups=1)

@@ -8,7 +8,7 @@ from pathlib import Path
 from production.bucket.servers import Server
 
 from .checks import INPUTS, Checks, eventually, expect, refused
-from .clients import TOPIC, Clients, Login, Place
+from .clients import Clients, Login, Place
 from .container import Container
 from .kubernetes import manifest
 from .kubernetes.cluster import DOMAIN, Cluster
@@ -54,13 +54,6 @@ class Run:
         ca.write_text(secret["ca.pem"])
         return Login("shop", secret["shop.secret"], ca)
 
-    def send_as_user(self, topic: str) -> None:
-        login = self.login()
-        file = self.site.directory / "user.secret"
-        file.write_text(login.secret)
-        connection = ["-n", f"{SERVICE}:9876", f"--user={login.user}", f"--secret-file={file}", f"--tls-ca={login.ca}"]
-        self.site.inside.run(str(self.cluster.binary), "send", topic, "a book", *connection)
-
     def install(self) -> None:
         self.bucket.start()
         files = [self.bucket.settings[key] for key in ("tieredStoreCredentialsFile", "tieredStoreTrustCertPath")]
@@ -73,8 +66,8 @@ class Run:
         self.site.expect_hidden(f"{SERVICE}.{DOMAIN}")
 
     def check_definition(self) -> None:
-        self.send_as_user(TOPIC)
-        refused("access denied", self.send_as_user, "Payments")
+        self.cluster.send_as("shop", RELEASE)
+        refused("access denied", self.cluster.send_as, "shop", RELEASE, "Payments")
         refused("TLS", self.site.outside.run, str(self.cluster.binary), "topic", "list", "-n", f"{PUBLIC_NAME}:9876")
 
     def scrape(self) -> None:
@@ -141,7 +134,7 @@ class Run:
         self.helm("upgrade", "--set=restore=false")
         self.cluster.await_ready()
         eventually(lambda: self.clients.expect_stored(self.node(), GROUPS))
-        self.send_as_user(TOPIC)
+        self.cluster.send_as("shop", RELEASE)
         eventually(lambda: self.node().metaq("tier", "flush"))
 
 

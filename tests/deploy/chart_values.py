@@ -1,12 +1,13 @@
 """The chart's values, without pods: what Helm and the API server accept and refuse, and what upgrades keep."""
 
 import contextlib
+import json
 from functools import partial
 from pathlib import Path
 
 from .checks import DEPLOY, INPUTS, Checks, expect, refused, run
 from .kubernetes import manifest
-from .kubernetes.control_plane import CHART, HELM, OLD_HELM, ControlPlane
+from .kubernetes.control_plane import CHART, HELM, OLD_HELM, ControlPlane, released_chart
 
 ALL = f"--values={INPUTS / 'all-values.yaml'}"
 GOOD = [
@@ -14,6 +15,7 @@ GOOD = [
     ["--set=secure.enabled=true,outside.host=mq.example.com"],
     ["--set=podMonitor.enabled=true,definition.groups[0].name=billing"],
     ["--set=restore=true,bucket.url=https://s3.example.com/bucket"],
+    [f"--values={DEPLOY / 'helm/small.yaml'}"],
     [ALL],
     [ALL, "--set=restore=true"],
 ]
@@ -43,6 +45,15 @@ BAD = {
     "definition.users[0]=shop": "definition: a user",
     "definition.users[0].name=a/b": "definition: a user",
     "definition.users[0].name=shop": "secure.enabled",
+    "definition.topics[0].name=false": "definition.topics: Helm has read a `name` as false",
+    "definition.groups[0].name=7": "definition.groups: Helm has read a `name` as 7",
+    "definition.groups[0].name=g,definition.groups[0].forbiddenTopics[0]=7": "`forbiddenTopics` as 7",
+    "settings.brokerClusterName=false": "settings.brokerClusterName",
+    "movingKeys=true": "movingKeys",
+    "updateStrategy=Recreate": "updateStrategy",
+    "podAnnotations.scrape=true": "podAnnotations/scrape",
+    r"podLabels.app\.kubernetes\.io/component=mq": "podLabels",
+    "extraVolumes=modules": "extraVolumes",
     "spread.zones=true": "spread/zones",
     "settings.listenPort=1": "settings.listenPort",
     "settings.tieredStoreUrl=x": "bucket.url",
@@ -82,6 +93,56 @@ def render(api: ControlPlane, binary: Path) -> None:
     expect("a Secret beside the user's own", "kind: Secret" in rendered, False)
 
 
+def fit_pods(api: ControlPlane) -> None:
+    """SH-4: each value reaches the pods that values.yaml names."""
+    rendered = api.helm("template", "metaq", CHART, ALL, "--set=restore=true")
+    objects = json.loads(api.kubectl("apply", "--dry-run=client", "--output=json", "--filename=-", stdin=rendered))
+    pods = {it["metadata"]["name"]: json.dumps(it["spec"]["template"]) for it in objects["items"] if "template" in it.get("spec", {})}
+    jobs = {"metaq-restore", "metaq-rollback"}
+    with_store = {"metaq", "metaq-restore"}
+    for text, names in {
+        '"team": "payments"': {"metaq", *jobs},
+        '"key": "pool"': {"metaq", *jobs},
+        '"priorityClassName": "queues"': {"metaq", *jobs},
+        '"supplementalGroups"': {"metaq", *jobs},
+        '"readOnlyRootFilesystem": false': {"metaq", *jobs},
+        '"runAsUser"': set(),
+        '"fsGroup"': set(),
+        "prometheus.io/scrape": {"metaq"},
+        "sidecar.istio.io/inject": jobs,
+        "Asia/Shanghai": with_store,
+        "/etc/metaq/modules": with_store,
+        '"name": "first"': {"metaq"},
+        '"name": "sidecar"': {"metaq"},
+    }.items():
+        expect(f"pods with {text}", {name for name, pod in pods.items() if text in pod}, names)
+
+
+def roll_back_secrets(api: ControlPlane, directory: Path, helm: str) -> None:
+    """SH-2: no rollback loses a key, also between the released chart and this one."""
+    release = "old" if helm == OLD_HELM else "new"
+    values = ["--no-hooks", "--set=secure.enabled=true"]
+    api.helm("install", release, released_chart(directory), *values, package=helm)
+    first = manifest.secret(api, f"{release}-secure")
+    api.helm("upgrade", release, CHART, *values, package=helm)
+    api.helm("upgrade", release, CHART, *values, "--set=definition.users[0].name=mail", package=helm)
+    whole = manifest.secret(api, f"{release}-secure")
+    expect("keys that the upgrades change", {key for key, _ in whole.items() ^ first.items()}, {"mail.secret"})
+    for revision in ("2", "3", "1", "2"):
+        api.helm("rollback", release, revision, "--no-hooks", package=helm)
+        changed = {key for key, _ in whole.items() ^ manifest.secret(api, f"{release}-secure").items()}
+        expect(f"keys that the rollback to {revision} changes", changed, set())
+
+
+def hold_pods(api: ControlPlane, directory: Path) -> None:
+    """With the flags of deploy/kubernetes.md. The StatefulSet of 0.5.0 has a partition that no apply has set."""
+    api.helm("install", "held", released_chart(directory))
+    for strategy, flags in (("OnDelete", ["--server-side=false"]), ("RollingUpdate", [])):
+        api.helm("upgrade", "held", CHART, f"--set=updateStrategy={strategy}", *flags)
+        found = api.kubectl("get", "statefulset/held", "--output=jsonpath={.spec.updateStrategy.type}")
+        expect("the strategy", found, strategy)
+
+
 def keep_secrets(api: ControlPlane) -> None:
     install = ["upgrade", "--install", "metaq", CHART, "--no-hooks", "--set=secure.enabled=true"]
     api.helm(*install)
@@ -109,5 +170,9 @@ def case(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:
         ("dry-run-of-kustomize", lambda: dry_run(api, api.kubectl("kustomize", str(DEPLOY / "kubernetes")))),
         ("bad-values-are-named", partial(refuse, api)),
         ("values-are-rendered", partial(render, api, binary)),
+        ("values-reach-the-pods", partial(fit_pods, api)),
         ("secrets-are-kept", partial(keep_secrets, api)),
+        ("rollbacks-keep-secrets", partial(roll_back_secrets, api, directory, HELM)),
+        ("rollbacks-keep-secrets-with-helm-3", partial(roll_back_secrets, api, directory, OLD_HELM)),
+        ("released-chart-goes-to-on-delete", partial(hold_pods, api, directory)),
     ]

@@ -61,6 +61,11 @@ restoreSkipsOtherGroups: false
 # Topics, consumer groups and users, which a Job applies after each installation and upgrade. It deletes nothing.
 # Write them here as in the file of `metaq cluster apply`, or use `--set-file definition=FILE`.
 definition:
+# What the Job does if the keys of an ordered topic would move to other queues: `refuse`, `pause` or `ignore`.
+movingKeys: refuse
+
+# `RollingUpdate` restarts the pods, one at a time. With `OnDelete`, a pod changes only when you delete it.
+updateStrategy: RollingUpdate
 
 # Needs the Prometheus Operator.
 podMonitor:
@@ -78,5 +83,25 @@ nodeSelector: {}
 tolerations: []
 # An existing account, such as one with a role for the bucket.
 serviceAccountName: ""
+nodeAffinity: {}
+priorityClassName: ""
+podLabels: {}
+# Their keys replace the chart's, which meet the policy `restricted` with the user and group 10911.
+podSecurityContext: {}
+containerSecurityContext: {}
+# Leave the ids of the user and the group to the cluster, as OpenShift's default policy demands.
+clusterAssignsUser: false
+
+# Of the pods, and of the Jobs' pods. A Job does not end while an injected sidecar runs.
+podAnnotations: {}
+jobAnnotations: {}
+
+# Of the pods and the restore Job, as in a pod's manifest. Use them for filter modules, or a bucket's private CA.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+# Only of the pods.
+initContainers: []
+extraContainers: []
 
 clusterDomain: cluster.local

@@ -22,3 +22,22 @@ nodeSelector: {kubernetes.io/arch: arm64}
 tolerations: [{key: queues, operator: Exists}]
 serviceAccountName: metaq
 clusterDomain: example.internal
+movingKeys: pause
+updateStrategy: OnDelete
+nodeAffinity:
+  requiredDuringSchedulingIgnoredDuringExecution:
+    nodeSelectorTerms: [{matchExpressions: [{key: pool, operator: Exists}]}]
+priorityClassName: queues
+podLabels: {team: payments}
+podSecurityContext: {supplementalGroups: [1000660000]}
+containerSecurityContext: {readOnlyRootFilesystem: false}
+clusterAssignsUser: true
+podAnnotations: {prometheus.io/scrape: 'true'}
+jobAnnotations: {sidecar.istio.io/inject: 'false'}
+extraEnv: [{name: TZ, value: Asia/Shanghai}]
+extraVolumes: [{name: modules, configMap: {name: modules}}]
+extraVolumeMounts: [{name: modules, mountPath: /etc/metaq/modules}]
+initContainers:
+  - &restricted {name: first, image: tools, securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}}
+extraContainers:
+  - {<<: *restricted, name: sidecar}

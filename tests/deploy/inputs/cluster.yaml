@@ -23,3 +23,12 @@ spec:
       storage: true
       schema:
         openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}
+---
+# Its address leads to kubernetes/logs.py.
+apiVersion: v1
+kind: Node
+metadata:
+  name: machine
+status:
+  addresses: [{type: InternalIP, address: 127.0.0.1}]
+  daemonEndpoints: {kubeletEndpoint: {Port: 10250}}

@@ -7,7 +7,9 @@ from pathlib import Path
 from production.load import in_background
 
 from ..checks import Json, eventually, expect
+from ..clients import TOPIC
 from ..site import PUBLIC_ADDRESS, Forward, Site
+from . import manifest
 from .control_plane import NAMESPACE, ControlPlane, Gone
 from .pod import Pod
 
@@ -19,6 +21,8 @@ class Cluster:
         self.site = Site(stack, directory, search=[DOMAIN, "svc.cluster.local"])
         self.api = ControlPlane(stack, directory)
         self.binary = binary
+        # Images that hold another binary.
+        self.images: dict[str, Path] = {}
         # Both by the pod's uid.
         self._pods: dict[str, Pod] = {}
         self._reported: dict[str, Json] = {}
@@ -36,6 +40,19 @@ class Cluster:
     def await_ready(self) -> None:
         eventually(lambda: expect("ready pods", sum(pod.is_ready for pod in self.nodes()), 3))
 
+    def await_update(self) -> None:
+        self.api.kubectl("rollout", "status", "statefulset/metaq", "--timeout=10m")
+        self.await_ready()
+
+    def send_as(self, user: str, release: str = "metaq", topic: str = TOPIC) -> None:
+        """Sends through the Service, with the user's secret from the release's Secret."""
+        secret = manifest.secret(self.api, f"{release}-secure")
+        home = self.site.inside.home
+        (home / "ca.pem").write_text(secret["ca.pem"])
+        (home / "user.secret").write_text(secret[f"{user}.secret"])
+        login = [f"--user={user}", "--secret-file=user.secret", "--tls-ca=ca.pem"]
+        self.site.inside.run(str(self.binary), "send", topic, "a book", "-n", f"{release}-broker-a:9876", *login)
+
     def _serve(self) -> None:
         while not self._closing.wait(1):
             for pod in self.api.request("GET", "pods")["items"]:
@@ -51,7 +68,8 @@ class Cluster:
         if "nodeName" not in wanted["spec"] and not is_deleted:
             binding = {"metadata": {"name": metadata["name"]}, "target": {"name": "machine"}}
             self.api.request("POST", f"{path}/binding", binding)
-            self._pods[uid] = Pod(self.api, self.site, self.binary, wanted)
+            binary = self.images.get(wanted["spec"]["containers"][0]["image"], self.binary)
+            self._pods[uid] = Pod(self.api, self.site, binary, wanted)
             self._pods[uid].start()
         if not (pod := self._pods.get(uid)):
             return

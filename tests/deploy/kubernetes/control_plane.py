@@ -3,8 +3,10 @@
 import contextlib
 import http.client
 import json
+import os
 import secrets
 import socket
+import sys
 from pathlib import Path
 
 from production import conda
@@ -12,6 +14,7 @@ from production.network import Host
 
 from ..checks import DEPLOY, INPUTS, WAIT_SECONDS, Json, eventually, run
 from ..site import VIRTUAL_ADDRESSES
+from . import logs
 
 ETCD = "etcd=3.4.16"
 SERVER = "kubernetes-server=1.34.3"
@@ -19,8 +22,22 @@ CLIENT = "kubernetes-client=1.34.3"
 HELM = "kubernetes-helm=4.2.0"
 OLD_HELM = "kubernetes-helm=3.15.1"
 CHART = str(DEPLOY / "helm/metaq")
+LAST_RELEASE = os.environ.get("LAST_RELEASE", "1754328c")
 NAMESPACE = "queues"
+# As in inputs/cluster.yaml.
+KUBELET_PORT = 10250
 CONTROLLERS = "statefulset,job,disruption,garbagecollector,serviceaccount,pvc-protection"
+
+
+def released_chart(directory: Path) -> str:
+    """Unpacks the chart of the last release there."""
+    folder = directory / "released"
+    if not folder.exists():
+        folder.mkdir()
+        archive = str(folder / "chart.tar")
+        run(["git", "-C", str(DEPLOY.parent), "archive", f"--output={archive}", f"{LAST_RELEASE}:deploy/helm"])
+        run(["tar", "-xf", archive, "-C", str(folder)])
+    return str(folder / "metaq")
 
 
 class Gone(RuntimeError):
@@ -36,6 +53,7 @@ class ControlPlane:
         manager = [str(conda.install(SERVER) / "kube-controller-manager"), self._config, "--secure-port=0"]
         manager += ["--leader-elect=false", f"--controllers={CONTROLLERS}"]
         self._host.start("controllers", manager)
+        self._host.start("logs", [sys.executable, logs.__file__, str(directory), str(KUBELET_PORT)])
         proxy = self._host.start("proxy", [*self._kubectl, "proxy", "--unix-socket=api.socket"])
         proxy.wait_for("Starting to serve", WAIT_SECONDS)
         self.kubectl("apply", "--filename", str(INPUTS / "cluster.yaml"))

@@ -32,13 +32,13 @@ class Pod(threading.Thread):
         self._site = site
         (self._main,) = self.spec["containers"]
 
-        volumes = {it["name"]: manifest.volume(api, site, pod, it) for it in self.spec["volumes"]}
+        volumes = {it["name"]: manifest.volume(api, site, pod, it) for it in self.spec.get("volumes", [])}
         self.host = site.add()
         self.host.run("hostname", self.name)
         self._steps = []
         for spec in [*self.spec.get("initContainers", []), self._main]:
             variables = manifest.environment(api, pod, spec)
-            mounts = {mount["mountPath"]: volumes[mount["name"]] for mount in spec["volumeMounts"]}
+            mounts = {mount["mountPath"]: volumes[mount["name"]] for mount in spec.get("volumeMounts", [])}
             self.container = Container(f"{self.name}.{spec['name']}", self.host, binary, mounts, variables)
             self._steps.append((self.container, manifest.arguments(spec, variables)))
 

@@ -1,15 +1,34 @@
-{{/* What the nodes and the Jobs share. */}}
+{{/* What the nodes and the Jobs share. After `--reuse-values`, the values that 0.5.0 lacked are missing, so none may be required. */}}
+
+{{/* Takes a list of two maps, and gives the first with the keys of the second. `merge` would not let `false` or 0 win. */}}
+{{- define "metaq.overridden" -}}
+{{- $all := first . }}
+{{- range $key, $value := last . }}{{ $_ := set $all $key $value }}{{ end }}
+{{- toYaml $all }}
+{{- end }}
+
+{{/* A pod's metadata. Takes the `root` context, the `component` and the `annotations`. */}}
+{{- define "metaq.podMetadata" -}}
+labels:
+  app.kubernetes.io/name: {{ .root.Release.Name | quote }}
+  app.kubernetes.io/component: {{ .component }}
+  {{- with .root.Values.podLabels }}{{ toYaml . | nindent 2 }}{{ end }}
+{{- with .annotations }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
 
 {{- define "metaq.pod" -}}
+{{- $security := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- if not .Values.clusterAssignsUser }}
+  {{- $security = merge $security (dict "runAsUser" 10911 "runAsGroup" 10911 "fsGroup" 10911) }}
+{{- end -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 10911
-  runAsGroup: 10911
-  fsGroup: 10911
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+securityContext: {{- include "metaq.overridden" (list $security .Values.podSecurityContext) | nindent 2 }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 {{- with .Values.serviceAccountName }}
 serviceAccountName: {{ quote . }}
 {{- end }}
@@ -27,19 +46,35 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
-{{- define "metaq.container" -}}
-image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-imagePullPolicy: {{ .Values.image.pullPolicy }}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: {drop: [ALL]}
+{{/* The `template` of a Job, without its containers and volumes. Takes the `root` context and the `component`. */}}
+{{- define "metaq.jobPod" -}}
+metadata: {{- include "metaq.podMetadata" (set . "annotations" .root.Values.jobAnnotations) | nindent 2 }}
+spec:
+  {{- include "metaq.pod" .root | nindent 2 }}
+  restartPolicy: Never
+  {{- with .root.Values.nodeAffinity }}
+  affinity:
+    nodeAffinity: {{- toYaml . | nindent 6 }}
+  {{- end }}
 {{- end }}
 
-{{/* With these variables, a command in the container needs no connection options. */}}
+{{- define "metaq.container" -}}
+{{- $security := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) -}}
+image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext: {{- include "metaq.overridden" (list $security .Values.containerSecurityContext) | nindent 2 }}
+{{- end }}
+
+{{/* Of a container that runs a command of the cluster. */}}
+{{- define "metaq.commandResources" -}}
+requests: {cpu: 50m, memory: 64Mi}
+limits: {memory: 512Mi}
+{{- end }}
+
+{{/* With these variables, a command in the container needs no connection options. Takes the `root` context and `isSecure`. */}}
 {{- define "metaq.connection" -}}
-- {name: NAMESRV_ADDR, value: {{ include "metaq.peers" . | quote }}}
-{{- if .Values.secure.enabled }}
+- {name: NAMESRV_ADDR, value: {{ include "metaq.peers" .root | quote }}}
+{{- if .isSecure }}
 - {name: METAQ_USER, value: admin}
 - {name: METAQ_SECRET_FILE, value: /etc/metaq/secure/admin.secret}
 - {name: METAQ_TLS_CA, value: /etc/metaq/secure/ca.pem}
@@ -67,4 +102,13 @@ storageClassName: {{ quote . }}
 {{- end }}
 resources:
   requests: {storage: {{ .Values.storage.size }}}
+{{- end }}
+
+{{/* The name of the pod of this `number`, unless the API server says that it is ready. Also takes the `root` context. */}}
+{{- define "metaq.unreadyPod" -}}
+{{- $name := printf "%s-%d" .root.Release.Name .number }}
+{{- range dig "status" "conditions" list (lookup "v1" "Pod" .root.Release.Namespace $name) }}
+  {{- if and (eq .type "Ready") (eq .status "True") }}{{ $name = "" }}{{ end }}
+{{- end }}
+{{- $name }}
 {{- end }}

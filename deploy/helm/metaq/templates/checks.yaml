@@ -4,6 +4,19 @@
   {{- fail "the release's name goes into host names: begin it with a letter, and use no dot and at most 52 characters" }}
 {{- end }}
 
+{{- include "metaq.checkNames" . }}
+{{- range list "brokerName" "brokerClusterName" }}
+  {{- if and (hasKey ($.Values.settings | default dict) .) (not (kindIs "string" (get $.Values.settings .))) }}
+    {{- fail (printf "settings.%s: Helm has read it as %s; put it in quotes" . (get $.Values.settings . | toJson)) }}
+  {{- end }}
+{{- end }}
+
+{{- range $key, $_ := include "metaq.selector" . | fromYaml }}
+  {{- if hasKey ($.Values.podLabels | default dict) $key }}
+    {{- fail (printf "podLabels: the chart's Services select by %s" $key) }}
+  {{- end }}
+{{- end }}
+
 {{- if not .Values.secure.enabled }}
   {{- if .Values.secure.secretName }}
     {{- fail "secure.secretName needs secure.enabled=true" }}

@@ -13,16 +13,24 @@ spec:
   podManagementPolicy: Parallel
   # A pod's previous IP address stays in DNS caches for 30 s. An update waits that long before it stops the next pod.
   minReadySeconds: 35
+  {{- if eq (print .Values.updateStrategy) "OnDelete" }}
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  {{- else }}
+  # A server-side apply removes the partition, as `OnDelete` needs, only if the chart has set it.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
+  {{- end }}
   selector:
     matchLabels: {{- include "metaq.selector" . | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "metaq.selector" . | nindent 8 }}
+    metadata: {{- include "metaq.podMetadata" (dict "root" . "component" "node" "annotations" .Values.podAnnotations) | nindent 6 }}
     spec:
       {{- include "metaq.pod" . | nindent 6 }}
       # 60 s for the preStop hook, and 45 s for the stop.
       terminationGracePeriodSeconds: 105
       affinity:
+        {{- with .Values.nodeAffinity }}
+        nodeAffinity: {{- toYaml . | nindent 10 }}
+        {{- end }}
         podAntiAffinity:
           {{- if eq .Values.spread.machines "required" }}
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -48,6 +56,9 @@ spec:
           {{- end }}
           labelSelector:
             matchLabels: {{- include "metaq.selector" . | nindent 14 }}
+      {{- with .Values.initContainers }}
+      initContainers: {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: node
           {{- include "metaq.container" . | nindent 10 }}
@@ -70,7 +81,8 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            {{- include "metaq.connection" . | nindent 12 }}
+            {{- include "metaq.connection" (dict "root" . "isSecure" .Values.secure.enabled) | nindent 12 }}
+            {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - {name: nameserver, containerPort: 9876}
             - {name: remoting, containerPort: 10911}
@@ -106,7 +118,9 @@ spec:
             {{- if .Values.bucket.secretName }}
             - {name: bucket, mountPath: /etc/metaq/bucket, readOnly: true}
             {{- end }}
-      {{- if or .Values.secure.enabled .Values.bucket.secretName }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+        {{- with .Values.extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- if or .Values.secure.enabled .Values.bucket.secretName .Values.extraVolumes }}
       volumes:
         {{- if .Values.secure.enabled }}
         - name: secure
@@ -122,6 +136,7 @@ spec:
         - name: bucket
           secret: {secretName: {{ quote . }}, defaultMode: 0440}
         {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
       {{- end }}
   volumeClaimTemplates:
     - metadata:

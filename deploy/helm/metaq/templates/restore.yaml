@@ -24,17 +24,12 @@ metadata:
   annotations:
     helm.sh/hook: pre-install
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
 spec:
   # Each attempt goes on where the last one stopped.
   backoffLimit: 3
   template:
-    metadata:
-      labels:
-        app.kubernetes.io/name: {{ .Release.Name | quote }}
-        app.kubernetes.io/component: restore
-    spec:
-      {{- include "metaq.pod" . | nindent 6 }}
-      restartPolicy: Never
+    {{- include "metaq.jobPod" (dict "root" . "component" "restore") | nindent 4 }}
       containers:
         - name: restore
           {{- include "metaq.container" . | nindent 10 }}
@@ -47,12 +42,16 @@ spec:
             - --skip-other-groups
             {{- end }}
             {{- include "metaq.storeArguments" . | nindent 12 }}
+          {{- with .Values.extraEnv }}
+          env: {{- toYaml . | nindent 12 }}
+          {{- end }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/metaq}
             {{- if .Values.bucket.secretName }}
             - {name: bucket, mountPath: /etc/metaq/bucket, readOnly: true}
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: data
           persistentVolumeClaim: {claimName: {{ $claim }}}
@@ -60,4 +59,5 @@ spec:
         - name: bucket
           secret: {secretName: {{ quote . }}, defaultMode: 0440}
         {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
 {{- end }}

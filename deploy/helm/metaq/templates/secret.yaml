@@ -40,6 +40,15 @@
 {{- range print "admin " (include "metaq.users" .) | splitList " " | compact }}
   {{- $_ := set $new (print . ".secret") (randAlphaNum 32 | b64enc) }}
 {{- end }}
+{{- $files := dict }}
+{{- $secrets := dict }}
+{{- range $key, $value := merge $data $new }}
+  {{- if hasSuffix ".secret" $key }}
+    {{- $_ := set $secrets $key (b64dec $value) }}
+  {{- else }}
+    {{- $_ := set $files $key $value }}
+  {{- end }}
+{{- end }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -48,5 +57,7 @@ metadata:
   annotations:
     # The volumes outlast the release too, and their users have these secrets.
     helm.sh/resource-policy: keep
-data: {{- merge $data $new | toYaml | nindent 2 }}
+data: {{- toYaml $files | nindent 2 }}
+# The brokers keep a user through a rollback. Helm would then remove its key from `data`, but it removes none that came as `stringData`.
+stringData: {{- toYaml $secrets | nindent 2 }}
 {{- end }}

@@ -1,0 +1,79 @@
+"""SH-1: upgrades and rollbacks beside a pod that is down. The release has the values for a small cluster (SH-11)."""
+
+import contextlib
+from pathlib import Path
+
+from .checks import DEPLOY, INPUTS, Checks, eventually, expect, refused
+from .kubernetes.cluster import Cluster
+from .kubernetes.control_plane import CHART
+
+VALUES = [
+    f"--values={DEPLOY / 'helm/small.yaml'}",
+    "--set=secure.enabled=true",
+    f"--set-file=definition={INPUTS / 'definition.yaml'}",
+]
+CHANGE = "--set=settings.fileReservedTime=100"
+
+
+class Run:
+    def __init__(self, stack: contextlib.ExitStack, binary: Path, directory: Path) -> None:
+        self.cluster = Cluster(stack, binary, directory)
+        self.api = self.cluster.api
+
+    def upgrade(self, *more: str) -> str:
+        return self.api.helm("upgrade", "--install", "metaq", CHART, *VALUES, *more)
+
+    def expect_untouched(self, pods: object) -> None:
+        kept = [pod for pod in self.cluster.nodes() if pod.is_ready and not pod.deleted.is_set()]
+        expect("the pods that serve", kept, pods)
+        eventually(lambda: self.cluster.send_as("shop"))
+
+    def repair_installation(self) -> None:
+        """With no pod ready, an upgrade passes. No pod becomes ready alone, so the update needs the two deletions."""
+        self.upgrade("--set=settings.flushDiskType=SOMETIMES,definition=")
+        eventually(lambda: expect("running pods", [pod.is_alive() for pod in self.cluster.nodes()], [False] * 3))
+        self.upgrade("--set=definition=", "--set-string=podLabels.attempt=2")
+        self.api.kubectl("delete", "pod", "metaq-0", "metaq-1")
+        self.cluster.await_ready()
+        self.upgrade("--set-string=podLabels.attempt=2")
+
+    def roll_back_broken_upgrade(self) -> None:
+        others = self.cluster.nodes()[:2]
+        refused("metaq", self.upgrade, "--set=settings.flushDiskType=SOMETIMES", "--wait", "--timeout=40s")
+        eventually(lambda: expect("the last pod runs", self.cluster.nodes()[2].is_alive(), False))
+        self.api.helm("rollback", "metaq")
+        self.cluster.await_update()
+        self.expect_untouched([*others, self.cluster.nodes()[2]])
+
+    def refuse_beside_first_pod(self) -> None:
+        first, *others = self.cluster.nodes()
+        first.kill()
+        self.api.kubectl("wait", "pod/metaq-0", "--for=condition=Ready=false")
+        refused("metaq-0 is not ready", self.upgrade, CHANGE)
+        refused("metaq-2.metaq may still not stop", self.api.helm, "rollback", "metaq", "1")
+        self.expect_untouched(others)
+
+    def repair_first_pod(self) -> None:
+        """With the lines of deploy/kubernetes.md."""
+        others = self.cluster.nodes()[1:]
+        notes = self.upgrade(CHANGE, "--set=updateStrategy=OnDelete")
+        expect("the notes name the skipped definition", "the definition was not applied" in notes, True)
+        self.api.kubectl("delete", "pod", "metaq-0")
+        self.cluster.await_ready()
+        first = self.cluster.nodes()[0]
+        self.expect_untouched([first, *others])
+        self.upgrade(CHANGE, "--wait", "--timeout=10m")
+        expect("the old pods' hooks", [pod.hook for pod in others], ["passed"] * 2)
+        expect("the repaired pod stays", self.cluster.nodes()[0], first)
+        for pod in self.cluster.nodes():
+            expect(f"{pod.name} has the change", "--set=fileReservedTime=100" in pod.spec["containers"][0]["args"], True)
+
+
+def case(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:
+    run = Run(stack, binary, directory)
+    return [
+        ("upgrade-repairs-an-installation", run.repair_installation),
+        ("rollback-repairs-the-last-pod", run.roll_back_broken_upgrade),
+        ("no-second-pod-stops", run.refuse_beside_first_pod),
+        ("upgrade-repairs-the-first-pod", run.repair_first_pod),
+    ]
