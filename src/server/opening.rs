@@ -80,7 +80,8 @@ pub(super) fn refuse_open_copy(env: &Env, settings: &BrokerSettings) -> Result<(
 /// Fills in the segment size of a store that decides it. Reads only.
 pub(super) fn find_segment_size(env: &Env, settings: &mut BrokerSettings) -> Result<()> {
     let options = store_options(&settings.config, env);
-    let found = segment_size::find(&env.disk, &options, settings.other_stores.0 + 1);
+    let found =
+        segment_size::find(&env.disk, &options, settings.other_stores.0 + 1, settings.extra.new_segment_size_max);
     settings.config.mapped_file_size_commit_log =
         found.context("cannot find the store's segment size; set mappedFileSizeCommitLog")?;
     Ok(())

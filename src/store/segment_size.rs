@@ -22,8 +22,9 @@ const CHOSEN_MIN: u64 = 32 << 20;
 const SEGMENTS_PER_STORE: u64 = 10;
 const RECORD_BYTES_MAX: u64 = 64;
 
-/// The size that the store has or, for a new one, that suits a disk with so many `stores`. Reads only.
-pub(crate) fn find(disk: &Arc<dyn Disk>, options: &StoreOptions, stores: u16) -> io::Result<u64> {
+/// The size that the store has or, for a new one, that suits a disk with so many `stores` and is at most `new_max`.
+/// Reads only.
+pub(crate) fn find(disk: &Arc<dyn Disk>, options: &StoreOptions, stores: u16, new_max: u64) -> io::Result<u64> {
     let root = &options.root;
     let recorded = open_record(disk, root).map(|(_, recorded)| recorded);
     let files = disk.read_dir(&options.commit_log_dir).unwrap_or_default();
@@ -31,8 +32,9 @@ pub(crate) fn find(disk: &Arc<dyn Disk>, options: &StoreOptions, stores: u16) ->
     bases.sort_unstable();
     let Some(first) = bases.first() else {
         let is_new = !disk.exists(&paths::checkpoint(root));
-        let chosen = || Some(fitting(available(&**disk, &options.commit_log_dir)?, stores)).filter(|_| is_new);
-        return Ok(recorded?.or_else(chosen).unwrap_or(DEFAULT));
+        let suiting = available(&**disk, &options.commit_log_dir).map_or(DEFAULT, |free| fitting(free, stores));
+        let chosen = suiting.min(1 << new_max.max(CHOSEN_MIN).ilog2());
+        return Ok(recorded?.unwrap_or(if is_new { chosen } else { DEFAULT }));
     };
     let len = disk.metadata(&options.commit_log_dir.join(paths::file_name(*first)))?.len;
     let was_closed = disk.exists(&paths::queue_table(root)) && !disk.exists(&paths::abort(root));

@@ -3,6 +3,8 @@
 import contextlib
 from pathlib import Path
 
+from production.load import in_background
+
 from .checks import DEPLOY, INPUTS, Checks, eventually, expect, refused
 from .kubernetes.cluster import Cluster
 from .kubernetes.control_plane import CHART
@@ -12,6 +14,7 @@ VALUES = [
     "--set=secure.enabled=true",
     f"--set-file=definition={INPUTS / 'definition.yaml'}",
 ]
+BAD = "--set=settings.flushDiskType=SOMETIMES"
 CHANGE = "--set=settings.fileReservedTime=100"
 
 
@@ -30,16 +33,21 @@ class Run:
 
     def repair_installation(self) -> None:
         """With no pod ready, an upgrade passes. No pod becomes ready alone, so the update needs the two deletions."""
-        self.upgrade("--set=settings.flushDiskType=SOMETIMES,definition=")
+
+        def delete_others() -> None:
+            eventually(lambda: expect("new pods", len(set(self.cluster.nodes()) - set(broken)), 1))
+            self.api.kubectl("delete", "pod", "metaq-0", "metaq-1")
+
+        self.upgrade(BAD, "--no-hooks")
         eventually(lambda: expect("running pods", [pod.is_alive() for pod in self.cluster.nodes()], [False] * 3))
-        self.upgrade("--set=definition=", "--set-string=podLabels.attempt=2")
-        self.api.kubectl("delete", "pod", "metaq-0", "metaq-1")
-        self.cluster.await_ready()
-        self.upgrade("--set-string=podLabels.attempt=2")
+        broken = self.cluster.nodes()
+        in_background(delete_others)
+        self.upgrade()
+        self.cluster.await_update()
 
     def roll_back_broken_upgrade(self) -> None:
         others = self.cluster.nodes()[:2]
-        refused("metaq", self.upgrade, "--set=settings.flushDiskType=SOMETIMES", "--wait", "--timeout=40s")
+        refused("metaq", self.upgrade, BAD, "--wait", "--timeout=40s")
         eventually(lambda: expect("the last pod runs", self.cluster.nodes()[2].is_alive(), False))
         self.api.helm("rollback", "metaq")
         self.cluster.await_update()
@@ -50,7 +58,7 @@ class Run:
         first.kill()
         self.api.kubectl("wait", "pod/metaq-0", "--for=condition=Ready=false")
         refused("metaq-0 is not ready", self.upgrade, CHANGE)
-        refused("metaq-2.metaq may still not stop", self.api.helm, "rollback", "metaq", "1")
+        self.api.refuse_rollback("metaq-2.metaq may still not stop", "metaq")
         self.expect_untouched(others)
 
     def repair_first_pod(self) -> None:

@@ -58,9 +58,8 @@ class Run:
         refused("another secret than `--secrets` for mail", self.upgrade)
         store(in_use)
         self.upgrade()
-        refused("another secret than `--secrets` for mail", self.api.helm, "rollback", "metaq")
-        store(in_use)
-        self.upgrade()
+        self.api.refuse_rollback("another secret than `--secrets` for mail", "metaq")
+        self.cluster.send_as("mail")
 
     def move_keys(self) -> None:
         refused("the keys of Parcels would move", lambda: self.upgrade(queues=3))
@@ -76,7 +75,7 @@ class Run:
         for strategy in ("RollingUpdate", "OnDelete"):
             refused("needs `--groups 2`", self.upgrade, f"--set=groups=1,updateStrategy={strategy}")
         # The target is the revision that has just been refused.
-        refused("needs `--groups 2`", self.api.helm, "rollback", "metaq")
+        self.api.refuse_rollback("needs `--groups 2`", "metaq")
         expect("the pods", [pod for pod in self.cluster.nodes() if not pod.deleted.is_set()], pods)
 
 

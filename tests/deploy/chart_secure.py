@@ -136,6 +136,7 @@ class Run:
         eventually(lambda: self.clients.expect_stored(self.node(), GROUPS))
         self.cluster.send_as("shop", RELEASE)
         eventually(lambda: self.node().metaq("tier", "flush"))
+        self.api.refuse_rollback("would stop two pods", RELEASE)
 
 
 def case(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:

@@ -11,7 +11,6 @@ from production.network import Host
 from .checks import run
 from .node import Node
 
-USER = 10911
 HOME = "/var/lib/metaq"
 # What an engine provides, and the libraries of a dynamically linked build.
 FROM_HOST = ("/proc", "/dev", "/etc/hosts", "/etc/resolv.conf", "/etc/nsswitch.conf", "/lib", "/lib64")
@@ -19,7 +18,7 @@ FROM_HOST = ("/proc", "/dev", "/etc/hosts", "/etc/resolv.conf", "/etc/nsswitch.c
 
 class Container(Node):
     def __init__(
-        self, name: str, host: Host, binary: Path, mounts: Mapping[str, Path], environment: Mapping[str, str]
+        self, name: str, host: Host, binary: Path, mounts: Mapping[str, Path], environment: Mapping[str, str], user: int
     ) -> None:
         self.name = name
         self.host = host
@@ -38,7 +37,7 @@ class Container(Node):
         host.run("sh", "-e", stdin="\n".join(script))
         variables = [f"{key}={value}" for key, value in {"PATH": "/bin", "HOME": HOME, **environment}.items()]
         self._prefix = ["env", "--ignore-environment", *variables, str(shutil.which("chroot")), str(root), "/setpriv"]
-        self._prefix += [f"--reuid={USER}", f"--regid={USER}", "--clear-groups", "--no-new-privs", "--pdeathsig=keep"]
+        self._prefix += [f"--reuid={user}", f"--regid={user}", "--clear-groups", "--no-new-privs", "--pdeathsig=keep"]
 
     def start(self, arguments: Sequence[str]) -> Child:
         """Runs the entry point."""

@@ -27,6 +27,8 @@ storage:
 resources:
   requests: {cpu: "1", memory: 2Gi}
   limits: {memory: 2Gi}
+# Of the other Jobs. Empty: requests of 50m and 64Mi, and a limit of 512Mi.
+jobResources: {}
 
 secure:
   # Require TLS and users.

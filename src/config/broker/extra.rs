@@ -49,6 +49,10 @@ settings! {
     /// can then lose it. Without failover, it only silences the warning about such sends. metaq only.
     allow_unconfirmed_sends: bool = false, live;
 
+    /// The largest segment size that a new store chooses, in bytes. Unlike `mappedFileSizeCommitLog`,
+    /// it does not concern an existing store. metaq only.
+    new_segment_size_max: u64 = 1 << 30, min(32 << 20);
+
     /// Hours that the record of changes keeps a change, whatever `fileReservedTime` is. 0 records none. metaq only.
     changes_reserved_time: u32 = 720, live;
 

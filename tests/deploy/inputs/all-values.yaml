@@ -6,6 +6,7 @@ storage: {size: 1Ti, className: fast}
 resources:
   requests: {cpu: 0.5, memory: 4Gi}
   limits: {memory: 4Gi}
+jobResources: {limits: {cpu: 1, memory: 1Gi}}
 secure: {enabled: true, secretName: ours}
 outside:
   host: 198.51.100.1

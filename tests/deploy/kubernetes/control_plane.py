@@ -12,7 +12,7 @@ from pathlib import Path
 from production import conda
 from production.network import Host
 
-from ..checks import DEPLOY, INPUTS, WAIT_SECONDS, Json, eventually, run
+from ..checks import DEPLOY, INPUTS, WAIT_SECONDS, Json, eventually, refused, run
 from ..site import VIRTUAL_ADDRESSES
 from . import logs
 
@@ -65,6 +65,11 @@ class ControlPlane:
 
     def helm(self, *words: str, package: str = HELM) -> str:
         return run([*self._host.prefix, str(conda.install(package) / "helm"), self._config, *words])
+
+    def refuse_rollback(self, words: str, release: str, *revision: str) -> None:
+        """Then frees the release with the line of deploy/kubernetes.md."""
+        refused(words, self.helm, "rollback", release, *revision)
+        self.kubectl("delete", "secret", f"--selector=owner=helm,name={release},status=pending-rollback")
 
     def request(self, method: str, path: str, body: Json | None = None) -> Json:
         """For the core API in the namespace. Polling with kubectl would take a core."""

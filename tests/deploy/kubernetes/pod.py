@@ -35,11 +35,12 @@ class Pod(threading.Thread):
         volumes = {it["name"]: manifest.volume(api, site, pod, it) for it in self.spec.get("volumes", [])}
         self.host = site.add()
         self.host.run("hostname", self.name)
+        user = self.spec["securityContext"]["runAsUser"]
         self._steps = []
         for spec in [*self.spec.get("initContainers", []), self._main]:
             variables = manifest.environment(api, pod, spec)
             mounts = {mount["mountPath"]: volumes[mount["name"]] for mount in spec.get("volumeMounts", [])}
-            self.container = Container(f"{self.name}.{spec['name']}", self.host, binary, mounts, variables)
+            self.container = Container(f"{self.name}.{spec['name']}", self.host, binary, mounts, variables, user)
             self._steps.append((self.container, manifest.arguments(spec, variables)))
 
     def run(self) -> None:

@@ -44,76 +44,25 @@
 {{- end }}
 {{- end }}
 
-{{/* Not empty if this upgrade leaves a broken pod as it is. The Job would wait for that pod in vain. */}}
+{{/* Not empty if this upgrade leaves a broken pod as it is. The Job would wait for that pod in vain. After a restore, the pods are new. */}}
 {{- define "metaq.skipsDefinition" -}}
-{{- if and .Release.IsUpgrade (eq (print .Values.updateStrategy) "OnDelete") }}
+{{- $replicas := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "replicas" 0 | int }}
+{{- if and .Release.IsUpgrade (eq $replicas 3) (eq (print .Values.updateStrategy) "OnDelete") }}
   {{- range until 3 }}{{ include "metaq.unreadyPod" (dict "root" $ "number" .) }}{{ end }}
 {{- end }}
 {{- end }}
 
-{{/* What the two containers of its Jobs share. */}}
+{{/* What the two containers of its Job share. */}}
 {{- define "metaq.definitionContainer" -}}
 {{ include "metaq.container" . }}
 env:
   {{- include "metaq.connection" (dict "root" . "isSecure" .Values.secure.enabled) | nindent 2 }}
   # An image of 0.5.0 would refuse the flag.
   - {name: METAQ_APPLY_STRICT, value: "true"}
-resources: {{- include "metaq.commandResources" . | nindent 2 }}
+resources: {{- include "metaq.jobResources" . | nindent 2 }}
 volumeMounts:
   - {name: definition, mountPath: /etc/metaq/definition, readOnly: true}
   {{- if .Values.secure.enabled }}
   - {name: secure, mountPath: /etc/metaq/secure, readOnly: true}
   {{- end }}
-{{- end }}
-
-{{/* A Job that runs `metaq cluster apply`. Takes the `root` context, its `component`, its `hook` and the command's `flags`. */}}
-{{- define "metaq.applyJob" -}}
-{{- $users := include "metaq.users" .root | splitList " " | compact -}}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ .root.Release.Name }}-{{ .component }}
-  labels: {{- include "metaq.labels" .root | nindent 4 }}
-  annotations:
-    helm.sh/hook: {{ .hook }}
-    # The Job stays for a day, with the plan and the warnings in its log.
-    helm.sh/hook-delete-policy: before-hook-creation
-    helm.sh/hook-output-log-policy: hook-failed
-spec:
-  # An election can cut an attempt short.
-  backoffLimit: 3
-  ttlSecondsAfterFinished: 86400
-  template:
-    {{- include "metaq.jobPod" (dict "root" .root "component" .component) | nindent 4 }}
-      initContainers:
-        # A replica group that has not registered yet would get no topics.
-        - name: wait
-          args: [cluster, health, --watch, --exit-when-healthy, --timeout=10m, --expect-brokers={{ mul 3 .root.Values.groups }}]
-          {{- include "metaq.definitionContainer" .root | nindent 10 }}
-      containers:
-        - name: apply
-          args:
-            - cluster
-            - apply
-            - /etc/metaq/definition/cluster.yaml
-            {{- toYaml .flags | nindent 12 }}
-            {{- if $users }}
-            - --secrets=/etc/metaq/secure/users
-            {{- end }}
-          {{- include "metaq.definitionContainer" .root | nindent 10 }}
-      volumes:
-        - name: definition
-          configMap: {name: {{ .root.Release.Name }}-definition}
-        {{- if .root.Values.secure.enabled }}
-        - name: secure
-          secret:
-            secretName: {{ include "metaq.secret" .root | quote }}
-            defaultMode: 0440
-            items:
-              - {key: ca.pem, path: ca.pem}
-              - {key: admin.secret, path: admin.secret}
-              {{- range $users }}
-              - {key: {{ printf "%s.secret" . | quote }}, path: users/{{ . }}}
-              {{- end }}
-        {{- end }}
 {{- end }}

@@ -65,10 +65,11 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext: {{- include "metaq.overridden" (list $security .Values.containerSecurityContext) | nindent 2 }}
 {{- end }}
 
-{{/* Of a container that runs a command of the cluster. */}}
-{{- define "metaq.commandResources" -}}
+{{- define "metaq.jobResources" -}}
+{{- with .Values.jobResources }}{{ toYaml . }}{{ else -}}
 requests: {cpu: 50m, memory: 64Mi}
 limits: {memory: 512Mi}
+{{- end }}
 {{- end }}
 
 {{/* With these variables, a command in the container needs no connection options. Takes the `root` context and `isSecure`. */}}

@@ -5,11 +5,6 @@
 {{- end }}
 
 {{- include "metaq.checkNames" . }}
-{{- range list "brokerName" "brokerClusterName" }}
-  {{- if and (hasKey ($.Values.settings | default dict) .) (not (kindIs "string" (get $.Values.settings .))) }}
-    {{- fail (printf "settings.%s: Helm has read it as %s; put it in quotes" . (get $.Values.settings . | toJson)) }}
-  {{- end }}
-{{- end }}
 
 {{- range $key, $_ := include "metaq.selector" . | fromYaml }}
   {{- if hasKey ($.Values.podLabels | default dict) $key }}

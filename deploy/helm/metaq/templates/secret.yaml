@@ -60,4 +60,27 @@ metadata:
 data: {{- toYaml $files | nindent 2 }}
 # The brokers keep a user through a rollback. Helm would then remove its key from `data`, but it removes none that came as `stringData`.
 stringData: {{- toYaml $secrets | nindent 2 }}
+---
+# A rollback to this revision writes these secrets again. A Job first checks that the brokers still accept them.
+{{- $copy := print .Release.Name "-old-secrets" }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $copy }}
+  labels: {{- include "metaq.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-rollback
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+data:
+  ca.pem: {{ get $files "ca.pem" }}
+stringData:
+  users.yaml: "users: []"
+  {{- toYaml $secrets | nindent 2 }}
+{{- $items := list (dict "key" "users.yaml" "path" "users.yaml") }}
+{{- range $key, $_ := $secrets }}
+  {{- $items = append $items (dict "key" $key "path" (print "users/" (trimSuffix ".secret" $key))) }}
+{{- end }}
+{{- $args := list "cluster" "apply" "/etc/metaq/secure/users.yaml" "--dry-run" "--secrets=/etc/metaq/secure/users" }}
+{{- include "metaq.check" (dict "root" . "name" "secrets" "hook" "pre-rollback" "args" $args "secret" $copy "items" $items) }}
 {{- end }}
