@@ -74,7 +74,8 @@ class Run:
         expect("the old pods' hooks", [pod.hook for pod in others], ["passed"] * 2)
         expect("the repaired pod stays", self.cluster.nodes()[0], first)
         for pod in self.cluster.nodes():
-            expect(f"{pod.name} has the change", "--set=fileReservedTime=100" in pod.spec["containers"][0]["args"], True)
+            arguments = pod.spec["containers"][0]["args"]
+            expect(f"{pod.name} has the change", "--set=fileReservedTime=100" in arguments, True)
 
 
 def case(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:

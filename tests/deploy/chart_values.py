@@ -96,7 +96,8 @@ def fit_pods(api: ControlPlane) -> None:
     """SH-4: each value reaches the pods that values.yaml names."""
     rendered = api.helm("template", "metaq", CHART, ALL, "--set=restore=true")
     objects = json.loads(api.kubectl("apply", "--dry-run=client", "--output=json", "--filename=-", stdin=rendered))
-    pods = {it["metadata"]["name"]: json.dumps(it["spec"]["template"]) for it in objects["items"] if "template" in it.get("spec", {})}
+    owners = [it for it in objects["items"] if it["kind"] in ("StatefulSet", "Job")]
+    pods = {it["metadata"]["name"]: json.dumps(it["spec"]["template"]) for it in owners}
     jobs = {"metaq-restore", "metaq-rollback"}
     with_store = {"metaq", "metaq-restore"}
     for text, names in {

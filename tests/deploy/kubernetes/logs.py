@@ -1,4 +1,4 @@
-"""Serves the containers' logs to the API server, as the kubelet does. Arguments: the folder of the hosts, and the port."""
+"""Serves the containers' logs to the API server, as the kubelet does. Arguments: the hosts' folder, and the port."""
 
 import http.server
 import ssl
