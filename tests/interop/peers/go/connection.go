@@ -15,6 +15,8 @@ const (
 	patience = 30 * time.Second
 	// Also the limit of one response.
 	readBufferBytes = 256 << 10
+	// Kafka responds to a waiting consumer with up to 1 MiB.
+	consumerBufferBytes = 2 << 20
 )
 
 // A connection is a blocking socket. Go's own would add a failed read and a trip through the scheduler to each wait.
@@ -25,7 +27,9 @@ type connection struct {
 	out []byte
 }
 
-func dial(address string) *connection {
+func dial(address string) *connection { return dialWithBuffer(address, readBufferBytes) }
+
+func dialWithBuffer(address string, bufferBytes int) *connection {
 	server, err := netip.ParseAddrPort(address)
 	check(err)
 	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
@@ -38,7 +42,7 @@ func dial(address string) *connection {
 	check(syscall.SetsockoptInt(socket, syscall.IPPROTO_TCP, syscall.TCP_NODELAY, 1))
 
 	c := &connection{socket: socket}
-	c.in = bufio.NewReaderSize(c, readBufferBytes)
+	c.in = bufio.NewReaderSize(c, bufferBytes)
 	return c
 }
 
@@ -70,6 +74,24 @@ func (c *connection) flush() {
 		rest = rest[retry(func() (int, error) { return syscall.Write(c.socket, rest) }):]
 	}
 	c.out = c.out[:0]
+}
+
+// readMore reads from the socket once.
+func (c *connection) readMore() {
+	_, err := c.in.Peek(c.in.Buffered() + 1)
+	check(err)
+}
+
+// buffered returns the bytes that were read from the socket, and not yet taken.
+func (c *connection) buffered() []byte {
+	bytes, err := c.in.Peek(c.in.Buffered())
+	check(err)
+	return bytes
+}
+
+func (c *connection) hasFrame() bool {
+	bytes := c.buffered()
+	return len(bytes) >= 4 && len(bytes) >= 4+int32At(bytes, 0)
 }
 
 // take returns the next bytes. Like those of line and frame, they are valid until the next read.
@@ -131,10 +153,4 @@ func after(text []byte, marker string) []byte {
 		fail("expected %s in %.400q", marker, text)
 	}
 	return rest
-}
-
-func (l *load) checkBody(body []byte) {
-	if !bytes.Equal(body, l.body) {
-		fail("a pulled body is not the one that was sent: %.80q", body)
-	}
 }

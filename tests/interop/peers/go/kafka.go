@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"strconv"
 	"time"
 )
 
@@ -21,6 +22,10 @@ var (
 const (
 	// The producer's default `batch.size`.
 	packedBytesMax = 16 << 10
+	// The producer's default `max.in.flight.requests.per.connection`.
+	kafkaRequestsMax = 5
+	// The consumer's default `max.partition.fetch.bytes`.
+	fetchBytesMax = 1 << 20
 
 	// Positions in a record batch.
 	batchLengthAt   = 8
@@ -29,51 +34,51 @@ const (
 	batchRecordsAt  = 61
 )
 
-// kafka sends and fetches one uncompressed record batch of one partition with each request.
+// kafka sends one uncompressed record batch of one partition with each request.
 type kafka struct {
 	*load
 	*connection
-	// The encoded records of the largest batch. The first n of them end at ends[n].
-	records []byte
-	ends    []int
+	// For each record of the largest batch, what precedes its body. The records have recordsBytes in all.
+	recordHeads  [][]byte
+	recordsBytes int
 	// For each slot: the number of messages sent, or the offset asked for.
 	counts  []int
 	offsets []int
 }
 
 func openKafka(l *load, c *connection) session {
-	k := &kafka{load: l, connection: c, ends: []int{0}}
+	k := &kafka{load: l, connection: c}
 	k.counts = make([]int, l.inFlight)
 	k.offsets = make([]int, l.inFlight)
 
 	for count := 0; ; count++ {
-		record := encodeRecord(count, l.body)
-		fits := batchRecordsAt+len(k.records)+len(record) <= packedBytesMax
+		head := encodeRecordHead(count, len(l.body))
+		recordBytes := len(head) + len(l.body) + 1
+		fits := batchRecordsAt+k.recordsBytes+recordBytes <= packedBytesMax
 		if count >= l.batch && (l.batch > 1 || !fits) {
 			return k
 		}
-		k.records = append(k.records, record...)
-		k.ends = append(k.ends, len(k.records))
+		k.recordHeads = append(k.recordHeads, head)
+		k.recordsBytes += recordBytes
 	}
 }
 
-func encodeRecord(offsetDelta int, body []byte) []byte {
-	record := []byte{0, 0} // attributes, timestamp delta
-	record = binary.AppendVarint(record, int64(offsetDelta))
-	record = binary.AppendVarint(record, -1) // no key
-	record = binary.AppendVarint(record, int64(len(body)))
-	record = append(record, body...)
-	record = append(record, 0) // no headers
-	return append(binary.AppendVarint(nil, int64(len(record))), record...)
+// A record is this head, the body, and one byte for the count of its headers.
+func encodeRecordHead(offsetDelta, bodyBytes int) []byte {
+	head := []byte{0, 0} // attributes, timestamp delta
+	head = binary.AppendVarint(head, int64(offsetDelta))
+	head = binary.AppendVarint(head, -1) // no key
+	head = binary.AppendVarint(head, int64(bodyBytes))
+	return append(binary.AppendVarint(nil, int64(len(head)+bodyBytes+1)), head...)
 }
 
 func (k *kafka) send(slot, queue, room int) int {
-	count := min(room, len(k.ends)-1)
+	count := min(room, len(k.recordHeads))
 	k.counts[slot] = count
 
 	frame := k.beginRequest(produceAPI, slot)
 	k.putInt16(-1) // no transaction
-	k.putInt16(1)  // acks
+	k.putInt16(-1) // acks=all
 	k.putInt32(int(patience.Milliseconds()))
 	k.putPartition(queue)
 	batches := k.beginLength()
@@ -100,7 +105,11 @@ func (k *kafka) putBatch(count int) {
 	k.putInt16(-1)        // producer epoch
 	k.putInt32(-1)        // base sequence
 	k.putInt32(count)
-	k.putBytes(k.records[:k.ends[count]])
+	for _, head := range k.recordHeads[:count] {
+		k.putBytes(head)
+		k.putBody(k.connection)
+		k.putText("\x00") // no headers
+	}
 	k.endLength(length)
 
 	checksum := k.out[start+batchChecksumAt:]
@@ -110,80 +119,148 @@ func (k *kafka) putBatch(count int) {
 // A fetch is limited in bytes. The backlog was sent in batches of load.batch, so this asks for the size of one.
 func (k *kafka) pull(queue, offset int) {
 	k.offsets[queue] = offset
-	batchBytes := batchRecordsAt + len(k.records)
+	k.putFetch(queue, offset, batchRecordsAt+k.recordsBytes)
+}
 
+func (k *kafka) putFetch(queue, offset, bytesMax int) {
 	frame := k.beginRequest(fetchAPI, queue)
 	k.putInt32(-1)  // not a replica
 	k.putInt32(500) // longest wait in ms
 	k.putInt32(1)   // fewest bytes
-	k.putInt32(batchBytes)
+	k.putInt32(bytesMax)
 	k.putText("\x00") // read uncommitted
 	k.putPartition(queue)
 	k.putInt64(offset)
-	k.putInt32(batchBytes)
+	k.putInt32(bytesMax)
 	k.endLength(frame)
 }
 
-func (k *kafka) receive() (slot, queue, messages int) {
+func (k *kafka) hasResponse() bool { return k.hasFrame() }
+
+func (k *kafka) receive() response {
 	frame := k.frame()
-	slot = int32At(frame, 0)
-	if !k.pulls {
-		// | error 2 | base offset 8 |
-		partition := k.partitionOf(frame[4:])
-		checkKafkaError(partition)
-		queue = k.queueOf(frame[4:])
-		k.acknowledged[queue].add(int64At(partition, 2), k.counts[slot])
-		return slot, queue, k.counts[slot]
+	slot := int32At(frame, 0)
+	if k.pulls {
+		messages := k.readFetched(frame, k.offsets[slot], func(_ int, body []byte) { k.checkBody(body) })
+		return response{slot: slot, queue: k.queueOf(frame[8:]), messages: messages}
 	}
 
+	// | error 2 | base offset 8 |
+	partition := k.partitionOf(frame[4:])
+	checkKafkaError(partition)
+	queue := k.queueOf(frame[4:])
+	offset := int64At(partition, 2)
+	k.acknowledged[queue].add(offset, k.counts[slot])
+	return response{slot: slot, queue: queue, messages: k.counts[slot], position: offset}
+}
+
+// readFetched checks and delivers the records of a fetch from this offset, and returns their number.
+func (k *kafka) readFetched(frame []byte, offset int, deliver func(int, []byte)) (messages int) {
 	// | error 2 | high watermark 8 | last stable offset 8 | aborted transactions: none, 4 | length 4 | batches |
 	partition := k.partitionOf(frame[8:])
 	checkKafkaError(partition)
-	batch := partition[26:][:int32At(partition, 22)]
-	if len(batch) < batchRecordsAt || batchLengthAt+4+int32At(batch, batchLengthAt) != len(batch) {
-		fail("fetched %d bytes, which are not one batch", len(batch))
+	batches := partition[26:][:int32At(partition, 22)]
+
+	// The limit of bytes may cut the last batch short.
+	for len(batches) >= batchRecordsAt {
+		batchBytes := batchLengthAt + 4 + int32At(batches, batchLengthAt)
+		if batchBytes > len(batches) {
+			break
+		}
+		first := messages
+		expect("offset", int64At(batches, 0), offset+first)
+		for records := batches[batchRecordsAt:batchBytes]; len(records) > 0; messages++ {
+			length, lengthBytes := binary.Varint(records)
+			end := lengthBytes + int(length)
+			deliver(offset+messages, records[end-1-len(k.body):end-1]) // only the count of headers follows it
+			records = records[end:]
+		}
+		expect("record count", int32At(batches, batchCountAt), messages-first)
+		batches = batches[batchBytes:]
 	}
-	expect("offset", int64At(batch, 0), k.offsets[slot])
-	for records := batch[batchRecordsAt:]; len(records) > 0; messages++ {
-		length, lengthBytes := binary.Varint(records)
-		end := lengthBytes + int(length)
-		k.checkBody(records[end-1-len(k.body) : end-1]) // only the count of headers follows it
-		records = records[end:]
-	}
-	expect("record count", int32At(batch, batchCountAt), messages)
-	return slot, k.queueOf(frame[8:]), messages
+	return messages
 }
 
+// kafkaConsumer fetches with the defaults of Kafka's consumer.
+type kafkaConsumer struct {
+	*kafka
+	queue, offset int
+}
+
+func openKafkaConsumer(l *load, c *connection, queue int) consumer {
+	k := &kafkaConsumer{&kafka{load: l, connection: c}, queue, countKafka(l, c, queue)}
+	k.putFetch(queue, k.offset, fetchBytesMax)
+	return k
+}
+
+func (k *kafkaConsumer) consume(deliver func(int, []byte)) {
+	for k.hasFrame() {
+		frame := k.frame()
+		expect("queue", k.queueOf(frame[8:]), k.queue)
+		k.offset += k.readFetched(frame, k.offset, deliver)
+		k.putFetch(k.queue, k.offset, fetchBytesMax)
+	}
+}
+
+// createKafkaTopic makes node 1 the leader of all partitions.
 func createKafkaTopic(l *load) {
 	k := &kafka{load: l, connection: dial(l.address)}
 	frame := k.beginRequest(createTopicsAPI, 0)
 	k.putInt32(1)
 	k.putString(l.topic)
+	k.putInt32(-1) // the assignments tell the partitions
+	k.putInt16(-1) // and the replicas
 	k.putInt32(l.queues)
-	k.putInt16(1) // replicas
-	k.putInt32(0) // no assignments
-	k.putInt32(0) // no settings
+	for queue := range l.queues {
+		k.putInt32(queue)
+		k.putInt32(l.copies)
+		for node := range l.copies {
+			k.putInt32(node + 1)
+		}
+	}
+
+	settings := map[string]string{"min.insync.replicas": strconv.Itoa(l.copies/2 + 1)}
+	if l.fsyncs {
+		settings["flush.messages"] = "1"
+	}
+	k.putInt32(len(settings))
+	for key, value := range settings {
+		k.putString(key)
+		k.putString(value)
+	}
 	k.putInt32(int(patience.Milliseconds()))
 	k.putText("\x00") // not only a validation
 	k.endLength(frame)
 	checkKafkaError(k.topicOf(k.frame()[8:]))
 
 	for queue := range l.queues {
-		k.waitForLeader(queue)
+		k.endOffset(queue, asConsumer)
 	}
 }
 
-func (k *kafka) waitForLeader(queue int) {
+// The ids of replicas that are none. Only a leader responds to a consumer.
+const (
+	asConsumer = -1
+	asDebugger = -2
+)
+
+func countKafka(l *load, c *connection, queue int) int {
+	return (&kafka{load: l, connection: c}).endOffset(queue, asDebugger)
+}
+
+// endOffset waits for a new partition to open.
+func (k *kafka) endOffset(queue, replica int) int {
 	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
 		frame := k.beginRequest(listOffsetsAPI, 0)
-		k.putInt32(-1) // not a replica
+		k.putInt32(replica)
 		k.putPartition(queue)
 		k.putInt64(-1) // the latest offset
 		k.endLength(frame)
 
-		if code := k.partitionOf(k.frame()[4:]); int16At(code, 0) == 0 || time.Now().After(deadline) {
-			checkKafkaError(code)
-			return
+		// | error 2 | timestamp 8 | offset 8 |
+		if partition := k.partitionOf(k.frame()[4:]); int16At(partition, 0) == 0 || time.Now().After(deadline) {
+			checkKafkaError(partition)
+			return int64At(partition, 10)
 		}
 	}
 }

@@ -111,12 +111,16 @@ func measure(l *load, open func(*load, *connection) session) result {
 // serve takes the responses that have come, at least one, and replaces their requests.
 func (t *turn) serve(w *window) {
 	for more := true; more; more = w.messages > 0 && w.connection.in.Buffered() > 0 {
-		slot, queue, messages := w.session.receive()
+		response := w.session.receive()
+		slot, messages := response.slot, response.messages
+		if response.isBusy {
+			fail("the server refused a send as busy")
+		}
 		t.now = time.Since(t.began)
 		if slot < 0 || slot >= len(w.requests) || w.requests[slot].messages == 0 {
 			fail("a response to no request: %d", slot)
 		}
-		expect("queue", queue, w.requests[slot].queue)
+		expect("queue", response.queue, w.requests[slot].queue)
 		// A pull may return fewer messages than it asks for. Only those count.
 		asked := w.requests[slot].messages
 		if t.pulls && 0 < messages && messages <= asked {

@@ -12,8 +12,10 @@ type nats struct {
 	*connection
 	inboxes []string
 	streams []string
-	// What follows the inbox in a publication: the length and the body.
-	payload []byte
+	// The name of the connected server.
+	server string
+	// What stands between the inbox and the body in a publication.
+	length string
 	// For each slot, the acknowledgements or messages that have come.
 	arrived []int
 	// For each slot, the queue of its send or the offset of its pull.
@@ -39,12 +41,13 @@ func greetNats(l *load, c *connection) *nats {
 	n := &nats{load: l, connection: c, arrived: make([]int, l.inFlight), nexts: make([]string, l.queues)}
 	n.sentTo = make([]int, l.inFlight)
 	n.offsets = make([]int, l.inFlight)
-	n.payload = fmt.Appendf(nil, " %d\r\n%s\r\n", len(l.body), l.body)
+	n.length = fmt.Sprintf(" %d\r\n", len(l.body))
 	for queue := range l.queues {
 		n.streams = append(n.streams, fmt.Sprintf("%s-%d", l.topic, queue))
 	}
 
-	after(n.line(), "INFO ")
+	name, _, _ := bytes.Cut(after(n.line(), `"server_name":"`), []byte(`"`))
+	n.server = string(name)
 	n.putText(`CONNECT {"verbose":false,"pedantic":false,"protocol":1,"headers":true,"no_responders":true}` + "\r\n")
 	unique := time.Now().UnixNano()
 	for slot := range l.inFlight {
@@ -52,23 +55,62 @@ func greetNats(l *load, c *connection) *nats {
 		n.putText(fmt.Sprintf("SUB %s %d\r\n", n.inboxes[slot], slot))
 	}
 	n.putText("PING\r\n")
-	after(n.line(), "PONG")
+	for string(n.line()) != "PONG" {
+		// A node of a cluster sends INFO again.
+	}
 	return n
 }
 
+// createNatsStreams creates the streams that are missing, and moves all leaders to the connected server.
 func createNatsStreams(l *load) {
+	const create = `{"name":%q,"subjects":[%[1]q],"storage":"file","num_replicas":%d}`
 	n := greetNats(l, dial(l.address))
 	for _, stream := range n.streams {
-		n.call("STREAM.CREATE."+stream, fmt.Sprintf(`{"name":%q,"subjects":[%[1]q],"storage":"file"}`, stream))
+		n.call("STREAM.CREATE."+stream, fmt.Sprintf(create, stream, l.copies))
+		for deadline := time.Now().Add(patience); !n.leads(n.call("STREAM.INFO."+stream, "")); {
+			if time.Now().After(deadline) {
+				fail("%s does not become the leader of %s", n.server, stream)
+			}
+			n.call("STREAM.LEADER.STEPDOWN."+stream, fmt.Sprintf(`{"placement":{"preferred":%q}}`, n.server))
+			time.Sleep(300 * time.Millisecond)
+		}
 	}
 }
 
-// call makes one request of the JetStream API, and waits for its success.
-func (n *nats) call(subject, body string) {
-	n.putText(apiRequest(subject, n.inboxes[0], body))
-	if _, response := n.message(); bytes.Contains(response, []byte(`"error"`)) {
-		fail("%s refused: %s", subject, response)
+// leads tells whether the connected server leads the stream or the consumer that a response describes.
+func (n *nats) leads(info []byte) bool {
+	return n.copies == 1 || bytes.Contains(info, fmt.Appendf(nil, `"leader":%q`, n.server))
+}
+
+// call makes one request of the JetStream API, and returns the response. It repeats a refused one, as during an election.
+func (n *nats) call(subject, body string) []byte {
+	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+		n.putText(apiRequest(subject, n.inboxes[0], body))
+		_, response := n.message()
+		if !bytes.Contains(response, []byte(`"error"`)) {
+			return response
+		}
+		if time.Now().After(deadline) {
+			fail("%s refused: %s", subject, response)
+		}
 	}
+}
+
+// createConsumer returns the request for a consumer's next messages. The server removes a consumer when it is idle.
+//
+// A cluster places a consumer on any node of its stream. This tries until it is on the leader, which saves a hop.
+func (n *nats) createConsumer(queue int, from, inbox string, batch int) string {
+	const create = `{"stream_name":%q,"config":{"name":%q,"deliver_policy":%q,"ack_policy":"none","mem_storage":true}}`
+	for range 100 {
+		stream, name := n.streams[queue], fmt.Sprintf("c%x", time.Now().UnixNano())
+		consumer := stream + "." + name
+		if n.leads(n.call("CONSUMER.CREATE."+consumer, fmt.Sprintf(create, stream, name, from))) {
+			return apiRequest("CONSUMER.MSG.NEXT."+consumer, inbox, fmt.Sprintf(`{"batch":%d}`, batch))
+		}
+		n.call("CONSUMER.DELETE."+consumer, "")
+	}
+	fail("no consumer is placed on %s", n.server)
+	return ""
 }
 
 func apiRequest(subject, inbox, body string) string {
@@ -83,60 +125,92 @@ func (n *nats) send(slot, queue, _ int) int {
 		n.putText(n.streams[queue])
 		n.putText(" ")
 		n.putText(n.inboxes[slot])
-		n.putBytes(n.payload)
+		n.putText(n.length)
+		n.putBody(n.connection)
+		n.putText("\r\n")
 	}
 	return n.batch
 }
 
-// A consumer cannot go back, so each pass over a stream has a new one. The server removes it when it is idle.
+// A consumer cannot go back, so each pass over a stream has a new one.
 func (n *nats) pull(queue, offset int) {
 	n.offsets[queue] = offset
 	if offset == 0 {
-		const create = `{"stream_name":%q,"config":{"name":%q,"deliver_policy":"all","ack_policy":"none","mem_storage":true}}`
-		stream, consumer := n.streams[queue], fmt.Sprintf("c%x", time.Now().UnixNano())
-		n.admin.call("CONSUMER.CREATE."+stream+"."+consumer, fmt.Sprintf(create, stream, consumer))
-		next := fmt.Sprintf(`{"batch":%d}`, n.batch)
-		n.nexts[queue] = apiRequest("CONSUMER.MSG.NEXT."+stream+"."+consumer, n.inboxes[queue], next)
+		n.nexts[queue] = n.admin.createConsumer(queue, "all", n.inboxes[queue], n.batch)
 	}
 	n.putText(n.nexts[queue])
 }
 
-func (n *nats) receive() (int, int, int) {
+func (n *nats) receive() response {
 	for {
 		slot, payload := n.message()
-		queue := slot
+		queue, offset := slot, 0
 		if n.pulls {
-			n.checkDelivery(queue, payload)
+			expect("offset", n.deliveredOffset(queue), n.offsets[queue]+n.arrived[queue])
+			n.checkBody(payload)
+		} else if bytes.Contains(payload, []byte(`"error":{"code":429`)) {
+			return response{slot: slot, isBusy: true}
 		} else {
 			queue = n.sentTo[slot]
-			n.checkAcknowledgement(queue, payload)
+			offset = n.acknowledgedOffset(queue, payload)
 		}
 
 		n.arrived[slot]++
 		if n.arrived[slot] == n.batch {
 			n.arrived[slot] = 0
-			return slot, queue, n.batch
+			return response{slot: slot, queue: queue, messages: n.batch, position: offset + 1 - n.batch}
 		}
 	}
 }
 
-func (n *nats) checkAcknowledgement(queue int, payload []byte) {
+// An offset is a sequence less one, since sequences begin at 1.
+func (n *nats) acknowledgedOffset(queue int, payload []byte) int {
 	if bytes.Contains(payload, []byte(`"error"`)) {
 		fail("refused: %s", payload)
 	}
 	expect("queue", n.queueOf(after(payload, `"stream":"`)), queue)
-	n.acknowledged[queue].add(decimal(after(payload, `"seq":`))-1, 1)
+	offset := decimal(after(payload, `"seq":`)) - 1
+	n.acknowledged[queue].add(offset, 1)
+	return offset
 }
 
-// A delivery's reply subject begins with `$JS.ACK.stream.consumer.deliveries.sequence`. Sequences begin at 1.
-func (n *nats) checkDelivery(queue int, payload []byte) {
+// A delivery's reply subject begins with `$JS.ACK.stream.consumer.deliveries.sequence`.
+func (n *nats) deliveredOffset(queue int) int {
 	reply := after(n.head, "$JS.ACK.")
 	expect("queue", n.queueOf(reply), queue)
 	for range 3 {
 		reply = after(reply, ".")
 	}
-	expect("offset", decimal(reply)-1, n.offsets[queue]+n.arrived[queue])
-	n.checkBody(payload)
+	return decimal(reply) - 1
+}
+
+// natsConsumer asks ahead, like `Consume` of NATS's clients: for 500 messages, and for more when half have come.
+// The server sends each message as soon as it has it.
+type natsConsumer struct {
+	*nats
+	queue int
+	// The request for natsRefill messages.
+	next      string
+	delivered int
+}
+
+const natsRefill = 250
+
+func openNatsConsumer(l *load, c *connection, queue int) consumer {
+	n := &natsConsumer{nats: greetNats(l, c), queue: queue}
+	n.next = n.createConsumer(queue, "new", n.inboxes[0], natsRefill)
+	n.putText(n.next + n.next)
+	return n
+}
+
+func (n *natsConsumer) consume(deliver func(int, []byte)) {
+	for n.hasResponse() {
+		_, body := n.message()
+		deliver(n.deliveredOffset(n.queue), body)
+		if n.delivered++; n.delivered%natsRefill == 0 {
+			n.putText(n.next)
+		}
+	}
 }
 
 // queueOf reads the name of a stream that the text begins with.
@@ -144,21 +218,41 @@ func (n *nats) queueOf(text []byte) int { return decimal(text[len(n.topic)+1:]) 
 
 // message reads up to the next `MSG subject subscription [reply] length` and its payload.
 func (n *nats) message() (slot int, payload []byte) {
+	line := n.line()
+	for ; !isNatsMessage(line); line = n.line() {
+		n.handleControl(line)
+	}
+	n.head = append(n.head[:0], line...)
+	slot = decimal(after(line[len("MSG "):], " "))
+	length := natsPayloadBytes(line)
+	return slot, n.take(length + 2)[:length]
+}
+
+func (n *nats) hasResponse() bool {
 	for {
-		line := n.line()
-		switch {
-		case bytes.HasPrefix(line, []byte("MSG ")):
-			n.head = append(n.head[:0], line...)
-			slot = decimal(after(line[len("MSG "):], " "))
-			length := decimal(line[bytes.LastIndexByte(line, ' ')+1:])
-			return slot, n.take(length + 2)[:length]
-		case string(line) == "PING":
-			n.putText("PONG\r\n")
-		case bytes.HasPrefix(line, []byte("INFO ")):
-		case bytes.HasPrefix(line, []byte("HMSG ")): // only a status has headers here
-			fail("refused: %q", n.line())
-		default:
-			fail("refused: %.200q", line)
+		line, rest, isWhole := bytes.Cut(n.buffered(), []byte("\r\n"))
+		if !isWhole {
+			return false
 		}
+		if isNatsMessage(line) {
+			return len(rest) >= natsPayloadBytes(line)+2
+		}
+		n.handleControl(n.line())
+	}
+}
+
+func isNatsMessage(line []byte) bool { return bytes.HasPrefix(line, []byte("MSG ")) }
+
+func natsPayloadBytes(line []byte) int { return decimal(line[bytes.LastIndexByte(line, ' ')+1:]) }
+
+func (n *nats) handleControl(line []byte) {
+	switch {
+	case string(line) == "PING":
+		n.putText("PONG\r\n")
+	case bytes.HasPrefix(line, []byte("INFO ")):
+	case bytes.HasPrefix(line, []byte("HMSG ")): // only a status has headers here
+		fail("refused: %q", n.line())
+	default:
+		fail("refused: %.200q", line)
 	}
 }

@@ -8,8 +8,16 @@ import (
 
 const (
 	pullMessage      = 11
+	getMaxOffset     = 30
 	sendMessageV2    = 310
 	sendBatchMessage = 320
+
+	// Codes of responses.
+	systemBusy      = 2
+	notSupported    = 3
+	pullNotFound    = 19
+	pullRetryAtOnce = 20
+	flowControl     = 215
 
 	// Positions in a stored record with IPv4 addresses.
 	recordQueueAt       = 12
@@ -63,7 +71,7 @@ func (r *rocketMQ) send(slot, queue, _ int) int {
 	r.endHeader(frame, slot)
 
 	if r.batch == 1 {
-		r.putBytes(r.body)
+		r.putBody(r.connection)
 	} else {
 		for range r.batch {
 			r.putBatchItem()
@@ -82,7 +90,7 @@ func (r *rocketMQ) putBatchItem() {
 	r.putInt32(0) // checksum
 	r.putInt32(0) // flag
 	r.putInt32(len(r.body))
-	r.putBytes(r.body)
+	r.putBody(r.connection)
 	r.putInt16(propertiesLength)
 	r.putText(beforeKey)
 	r.putUniqueKey()
@@ -101,7 +109,10 @@ func (r *rocketMQ) putUniqueKey() {
 
 func (r *rocketMQ) pull(queue, offset int) {
 	r.offsets[queue] = offset
+	r.putPull(queue, offset, r.batch, `"sysFlag":"4","suspendTimeoutMillis":"0"`)
+}
 
+func (r *rocketMQ) putPull(queue, offset, messages int, waiting string) {
 	frame := r.beginHeader(pullMessage)
 	r.putText(`"consumerGroup":"peers","topic":"`)
 	r.putText(r.topic)
@@ -110,8 +121,10 @@ func (r *rocketMQ) pull(queue, offset int) {
 	r.putText(`","queueOffset":"`)
 	r.putDecimal(offset)
 	r.putText(`","maxMsgNums":"`)
-	r.putDecimal(r.batch)
-	r.putText(`","sysFlag":"4","commitOffset":"0","suspendTimeoutMillis":"0","subscription":"*","subVersion":"0",`)
+	r.putDecimal(messages)
+	r.putText(`",`)
+	r.putText(waiting)
+	r.putText(`,"commitOffset":"0","subscription":"*","subVersion":"0",`)
 	r.putText(`"expressionType":"TAG","bname":"broker-a"`)
 	r.endHeader(frame, queue)
 	r.endLength(frame)
@@ -155,21 +168,80 @@ func countIDs(header []byte) int {
 	return bytes.Count(ids, []byte(",")) + 1
 }
 
-func (r *rocketMQ) receive() (slot, queue, messages int) {
-	slot, header, records := r.success()
-	if !r.pulls {
-		queue = decimal(after(header, `"queueId":"`))
-		messages = countIDs(header)
-		r.acknowledged[queue].add(decimal(after(header, `"queueOffset":"`)), messages)
-		return slot, queue, messages
+func (r *rocketMQ) hasResponse() bool { return r.hasFrame() }
+
+func (r *rocketMQ) receive() response {
+	code, slot, header, records := r.response()
+	switch {
+	case code == systemBusy || code == flowControl:
+		return response{slot: slot, isBusy: true}
+	case code != 0:
+		fail("refused: %s", header)
+	case r.pulls:
+		messages := readPulled(header, records, slot, r.offsets[slot], func(_ int, body []byte) { r.checkBody(body) })
+		return response{slot: slot, queue: slot, messages: messages}
 	}
 
+	queue := decimal(after(header, `"queueId":"`))
+	offset := decimal(after(header, `"queueOffset":"`))
+	messages := countIDs(header)
+	r.acknowledged[queue].add(offset, messages)
+	return response{slot: slot, queue: queue, messages: messages, position: offset}
+}
+
+// readPulled checks and delivers the records of a pull from this offset, and returns their number.
+func readPulled(header, records []byte, queue, offset int, deliver func(int, []byte)) (messages int) {
 	for ; len(records) > 0; records = records[int32At(records, 0):] {
-		expect("queue", int32At(records, recordQueueAt), slot)
-		expect("offset", int64At(records, recordQueueOffsetAt), r.offsets[slot]+messages)
-		r.checkBody(records[recordBodyLengthAt+4:][:int32At(records, recordBodyLengthAt)])
+		expect("queue", int32At(records, recordQueueAt), queue)
+		expect("offset", int64At(records, recordQueueOffsetAt), offset+messages)
+		deliver(offset+messages, records[recordBodyLengthAt+4:][:int32At(records, recordBodyLengthAt)])
 		messages++
 	}
-	expect("next offset", decimal(after(header, `"nextBeginOffset":"`)), r.offsets[slot]+messages)
-	return slot, slot, messages
+	expect("next offset", decimal(after(header, `"nextBeginOffset":"`)), offset+messages)
+	return messages
+}
+
+func countRocketMQ(l *load, c *connection, queue int) int {
+	r := newRocketMQ(l, c)
+	frame := r.beginHeader(getMaxOffset)
+	r.out = fmt.Appendf(r.out, `"topic":%q,"queueId":"%d"`, l.topic, queue)
+	r.endHeader(frame, 0)
+	r.endLength(frame)
+	code, _, header, _ := r.response()
+	if code != notSupported {
+		return decimal(after(header, `"offset":"`))
+	}
+
+	// The probe knows only sends and pulls.
+	r.pull(queue, 0)
+	_, _, header, _ = r.response()
+	return decimal(after(header, `"maxOffset":"`))
+}
+
+// rocketMQConsumer makes long-polling pulls, with the size and the time of the Java client's push consumer.
+type rocketMQConsumer struct {
+	*rocketMQ
+	queue, offset int
+}
+
+func openRocketMQConsumer(l *load, c *connection, queue int) consumer {
+	r := &rocketMQConsumer{newRocketMQ(l, c), queue, countRocketMQ(l, c, queue)}
+	r.ask()
+	return r
+}
+
+func (r *rocketMQConsumer) ask() {
+	r.putPull(r.queue, r.offset, 32, `"sysFlag":"6","suspendTimeoutMillis":"15000"`)
+}
+
+func (r *rocketMQConsumer) consume(deliver func(int, []byte)) {
+	for r.hasFrame() {
+		code, slot, header, records := r.response()
+		if code != 0 && code != pullNotFound && code != pullRetryAtOnce {
+			fail("refused: %s", header)
+		}
+		expect("request number", slot, r.queue)
+		r.offset += readPulled(header, records, r.queue, r.offset, deliver)
+		r.ask()
+	}
 }
