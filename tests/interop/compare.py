@@ -1,7 +1,8 @@
 #!/usr/bin/env -S python3 -B
 """Runs the same loads against metaq and Apache RocketMQ in turn, and prints the medians and their ratios.
 
-The set-up `peers` compares with Kafka, Redis Streams and NATS JetStream instead.
+The set-ups `peers` and `peers3` compare with Kafka, NATS JetStream and Redis Streams instead, with one and with three
+copies. `steady` and `steady3` compare the latencies of all of them at fixed rates.
 The set-up `writer` measures the CPU time of metaq's log writer.
 """
 
@@ -16,12 +17,17 @@ import signal
 import statistics
 import sys
 import tempfile
+import time
+from functools import partial
 from pathlib import Path
 
-from harness import remoting, toolchain
-from harness.compare import peers, writer
-from harness.compare.loads import PRELOAD, Load, Side
+from harness import toolchain
+from harness.compare import peers, steady, writer
+from harness.compare.loads import PRELOAD, Load, Side, anonymous_megabytes
+from harness.compare.peer_servers import MAKES
+from harness.compare.plan import Journal, Plan
 from harness.compare.rounds import (
+    ERRORS,
     FIGURES,
     by_rounds,
     number,
@@ -34,8 +40,17 @@ from harness.compare.rounds import (
 )
 from harness.compare.setups import SETUPS, Ground
 
-# The programs that each set-up needs. It installs the rest into the cache.
-NEEDS = {name: ["java", "mvn"] for name in SETUPS} | {peers.NAME: ["java", "mvn", "go"], writer.NAME: ["go"]}
+WITH_PEERS = [*peers.COPIES, *steady.COPIES]
+NAMES = [*SETUPS, *WITH_PEERS, writer.NAME]
+
+
+def needs(name: str, only: list[str]) -> list[str]:
+    """The programs that a set-up needs. It installs the rest into the cache."""
+    if name in SETUPS:
+        return ["java", "mvn"]
+    if name == writer.NAME:
+        return ["go"]
+    return sorted({"go", *(program for make in only for program in MAKES[make].needs)})
 
 
 def cell(ours: list[float], theirs: list[float]) -> str:
@@ -48,20 +63,23 @@ def measure(load: Load, ours: Side, theirs: Side, options: argparse.Namespace) -
     if load.work == "consume":
         for side in (ours, theirs):
             side.run(PRELOAD, 60)
-    warm_up_jvms(theirs, load, options.warmup)
+    warm_up_jvms(theirs, load.name, partial(theirs.run, load), options.warmup)
     ours.run(load, min(options.warmup, 1))
     turns = take_turns([ours, theirs], load, options.rounds, options.seconds)
     rates, *others = (values(turns, figure) for figure in FIGURES)
     return [cell(*rates), by_rounds(*rates), *(cell(*sides) for sides in others)]
 
 
-def compare(name: str, options: argparse.Namespace) -> None:
+def compare(name: str, options: argparse.Namespace, plan: Plan) -> None:
     tell(f"{name}: starting the servers")
     with contextlib.ExitStack() as stack:
         directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="metaq-compare-", dir=options.data))
         ground = Ground(stack, Path(directory).resolve(), options.metaq, options.heap, dict(options.set))
-        if name == peers.NAME:
-            peers.compare(ground, options.rounds, options.seconds, options.warmup, options.before)
+        if name in peers.COPIES:
+            peers.compare(name, ground, plan)
+            return
+        if name in steady.COPIES:
+            steady.compare(name, ground, plan)
             return
         if name == writer.NAME:
             writer.measure(ground, options.rounds, options.seconds / 2)
@@ -72,7 +90,7 @@ def compare(name: str, options: argparse.Namespace) -> None:
         print_head(["workload", rate, "by rounds", *others])
         for load in SETUPS[name].loads:
             print_row([load.name, *measure(load, ours, theirs, options)])
-        memory = cell([ours.anonymous_megabytes()], [theirs.anonymous_megabytes()])
+        memory = cell([anonymous_megabytes(ours.servers)], [anonymous_megabytes(theirs.servers)])
         print(f"\nAnonymous memory afterwards, MB: {memory}", flush=True)
 
 
@@ -88,35 +106,60 @@ def setting(text: str) -> tuple[str, str]:
     return key, value
 
 
+def rates(text: str) -> list[int]:
+    return sorted({int(rate) for rate in text.split(",")})
+
+
+def makes(text: str) -> list[str]:
+    names = text.lower().split(",")
+    if unknown := set(names) - set(MAKES):
+        raise argparse.ArgumentTypeError(f"no such server: {', '.join(unknown)}; there are {', '.join(MAKES)}")
+    return names
+
+
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
-    add("setups", nargs="*", metavar="SETUP", help=f"{peers.NAME}, {writer.NAME}, or by default {', '.join(SETUPS)}")
+    add("setups", nargs="*", metavar="SETUP", help=f"{', '.join(NAMES)}; by default the first {len(SETUPS)}")
     add("--metaq", type=Path, default=toolchain.REPOSITORY / "target/release/metaq", metavar="PATH", help="the binary")
-    add("--before", type=Path, metavar="PATH", help=f"a second metaq binary that takes turns in `{peers.NAME}`")
     add("--rounds", type=int, default=5, metavar="N", help="rounds of each load (default: 5)")
-    add("--seconds", type=float, default=2, metavar="S", help="length of a turn; `writer` takes half (default: 2)")
-    add("--warmup", type=float, default=180, metavar="S", help="longest JVM warm-up with each load (default: 180)")
+    turn = "length of a turn; `writer` takes half, and a steady rate 1.5 times as long (default: 2)"
+    add("--seconds", type=float, default=2, metavar="S", help=turn)
+    add("--warmup", type=float, default=180, metavar="S", help="longest JVM warm-up with a load (default: 180)")
     add("--heap", default="4g", metavar="SIZE", help="maximum heap of Apache's JVMs (default: %(default)s)")
     add("--set", type=setting, action="append", default=[], metavar="KEY=VALUE", help="a setting of metaq; repeatable")
     add("--data", type=Path, metavar="DIR", help="directory on a disk for about 25 GB of temporary data")
     add("--markdown", action="store_true", help=argparse.SUPPRESS)  # the output always is
+
+    add = parser.add_argument_group(f"for {', '.join(WITH_PEERS)}").add_argument
+    before = "another metaq binary that takes turns with the first, under its file name; repeatable"
+    add("--before", type=Path, action="append", default=[], metavar="PATH", help=before)
+    add("--only", type=makes, default=list(MAKES), metavar="NAME,…", help=f"the servers, of {', '.join(MAKES)}")
+    add("--json", type=Path, metavar="FILE", help="write the figures of each turn there, as soon as it ends")
+    add("--rates", type=rates, default="1000,10000,30000", metavar="N,…", help="steady rates (default: %(default)s)")
+    fsync = "the rate of the row of `steady` that waits for the fsync; 0 leaves it out (default: %(default)s)"
+    add("--fsync-rate", type=int, default=1000, metavar="N", help=fsync)
+    add("--picture", type=Path, metavar="FILE", help="draw the latencies of `steady3` there, as SVG or PNG")
+
     options = parser.parse_args()
     options.setups = options.setups or list(SETUPS)
-    if unknown := [name for name in options.setups if name not in NEEDS]:
-        parser.error(f"no such set-up: {', '.join(unknown)}; there are {', '.join(NEEDS)}")
+    if unknown := [name for name in options.setups if name not in NAMES]:
+        parser.error(f"no such set-up: {', '.join(unknown)}; there are {', '.join(NAMES)}")
     if options.rounds < 1 or options.seconds <= 0 or options.warmup <= 0:
         parser.error("--rounds, --seconds and --warmup must be positive")
     if not os.access(options.metaq, os.X_OK):
         parser.error(f"no binary at {options.metaq}: run `cargo build --release`")
-    if options.before:
-        if peers.NAME not in options.setups:
-            parser.error(f"--before needs the set-up `{peers.NAME}`")
-        if not os.access(options.before, os.X_OK):
-            parser.error(f"no binary at {options.before}")
-        options.before = options.before.resolve()
+    if options.rates[0] < 1 or options.fsync_rate < 0:
+        parser.error("--rates must be positive, and --fsync-rate not negative")
+    if (options.before or options.json or options.only != list(MAKES)) and not set(options.setups) & set(WITH_PEERS):
+        parser.error(f"--before, --only and --json need one of the set-ups {', '.join(WITH_PEERS)}")
+    if options.picture and (steady.PICTURED not in options.setups or steady.CONTROL_RATE not in options.rates):
+        parser.error(f"--picture needs the set-up `{steady.PICTURED}`, and {steady.CONTROL_RATE} among the rates")
+    for binary in options.before:
+        if not os.access(binary, os.X_OK):
+            parser.error(f"no binary at {binary}")
     for name in options.setups:
-        if absent := toolchain.missing(*NEEDS[name]):
+        if absent := toolchain.missing(*needs(name, options.only)):
             parser.error(f"`{name}` {absent}")
     options.metaq = options.metaq.resolve()
     return options
@@ -127,16 +170,30 @@ def main() -> int:
     # Both signals raise KeyboardInterrupt, so that the brokers are killed and their gigabytes removed.
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(signal_number, signal.default_int_handler)
-    try:
-        print(f"Processor: {processor()}", flush=True)
-        for name in options.setups:
-            compare(name, options)
-    except (AssertionError, OSError, RuntimeError, remoting.Refused) as error:
-        tell(f"error: {error}")
-        return 1
-    except KeyboardInterrupt:
-        return 130
-    return 0
+    plan = Plan(
+        rounds=options.rounds,
+        seconds=options.seconds,
+        warmup=options.warmup,
+        before=[binary.absolute() for binary in options.before],
+        only=options.only,
+        rates=options.rates,
+        fsync_rate=options.fsync_rate,
+        picture=options.picture,
+        journal=Journal(options.json),
+    )
+    print(f"Processor: {processor()}", flush=True)
+    status = 0
+    for name in options.setups:
+        began = time.monotonic()
+        try:
+            compare(name, options, plan)
+        except ERRORS as error:
+            tell(f"error: `{name}`: {error}")
+            status = 1
+        except KeyboardInterrupt:
+            return 130
+        tell(f"{name}: took {time.monotonic() - began:.0f} s")
+    return status
 
 
 if __name__ == "__main__":

@@ -13,7 +13,10 @@ REPOSITORY = HERE.parent.parent
 APACHE_VERSION = "5.3.3"
 # Of the broker and the remoting client where lite topics are needed.
 APACHE_LITE_VERSION = "5.5.1"
-KAFKA_VERSION = "4.1.0"
+KAFKA_VERSION = "4.4.0"
+NATS_MODULE = "github.com/nats-io/nats-server/v2@v2.15.3"
+REDIS_PACKAGE = "redis-server=8.8.0"
+MATPLOTLIB = "matplotlib==3.10.7"
 PYTHON_CLIENT = "rocketmq==0.4.4"  # its wheel carries the C++ client as a shared library
 JAVA_SDK_VERSION = "5.2.2"
 PYTHON_SDK = "rocketmq-python-client==5.1.2"
@@ -58,31 +61,28 @@ def kafka() -> str:
     return java(HERE / "peers/kafka", KAFKA_VERSION, product="kafka")
 
 
-def redis() -> list[str]:
-    return debian("redis-server", "redis-tools", "libatomic1", "libjemalloc2", "liblzf1")
+def redis() -> Path:
+    return conda(REDIS_PACKAGE) / "redis-server"
 
 
-def nats() -> list[str]:
-    return debian("nats-server")
+def nats() -> Path:
+    out = cache() / "nats"
+    _once(out, [], lambda: _run(["env", f"GOBIN={out}", "go", "install", NATS_MODULE], out), salt=NATS_MODULE)
+    return out / "nats-server"
 
 
-def debian(program: str, *dependencies: str) -> list[str]:
-    """The command for a program on PATH, or else for Debian's package of that name, which it unpacks into the cache."""
-    if installed := shutil.which(program):
-        return [installed]
-    if missing("apt-get", "dpkg"):
-        raise RuntimeError(f"{program} is not on PATH")
-    out = cache() / program
+def matplotlib() -> Path:
+    """An interpreter that has it."""
+    return python("matplotlib", MATPLOTLIB)
 
-    def build() -> None:
-        _run(["apt-get", "download", program, *dependencies], out)
-        for package in out.glob("*.deb"):
-            _run(["dpkg", "-x", package.name, "."], out)
 
-    _once(out, [], build, salt=" ".join(dependencies))
-    libraries = ":".join(map(str, out.glob("usr/lib/*-linux-*")))
-    binary = str(next(out.glob(f"usr/*bin/{program}")))
-    return ["env", f"LD_LIBRARY_PATH={libraries}", binary] if libraries else [binary]
+def conda(package: str) -> Path:
+    """Installs NAME=VERSION from conda-forge; returns the folder of its programs."""
+    prefix = cache() / package.replace("=", "-")
+    if not (prefix / "conda-meta/history").is_file():
+        create = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(prefix)]
+        _run([*create, "--override-channels", "--channel", "conda-forge", package], HERE)
+    return prefix / "bin"
 
 
 def java_sdk():

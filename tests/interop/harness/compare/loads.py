@@ -38,6 +38,7 @@ class Load:
 PIPELINED = Load("send 1 x 64", "produce", "--connections 1 --in-flight 64")
 PARALLEL = Load("send 64 x 1", "produce", "--connections 64 --in-flight 1")
 LONE = Load("lone send", "produce", "--connections 1 --in-flight 1")
+NARROW = Load("send 1 x 16", "produce", "--connections 1 --in-flight 16")
 SENDS = [PIPELINED, PARALLEL, LONE]
 BATCH = Load("batch of 32", "produce", "--connections 1 --in-flight 8 --batch 32")
 PARALLEL_BATCHES = Load("batch of 32, 4 x 4", "produce", "--connections 4 --in-flight 4 --batch 32", sends_max=800_000)
@@ -59,15 +60,21 @@ class Turn:
     # Of all servers together, for one message.
     cpu_micros: float
     seconds: float
-    # Only the generator of `peers` gives these two. The share is of one core.
+    # Only the turns of a `Peer` have these. The share is of one core.
     p50_micros: float | None = None
     generator_share: float | None = None
+    anonymous_megabytes: float | None = None
 
 
 def cpu_seconds(pid: int) -> float:
     """Of all threads, also of those that have ended."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def anonymous_megabytes(servers: list[int]) -> float:
+    statuses = (Path(f"/proc/{pid}/status").read_text() for pid in servers)
+    return sum(int(status.partition("RssAnon:")[2].split()[0]) for status in statuses) * 1024 / 1e6
 
 
 class CpuMeter:
@@ -126,10 +133,6 @@ class Side:
             # Up to a thousand messages are under way at its start and end, so only it knows which time to count.
             cpu_micros = measured["serverCpuMicrosPerMessage"]
         return Turn(messages / span, measured["p99Micros"], cpu_micros, span)
-
-    def anonymous_megabytes(self) -> float:
-        statuses = (Path(f"/proc/{pid}/status").read_text() for pid in self.servers)
-        return sum(int(status.partition("RssAnon:")[2].split()[0]) for status in statuses) * 1024 / 1e6
 
     def stored(self, topic: str) -> int:
         stored: int = remoting.stored(self.master, topic, QUEUES)

@@ -9,8 +9,9 @@ import sys
 import time
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import Protocol
+from typing import Protocol, TypeVar
 
+from .. import remoting
 from .loads import Load, Turn
 
 # A turn of the warm-up is quiet if the JVMs' compilers used less than this share of one core.
@@ -18,7 +19,11 @@ WARMUP_TURN_SECONDS = 4.0
 COMPILING_SHARE_MAX = 0.1
 # A rate still rises if it exceeds that of the earlier quiet turns by this factor.
 RISING_FACTOR = 1.05
+# How a server or a check fails.
+ERRORS = (AssertionError, OSError, RuntimeError, remoting.Refused)
 FIGURES = {"rate": "messages/s", "p99_micros": "p99, µs", "cpu_micros": "server CPU, µs"}
+
+T = TypeVar("T")
 
 
 class Contender(Protocol):
@@ -29,6 +34,16 @@ class Contender(Protocol):
     def servers(self) -> list[int]: ...
 
     def run(self, load: Load, seconds: float) -> Turn: ...
+
+
+class Paced(Protocol):
+    """A turn of a closed or an open loop."""
+
+    @property
+    def rate(self) -> float: ...
+
+    @property
+    def seconds(self) -> float: ...
 
 
 def compiler_seconds(servers: list[int]) -> float:
@@ -43,38 +58,39 @@ def compiler_seconds(servers: list[int]) -> float:
 
 
 def warm_up_jvms(
-    side: Contender, load: Load, limit: float, before_turn: Callable[[], None] = lambda: None, quiet_turns: int = 1
+    side: Contender, name: str, turn: Callable[[float], Paced], limit: float, quiet_turns: int = 1
 ) -> None:
-    """Runs the load until so many turns in a row are quiet, and their rate no longer rises.
+    """Makes turns of the named load until so many in a row are quiet, and their rate no longer rises.
 
     No fixed time will do: the first load takes the compilers over 20 s of CPU, and they share the cores with it.
     """
     deadline = time.monotonic() + limit
     quiet_rates: list[float] = []
     while time.monotonic() < deadline:
-        before_turn()
         before = compiler_seconds(side.servers)
-        turn = side.run(load, min(WARMUP_TURN_SECONDS, limit))
-        share = (compiler_seconds(side.servers) - before) / turn.seconds
-        tell(f"  {side.name}: {number(turn.rate)} messages/s, compilers at {share:.0%} of a core")
-        is_rising = turn.rate > RISING_FACTOR * max(quiet_rates, default=turn.rate)
-        quiet_rates = [*quiet_rates, turn.rate] if share < COMPILING_SHARE_MAX else []
+        done = turn(min(WARMUP_TURN_SECONDS, limit))
+        share = (compiler_seconds(side.servers) - before) / done.seconds
+        tell(f"  {side.name}: {number(done.rate)} messages/s, compilers at {share:.0%} of a core")
+        is_rising = done.rate > RISING_FACTOR * max(quiet_rates, default=done.rate)
+        quiet_rates = [*quiet_rates, done.rate] if share < COMPILING_SHARE_MAX else []
         if len(quiet_rates) >= quiet_turns and not is_rising:
             return
-    tell(f"warning: the JVMs are not warm after {limit:g} s, so `{load.name}` understates {side.name}; raise --warmup")
+    tell(f"warning: the JVMs are not warm after {limit:g} s, so `{name}` understates {side.name}; raise --warmup")
 
 
-def take_turns(
-    sides: Sequence[Contender], load: Load, rounds: int, seconds: float, before_round: Callable[[], None] = lambda: None
-) -> list[list[Turn]]:
-    """The turns of each side. Each round begins with another side."""
-    turns: list[list[Turn]] = [[] for _ in sides]
+def in_turn(sides: Sequence[T], count: int) -> list[T]:
+    """The order in the round with this number. Each round begins with another side."""
+    first = count % len(sides)
+    return [*sides[first:], *sides[:first]]
+
+
+def take_turns(sides: Sequence[Contender], load: Load, rounds: int, seconds: float) -> list[list[Turn]]:
+    """The turns of each side."""
+    turns: dict[Contender, list[Turn]] = {side: [] for side in sides}
     for count in range(rounds):
-        before_round()
-        for step in range(len(sides)):
-            index = (count + step) % len(sides)
-            turns[index].append(sides[index].run(load, seconds))
-    return turns
+        for side in in_turn(sides, count):
+            turns[side].append(side.run(load, seconds))
+    return list(turns.values())
 
 
 def values(turns: list[list[Turn]], figure: str) -> list[list[float]]:

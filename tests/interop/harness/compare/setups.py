@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import json
 import subprocess
-from collections.abc import Callable
+import tempfile
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -41,9 +42,13 @@ class ControllerNameServer(cluster.ApacheNameServer):
             settings.write(f"controllerDLegerPeers=n0-{self.controller}\n")
         return argv
 
-    def in_sync(self) -> int:
+    def group(self) -> Any:
+        """The replica group as the controller has it."""
         answer = remoting.call(self.controller, GET_SYNC_STATE_DATA, body=b'["broker-a"]')[1]
-        return len(json.loads(answer)["replicasInfoTable"].get("broker-a", {}).get("inSyncReplicas", []))
+        return json.loads(answer)["replicasInfoTable"].get("broker-a", {})
+
+    def in_sync(self) -> int:
+        return len(self.group().get("inSyncReplicas", []))
 
 
 @dataclass(frozen=True)
@@ -70,6 +75,14 @@ class Ground:
 
         node.argv = argv
         return self.start(node)
+
+
+@contextmanager
+def temporary(ground: Ground) -> Iterator[Ground]:
+    """A ground whose servers and data go when the block ends."""
+    with ExitStack() as stack:
+        directory = stack.enter_context(tempfile.TemporaryDirectory(dir=ground.directory))
+        yield replace(ground, stack=stack, directory=Path(directory))
 
 
 def create_topics(cli: Cli) -> None:
@@ -127,13 +140,13 @@ def metaq_trio(ground: Ground) -> tuple[Cli, list[int]]:
     return admin, [member.process.pid for member in trio.members]
 
 
-def apache_trio(ground: Ground) -> tuple[Cli, list[int]]:
+def apache_group(ground: Ground, **more: Any) -> tuple[ControllerNameServer, list[cluster.ApacheBroker], list[int]]:
     """Like metaq's, a send waits for the whole in-sync set. Apache has no TLS between master and slaves."""
     classpath = toolchain.apache()
     nameserver = ControllerNameServer(classpath, ground.directory / "namesrv")
     first = ground.start_optimized(nameserver)
     settings = {"enableControllerMode": "true", "controllerAddr": nameserver.controller, "allAckInSyncStateSet": "true"}
-    settings |= {"brokerId": "-1", "brokerRole": "SLAVE", **ACL_2, **INNER, **PROVIDERS}
+    settings |= {"brokerId": "-1", "brokerRole": "SLAVE", **more}
     brokers = [
         cluster.ApacheBroker(classpath, ground.directory / f"apache-{n}", [nameserver.address], **SEGMENT, **settings)
         for n in range(3)
@@ -143,7 +156,12 @@ def apache_trio(ground: Ground) -> tuple[Cli, list[int]]:
     with ThreadPoolExecutor() as pool:
         pids = list(pool.map(ground.start_optimized, brokers))
     wait_until(lambda: nameserver.in_sync() == 3, cluster.START_SECONDS, "Apache's in-sync set")
-    return Cli(ground.metaq, nameserver.address, ADMIN, tls=TLS), [first, *pids]
+    return nameserver, brokers, [first, *pids]
+
+
+def apache_trio(ground: Ground) -> tuple[Cli, list[int]]:
+    nameserver, _, pids = apache_group(ground, **ACL_2, **INNER, **PROVIDERS)
+    return Cli(ground.metaq, nameserver.address, ADMIN, tls=TLS), pids
 
 
 def three_nodes(ground: Ground) -> tuple[Side, Side]:

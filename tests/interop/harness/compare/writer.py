@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import statistics
-import tempfile
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,7 +12,7 @@ from ..scale import lite_broker
 from . import loads
 from .loads import Load, cpu_seconds
 from .rounds import number, print_head, print_row
-from .setups import Ground, create_topics, metaq_node
+from .setups import Ground, create_topics, metaq_node, temporary
 
 NAME = "writer"
 SETTINGS = {"sessionThreads": "2"}
@@ -76,14 +74,6 @@ def measure_lite(ground: Ground, rounds: int, seconds: float) -> list[str]:
             return messages
 
         return measure_turns(broker.pid, turn, rounds)
-
-
-@contextmanager
-def temporary(ground: Ground) -> Iterator[Ground]:
-    """Each load has a new broker, so that no work or data of the last load is left."""
-    with ExitStack() as stack:
-        directory = stack.enter_context(tempfile.TemporaryDirectory(dir=ground.directory))
-        yield replace(ground, stack=stack, directory=Path(directory))
 
 
 def measure_turns(pid: int, turn: Callable[[], int], rounds: int) -> list[str]:
