@@ -126,7 +126,8 @@ def compared(turns: Turns, ours: list[str], figure: str) -> list[tuple[str, str]
     medians = {name: statistics.median(own) for name, own in rounds.items()}
     cells = [(name, number(median)) for name, median in medians.items()]
 
-    if others := [name for name in turns if name not in ours]:
+    others = [name for name in turns if name not in ours]
+    if ours and others:
         best = (max if figure == "rate" else min)(others, key=lambda name: medians[name])
         cells.append(("best peer", best))
         for name in ours:

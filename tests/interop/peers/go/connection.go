@@ -82,6 +82,19 @@ func (c *connection) readMore() {
 	check(err)
 }
 
+// readWithin reads from the socket once, unless nothing comes in this time.
+func (c *connection) readWithin(wait time.Duration) bool {
+	c.flush()
+	var sockets syscall.FdSet
+	sockets.Bits[c.socket/64] = 1 << (c.socket % 64)
+	timeout := syscall.NsecToTimeval(wait.Nanoseconds())
+	if retry(func() (int, error) { return syscall.Select(c.socket+1, &sockets, nil, nil, &timeout) }) == 0 {
+		return false
+	}
+	c.readMore()
+	return true
+}
+
 // buffered returns the bytes that were read from the socket, and not yet taken.
 func (c *connection) buffered() []byte {
 	bytes, err := c.in.Peek(c.in.Buffered())

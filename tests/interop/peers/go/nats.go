@@ -12,6 +12,8 @@ type nats struct {
 	*connection
 	inboxes []string
 	streams []string
+	// Requests to the JetStream API so far.
+	attempts int
 	// The name of the connected server.
 	server string
 	// What stands between the inbox and the body in a publication.
@@ -71,7 +73,7 @@ func createNatsStreams(l *load) {
 			if time.Now().After(deadline) {
 				fail("%s does not become the leader of %s", n.server, stream)
 			}
-			n.call("STREAM.LEADER.STEPDOWN."+stream, fmt.Sprintf(`{"placement":{"preferred":%q}}`, n.server))
+			n.attempt("STREAM.LEADER.STEPDOWN."+stream, fmt.Sprintf(`{"placement":{"preferred":%q}}`, n.server))
 			time.Sleep(300 * time.Millisecond)
 		}
 	}
@@ -82,18 +84,37 @@ func (n *nats) leads(info []byte) bool {
 	return n.copies == 1 || bytes.Contains(info, fmt.Appendf(nil, `"leader":%q`, n.server))
 }
 
-// call makes one request of the JetStream API, and returns the response. It repeats a refused one, as during an election.
+// call makes a request of the JetStream API until it succeeds, and returns the response. During an election, a cluster
+// refuses requests or drops them.
 func (n *nats) call(subject, body string) []byte {
 	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		n.putText(apiRequest(subject, n.inboxes[0], body))
-		_, response := n.message()
-		if !bytes.Contains(response, []byte(`"error"`)) {
+		response := n.attempt(subject, body)
+		if response != nil && !bytes.Contains(response, []byte(`"error"`)) {
 			return response
 		}
 		if time.Now().After(deadline) {
-			fail("%s refused: %s", subject, response)
+			fail("%s did not succeed: %q", subject, response)
 		}
 	}
+}
+
+// attempt returns nil if no response comes in time. Each has its own inbox, so that a late response is dropped.
+func (n *nats) attempt(subject, body string) []byte {
+	n.attempts++
+	subscription := n.inFlight + n.attempts
+	inbox := fmt.Sprintf("%s.%d", n.inboxes[0], subscription)
+	n.putText(fmt.Sprintf("SUB %s %d\r\n", inbox, subscription) + apiRequest(subject, inbox, body))
+	defer n.putText(fmt.Sprintf("UNSUB %d\r\n", subscription))
+
+	for n.hasResponse() || n.readWithin(3*time.Second) {
+		if !n.hasResponse() {
+			continue
+		}
+		if slot, response := n.message(); slot == subscription {
+			return response
+		}
+	}
+	return nil
 }
 
 // createConsumer returns the request for a consumer's next messages. The server removes a consumer when it is idle.
@@ -107,7 +128,7 @@ func (n *nats) createConsumer(queue int, from, inbox string, batch int) string {
 		if n.leads(n.call("CONSUMER.CREATE."+consumer, fmt.Sprintf(create, stream, name, from))) {
 			return apiRequest("CONSUMER.MSG.NEXT."+consumer, inbox, fmt.Sprintf(`{"batch":%d}`, batch))
 		}
-		n.call("CONSUMER.DELETE."+consumer, "")
+		n.attempt("CONSUMER.DELETE."+consumer, "")
 	}
 	fail("no consumer is placed on %s", n.server)
 	return ""
