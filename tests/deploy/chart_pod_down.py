@@ -23,8 +23,8 @@ class Run:
         self.cluster = Cluster(stack, binary, directory)
         self.api = self.cluster.api
 
-    def upgrade(self, *more: str) -> str:
-        return self.api.helm("upgrade", "--install", "metaq", CHART, *VALUES, *more)
+    def upgrade(self, *more: str) -> None:
+        self.api.helm("upgrade", "--install", "metaq", CHART, *VALUES, *more)
 
     def expect_untouched(self, pods: object) -> None:
         kept = [pod for pod in self.cluster.nodes() if pod.is_ready and not pod.deleted.is_set()]
@@ -64,8 +64,7 @@ class Run:
     def repair_first_pod(self) -> None:
         """With the lines of deploy/kubernetes.md."""
         others = self.cluster.nodes()[1:]
-        notes = self.upgrade(CHANGE, "--set=updateStrategy=OnDelete")
-        expect("the notes name the skipped definition", "the definition was not applied" in notes, True)
+        self.upgrade(CHANGE, "--set=updateStrategy=OnDelete")
         self.api.kubectl("delete", "pod", "metaq-0")
         self.cluster.await_ready()
         first = self.cluster.nodes()[0]

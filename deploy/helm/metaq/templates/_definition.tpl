@@ -16,7 +16,7 @@
   {{- end }}
   {{- range $document.users }}
     {{- if not (and (kindIs "map" .) (kindIs "string" .name) (regexMatch "^\\w[-.\\w]*$" .name)) }}
-      {{- fail (print "definition: a user needs a `name` of letters, digits, `-`, `_` and `.`, for its key in the Secret: " (toJson .)) }}
+      {{- fail (print "definition: a user needs a `name` of letters, digits and `_`, then also `-` and `.`, for its key in the Secret: " (toJson .)) }}
     {{- end }}
     {{- $names = append $names .name }}
   {{- end }}
@@ -41,14 +41,6 @@
       {{- end }}
     {{- end }}
   {{- end }}
-{{- end }}
-{{- end }}
-
-{{/* Not empty if this upgrade leaves a broken pod as it is. The Job would wait for that pod in vain. After a restore, the pods are new. */}}
-{{- define "metaq.skipsDefinition" -}}
-{{- $replicas := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "replicas" 0 | int }}
-{{- if and .Release.IsUpgrade (eq $replicas 3) (eq (print .Values.updateStrategy) "OnDelete") }}
-  {{- range until 3 }}{{ include "metaq.unreadyPod" (dict "root" $ "number" .) }}{{ end }}
 {{- end }}
 {{- end }}
 

@@ -104,12 +104,3 @@ storageClassName: {{ quote . }}
 resources:
   requests: {storage: {{ .Values.storage.size }}}
 {{- end }}
-
-{{/* The name of the pod of this `number`, unless the API server says that it is ready. Also takes the `root` context. */}}
-{{- define "metaq.unreadyPod" -}}
-{{- $name := printf "%s-%d" .root.Release.Name .number }}
-{{- range dig "status" "conditions" list (lookup "v1" "Pod" .root.Release.Namespace $name) }}
-  {{- if and (eq .type "Ready") (eq .status "True") }}{{ $name = "" }}{{ end }}
-{{- end }}
-{{- $name }}
-{{- end }}

@@ -1,5 +1,7 @@
-{{- if and .Values.definition (not .Values.restore) (not (include "metaq.skipsDefinition" .)) }}
+{{- if and .Values.definition (not .Values.restore) }}
 {{- $users := include "metaq.users" . | splitList " " | compact }}
+{{- $runningGroups := 0 }}
+{{- if include "metaq.serves" . }}{{ $runningGroups = (include "metaq.running" . | fromYaml).groups }}{{ end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -24,11 +26,14 @@ spec:
   ttlSecondsAfterFinished: 86400
   template:
     {{- include "metaq.jobPod" (dict "root" . "component" "definition") | nindent 4 }}
+      {{- if gt (int .Values.groups) (int $runningGroups) }}
       initContainers:
-        # A replica group that has not registered yet would get no topics.
+        # A replica group that has not registered yet would get no topics. Other upgrades do not wait for health, which
+        # fails beside a broken pod and during a pause of keys.
         - name: wait
           args: [cluster, health, --watch, --exit-when-healthy, --timeout=10m, --expect-brokers={{ mul 3 .Values.groups }}]
           {{- include "metaq.definitionContainer" . | nindent 10 }}
+      {{- end }}
       containers:
         - name: apply
           args:

@@ -11,28 +11,16 @@ pod only when the previous one is ready. So these Jobs let Helm go on only if th
 {{- include "metaq.check" (dict "root" . "name" "rollback" "hook" "pre-rollback" "args" $args "secret" $secret) }}
 
 {{- /* Without a ready pod there is nothing to protect, as after a wrong image tag in the installation. */}}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
-{{- if and .Release.IsUpgrade (dig "status" "readyReplicas" 0 $running) }}
-  {{- /* The first pod changes last, so a failed upgrade has not reached it. */}}
-  {{- $pod := (lookup "v1" "Pod" .Release.Namespace (print .Release.Name "-0")).spec | default $running.spec.template.spec }}
+{{- if include "metaq.serves" . }}
+  {{- $running := include "metaq.running" . | fromYaml }}
   {{- $restarts := ne (print .Values.updateStrategy) "OnDelete" }}
-
   {{- range list 0 1 }}
-    {{- if and $restarts (include "metaq.unreadyPod" (dict "root" $ "number" .)) }}
+    {{- if and $restarts (not (include "metaq.isReady" (dict "root" $ "number" .))) }}
       {{- $repair := "If the upgrade repairs it, add --set updateStrategy=OnDelete, delete that pod, and then upgrade without this value" }}
       {{- fail (printf "the pod %s-%d is not ready, and this upgrade would stop another one first. Wait for it. %s" $.Release.Name . $repair) }}
     {{- end }}
   {{- end }}
-
-  {{- $lowersGroups := false }}
-  {{- range (first $running.spec.template.spec.containers).args }}
-    {{- if hasPrefix "--groups=" . }}{{ $lowersGroups = gt (trimPrefix "--groups=" . | int) (int $.Values.groups) }}{{ end }}
-  {{- end }}
-  {{- $secret := "" }}
-  {{- range $pod.volumes }}
-    {{- if eq .name "secure" }}{{ $secret = .secret.secretName }}{{ end }}
-  {{- end }}
-  {{- if or $restarts $lowersGroups }}
-    {{- include "metaq.check" (dict "root" . "name" "upgrade" "hook" "pre-upgrade" "args" $mayStop "secret" $secret) }}
+  {{- if or $restarts (lt (int .Values.groups) (int $running.groups)) }}
+    {{- include "metaq.check" (dict "root" . "name" "upgrade" "hook" "pre-upgrade" "args" $mayStop "secret" $running.secret) }}
   {{- end }}
 {{- end }}

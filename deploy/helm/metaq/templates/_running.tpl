@@ -1,0 +1,34 @@
+{{/* What the API server says of the release before this upgrade. With `helm template`, nothing runs. */}}
+
+{{/* Not empty if any pod is ready. */}}
+{{- define "metaq.serves" -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- if and .Release.IsUpgrade (dig "status" "readyReplicas" 0 $set) }}yes{{ end }}
+{{- end }}
+
+{{/* Not empty if the pod of this `number` is ready. Also takes the `root` context. */}}
+{{- define "metaq.isReady" -}}
+{{- $pod := lookup "v1" "Pod" .root.Release.Namespace (printf "%s-%d" .root.Release.Name .number) }}
+{{- range dig "status" "conditions" list $pod }}
+  {{- if and (eq .type "Ready") (eq .status "True") }}yes{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* The `groups` and the `secret` of the first pod, as YAML. It changes last, so a failed upgrade has not reached it. */}}
+{{- define "metaq.running" -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $pod := lookup "v1" "Pod" .Release.Namespace (print .Release.Name "-0") }}
+{{- $spec := $pod.spec | default $set.spec.template.spec }}
+{{- range $spec.containers }}
+  {{- range eq .name "node" | ternary .args list }}
+    {{- if hasPrefix "--groups=" . }}
+groups: {{ trimPrefix "--groups=" . }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- range $spec.volumes }}
+  {{- if eq .name "secure" }}
+secret: {{ quote .secret.secretName }}
+  {{- end }}
+{{- end }}
+{{- end }}
