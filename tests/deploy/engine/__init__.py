@@ -5,7 +5,7 @@ import json
 from dataclasses import dataclass
 from pathlib import Path
 
-from production import conda
+from harness import toolchain
 from production.network import Host
 
 from ..checks import Json, eventually, expect, run
@@ -39,7 +39,7 @@ class Engine:
         self.host.prefix += ["env", *unset, *programs.environment(), f"DOCKER_HOST={SOCKET}"]
         plugins = self.host.home / ".docker/cli-plugins"
         plugins.mkdir(parents=True)
-        (plugins / "docker-compose").symlink_to(conda.install(COMPOSE) / "docker-compose")
+        (plugins / "docker-compose").symlink_to(toolchain.conda(COMPOSE) / "docker-compose")
 
         self._daemon = stack.enter_context(contextlib.closing(Daemon(self.host)))
         self._daemon.wait_until_ready()

@@ -9,7 +9,7 @@ import socket
 import sys
 from pathlib import Path
 
-from production import conda
+from harness import toolchain
 from production.network import Host
 
 from ..checks import DEPLOY, INPUTS, WAIT_SECONDS, Json, eventually, refused, run
@@ -48,9 +48,9 @@ class ControlPlane:
     def __init__(self, stack: contextlib.ExitStack, directory: Path) -> None:
         self._host = stack.enter_context(contextlib.closing(Host("control", directory)))
         self._config = f"--kubeconfig={self._host.home / 'kubeconfig'}"
-        self._kubectl = [str(conda.install(CLIENT) / "kubectl"), self._config]
+        self._kubectl = [str(toolchain.conda(CLIENT) / "kubectl"), self._config]
         self._start_api_server()
-        manager = [str(conda.install(SERVER) / "kube-controller-manager"), self._config, "--secure-port=0"]
+        manager = [str(toolchain.conda(SERVER) / "kube-controller-manager"), self._config, "--secure-port=0"]
         manager += ["--leader-elect=false", f"--controllers={CONTROLLERS}"]
         self._host.start("controllers", manager)
         self._host.start("logs", [sys.executable, logs.__file__, str(directory), str(KUBELET_PORT)])
@@ -64,7 +64,7 @@ class ControlPlane:
         return run([*self._host.prefix, *self._kubectl, *words], stdin)
 
     def helm(self, *words: str, package: str = HELM) -> str:
-        return run([*self._host.prefix, str(conda.install(package) / "helm"), self._config, *words])
+        return run([*self._host.prefix, str(toolchain.conda(package) / "helm"), self._config, *words])
 
     def refuse_rollback(self, words: str, release: str, *revision: str) -> None:
         """Then frees the release with the line of deploy/kubernetes.md."""
@@ -101,8 +101,8 @@ class ControlPlane:
         (host.home / "kubeconfig").touch(0o600)
         (host.home / "kubeconfig").write_text(json.dumps(config))
         host.run("openssl", "genrsa", "-out", "accounts.key", "2048")
-        host.start("etcd", [str(conda.install(ETCD) / "etcd"), "--unsafe-no-fsync"])
-        server = [str(conda.install(SERVER) / "kube-apiserver"), "--etcd-servers=http://127.0.0.1:2379"]
+        host.start("etcd", [str(toolchain.conda(ETCD) / "etcd"), "--unsafe-no-fsync"])
+        server = [str(toolchain.conda(SERVER) / "kube-apiserver"), "--etcd-servers=http://127.0.0.1:2379"]
         server += ["--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--cert-dir=."]
         server += ["--token-auth-file=tokens.csv", f"--service-cluster-ip-range={VIRTUAL_ADDRESSES}"]
         server += ["--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key"]

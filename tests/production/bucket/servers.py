@@ -5,9 +5,9 @@ import secrets
 import subprocess
 from pathlib import Path
 
+from harness import toolchain
 from harness.process import wait_until
 
-from .. import conda
 from ..network import START_SECONDS, Host
 
 PACKAGES = {"seaweedfs": "seaweedfs=4.18", "rclone": "rclone=1.73.3"}
@@ -16,7 +16,7 @@ PORT = 9000
 
 def install(server: str) -> Path:
     """Returns the folder of its program."""
-    return conda.install(PACKAGES[server])
+    return toolchain.conda(PACKAGES[server])
 
 
 class Server:
