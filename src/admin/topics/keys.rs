@@ -298,7 +298,10 @@ fn refuse_moves(topics: &str) -> Result<(), Failure> {
         return Ok(());
     }
     let failure = Failure::refused(format!("nothing was changed: the keys of {topics} would move to other queues"));
-    Err(failure.hint("`--ordered pause` keeps their order, and `--ordered ignore` lets their messages overtake once"))
+    Err(failure.hint(
+        "`--ordered pause` keeps their order, and `--ordered ignore` lets their messages overtake once; with the Helm \
+         chart, set the value `movingKeys`",
+    ))
 }
 
 /// A list concerns all brokers of its topic, also under `--broker`.
