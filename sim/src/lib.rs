@@ -53,7 +53,7 @@ mod contract;
 #[cfg(test)]
 mod crash_images;
 #[cfg(test)]
-mod fast_log;
+mod large_writes;
 #[cfg(test)]
 mod testing;
 pub mod thresholds;

@@ -272,16 +272,13 @@ pub trait Mapping: Send + Sync + 'static {
     /// byte.
     fn prefault(&self, _at: usize, _len: usize) {}
 
-    /// [`Mapping::prefault`] for the pages from [`Mapping::prepare`], which no write has tried yet. After `false`, a
-    /// mapped write might kill the process, whereas a write to the file reports the error.
+    /// [`Mapping::prefault`] that says whether it has succeeded. The store does not call this.
     fn try_prefault(&self, at: usize, len: usize) -> bool {
         self.prefault(at, len);
         true
     }
 
-    /// Has another thread bring a range that will soon be written into the page cache, in place of
-    /// [`File::make_pages`]. It changes no byte, so writes need not wait for it. A later call replaces what is left of
-    /// this one. Returns `false` if this system cannot do it.
+    /// Whether another thread brings this range into the page cache. metaq has no such thread, and does not call this.
     fn prepare(&self, _at: usize, _len: usize) -> bool {
         false
     }

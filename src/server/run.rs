@@ -156,7 +156,6 @@ impl Run {
         };
         let (maintenance, dispatch) = LogMaintenance::start(arguments, &root).await?;
         let signals = (replication.quorum.clone(), replication.signal.clone());
-        writer.set_spare_core(extra.session_thread_count(env.net.cores()) > 1);
         let writer = LogWriterHandle::start(env, writer, writer_options(config), dispatch, signals, &root).await?;
         let replication = replication.start(config, address, writer.clone(), &root).await?;
 

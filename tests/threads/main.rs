@@ -14,8 +14,6 @@ mod positions;
 mod signal;
 #[path = "../../src/store/consume_queue/waiters.rs"]
 mod waiters;
-#[path = "../../src/env/real/wanted.rs"]
-mod wanted;
 
 mod env {
     pub(crate) use std::assert as invariant;
@@ -183,36 +181,5 @@ fn a_session_that_waits_for_memory_is_woken_when_others_free_it() {
         block_on(poll_fn(|cx| if waiting.poll_full(cx) { Poll::Pending } else { Poll::Ready(()) }));
         holders.into_iter().for_each(|holder| holder.join().unwrap());
         assert_eq!(gauge.used(), 0);
-    });
-}
-
-/// The pages that were made. `loom` fails if two workers are at it at once.
-#[derive(Default)]
-struct PageMaker {
-    wanted: wanted::Wanted,
-    made: UnsafeCell<Vec<usize>>,
-}
-
-// SAFETY: one worker runs at a time, which is what the model checks.
-unsafe impl Sync for PageMaker {}
-
-#[test]
-fn one_worker_at_a_time_makes_the_last_wanted_pages_and_none_twice() {
-    loom::model(|| {
-        let maker = Arc::new(PageMaker::default());
-        let start_worker = || {
-            let maker = Arc::clone(&maker);
-            spawn(move || {
-                while let Some(part) = maker.wanted.take(1) {
-                    // SAFETY: see `Sync`.
-                    maker.made.with_mut(|made| unsafe { (*made).extend(part) });
-                }
-            })
-        };
-        let workers = [0..2, 1..3].map(|range| maker.wanted.set(range).then(start_worker));
-        workers.into_iter().flatten().for_each(|worker| worker.join().unwrap());
-        // SAFETY: the workers have ended.
-        let made = maker.made.with(|made| unsafe { (*made).clone() });
-        assert!(made == [0, 1, 2] || made == [1, 2], "{made:?}");
     });
 }

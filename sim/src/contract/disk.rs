@@ -406,7 +406,6 @@ async fn mappings_write(place: Place) {
     mapping.write(0, b"before");
     file.make_pages(6, 8_186).unwrap();
     mapping.prefault(6, 8_186);
-    mapping.prepare(0, 8_192);
     mapping.write(6, b"then");
     file.write_at(8_000, b"far").unwrap();
     mapping.write_back(0, 4_096);

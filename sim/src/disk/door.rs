@@ -2,7 +2,6 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::future::{BoxFuture, FutureExt};
@@ -325,7 +324,7 @@ impl File for SimFile {
         let drive = self.drive.clone();
         let life = self.life.clone();
         let inode = self.inode.clone();
-        Ok(Arc::new(SimMapping { drive, life, inode, len: len as usize, is_prepared: AtomicBool::new(false) }))
+        Ok(Arc::new(SimMapping { drive, life, inode, len: len as usize }))
     }
 }
 
@@ -334,8 +333,6 @@ struct SimMapping {
     life: Life,
     inode: FileRef,
     len: usize,
-    /// From then on a write error can show in a prefault, since no write of zeros comes before it.
-    is_prepared: AtomicBool,
 }
 
 impl SimMapping {
@@ -385,17 +382,6 @@ impl Mapping for SimMapping {
 
     fn prefault(&self, at: usize, len: usize) {
         self.check(at, len);
-    }
-
-    fn prepare(&self, at: usize, len: usize) -> bool {
-        self.check(at, len);
-        self.is_prepared.store(true, Ordering::Relaxed);
-        true
-    }
-
-    fn try_prefault(&self, at: usize, len: usize) -> bool {
-        self.check(at, len);
-        !self.is_prepared.load(Ordering::Relaxed) || self.drive.check_call(Call::Write).is_ok()
     }
 
     fn write_back(&self, at: usize, len: usize) {

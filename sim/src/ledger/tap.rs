@@ -302,14 +302,6 @@ impl Mapping for TappedMapping {
         self.mapping.prefault(at, len);
     }
 
-    fn prepare(&self, at: usize, len: usize) -> bool {
-        self.mapping.prepare(at, len)
-    }
-
-    fn try_prefault(&self, at: usize, len: usize) -> bool {
-        self.mapping.try_prefault(at, len)
-    }
-
     fn write_back(&self, at: usize, len: usize) {
         self.mapping.write_back(at, len);
     }

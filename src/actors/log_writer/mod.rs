@@ -295,9 +295,7 @@ impl State {
         drop(rest);
         self.writing = writing;
         self.after_write(myself)?;
-        let Some(writer) = self.writer.as_mut().filter(|_| is_lone) else { return Ok(()) };
-        writer.on_lone_send();
-        if writer.wants_pages() {
+        if let Some(writer) = self.writer.as_mut().filter(|writer| is_lone && writer.wants_pages()) {
             // Let the session send its response first. Then use the idle time to prepare pages for the next appends.
             self.env.clock.yield_now().await;
             if lock(&self.pending).is_empty() {

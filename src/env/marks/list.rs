@@ -76,7 +76,6 @@ pub const MARKS: &[&str] = &[
     // docs/durability.md
     "the store took no more writes",
     "a batch went on in another segment",
-    "the log grew fast enough for a second thread to make its pages",
     "an index file was made again",
     "the dispatcher left out damaged records",
     "a pull met a damaged record",

@@ -3,8 +3,8 @@
 use std::fs::File;
 use std::os::fd::AsRawFd;
 
-pub(super) const EXT4: u32 = 0xEF53;
-pub(super) const XFS: u32 = 0x5846_5342;
+const EXT4: u32 = 0xEF53;
+const XFS: u32 = 0x5846_5342;
 const TMPFS: u32 = 0x0102_1994;
 const BTRFS: u32 = 0x9123_683E;
 const ZFS: u32 = 0x2FC1_2FC1;
@@ -27,7 +27,7 @@ struct XfsGeometry {
 }
 
 /// The magic number of the file's file system.
-pub(super) fn magic(file: &File) -> Option<u32> {
+fn magic(file: &File) -> Option<u32> {
     // SAFETY: the descriptor is open for the whole call, and the kernel fills the `statfs` we own; an all-zero one is a
     // valid value.
     unsafe {

@@ -18,22 +18,15 @@ const PAGE: usize = 4096;
 /// A shared, writable mapping of the first bytes of a file.
 pub(super) struct SharedMapping {
     raw: Arc<MmapRaw>,
-    /// The file, for writeback and new pages. The reference is weak, so that a mapping keeps no descriptor open.
+    /// The file, for writeback. The reference is weak, so that a mapping keeps no descriptor open.
     file: Weak<File>,
-    #[cfg(target_os = "linux")]
-    page_maker: super::page_maker::PageMaker,
 }
 
 impl SharedMapping {
     pub(super) fn new(file: &Arc<File>, len: u64) -> io::Result<Self> {
         let len = usize::try_from(len).map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))?;
         let raw = Arc::new(MmapOptions::new().len(len).map_raw(&**file)?);
-        Ok(SharedMapping {
-            raw,
-            file: Arc::downgrade(file),
-            #[cfg(target_os = "linux")]
-            page_maker: Default::default(),
-        })
+        Ok(SharedMapping { raw, file: Arc::downgrade(file) })
     }
 
     /// Address of `at`, after checking that `len` bytes from it are mapped.
@@ -86,12 +79,6 @@ impl Mapping for SharedMapping {
     fn try_prefault(&self, at: usize, len: usize) -> bool {
         self.range(at, len);
         populate(&self.raw, at, at + len)
-    }
-
-    #[cfg(target_os = "linux")]
-    fn prepare(&self, at: usize, len: usize) -> bool {
-        self.range(at, len);
-        self.file.upgrade().is_some_and(|file| self.page_maker.prepare(file, at..at + len))
     }
 
     fn write_back(&self, at: usize, len: usize) {

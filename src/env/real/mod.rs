@@ -10,15 +10,11 @@ mod file_system;
 mod mapping;
 mod net;
 mod page_cache;
-#[cfg(target_os = "linux")]
-mod page_maker;
 pub mod poll;
 pub mod process;
 mod residency;
 mod rng;
 mod thread;
-#[cfg(target_os = "linux")]
-mod wanted;
 mod zone;
 
 use std::sync::{Arc, LazyLock};

@@ -11,8 +11,7 @@ use memmap2::{MmapOptions, MmapRaw};
 
 /// The base-2 logarithm of the page size.
 // SAFETY: reads a constant of the system.
-pub(super) static PAGE_BITS: LazyLock<u32> =
-    LazyLock::new(|| unsafe { libc::sysconf(libc::_SC_PAGESIZE) }.trailing_zeros());
+static PAGE_BITS: LazyLock<u32> = LazyLock::new(|| unsafe { libc::sysconf(libc::_SC_PAGESIZE) }.trailing_zeros());
 
 /// See [`Mapping::cached_len`](crate::env::Mapping::cached_len). The range is within the mapping.
 pub(super) fn cached_len(raw: &MmapRaw, at: usize, len: usize) -> usize {

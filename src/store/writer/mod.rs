@@ -3,7 +3,6 @@
 mod append;
 mod close;
 mod lengths;
-mod lookahead;
 mod pages;
 mod replicated;
 mod sync;
@@ -46,7 +45,6 @@ pub struct LogWriter {
     /// The segment that holds `position`; `None` before the first record and if the log ends with a full segment.
     active: Option<Arc<Segment>>,
     pages: Pages,
-    has_spare_core: bool,
     /// Where the last record before `position` begins.
     last_record: u64,
     /// When that was stored. Store timestamps never fall, whatever the clock does.
@@ -93,7 +91,6 @@ impl LogWriter {
             position,
             active,
             pages: Pages::default(),
-            has_spare_core: false,
             last_record,
             last_store_time,
             unconfirmed: VecDeque::new(),

@@ -17,12 +17,10 @@
 //! writes in place. A copy-on-write one gets no zeros either, since they would use up the preallocated space.
 //!
 //! Writeback of mapped writes starts piece by piece, so that an fsync has little left to do. The writer does all this
-//! itself, about 100 µs at a time. Only where [`Lookahead`] says so does a second thread *prepare* the pages instead.
+//! itself, about 100 µs at a time.
 
 use std::io;
-use std::ops::Range;
 
-use super::lookahead::Lookahead;
 use crate::store::error::{at_path, StoreError};
 use crate::store::options::FlushMode;
 use crate::store::segment::Segment;
@@ -50,9 +48,6 @@ pub(super) struct Pages {
     made: u64,
     /// They are mapped for writing as well.
     mapped: u64,
-    /// What was left to the second thread. The writer never waits for it: a write makes the pages that it lacks.
-    prepared: Range<u64>,
-    pub(super) lookahead: Lookahead,
     /// What the log's file system is; asked at the first write.
     copy_on_write: Option<bool>,
     writes_in_place: bool,
@@ -76,10 +71,6 @@ impl Pages {
             FlushMode::Async if bytes.len() > SMALL => PIECE_OF_LARGE,
             FlushMode::Async => PIECE_OF_SMALL,
         };
-        let is_prepared = self.prepared.contains(&at);
-        if is_prepared {
-            self.made = self.made.max(self.prepared.end);
-        }
         // What is missing of the pieces that this write touches: where it begins in the file, and its length.
         let missing = |ready: &mut u64| {
             (end > *ready).then(|| {
@@ -91,58 +82,23 @@ impl Pages {
         if let Some((from, len)) = missing(&mut self.made) {
             segment.file()?.make_pages(from, len)?;
         }
-        // A mapped write dirties its whole huge page, and a `pwrite` only its blocks.
-        let is_mapped = self.writes_in_place && piece == PIECE_OF_SMALL && !(is_prepared && self.lookahead.is_slow());
+        let is_mapped = self.writes_in_place && piece == PIECE_OF_SMALL;
         let Some(Ok(mapping)) = is_mapped.then(|| segment.mapping()) else {
             return segment.file()?.write_at(at - base, bytes);
         };
         if let Some((from, len)) = missing(&mut self.mapped) {
-            // Zeros would have met a failing disk. In prepared pages, this does.
-            if !mapping.try_prefault(from as usize, len as usize) && is_prepared {
-                self.mapped = base + from;
-                return segment.file()?.write_at(at - base, bytes);
-            }
+            mapping.prefault(from as usize, len as usize);
         }
         mapping.write((at - base) as usize, bytes);
         let left_behind = |position: u64| (position - base).saturating_sub(LAG) / WRITTEN_BACK;
-        if !syncing && !is_prepared && left_behind(end) > left_behind(at) {
+        if !syncing && left_behind(end) > left_behind(at) {
             mapping.write_back((left_behind(at) * WRITTEN_BACK) as usize, WRITTEN_BACK as usize);
         }
         Ok(())
     }
-
-    /// Has the second thread prepare what follows a write, if that pays.
-    #[inline]
-    fn prepare_after(&mut self, segment: &Segment, write: Range<u64>, has_spare_core: bool) {
-        let base = segment.base();
-        let Some(wanted) = self.lookahead.on_write(base..segment.end(), write, has_spare_core) else { return };
-        crate::sometimes!("the log grew fast enough for a second thread to make its pages");
-        let Some(Ok(mapping)) = (self.copy_on_write == Some(false)).then(|| segment.mapping()) else { return };
-        if mapping.prepare((wanted.start - base) as usize, (wanted.end - wanted.start) as usize) {
-            let start = if self.prepared.end < wanted.start { wanted.start } else { self.prepared.start };
-            self.prepared = start..wanted.end;
-        }
-    }
 }
 
 impl LogWriter {
-    /// Says whether the machine has a core to spare for making pages.
-    pub(crate) fn set_spare_core(&mut self, has_spare_core: bool) {
-        self.has_spare_core = has_spare_core;
-    }
-
-    /// For tests of the store without a broker: has a second thread make the pages for all writes of a fast log.
-    #[cfg(feature = "sim")]
-    pub fn assume_spare_core(&mut self) {
-        self.set_spare_core(true);
-    }
-
-    /// The last append was the only send that waited.
-    #[inline]
-    pub(crate) fn on_lone_send(&mut self) {
-        self.pages.lookahead.on_lone_send();
-    }
-
     /// Whether the pages that are ready for small writes are nearly used up.
     #[inline]
     pub(crate) fn wants_pages(&self) -> bool {
@@ -169,11 +125,7 @@ impl LogWriter {
         let segment = self.active.as_ref().expect("a segment with the room");
         let written = self.pages.write(segment, self.position, bytes, self.store.options.flush, self.syncing);
         written.map_err(at_path(segment.path())).map_err(|error| self.poison(action, error))?;
-        let end = self.position + bytes.len() as u64;
-        if self.store.options.flush == FlushMode::Async {
-            self.pages.prepare_after(segment, self.position..end, self.has_spare_core);
-        }
-        self.position = end;
+        self.position += bytes.len() as u64;
         Ok(())
     }
 }

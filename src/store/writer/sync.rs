@@ -63,7 +63,6 @@ impl LogWriter {
         }
         self.store.counters.syncs.fetch_add(1, Ordering::Relaxed);
         self.store.log.publish_flushed(done.up_to);
-        self.pages.lookahead.on_synced();
         self.upkeep.on_flushed(done.store_time);
         if self.store.options.flush == FlushMode::Sync {
             self.confirm_up_to(done.up_to);

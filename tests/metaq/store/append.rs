@@ -29,17 +29,14 @@ async fn what_is_sent_is_read_in_order() {
     }
 }
 
-#[cfg(feature = "sim")]
 #[tokio::test]
-async fn records_stay_whole_while_a_second_thread_makes_their_pages() {
+async fn records_stay_whole_when_large_and_small_writes_take_turns() {
     let mut world = World::new(FlushMode::Async);
     world.options.segment_size = 9 << 20;
     let mut running = world.open().await;
-    running.writer.assume_spare_core();
     let bodies: Vec<_> = (1..=240u8).map(|n| vec![n; if n % 2 == 0 { 128 << 10 } else { 300 }]).collect();
     for (number, body) in bodies.iter().enumerate() {
         running.send("T", 0, body).await.unwrap();
-        // The log is slow for a while.
         if (70..75).contains(&number) {
             running.sync().await.unwrap();
         }

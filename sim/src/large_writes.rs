@@ -1,4 +1,5 @@
-//! A log that grows fast enough to leave its new pages to a second thread. The scenarios' logs are too short for that.
+//! Large and small writes in turn, which make their pages in pieces of different sizes. The scenarios' logs are too short
+//! for that.
 
 use metaq::store::{open, FlushMode, Opened, StoreOptions};
 
@@ -14,35 +15,18 @@ fn options() -> StoreOptions {
     options
 }
 
-/// Large and small bodies in turn. Those from number 31 on begin in the segment's third chunk, which is prepared.
+/// Large and small bodies in turn.
 fn len(message: u64) -> usize {
     [256 << 10, 100][message as usize % 2]
 }
 
-#[test]
-fn a_small_write_to_prepared_pages_of_a_failing_disk_is_refused() {
-    simulate(1, |world| async move {
-        let node = world.add_node("broker");
-        let env = world.env(node);
-        let Opened { mut writer, .. } = open(&env, options()).await.unwrap();
-        writer.assume_spare_core();
-        for message in 0..33 {
-            append(&env, &mut writer, message, len(message), KEY).await.unwrap();
-        }
-        world.disk(node).fail_writes(2);
-        let refusal = append(&env, &mut writer, 33, len(33), KEY).await.unwrap_err();
-        assert!(refusal.to_string().contains("cannot write to the commit log"), "{refusal}");
-    });
-}
-
 /// The disk also asserts that no pages of zeros are made over a record, or beyond the file.
 #[test]
-fn synced_messages_in_prepared_pages_survive_a_truncation_and_a_power_cut() {
+fn synced_messages_survive_a_truncation_and_a_power_cut() {
     simulate(1, |world| async move {
         let node = world.add_node("broker");
         let env = world.env(node);
         let Opened { mut writer, .. } = open(&env, options()).await.unwrap();
-        writer.assume_spare_core();
 
         let mut ends = Vec::new();
         for message in 0..37 {
