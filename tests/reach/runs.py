@@ -13,6 +13,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 # A test that takes longer hangs, which counts as a failure.
 LIMIT_S = 600
+FOLDER = ROOT / "target" / "reach"
 JSON = ("--message-format", "json-render-diagnostics")
 
 
@@ -65,19 +66,19 @@ def _wait(process: subprocess.Popen[bytes], limit_s: float) -> bool:
         process.wait()
 
 
-def _output(*command: str) -> list[str]:
+def output_of(*command: str) -> list[str]:
     return subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
 
 
 def all_tests() -> dict[str, Test]:
     """Builds the tests of `cargo test --workspace`. Their names begin with their target: `lib:`, `metaq:`, ..."""
     tests = {}
-    for built in map(json.loads, _output("cargo", "test", "--workspace", "--no-run", *JSON)):
+    for built in map(json.loads, output_of("cargo", "test", "--workspace", "--no-run", *JSON)):
         if not built.get("executable") or not built["profile"]["test"]:
             continue
         folder = Path(built["manifest_path"]).parent
         target = "lib" if folder == ROOT and built["target"]["kind"] == ["lib"] else built["target"]["name"]
-        for line in _output(built["executable"], "--list"):
+        for line in output_of(built["executable"], "--list"):
             if line.endswith(": test"):
                 # A scenario's line begins with its seeds.
                 path = line.removesuffix(": test").split()[-1]
@@ -88,5 +89,5 @@ def all_tests() -> dict[str, Test]:
 
 def optimized_simulator() -> str:
     """Builds what `cargo sim` runs, and returns its path."""
-    lines = _output("cargo", "build", "--profile", "sweep", "-p", "sim", "--no-default-features", *JSON)
+    lines = output_of("cargo", "build", "--profile", "sweep", "-p", "sim", "--no-default-features", *JSON)
     return next(str(built["executable"]) for built in map(json.loads, lines) if built.get("executable"))
