@@ -4,7 +4,7 @@ import difflib
 import re
 import sys
 
-from .runs import ROOT, all_tests
+from .runs import ROOT, built_tests
 from .traces import reaching, trace
 
 SHOWN = 5
@@ -18,7 +18,7 @@ def _named_tests() -> dict[str, str]:
 
 def check(jobs: int) -> None:
     """Exits unless each test that sim/marks.txt names reaches its mark."""
-    tests = all_tests()
+    tests = built_tests(ROOT)
     named = _named_tests()
     traces = trace({tests[name] for name in named.values() if name in tests}, jobs)
     findings = []
@@ -38,7 +38,7 @@ def find(mark: str, only: str, jobs: int) -> None:
     if mark not in known:
         [nearest] = difflib.get_close_matches(mark, known, n=1, cutoff=0)
         sys.exit(f'error: the product has no mark "{mark}"; the nearest is "{nearest}"')
-    tests = [test for test in all_tests().values() if test.folder == ROOT and only in test.name]
+    tests = [test for test in built_tests(ROOT).values() if test.folder == ROOT and only in test.name]
     found = reaching(mark, trace(tests, jobs))
     if not found:
         sys.exit(f'none of {len(tests)} tests reaches "{mark}"')

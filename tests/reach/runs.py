@@ -1,28 +1,39 @@
-"""Runs tests and simulations one to a process, with the switch and the trace of src/env/scoring.rs."""
+"""Builds tests, and runs them one to a process."""
 
 import contextlib
 import json
+import math
 import os
+import resource
 import signal
 import subprocess
 import tempfile
+import threading
 import time
 from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-# A test that takes longer hangs, which counts as a failure.
-LIMIT_S = 600
 FOLDER = ROOT / "target" / "reach"
 JSON = ("--message-format", "json-render-diagnostics")
+MEMORY_BYTES = 6 << 30
+OUTPUT_CHARS = 1 << 24
+
+
+@dataclass(frozen=True)
+class Limits:
+    """A test that exceeds them hangs, which counts as a failure."""
+
+    cpu_s: float = 600
+    wall_s: float = 600
 
 
 @dataclass(frozen=True)
 class Outcome:
     passed: bool
-    seconds: float
-    # Each mark or `bug N` that was reached, with the arguments of the processes that got there.
-    reached: dict[str, list[list[str]]]
+    wall_s: float
+    # With that of the servers that the test has waited for.
+    cpu_s: float
     output: str
 
 
@@ -32,62 +43,80 @@ class Test:
     command: tuple[str, ...]
     # The folder of its package, in which cargo would run it.
     folder: Path
+    stdin: str = ""
 
-    def run(self, bug: int | None = None, limit_s: float = LIMIT_S) -> Outcome:
-        with tempfile.NamedTemporaryFile("r") as trace, tempfile.TemporaryFile("w+", errors="replace") as output:
-            variables = os.environ | {"METAQ_TEST_TRACE": trace.name, "METAQ_TEST_BUG": "" if bug is None else str(bug)}
+    def build(self) -> str:
+        """Changes when the test is built again, or the long forms are switched."""
+        return f"{os.stat(self.command[0]).st_mtime_ns} {os.environ.get('METAQ_TEST_LONG', '')}"
+
+    def run(self, variables: dict[str, str], limits: Limits) -> Outcome:
+        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
+            given, said = Path(scratch, "stdin"), Path(scratch, "stdout")
+            given.write_text(self.stdin)
+            own = {"TMPDIR": scratch, "CARGO_MANIFEST_DIR": str(self.folder)}
             began = time.monotonic()
-            process = subprocess.Popen(
-                self.command,
-                cwd=self.folder,
-                env=variables,
-                stdin=subprocess.DEVNULL,
-                stdout=output,
-                stderr=output,
-                process_group=0,
-            )
-            passed = _wait(process, limit_s)
-            reached: dict[str, list[list[str]]] = {}
-            for name, arguments in map(json.loads, trace):
-                reached.setdefault(name, []).append(arguments)
-            output.seek(0)
-            return Outcome(passed, time.monotonic() - began, reached, output.read())
+            with given.open() as stdin, said.open("w") as stdout:
+                process = subprocess.Popen(
+                    self.command,
+                    cwd=self.folder,
+                    env=os.environ | own | variables,
+                    stdin=stdin,
+                    stdout=stdout,
+                    stderr=stdout,
+                    process_group=0,
+                )
+            cpu_s = _wait(process, limits)
+            with said.open(errors="replace") as output:
+                return Outcome(process.returncode == 0, time.monotonic() - began, cpu_s, output.read(OUTPUT_CHARS))
 
 
-def _wait(process: subprocess.Popen[bytes], limit_s: float) -> bool:
-    """Whether it ends well in time. The servers that it has started end with it."""
-    try:
-        return process.wait(limit_s) == 0
-    except subprocess.TimeoutExpired:
-        return False
-    finally:
+def _wait(process: subprocess.Popen[bytes], limits: Limits) -> float:
+    """Returns its CPU time. The servers that it has started end with it."""
+
+    def end() -> None:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
-        process.wait()
+
+    with contextlib.suppress(ProcessLookupError):
+        resource.prlimit(process.pid, resource.RLIMIT_CPU, (math.ceil(limits.cpu_s), math.ceil(limits.cpu_s)))
+        resource.prlimit(process.pid, resource.RLIMIT_DATA, (MEMORY_BYTES, MEMORY_BYTES))
+    timer = threading.Timer(limits.wall_s, end)
+    timer.start()
+    try:
+        _, status, usage = os.wait4(process.pid, 0)
+    finally:
+        timer.cancel()
+        end()
+    process.returncode = os.waitstatus_to_exitcode(status)
+    return usage.ru_utime + usage.ru_stime
 
 
-def output_of(*command: str) -> list[str]:
-    return subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
+def output_of(*command: str, folder: Path = ROOT) -> list[str]:
+    return subprocess.run(command, cwd=folder, check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
 
 
-def all_tests() -> dict[str, Test]:
-    """Builds the tests of `cargo test --workspace`. Their names begin with their target: `lib:`, `metaq:`, ..."""
+def listed(executable: str, *flags: str) -> list[str]:
+    # A scenario's line begins with its seeds.
+    lines = output_of(executable, "--list", *flags)
+    return [line.removesuffix(": test").split()[-1] for line in lines if line.endswith(": test")]
+
+
+def built_tests(root: Path, *targets: str) -> dict[str, Test]:
+    """Builds tests of the workspace, those of the long tier too. A name begins with its target: `lib:`, `metaq:`."""
     tests = {}
-    for built in map(json.loads, output_of("cargo", "test", "--workspace", "--no-run", *JSON)):
+    for built in map(json.loads, output_of("cargo", "test", "--workspace", "--no-run", *targets, *JSON, folder=root)):
         if not built.get("executable") or not built["profile"]["test"]:
             continue
         folder = Path(built["manifest_path"]).parent
-        target = "lib" if folder == ROOT and built["target"]["kind"] == ["lib"] else built["target"]["name"]
-        for line in output_of(built["executable"], "--list"):
-            if line.endswith(": test"):
-                # A scenario's line begins with its seeds.
-                path = line.removesuffix(": test").split()[-1]
-                name = f"{target}:{path}"
-                tests[name] = Test(name, (built["executable"], "--exact", path), folder)
+        target = "lib" if folder == root and built["target"]["kind"] == ["lib"] else built["target"]["name"]
+        for path in listed(built["executable"]):
+            name = f"{target}:{path}"
+            tests[name] = Test(name, (built["executable"], "--include-ignored", "--exact", path), folder)
     return tests
 
 
-def optimized_simulator() -> str:
-    """Builds what `cargo sim` runs, and returns its path."""
-    lines = output_of("cargo", "build", "--profile", "sweep", "-p", "sim", "--no-default-features", *JSON)
-    return next(str(built["executable"]) for built in map(json.loads, lines) if built.get("executable"))
+def save_log(name: str, output: str) -> Path:
+    path = FOLDER / "logs" / f"{name.replace(':', '-').replace(' ', '-')}.log"
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(output)
+    return path

@@ -1,72 +1,75 @@
-"""Scores the tests on blind bugs. Only a run that has met a bug's condition can find it, so only those are repeated."""
+"""Scores suites of tests on mutants, and prints the result."""
 
-import re
-import sys
-from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Sequence
+from dataclasses import dataclass
 
-from .runs import LIMIT_S, ROOT, Test, all_tests, optimized_simulator
-from .traces import reaching, save_log, trace
-
-SIM = ROOT / "sim"
-
-
-def planted() -> list[int]:
-    sources = (path.read_text() for path in (ROOT / "src").rglob("*.rs"))
-    return sorted({int(number) for text in sources for number in re.findall(r"blind_bug\(\s*(\d+)", text)})
+from . import planting, switch
+from .hunt import Hunt, Options
+from .mutants import Mutant
+from .results import Results
+from .runs import Test
+from .suites import SUITES
 
 
-def _finds(test: Test, bug: int) -> bool:
-    outcome = test.run(bug)
-    # A test with real time may fail by chance.
-    if outcome.passed or test.folder != SIM and test.run(bug).passed:
-        return False
-    save_log(f"bug {bug} {test.name}", outcome.output)
-    return True
+@dataclass(frozen=True)
+class Score:
+    mutants: list[Mutant]
+    results: Results
+    # The suites that were needed, in their order, each with its tests and with the mutants that no earlier one kills.
+    tests: dict[str, list[Test]]
+    kills: dict[str, set[int]]
+
+    def survivors(self) -> list[Mutant]:
+        killed = set[int]().union(*self.kills.values())
+        return [it for it in self.mutants if it.number not in killed]
 
 
-def _hunt(title: str, bugs: list[int], candidates: Callable[[int], list[Test]], jobs: int) -> list[int]:
-    """Prints a line for each bug, and returns the survivors."""
-
-    def survives(bug: int) -> bool:
-        tests = candidates(bug)
-        finder = next((test for test in tests if _finds(test, bug)), None)
-        print(f"  bug {bug:>3}: met by {len(tests):>4}, " + (f"found by {finder.name}" if finder else "MISSED"))
-        return finder is None
-
-    print(title)
-    with ThreadPoolExecutor(jobs) as pool:
-        return [bug for bug, survived in zip(bugs, pool.map(survives, bugs), strict=True) if survived]
-
-
-def _print_score(title: str, bugs: list[int], survivors: list[int]) -> None:
-    found = len(bugs) - len(survivors)
-    print(f"{title}: {found} of {len(bugs)} ({100 * found / len(bugs):.0f} %); survivors: {survivors or 'none'}")
+def measure(every: list[Mutant], selected: list[Mutant], suites: Sequence[str], options: Options) -> Score:
+    planting.plant(every)
+    # Cargo may need the network.
+    tests = {suite: SUITES[suite]() for suite in suites}
+    switch.leave_network()
+    score = Score(selected, Results({it.number for it in selected}), tests, {})
+    for suite in suites:
+        alive = score.survivors()
+        Hunt(tests[suite], alive, score.results, options).run()
+        score.kills[suite] = score.results.killed_by(tests[suite]) & {it.number for it in alive}
+    return score
 
 
-def score_tests(bugs: list[int], jobs: int) -> None:
-    traces = trace(all_tests().values(), jobs)
-    simulated = {test: it for test, it in traces.items() if test.folder == SIM}
-    others = {test: it for test, it in traces.items() if test.folder != SIM}
-    left = _hunt("the simulator's tests", bugs, lambda bug: reaching(f"bug {bug}", simulated), jobs)
-    survivors = _hunt("the other tests", left, lambda bug: reaching(f"bug {bug}", others), jobs)
-    _print_score("cargo test -p sim", bugs, left)
-    _print_score("cargo test --workspace", bugs, survivors)
+def print_survivors(score: Score, reasons: dict[str, str]) -> int:
+    """Prints those without a reason, and returns their number."""
+    known = score.results.baselines
+    baselines = {test.name: known[test.name] for tests in score.tests.values() for test in tests if test.name in known}
+    unexplained = [it for it in score.survivors() if it.name not in reasons]
+    for mutant in sorted(unexplained, key=lambda it: (it.path, it.start)):
+        infecting = [name for name, baseline in baselines.items() if mutant.number in baseline.infected]
+        if infecting:
+            cheapest = min(infecting, key=lambda name: baselines[name].cpu_s)
+            reach = f"changes a value in {len(infecting)} tests, such as {cheapest}"
+        elif any(mutant.number in baseline.executed for baseline in baselines.values()):
+            reach = "is executed, but changes no value"
+        else:
+            reach = "is not executed"
+        print(f"{mutant.name}\n    {mutant.path}:{mutant.line} {reach}")
+    return len(unexplained)
 
 
-def score_sweep(bugs: list[int], minutes: float, jobs: int) -> None:
-    simulator = optimized_simulator()
-    sweep = Test("sweep", (simulator, "sweep", "--minutes", str(minutes)), SIM).run(limit_s=minutes * 60 + LIMIT_S)
-    log = save_log("sweep", sweep.output)
-    failed = set(re.findall(r"^FAIL (\w+) (\d+):", sweep.output, re.MULTILINE))
-    if not sweep.passed and not failed:
-        sys.exit(f"error: the sweep did not end well: {log}")
+def print_table(score: Score, reasons: dict[str, str]) -> None:
+    """A suite's column has the kills that it adds to those on its left."""
+    killed = set[int]().union(*score.kills.values())
+    listed = {it.number for it in score.survivors() if it.name in reasons}
+    modules: dict[str, set[int]] = {}
+    for mutant in sorted(score.mutants, key=lambda it: it.path):
+        modules.setdefault(mutant.path.split("/")[1], set()).add(mutant.number)
+    modules["all"] = {it.number for it in score.mutants}
 
-    def runs(bug: int) -> list[Test]:
-        # A run's last arguments are its scenario and its seed. Some runs are made twice.
-        met = dict.fromkeys(tuple(arguments[-2:]) for arguments in sweep.reached.get(f"bug {bug}", []))
-        return [Test(" ".join(run), (simulator, "run", *run), SIM) for run in met if run not in failed]
+    def print_row(module: str, *cells: object) -> None:
+        print(f"{module:<11}" + "".join(f"{cell!s:>10}" for cell in cells))
 
-    _print_score(f"a sweep of {minutes:g} minutes", bugs, _hunt("the sweep's runs", bugs, runs, jobs))
-    if not sweep.passed:
-        sys.exit(f"error: the sweep fails with all bugs off, and its failed runs did not count: {log}")
+    print()
+    print_row("module", "mutants", *score.kills, "killed", "listed", "open")
+    for module, numbers in modules.items():
+        added = [len(numbers & kills) for kills in score.kills.values()]
+        share = f"{len(numbers & killed) / len(numbers):.0%}".replace("%", " %")
+        print_row(module, len(numbers), *added, share, len(numbers & listed), len(numbers - killed - listed))
