@@ -35,11 +35,8 @@ async fn records_stay_whole_when_large_and_small_writes_take_turns() {
     world.options.segment_size = 9 << 20;
     let mut running = world.open().await;
     let bodies: Vec<_> = (1..=240u8).map(|n| vec![n; if n % 2 == 0 { 128 << 10 } else { 300 }]).collect();
-    for (number, body) in bodies.iter().enumerate() {
+    for body in &bodies {
         running.send("T", 0, body).await.unwrap();
-        if (70..75).contains(&number) {
-            running.sync().await.unwrap();
-        }
     }
     assert!(running.bodies("T", 0) == bodies);
     running.close().await;

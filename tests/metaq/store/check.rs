@@ -8,9 +8,10 @@ use metaq::store::check::{check_store, CheckOptions, CheckReport};
 use metaq::store::index::IndexGeometry;
 use metaq::store::FlushMode;
 
-use super::support::{copy_tree, message, Running, World, START};
+use super::mini_store::mini_store;
+use super::support::{message, Running, World, START};
 
-fn check(world: &World) -> CheckReport {
+pub(super) fn check(world: &World) -> CheckReport {
     let options = CheckOptions {
         index_geometry: Some(IndexGeometry::new(world.options.index_slots, world.options.index_entries)),
         ..CheckOptions::new(DelayLevels::default())
@@ -49,9 +50,7 @@ async fn a_closed_store_has_no_finding() {
 
 #[tokio::test]
 async fn the_mini_store_extended_has_no_finding() {
-    let world = World::new(FlushMode::Async);
-    let vectors = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/vectors/store/mini-store");
-    copy_tree(&vectors, world.directory.path());
+    let world = mini_store();
     for _ in 0..2 {
         let mut running = world.open().await;
         fill(&mut running, 40).await;

@@ -8,9 +8,7 @@ use metaq::proto::message::record::{BODY_CRC_AT, MAGIC_AT, PHYSICAL_OFFSET_AT, Q
 use metaq::proto::{PhysicalOffset, QueueOffset};
 use metaq::store::{FlushMode, ReadLimits, StoreError};
 
-use super::support::{Running, World, START};
-
-const LOG: &str = "commitlog/00000000000000000000";
+use super::support::{overwrite, Running, World, FIRST_SEGMENT, START};
 
 /// A store that was closed with five messages in it, and where they lie.
 async fn closed(world: &World) -> Vec<u64> {
@@ -25,7 +23,7 @@ async fn closed(world: &World) -> Vec<u64> {
 
 /// Flips a bit of the log; gives the byte that was there.
 fn rot(world: &World, at: u64) -> u8 {
-    let file = std::fs::File::options().read(true).write(true).open(world.path(LOG)).unwrap();
+    let file = std::fs::File::options().read(true).write(true).open(world.path(FIRST_SEGMENT)).unwrap();
     let mut byte = [0];
     file.read_exact_at(&mut byte, at).unwrap();
     file.write_all_at(&[byte[0] ^ 4], at).unwrap();
@@ -57,7 +55,7 @@ async fn nobody_gets_a_damaged_record() {
 async fn a_damaged_record_is_waited_for_and_mended() {
     let world = World::new(FlushMode::Async);
     let places = closed(&world).await;
-    let good = std::fs::read(world.path(LOG)).unwrap()[places[2] as usize..places[3] as usize].to_vec();
+    let good = std::fs::read(world.path(FIRST_SEGMENT)).unwrap()[places[2] as usize..places[3] as usize].to_vec();
     rot(&world, places[2] + 100);
     let running = world.open().await;
     let told = Arc::new(AtomicUsize::new(0));
@@ -82,7 +80,7 @@ async fn a_damaged_record_is_waited_for_and_mended() {
 async fn a_record_that_a_start_could_not_read_gets_its_place_when_it_is_mended() {
     let world = World::new(FlushMode::Async);
     let places = closed(&world).await;
-    let good = std::fs::read(world.path(LOG)).unwrap()[places[2] as usize..places[3] as usize].to_vec();
+    let good = std::fs::read(world.path(FIRST_SEGMENT)).unwrap()[places[2] as usize..places[3] as usize].to_vec();
     rot(&world, places[2] + MAGIC_AT as u64);
     std::fs::remove_dir_all(world.path("consumequeue/T")).unwrap();
     let running = world.open().await;
@@ -95,7 +93,7 @@ async fn a_record_that_a_start_could_not_read_gets_its_place_when_it_is_mended()
 async fn a_queue_begins_with_its_first_record_again_when_that_is_mended() {
     let world = World::new(FlushMode::Async);
     let places = closed(&world).await;
-    let good = std::fs::read(world.path(LOG)).unwrap()[..places[1] as usize].to_vec();
+    let good = std::fs::read(world.path(FIRST_SEGMENT)).unwrap()[..places[1] as usize].to_vec();
     rot(&world, MAGIC_AT as u64);
     std::fs::remove_dir_all(world.path("consumequeue/T")).unwrap();
     let running = world.open().await;
@@ -183,7 +181,6 @@ async fn after_a_failed_sync_even_the_newest_records_are_verified() {
     let dropped = running.send("T", 0, &[2; 100]).await.unwrap().physical.0;
     world.disk.faults.syncs_fail.store(true, std::sync::atomic::Ordering::SeqCst);
     assert!(running.sync().await.is_err());
-    let log = std::fs::File::options().write(true).open(world.path("commitlog/00000000000000000000")).unwrap();
-    std::os::unix::fs::FileExt::write_all_at(&log, &[0], dropped + 120).unwrap();
+    overwrite(&world, FIRST_SEGMENT, dropped + 120, &[0]);
     assert_eq!(running.read("T", 0, 0, &mut Vec::new()).records, 1);
 }

@@ -4,7 +4,7 @@ use metaq::env::Millis;
 use metaq::store::deduplication::Repeated;
 use metaq::store::{deduplication, AppendBatch, Deduplication, FlushMode, Stored, UniqueSend};
 
-use super::support::{message, Running, World, START};
+use super::support::{message, Dice, Running, World, START};
 
 const WINDOW_MS: i64 = 10_000;
 const KEYS_MAX: usize = 6;
@@ -77,38 +77,29 @@ async fn send_half(running: &mut Running, key: &str) -> Stored {
     running.append(&mut batch).await.remove(0).unwrap()
 }
 
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, limit: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % limit
-    }
-}
-
 #[tokio::test]
 async fn sends_get_what_the_model_says() {
     let mut repeated = 0;
     let mut evicted = 0;
     let mut over = 0;
     for seed in 0..40 {
-        let mut random = Random(seed);
+        let mut dice = Dice(seed);
         let world = World::new(FlushMode::Async);
         let mut model = Model::default();
         let mut running = open(&world).await;
         for step in 0..60 {
             let now = Millis(world.clock.0.load(std::sync::atomic::Ordering::SeqCst));
-            match random.below(12) {
+            match dice.roll(12) {
                 0 => {
                     // The process dies: nothing is closed.
                     drop(running);
                     running = open(&world).await;
                 }
-                1 | 2 => drop(world.clock.0.fetch_add(random.below(6_000) as i64, std::sync::atomic::Ordering::SeqCst)),
+                1 | 2 => drop(world.clock.0.fetch_add(dice.roll(6_000) as i64, std::sync::atomic::Ordering::SeqCst)),
                 what => {
-                    let topic = TOPICS[random.below(2) as usize];
-                    let key = random.below(7);
-                    let queue_id = random.below(2) as i32;
+                    let topic = TOPICS[dice.roll(2) as usize];
+                    let key = dice.roll(7);
+                    let queue_id = dice.roll(2) as i32;
                     let count = if what == 3 { 2 } else { 1 };
                     let unit: Vec<_> = (0..count).map(|at| Attempt { topic, key: key + at, queue_id }).collect();
                     let firsts: Vec<_> = unit.iter().filter_map(|one| model.known(one, now)).collect();

@@ -1,15 +1,13 @@
 //! Deleted topics: their records stay in the log for a while, and no start makes queues of them again.
 
-use std::os::unix::fs::FileExt;
 use std::sync::atomic::Ordering;
 
 use metaq::proto::body::ExpiredQueues;
-use metaq::proto::message::DelayLevels;
-use metaq::store::check::{check_store, CheckOptions, Severity};
-use metaq::store::index::IndexGeometry;
+use metaq::store::check::Severity;
 use metaq::store::FlushMode;
 
-use super::support::{Running, World, START};
+use super::check::check;
+use super::support::{overwrite, Running, World, FIRST_SEGMENT, START};
 
 async fn send(running: &mut Running, topic: &str, queue_id: i32, bodies: std::ops::Range<u8>) {
     for n in bodies {
@@ -96,8 +94,7 @@ async fn positions_that_are_given_out_again_are_the_new_topic_s() {
     let lost_from = running.offsets("other", 0)[0].0;
     let end = running.store.end().0;
     drop(running);
-    let log = std::fs::OpenOptions::new().write(true).open(world.path("commitlog").join("0".repeat(20))).unwrap();
-    log.write_all_at(&vec![0; (end - lost_from.0) as usize], lost_from.0).unwrap();
+    overwrite(&world, FIRST_SEGMENT, lost_from.0, &vec![0; (end - lost_from.0) as usize]);
     let mut running = world.open().await;
     assert_eq!(running.store.end(), lost_from);
     send(&mut running, "T", 0, 40..43).await;
@@ -149,11 +146,7 @@ async fn a_topic_that_goes_on_with_its_old_numbers_is_no_damage() {
     running.writer.number_on(&numbers).unwrap();
     send(&mut running, "T", 0, 30..33).await;
     running.close().await;
-    let options = CheckOptions {
-        index_geometry: Some(IndexGeometry::new(world.options.index_slots, world.options.index_entries)),
-        ..CheckOptions::new(DelayLevels::default())
-    };
-    let report = check_store(&metaq::env::real::env().disk, world.directory.path(), &options).unwrap();
+    let report = check(&world);
     assert!(report.is_sound() && report.findings[0].what.starts_with("10 older records"), "{:?}", report.findings);
 }
 
@@ -167,21 +160,15 @@ async fn a_topic_made_again_is_no_damage() {
     send(&mut running, "T", 1, 40..52).await;
     send(&mut running, "T", 0, 60..62).await;
     running.close().await;
-    let options = CheckOptions {
-        index_geometry: Some(IndexGeometry::new(world.options.index_slots, world.options.index_entries)),
-        ..CheckOptions::new(DelayLevels::default())
-    };
-    let check = || check_store(&metaq::env::real::env().disk, world.directory.path(), &options).unwrap();
-    let report = check();
+    let report = check(&world);
     assert!(report.is_sound(), "{:?}", report.findings);
     assert_eq!((report.count(Severity::Repairable), report.count(Severity::Note)), (0, 2), "{:?}", report.findings);
     assert!(report.findings[0].what.starts_with("13 older records"), "{:?}", report.findings);
     assert!(report.findings[1].what.starts_with("5 older records"), "{:?}", report.findings);
 
     // What is missing of the newest life is still seen.
-    let queue = std::fs::OpenOptions::new().write(true).open(world.path("consumequeue/T/1").join(format!("{:020}", 0)));
-    queue.unwrap().write_all_at(&[9], 20 * 3 + 7).unwrap();
-    let report = check();
+    overwrite(&world, "consumequeue/T/1/00000000000000000000", 20 * 3 + 7, &[9]);
+    let report = check(&world);
     assert!(!report.is_sound(), "{:?}", report.findings);
 }
 

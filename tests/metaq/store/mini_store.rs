@@ -10,7 +10,7 @@ use super::support::{copy_tree, Running, World, START};
 const RETRY_GROUP: usize = 121;
 
 /// A world whose store is a copy of the mini store.
-fn mini_store() -> World {
+pub(super) fn mini_store() -> World {
     let world = World::new(FlushMode::Async);
     let vectors = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/vectors/store/mini-store");
     copy_tree(&vectors, world.directory.path());

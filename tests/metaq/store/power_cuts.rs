@@ -6,23 +6,13 @@ use metaq::env::Millis;
 use metaq::proto::PhysicalOffset;
 use metaq::store::{FlushMode, StoreError};
 
-use super::support::{message, Running, World, START};
+use super::support::{message, Dice, Running, World, START};
 use crate::forms::short_or_long;
 use crate::mem_disk::MemDisk;
 
 /// Lives of one store, each ended by a power cut.
 const LIVES: u64 = 4;
 const SEEDS: u64 = 100;
-
-/// Numbers that look random and are the same every time.
-struct Dice(u64);
-
-impl Dice {
-    fn roll(&mut self, sides: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % sides
-    }
-}
 
 /// What was sent to one queue: bodies by offset, with where each record ends, and the least that has to be there.
 #[derive(Default)]

@@ -1,13 +1,12 @@
 //! Consumers that work off a backlog.
 
-use std::os::unix::fs::FileExt;
 use std::sync::atomic::Ordering;
 
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::QueueOffset;
 use metaq::store::{AppendBatch, FlushMode, ReadLimits};
 
-use super::support::{message, World};
+use super::support::{message, overwrite, World, FIRST_SEGMENT};
 
 /// Reads of the file fail here, so whatever is read came through the mapping.
 #[tokio::test]
@@ -20,8 +19,7 @@ async fn old_records_are_loaded_ahead_of_their_reader_and_still_verified() {
     for n in 0..100 {
         places.push(running.send("T", 0, &[n; 100_000]).await.unwrap().physical.0);
     }
-    let log = std::fs::File::options().write(true).open(world.path("commitlog/00000000000000000000")).unwrap();
-    log.write_all_at(&[0], places[61] + 500).unwrap();
+    overwrite(&world, FIRST_SEGMENT, places[61] + 500, &[0]);
     let store = &running.store;
     let queue = running.store.queue("T", 0).unwrap();
     let read = |from: u64| {

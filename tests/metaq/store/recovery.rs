@@ -1,25 +1,24 @@
 //! Recovery: what a crash, a lost file or another broker leaves is put right, and told.
 
-use std::fs::OpenOptions;
-use std::os::unix::fs::FileExt;
 use std::sync::atomic::Ordering;
 
 use metaq::env::Millis;
 use metaq::store::recovery::{Exit, Repair};
 use metaq::store::{FlushMode, OpenError};
 
-use super::support::{logged, message, Running, World, SEGMENT, START};
-
-/// Overwrites bytes of a file.
-fn overwrite(world: &World, relative: &str, at: u64, bytes: &[u8]) {
-    let file = OpenOptions::new().write(true).open(world.path(relative)).unwrap();
-    file.write_all_at(bytes, at).unwrap();
-}
+use super::support::{logged, message, overwrite, Running, World, FIRST_SEGMENT, SEGMENT, START};
 
 async fn send(running: &mut Running, queue_id: i32, bodies: std::ops::Range<u8>) {
     for n in bodies {
         running.send("T", queue_id, &[n; 50]).await.unwrap();
     }
+}
+
+/// Opens the store, and sends to queue 0.
+async fn open_and_send(world: &World, bodies: std::ops::Range<u8>) -> Running {
+    let mut running = world.open().await;
+    send(&mut running, 0, bodies).await;
+    running
 }
 
 /// What [`send`] sent, told by the first byte of each body.
@@ -51,12 +50,11 @@ async fn a_clean_exit_leaves_nothing_to_do() {
 #[tokio::test]
 async fn a_queue_of_which_only_a_later_file_is_left_begins_anew() {
     let world = World::new(FlushMode::Sync);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..9).await;
+    let mut running = open_and_send(&world, 0..9).await;
     running.maintain(START).await;
     kill(running);
     // Nothing was synced, and a power cut takes all but the queue's second file.
-    overwrite(&world, "commitlog/00000000000000000000", 0, &[0; SEGMENT as usize]);
+    overwrite(&world, FIRST_SEGMENT, 0, &[0; SEGMENT as usize]);
     std::fs::remove_file(world.path("consumequeue/T/0/00000000000000000000")).unwrap();
     let mut running = world.open().await;
     assert_eq!(running.range("T", 0), (0, 0));
@@ -71,8 +69,7 @@ async fn a_queue_of_which_only_a_later_file_is_left_begins_anew() {
 async fn sto_2_what_was_not_in_the_queues_is_after_a_kill() {
     for flush in [FlushMode::Async, FlushMode::Sync] {
         let world = World::new(flush);
-        let mut running = world.open().await;
-        send(&mut running, 0, 0..6).await;
+        let mut running = open_and_send(&world, 0..6).await;
         running.sync().await.unwrap();
         running.maintain(START + 20_000).await;
         send(&mut running, 0, 6..10).await;
@@ -110,8 +107,7 @@ async fn sto_3_a_lost_tail_file_is_rebuilt() {
 #[tokio::test]
 async fn a_lost_queue_directory_is_rebuilt_after_a_clean_exit() {
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..30).await;
+    let mut running = open_and_send(&world, 0..30).await;
     send(&mut running, 1, 0..30).await;
     running.close().await;
     let before = world.files("consumequeue");
@@ -131,9 +127,7 @@ async fn a_lost_queue_directory_is_rebuilt_after_a_clean_exit() {
 async fn sto_6_an_unfinished_segment_file_does_not_matter() {
     for len in [0, 100, SEGMENT] {
         let world = World::new(FlushMode::Async);
-        let mut running = world.open().await;
-        send(&mut running, 0, 0..10).await;
-        kill(running);
+        kill(open_and_send(&world, 0..10).await);
         let path = world.path("commitlog").join(format!("{SEGMENT:020}"));
         std::fs::write(&path, vec![0; len as usize]).unwrap();
         let mut running = world.open().await;
@@ -153,7 +147,7 @@ async fn sto_7_a_checksum_of_zero_is_a_checksum() {
     let second = running.send("T", 0, &zero).await.unwrap();
     assert_eq!(first.physical.0, 0);
     kill(running);
-    overwrite(&world, "commitlog/00000000000000000000", second.physical.0 + 88, &[1]);
+    overwrite(&world, FIRST_SEGMENT, second.physical.0 + 88, &[1]);
     let running = world.open().await;
     assert_eq!(running.bodies("T", 0), [zero], "the whole one survives, the changed one does not");
     assert!(matches!(&running.report.repairs[..], [Repair::TailCut { at, .. }, ..] if *at == second.physical));
@@ -163,9 +157,7 @@ async fn sto_7_a_checksum_of_zero_is_a_checksum() {
 #[tokio::test]
 async fn sto_8_closing_writes_all_queues() {
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..100).await;
-    running.close().await;
+    open_and_send(&world, 0..100).await.close().await;
     assert_eq!(world.open().await.firsts("T", 0), bodies(0..100));
 }
 
@@ -173,12 +165,11 @@ async fn sto_8_closing_writes_all_queues() {
 #[tokio::test]
 async fn records_behind_a_torn_one_never_come_back() {
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..3).await;
+    let mut running = open_and_send(&world, 0..3).await;
     let torn = running.send("T", 0, &[3; 50]).await.unwrap();
     send(&mut running, 0, 4..8).await;
     kill(running);
-    overwrite(&world, "commitlog/00000000000000000000", torn.physical.0 + 90, &[9]);
+    overwrite(&world, FIRST_SEGMENT, torn.physical.0 + 90, &[9]);
     let mut running = world.open().await;
     assert_eq!(running.firsts("T", 0), bodies(0..3));
     // As long as the torn one: what follows it on disk begins where this one ends.
@@ -189,40 +180,30 @@ async fn records_behind_a_torn_one_never_come_back() {
     assert_eq!(running.range("T", 0), (0, 4));
 }
 
-/// No checksum covers the properties, and what is missing of them may be less than a sector.
+/// No checksum covers the properties, and what is missing of them may be less than a sector. The broker's own records
+/// have no properties, so their topic comes last.
 #[tokio::test]
 async fn a_record_whose_write_broke_off_in_its_last_bytes_is_torn() {
-    let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..3).await;
-    running.send_with(&message("T", 0, &[3; 50], "KEYS\u{1}order\u{2}")).await.unwrap();
-    let end = running.store.end().0;
-    kill(running);
-    overwrite(&world, "commitlog/00000000000000000000", end - 3, &[0; 3]);
-    assert_eq!(world.open().await.firsts("T", 0), bodies(0..3));
-}
-
-/// The broker's own records have no properties, so their topic comes last.
-#[tokio::test]
-async fn a_record_whose_write_broke_off_in_its_topic_is_torn() {
-    let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..3).await;
-    let whole = running.store.end();
-    running.send_with(&message("journal", 0, &[3; 50], "")).await.unwrap();
-    let end = running.store.end().0;
-    kill(running);
-    overwrite(&world, "commitlog/00000000000000000000", end - 5, &[0; 5]);
-    assert_eq!(world.open().await.store.end(), whole);
+    for (place, topic, properties, missing) in
+        [("properties", "T", "KEYS\u{1}order\u{2}", 3), ("topic", "journal", "", 5)]
+    {
+        let world = World::new(FlushMode::Async);
+        let mut running = open_and_send(&world, 0..3).await;
+        let whole = running.store.end();
+        running.send_with(&message(topic, 0, &[3; 50], properties)).await.unwrap();
+        let end = running.store.end().0;
+        kill(running);
+        overwrite(&world, FIRST_SEGMENT, end - missing, &vec![0; missing as usize]);
+        let running = world.open().await;
+        assert_eq!((running.store.end(), running.firsts("T", 0)), (whole, bodies(0..3)), "torn in its {place}");
+    }
 }
 
 /// A disk that is not mounted, or a slip in `storePathCommitLog`.
 #[tokio::test]
 async fn a_store_does_not_begin_anew_because_its_log_is_elsewhere() {
     let mut world = World::new(FlushMode::Sync);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..9).await;
-    running.close().await;
+    open_and_send(&world, 0..9).await.close().await;
     let right = std::mem::replace(&mut world.options.commit_log_dir, world.directory.path().join("elsewhere"));
     assert!(matches!(world.try_open().await, Err(OpenError::LogMissing { .. })));
     world.options.commit_log_dir = world.path("one,two");
@@ -254,8 +235,7 @@ async fn an_index_that_is_off_does_not_outlive_a_crash() {
 async fn entries_of_lost_records_are_cut() {
     for in_table in [false, true] {
         let world = World::new(FlushMode::Async);
-        let mut running = world.open().await;
-        send(&mut running, 0, 0..20).await;
+        let mut running = open_and_send(&world, 0..20).await;
         let lost = running.send("T", 0, &[20; 50]).await.unwrap();
         running.sync().await.unwrap();
         if in_table {
@@ -265,7 +245,7 @@ async fn entries_of_lost_records_are_cut() {
         running.maintain(START + 20_001).await;
         kill(running);
         let zeros = vec![0; (SEGMENT - lost.physical.0 % SEGMENT) as usize];
-        overwrite(&world, "commitlog/00000000000000000000", lost.physical.0, &zeros);
+        overwrite(&world, FIRST_SEGMENT, lost.physical.0, &zeros);
         let mut running = world.open().await;
         assert_eq!(running.firsts("T", 0), bodies(0..20));
         send(&mut running, 0, 30..32).await;
@@ -278,9 +258,7 @@ async fn entries_of_lost_records_are_cut() {
 #[tokio::test]
 async fn wrong_entries_are_replaced() {
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..20).await;
-    running.close().await;
+    open_and_send(&world, 0..20).await.close().await;
     let before = world.files("consumequeue");
     // An older broker appended an entry one place too early.
     overwrite(&world, "consumequeue/T/0/00000000000000000160", 20, &[0, 0, 0, 0, 0, 0, 0, 7]);
@@ -294,12 +272,11 @@ async fn wrong_entries_are_replaced() {
 #[tokio::test]
 async fn damage_in_the_middle_keeps_what_follows() {
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..10).await;
+    let mut running = open_and_send(&world, 0..10).await;
     let damaged = running.send("T", 0, &[10; 50]).await.unwrap();
     send(&mut running, 0, 11..90).await;
     running.close().await;
-    overwrite(&world, "commitlog/00000000000000000000", damaged.physical.0 + 4, &[0; 4]);
+    overwrite(&world, FIRST_SEGMENT, damaged.physical.0 + 4, &[0; 4]);
     std::fs::remove_file(world.path("queueTable")).unwrap();
     let running = world.open().await;
     assert!(matches!(&running.report.repairs[0], Repair::Damage { at, .. } if *at == damaged.physical));
@@ -312,11 +289,10 @@ async fn damage_in_the_middle_keeps_what_follows() {
 #[tokio::test]
 async fn a_damaged_message_that_is_left_out_is_told() {
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..5).await;
+    let mut running = open_and_send(&world, 0..5).await;
     let damaged = running.send("T", 0, &[5; 50]).await.unwrap();
     send(&mut running, 0, 6..10).await;
-    overwrite(&world, "commitlog/00000000000000000000", damaged.physical.0 + 4, &[0; 4]);
+    overwrite(&world, FIRST_SEGMENT, damaged.physical.0 + 4, &[0; 4]);
     let lines = logged(|| {
         for _ in 0..3 {
             assert_eq!(running.firsts("T", 0).len(), 9);
@@ -332,9 +308,7 @@ async fn a_damaged_message_that_is_left_out_is_told() {
 #[tokio::test]
 async fn a_queue_of_only_fillers_is_filled() {
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..5).await;
-    running.close().await;
+    open_and_send(&world, 0..5).await.close().await;
     let filler = metaq::store::QueueEntry::FILLER.encode().repeat(8);
     overwrite(&world, "consumequeue/T/0/00000000000000000000", 0, &filler);
     for table in [true, false] {
@@ -350,9 +324,7 @@ async fn a_queue_of_only_fillers_is_filled() {
 #[tokio::test]
 async fn recovery_is_idempotent() {
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..70).await;
-    kill(running);
+    kill(open_and_send(&world, 0..70).await);
     let first = world.open().await;
     let end = first.report.log_end;
     let queues = world.files("consumequeue");
@@ -365,9 +337,7 @@ async fn recovery_is_idempotent() {
 #[tokio::test]
 async fn what_does_not_belong_is_refused_with_its_name() {
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..120).await;
-    running.close().await;
+    open_and_send(&world, 0..120).await.close().await;
     std::fs::write(world.path("commitlog/notes.txt"), b"x").unwrap();
     assert!(matches!(world.try_open().await, Err(OpenError::Foreign { path, .. }) if path.ends_with("notes.txt")));
     std::fs::remove_file(world.path("commitlog/notes.txt")).unwrap();
@@ -379,8 +349,7 @@ async fn what_does_not_belong_is_refused_with_its_name() {
 #[tokio::test]
 async fn a_deleted_topic_does_not_come_back() {
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..20).await;
+    let mut running = open_and_send(&world, 0..20).await;
     running.sync().await.unwrap();
     running.maintain(START + 20_000).await;
     let directory = world.path("consumequeue/T");
@@ -405,9 +374,7 @@ async fn a_deleted_topic_does_not_come_back() {
 #[tokio::test]
 async fn another_queue_file_size_is_refused() {
     let mut world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..30).await;
-    running.close().await;
+    open_and_send(&world, 0..30).await.close().await;
     for size in [80, 320] {
         world.options.queue_file_size = size;
         let refused = world.try_open().await.err().expect("it is not opened").to_string();
@@ -422,13 +389,12 @@ async fn another_queue_file_size_is_refused() {
 async fn a_damaged_queue_offset_costs_one_message() {
     for number in [1 << 48, 2, 0] {
         let world = World::new(FlushMode::Async);
-        let mut running = world.open().await;
-        send(&mut running, 0, 0..10).await;
+        let mut running = open_and_send(&world, 0..10).await;
         let damaged = running.send("T", 0, &[10; 50]).await.unwrap();
         send(&mut running, 0, 11..20).await;
         kill(running);
         let at = damaged.physical.0 + 20;
-        overwrite(&world, "commitlog/00000000000000000000", at, &u64::to_be_bytes(number));
+        overwrite(&world, FIRST_SEGMENT, at, &u64::to_be_bytes(number));
         let running = world.open().await;
         assert!(running.report.repairs.iter().any(|repair| matches!(repair, Repair::ImpossibleOffset { .. })));
         assert_eq!(running.firsts("T", 0), [bodies(0..10), bodies(11..20)].concat());
@@ -439,10 +405,8 @@ async fn a_damaged_queue_offset_costs_one_message() {
 /// Retention can only make room in a store that opens.
 #[tokio::test]
 async fn a_full_disk_does_not_keep_the_store_from_opening() {
-    use std::sync::atomic::Ordering;
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..20).await;
+    let mut running = open_and_send(&world, 0..20).await;
     running.sync().await.unwrap();
     running.maintain(START + 20_000).await;
     send(&mut running, 0, 20..30).await;
@@ -485,10 +449,8 @@ async fn lost_files_of_an_expired_queue_do_not_reset_its_offsets() {
 /// After a failed sync the kernel takes pages for clean that the device does not have; a later sync proves nothing.
 #[tokio::test]
 async fn queues_whose_sync_failed_once_are_never_called_synced() {
-    use std::sync::atomic::Ordering;
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..10).await;
+    let mut running = open_and_send(&world, 0..10).await;
     running.sync().await.unwrap();
     world.disk.faults.syncs_fail.store(true, Ordering::Relaxed);
     running.maintain(START + 20_000).await;
@@ -507,9 +469,7 @@ async fn queues_whose_sync_failed_once_are_never_called_synced() {
 #[tokio::test]
 async fn a_place_that_cannot_be_read_is_named() {
     let world = World::new(FlushMode::Async);
-    let mut running = world.open().await;
-    send(&mut running, 0, 0..10).await;
-    kill(running);
+    kill(open_and_send(&world, 0..10).await);
     world.disk.faults.log_reads_fail.store(true, Ordering::Relaxed);
     let refused = world.try_open().await.err().expect("it is not opened");
     let text = refused.to_string();

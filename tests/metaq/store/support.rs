@@ -1,6 +1,7 @@
 //! A store in a temporary directory, with a clock the test moves and a disk that fails on request.
 
 use std::io;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -19,6 +20,7 @@ use metaq::store::{
 pub const START: i64 = 1_700_000_000_000;
 pub const SEGMENT: u64 = 4096;
 pub const QUEUE_FILE: u64 = 160;
+pub const FIRST_SEGMENT: &str = "commitlog/00000000000000000000";
 
 /// What a test needs around a store; the directory goes with it.
 pub struct World {
@@ -95,6 +97,12 @@ fn collect(path: &Path, found: &mut Vec<(PathBuf, Vec<u8>)>) {
             found.push((path.clone(), std::fs::read(path).unwrap()));
         }
     }
+}
+
+/// Overwrites bytes of a file of the store.
+pub fn overwrite(world: &World, relative: &str, at: u64, bytes: &[u8]) {
+    let file = std::fs::File::options().write(true).open(world.path(relative)).unwrap();
+    file.write_all_at(bytes, at).unwrap();
 }
 
 pub fn copy_tree(from: &Path, to: &Path) {
@@ -247,6 +255,16 @@ impl Running {
     }
 }
 
+/// Numbers that look random and are the same every time.
+pub struct Dice(pub u64);
+
+impl Dice {
+    pub fn roll(&mut self, sides: u64) -> u64 {
+        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        (self.0 >> 33) % sides
+    }
+}
+
 /// Time as the test sets it.
 pub struct TestClock(pub AtomicI64);
 
@@ -276,6 +294,12 @@ pub struct Faults {
     pub writes_fail: AtomicBool,
     pub allocations_fail: AtomicBool,
     pub queues_full: AtomicBool,
+    /// Every write fails, also into space that was allocated.
+    pub no_free_blocks: AtomicBool,
+    /// A write may need a new block, as on btrfs below an overlay, or on XFS with shared blocks.
+    pub copies_blocks: AtomicBool,
+    /// The file system says that it is a copy-on-write one.
+    pub shows_copy_on_write: AtomicBool,
     /// No file can be put in another's place, by EDQUOT.
     pub quota_used_up: AtomicBool,
     /// The log's disk holds so many segments, if this is not 0.
@@ -414,6 +438,7 @@ impl File for TestFile {
 
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
         failing(&self.faults.writes_fail, io::ErrorKind::ReadOnlyFilesystem)?;
+        failing(&self.faults.no_free_blocks, io::ErrorKind::StorageFull)?;
         if self.is_queue {
             failing(&self.faults.queues_full, io::ErrorKind::StorageFull)?;
         }
@@ -422,6 +447,14 @@ impl File for TestFile {
 
     fn make_pages(&self, at: u64, len: u64) -> io::Result<()> {
         self.inner.make_pages(at, len)
+    }
+
+    fn is_copy_on_write(&self) -> bool {
+        self.faults.shows_copy_on_write.load(Ordering::Relaxed)
+    }
+
+    fn writes_in_place(&self) -> bool {
+        !self.faults.copies_blocks.load(Ordering::Relaxed)
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {

@@ -1,114 +1,34 @@
 //! File systems and kernels other than this machine's.
 
 use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
-use metaq::env::{BoxFuture, DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
 use metaq::proto::remoting::response;
 
 use super::*;
+use crate::store::support::failing_world;
 use crate::support::{bodies, send_command};
-
-/// The real disk as a copy-on-write file system: once it is full every write fails, also into space that was taken.
-struct CopyOnWrite<T: ?Sized> {
-    /// It does not show as one, like btrfs below an overlay, or XFS with shared blocks.
-    is_hidden: bool,
-    is_full: Arc<AtomicBool>,
-    inner: Arc<T>,
-}
-
-impl Disk for CopyOnWrite<dyn Disk> {
-    fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
-        Ok(Arc::new(CopyOnWrite {
-            is_hidden: self.is_hidden,
-            is_full: Arc::clone(&self.is_full),
-            inner: self.inner.open(path, mode)?,
-        }))
-    }
-    fn create_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.inner.create_dir_all(path)
-    }
-    fn read_dir(&self, path: &Path) -> io::Result<Vec<DirEntry>> {
-        self.inner.read_dir(path)
-    }
-    fn metadata(&self, path: &Path) -> io::Result<Metadata> {
-        self.inner.metadata(path)
-    }
-    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        self.inner.rename(from, to)
-    }
-    fn remove_file(&self, path: &Path) -> io::Result<()> {
-        self.inner.remove_file(path)
-    }
-    fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.inner.remove_dir_all(path)
-    }
-    fn sync_dir(&self, path: &Path) -> BoxFuture<'static, io::Result<()>> {
-        self.inner.sync_dir(path)
-    }
-    /// As retention last saw it.
-    fn space(&self, _: &Path) -> io::Result<Space> {
-        Ok(Space { total: 1 << 30, available: 1 << 29 })
-    }
-    fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {
-        self.inner.lock(path)
-    }
-}
-
-impl File for CopyOnWrite<dyn File> {
-    fn is_copy_on_write(&self) -> bool {
-        !self.is_hidden
-    }
-    fn writes_in_place(&self) -> bool {
-        false
-    }
-    fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
-        match self.is_full.load(Ordering::Relaxed) {
-            true => Err(io::ErrorKind::StorageFull.into()),
-            false => self.inner.write_at(at, bytes),
-        }
-    }
-    fn len(&self) -> io::Result<u64> {
-        self.inner.len()
-    }
-    fn read_at(&self, at: u64, into: &mut [u8]) -> io::Result<usize> {
-        self.inner.read_at(at, into)
-    }
-    fn set_len(&self, len: u64) -> io::Result<()> {
-        self.inner.set_len(len)
-    }
-    fn allocate(&self, len: u64) -> BoxFuture<'static, io::Result<()>> {
-        self.inner.allocate(len)
-    }
-    fn sync(&self) -> BoxFuture<'static, io::Result<()>> {
-        self.inner.sync()
-    }
-    fn map(&self, len: u64) -> io::Result<Arc<dyn Mapping>> {
-        self.inner.map(len)
-    }
-}
 
 #[tokio::test]
 async fn mm_7_a_full_copy_on_write_disk_refuses_sends() {
-    a_full_disk_refuses_sends(false).await;
+    a_full_disk_refuses_sends(true).await;
 }
 
 #[tokio::test]
 async fn st_2_a_full_disk_that_may_copy_blocks_refuses_sends() {
-    a_full_disk_refuses_sends(true).await;
+    a_full_disk_refuses_sends(false).await;
 }
 
 /// A write through the mapping would succeed here, and be a SIGBUS on the real file system.
-async fn a_full_disk_refuses_sends(is_hidden: bool) {
-    let mut env = real::env();
+async fn a_full_disk_refuses_sends(shows_copy_on_write: bool) {
+    let (env, faults) = failing_world();
+    faults.copies_blocks.store(true, Ordering::Relaxed);
+    faults.shows_copy_on_write.store(shows_copy_on_write, Ordering::Relaxed);
     let root = TempDir::new().unwrap();
-    let is_full = Arc::new(AtomicBool::new(false));
-    env.disk = Arc::new(CopyOnWrite { is_hidden, is_full: Arc::clone(&is_full), inner: env.disk });
     let broker = BrokerHandle::start_with(&env, config(root.path(), ""), any_port()).await.unwrap();
     let client = Client::connect(broker.address()).await;
     client.send("Orders", "kept", &[]).await;
-    is_full.store(true, Ordering::Relaxed);
+    faults.no_free_blocks.store(true, Ordering::Relaxed);
     assert_eq!(client.ask(send_command("Orders", "refused", &[])).await.code, response::SERVICE_NOT_AVAILABLE);
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["kept"]);
     let _ = broker.stop(LIMIT).await;
