@@ -19,4 +19,5 @@ mod scripted;
 mod seeking;
 mod spans;
 mod stale_routes;
+mod support;
 mod transacting;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use metaq::client::{Client, ConsumeFrom, Error, Message, MessageQueue, ResetTo};
+use metaq::client::{Client, Error, Message, MessageQueue, ResetTo};
 use metaq::env::{real, Millis};
 use metaq::proto::body::{to_vec, SubscriptionGroupConfig, TopicConfig};
 use metaq::proto::remoting::Response;
 
-use super::consuming::{send, Seen};
+use super::support::{push, send, Seen};
 use crate::support::{eventually, route, Cluster, ScriptedServer, LIMIT};
 
 #[tokio::test]
@@ -51,8 +51,7 @@ async fn groups_offsets_and_messages_are_shown_and_changed() {
     assert_eq!(admin.groups().await.unwrap()["cg"].retry_max_times, 3);
 
     let seen = Seen::default();
-    let consumer = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
-    let consumer = consumer.concurrently(seen.listener()).await.unwrap();
+    let consumer = push(&client).concurrently(seen.listener()).await.unwrap();
     seen.wait(5).await;
     let members = admin.consumers("cg").await.unwrap().unwrap();
     assert_eq!(members.connection_set[0].client_id, client.id());

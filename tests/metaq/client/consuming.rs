@@ -2,57 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
-use metaq::client::{Action, Client, ConsumeFrom, Message, Producer, PushConsumerBuilder, Received};
+use metaq::client::{Action, ConsumeFrom, Message};
 use tempfile::TempDir;
+use tokio::sync::Semaphore;
 
+use super::support::{dead_letters, lag, push, send, with_messages, Seen};
 use crate::support::{eventually, Cluster, LIMIT};
 
 /// Levels of one second each.
 const QUICK: &str = "messageDelayLevel=1s 1s 1s 1s 1s 1s\n";
-
-/// What listeners got.
-#[derive(Clone, Default)]
-pub struct Seen(Arc<Mutex<Vec<Arc<Received>>>>);
-
-impl Seen {
-    pub fn add(&self, message: &Arc<Received>) {
-        self.0.lock().unwrap().push(Arc::clone(message));
-    }
-
-    pub fn all(&self) -> Vec<Arc<Received>> {
-        self.0.lock().unwrap().clone()
-    }
-
-    pub fn bodies(&self) -> Vec<String> {
-        self.all().iter().map(|message| String::from_utf8_lossy(&message.body).into_owned()).collect()
-    }
-
-    /// A listener that adds each message and is done with it.
-    pub fn listener(&self) -> impl Fn(Arc<Received>) -> std::future::Ready<Action> + Clone {
-        let seen = self.clone();
-        move |message| {
-            seen.add(&message);
-            std::future::ready(Action::Done)
-        }
-    }
-
-    pub async fn wait(&self, count: usize) -> Vec<Arc<Received>> {
-        eventually(async || (self.all().len() >= count).then(|| self.all())).await
-    }
-}
-
-pub async fn send(producer: &Producer, topic: &str, bodies: std::ops::Range<usize>) {
-    for number in bodies {
-        producer.send(Message::new(topic, format!("m{number}"))).await.unwrap();
-    }
-}
-
-fn first(client: &Client, group: &str, topic: &str) -> PushConsumerBuilder {
-    client.push_consumer(group).subscribe(topic, "*").consume_from(ConsumeFrom::First)
-}
 
 #[tokio::test]
 async fn a_listener_gets_what_its_group_wants() {
@@ -75,20 +36,17 @@ async fn a_listener_gets_what_its_group_wants() {
     assert_eq!(own.count(), 4, "and those of the retry topic, which brokers make one after the other");
     consumer.stop(LIMIT).await;
     // OFF-10: what is finished before the end is not delivered again. The open ones count as consumed too (SUB-2).
-    assert_eq!(client.admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
+    assert_eq!(lag(&client).await, 0);
     let members = client.admin().consumers("cg").await.unwrap();
     assert!(members.is_none(), "the group was left: {members:?}");
 }
 
 #[tokio::test]
 async fn rty_7_what_fails_comes_again_after_the_delay_that_was_chosen() {
-    let cluster = Cluster::start(1, QUICK).await;
-    cluster.make_topic("Orders", 1).await;
-    let client = cluster.client();
-    send(&client.producer("pg").start().unwrap(), "Orders", 0..3).await;
+    let (_cluster, client) = with_messages(QUICK, 1, 3).await;
     let seen = Seen::default();
     let heard = seen.clone();
-    let consumer = first(&client, "cg", "Orders")
+    let consumer = push(&client)
         .concurrently(move |message| {
             heard.add(&message);
             async move {
@@ -117,33 +75,15 @@ async fn rty_7_what_fails_comes_again_after_the_delay_that_was_chosen() {
 /// RTY-6: what fails too often, or is hopeless, ends in the dead letters, and nowhere else.
 #[tokio::test]
 async fn rty_6_hopeless_messages_end_in_the_dead_letters() {
-    let cluster = Cluster::start(1, QUICK).await;
-    cluster.make_topic("Orders", 1).await;
-    let client = cluster.client();
-    send(&client.producer("pg").start().unwrap(), "Orders", 0..3).await;
+    let (_cluster, client) = with_messages(QUICK, 1, 3).await;
     let seen = Seen::default();
-    let heard = seen.clone();
-    let consumer = first(&client, "cg", "Orders")
-        .max_reconsume_times(1)
-        .concurrently(move |message| {
-            heard.add(&message);
-            async move {
-                match &message.body[..] {
-                    b"m0" => Action::RetryAtLevel(1),
-                    b"m1" => Action::DeadLetter,
-                    _ => Action::Done,
-                }
-            }
-        })
-        .await
-        .unwrap();
-    let dead = eventually(async || {
-        let queues = client.admin().queues("%DLQ%cg").await.ok()?;
-        let mut reader = client.reader().assign(queues).consume_from(ConsumeFrom::First).start().await.unwrap();
-        let dead = reader.poll(Duration::from_millis(500)).await.unwrap();
-        (dead.len() == 2).then_some(dead)
-    })
-    .await;
+    let listener = seen.deciding(|message| match &message.body[..] {
+        b"m0" => Action::RetryAtLevel(1),
+        b"m1" => Action::DeadLetter,
+        _ => Action::Done,
+    });
+    let consumer = push(&client).max_reconsume_times(1).concurrently(listener).await.unwrap();
+    let dead = dead_letters(&client, 2).await;
     let bodies: BTreeSet<&[u8]> = dead.iter().map(|message| &message.body[..]).collect();
     assert_eq!(bodies, BTreeSet::from([&b"m0"[..], b"m1"]));
     assert!(dead.iter().all(|message| &*message.topic == "Orders"));
@@ -154,10 +94,7 @@ async fn rty_6_hopeless_messages_end_in_the_dead_letters() {
 /// RTY-4: a listener that takes too long is dropped before its message comes again.
 #[tokio::test]
 async fn rty_4_a_listener_that_takes_too_long_loses_its_message() {
-    let cluster = Cluster::start(1, QUICK).await;
-    cluster.make_topic("Orders", 1).await;
-    let client = cluster.client();
-    send(&client.producer("pg").start().unwrap(), "Orders", 0..1).await;
+    let (_cluster, client) = with_messages(QUICK, 1, 1).await;
     let seen = Seen::default();
     let in_hand = Arc::new(AtomicUsize::new(0));
     let most = Arc::new(AtomicUsize::new(0));
@@ -169,7 +106,7 @@ async fn rty_4_a_listener_that_takes_too_long_loses_its_message() {
             self.0.fetch_sub(1, Ordering::SeqCst);
         }
     }
-    let consumer = first(&client, "cg", "Orders")
+    let consumer = push(&client)
         .consume_timeout(Duration::from_millis(300))
         .concurrently(move |message| {
             let now = in_hand.fetch_add(1, Ordering::SeqCst) + 1;
@@ -199,26 +136,9 @@ async fn members_share_queues_and_take_over() {
     let producer = one.producer("pg").start().unwrap();
     let seen = Seen::default();
     let heard = Seen::default();
-    let a = seen.clone();
-    let b = heard.clone();
-    let first_member = first(&one, "cg", "Orders")
-        .concurrently(move |message| {
-            a.add(&message);
-            async { Action::Done }
-        })
-        .await
-        .unwrap();
-    assert!(
-        first(&one, "cg", "Orders").concurrently(|_| async { Action::Done }).await.is_err(),
-        "REB-1: one each client"
-    );
-    let second_member = first(&two, "cg", "Orders")
-        .concurrently(move |message| {
-            b.add(&message);
-            async { Action::Done }
-        })
-        .await
-        .unwrap();
+    let first_member = push(&one).concurrently(seen.listener()).await.unwrap();
+    assert!(push(&one).concurrently(|_| async { Action::Done }).await.is_err(), "REB-1: one each client");
+    let second_member = push(&two).concurrently(heard.listener()).await.unwrap();
     let of_topic =
         |queues: Vec<metaq::client::MessageQueue>| queues.iter().filter(|queue| queue.topic == "Orders").count();
     eventually(async || of_topic(first_member.queues()) == 4 && of_topic(second_member.queues()) == 4).await;
@@ -244,16 +164,8 @@ async fn each_member_of_a_broadcasting_group_gets_all_and_keeps_its_place() {
         for directory in &directories {
             let client = cluster.client();
             let seen = Seen::default();
-            let heard = seen.clone();
-            let consumer = first(&client, "cg", "Orders")
-                .broadcasting()
-                .local_offsets(directory.path())
-                .concurrently(move |message| {
-                    heard.add(&message);
-                    async { Action::Retry }
-                })
-                .await
-                .unwrap();
+            let builder = push(&client).broadcasting().local_offsets(directory.path());
+            let consumer = builder.concurrently(seen.deciding(|_| Action::Retry)).await.unwrap();
             seen.wait(expected).await;
             consumer.stop(LIMIT).await;
             assert_eq!(seen.all().len(), expected, "no repetitions, and nobody retries: {:?}", seen.bodies());
@@ -300,22 +212,13 @@ async fn no_more_is_held_than_flow_control_allows() {
     let producer = client.producer("pg").start().unwrap();
     let batch = (0..100).map(|number| Message::new("Orders", format!("m{number}")));
     producer.send_batch(batch.collect()).await.unwrap();
-    let gate = Arc::new(tokio::sync::Semaphore::new(0));
+    let gate = Arc::new(Semaphore::new(0));
     let seen = Seen::default();
-    let opened = Arc::clone(&gate);
-    let heard = seen.clone();
-    let consumer = first(&client, "cg", "Orders")
+    let consumer = push(&client)
         .flow_control(10, 1 << 20, 2000)
         .pull_batch(4)
         .concurrency(1)
-        .concurrently(move |message| {
-            let gate = Arc::clone(&opened);
-            heard.add(&message);
-            async move {
-                gate.acquire().await.unwrap().forget();
-                Action::Done
-            }
-        })
+        .concurrently(seen.behind(&gate))
         .await
         .unwrap();
     seen.wait(1).await;
@@ -330,7 +233,7 @@ async fn no_more_is_held_than_flow_control_allows() {
     gate.add_permits(1000);
     seen.wait(100).await;
     consumer.stop(LIMIT).await;
-    assert_eq!(client.admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
+    assert_eq!(lag(&client).await, 0);
 }
 
 /// SUB-2: what only looks like a wanted tag, by its hash, held the group up.
@@ -349,7 +252,7 @@ async fn sub_2_a_tag_of_the_same_hash_is_passed_over() {
     seen.wait(1).await;
     consumer.stop(LIMIT).await;
     assert_eq!(seen.bodies(), ["right"]);
-    assert_eq!(client.admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
+    assert_eq!(lag(&client).await, 0);
 }
 
 /// SUB-4: members changed their subscriptions at once, and the broker answered none of them.
@@ -359,7 +262,7 @@ async fn sub_4_subscriptions_that_change_at_once_are_all_answered() {
     let mut members = Vec::new();
     for _ in 0..4 {
         let client = cluster.client();
-        let consumer = first(&client, "cg", "Orders").concurrently(|_| async { Action::Done }).await.unwrap();
+        let consumer = push(&client).concurrently(|_| async { Action::Done }).await.unwrap();
         members.push((client, consumer));
     }
     let changes = members.iter().enumerate().map(|(member, (_, consumer))| async move {
@@ -375,14 +278,11 @@ async fn sub_4_subscriptions_that_change_at_once_are_all_answered() {
 /// RTY-5: messages whose turn had not come were taken for too slow.
 #[tokio::test]
 async fn rty_5_a_message_that_waits_for_its_turn_is_not_too_slow() {
-    let cluster = Cluster::start(1, QUICK).await;
-    cluster.make_topic("Orders", 1).await;
-    let client = cluster.client();
-    send(&client.producer("pg").start().unwrap(), "Orders", 0..6).await;
+    let (cluster, client) = with_messages(QUICK, 1, 6).await;
     let seen = Seen::default();
     let clock = Arc::clone(&cluster.env.clock);
     let heard = seen.clone();
-    let consumer = first(&client, "cg", "Orders")
+    let consumer = push(&client)
         .consume_timeout(Duration::from_millis(300))
         .concurrency(1)
         .concurrently(move |message| {
@@ -399,7 +299,7 @@ async fn rty_5_a_message_that_waits_for_its_turn_is_not_too_slow() {
     consumer.stop(LIMIT).await;
     let retry = client.admin().queues("%RETRY%cg").await.unwrap().remove(0);
     assert_eq!(client.admin().max_offset(&retry).await.unwrap(), 0, "none was handed back");
-    assert_eq!(client.admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
+    assert_eq!(lag(&client).await, 0);
 }
 
 /// OFF-9: a broadcasting member forgot its place in the queues of a broker that was away.
@@ -413,13 +313,8 @@ async fn off_9_a_broker_that_is_away_does_not_lose_a_member_its_place() {
         send(&producer, "Orders", 0..6).await;
         let client = cluster.client();
         let seen = Seen::default();
-        let heard = seen.clone();
-        let builder = first(&client, "cg", "Orders").broadcasting().local_offsets(directory.path());
-        let listen = move |message| {
-            heard.add(&message);
-            async { Action::Done }
-        };
-        let consumer = builder.concurrently(listen).await.unwrap();
+        let builder = push(&client).broadcasting().local_offsets(directory.path());
+        let consumer = builder.concurrently(seen.listener()).await.unwrap();
         seen.wait(6).await;
         consumer.stop(LIMIT).await;
         if round == 0 {
@@ -433,30 +328,16 @@ async fn off_9_a_broker_that_is_away_does_not_lose_a_member_its_place() {
 /// OFF-10: what ended while the consumer stopped came again.
 #[tokio::test]
 async fn off_10_calls_that_end_within_the_grace_count() {
-    let cluster = Cluster::with_orders(1, 1).await;
-    let client = cluster.client();
-    send(&client.producer("pg").start().unwrap(), "Orders", 0..10).await;
-    let gate = Arc::new(tokio::sync::Semaphore::new(0));
+    let (_cluster, client) = with_messages("", 1, 10).await;
+    let gate = Arc::new(Semaphore::new(0));
     let seen = Seen::default();
-    let opened = Arc::clone(&gate);
-    let heard = seen.clone();
-    let consumer = first(&client, "cg", "Orders")
-        .concurrently(move |message| {
-            heard.add(&message);
-            let gate = Arc::clone(&opened);
-            async move {
-                gate.acquire().await.unwrap().forget();
-                Action::Done
-            }
-        })
-        .await
-        .unwrap();
+    let consumer = push(&client).concurrently(seen.behind(&gate)).await.unwrap();
     seen.wait(10).await;
     let stopping = tokio::spawn(consumer.stop(LIMIT));
     tokio::task::yield_now().await;
     gate.add_permits(10);
     stopping.await.unwrap();
-    assert_eq!(client.admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
+    assert_eq!(lag(&client).await, 0);
 }
 
 /// SUB-3: a tag was added, and for a while its messages were passed over.
@@ -487,12 +368,10 @@ async fn sub_3_messages_of_a_new_tag_come_at_once() {
 
 #[tokio::test]
 async fn off_7_a_running_group_can_be_reset() {
-    let cluster = Cluster::with_orders(1, 2).await;
-    let client = cluster.client();
-    send(&client.producer("pg").start().unwrap(), "Orders", 0..10).await;
+    let (_cluster, client) = with_messages("", 2, 10).await;
     let seen = Seen::default();
     let heard = seen.clone();
-    let consumer = first(&client, "cg", "Orders")
+    let consumer = push(&client)
         .long_poll(Duration::from_millis(500))
         .concurrently_in_batches(4, move |batch| {
             batch.iter().for_each(|message| heard.add(message));
@@ -508,5 +387,5 @@ async fn off_7_a_running_group_can_be_reset() {
     let mut counts = BTreeMap::new();
     seen.bodies().into_iter().for_each(|body| *counts.entry(body).or_insert(0) += 1);
     assert!(counts.values().all(|count| *count == 2), "{counts:?}");
-    assert_eq!(client.admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
+    assert_eq!(lag(&client).await, 0);
 }

@@ -8,7 +8,7 @@ use metaq::env::real;
 use metaq::Embedded;
 use tempfile::TempDir;
 
-use super::consuming::send;
+use super::support::{push, send};
 use crate::support::{Cluster, ANY_DISK_SPACE, LIMIT};
 
 #[tokio::test]
@@ -76,7 +76,7 @@ async fn a_consumer_whose_start_is_given_up_is_gone() {
     let (heard, mut hears) = tokio::sync::mpsc::unbounded_channel();
     let start = |who: usize| {
         let heard = heard.clone();
-        let group = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
+        let group = push(&client);
         group.concurrently(move |_| {
             let heard = heard.clone();
             async move {

@@ -16,22 +16,14 @@ use metaq::proto::message::sys_flag;
 use metaq::proto::remoting::{request, response, Command, Response};
 use tokio::sync::Semaphore;
 
-use super::consuming::send;
 use super::scripted::broker;
+use super::support::{pull, push, send};
 use crate::support::{eventually, sent_response, Cluster, ScriptedServer, LIMIT};
 
 const MS: Duration = Duration::from_millis(1);
 
 fn producer(client: &Client) -> ProducerBuilder {
     client.producer("pg")
-}
-
-fn push(client: &Client) -> PushConsumerBuilder {
-    client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First)
-}
-
-fn pull(client: &Client) -> PullConsumerBuilder {
-    client.pull_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First)
 }
 
 fn assert_names(option: &str, error: Option<Error>) {

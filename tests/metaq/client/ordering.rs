@@ -4,14 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use metaq::client::{Client, ConsumeFrom, Message, OrderlyAction, PushConsumerBuilder, Received};
+use metaq::client::{Client, Message, OrderlyAction, Received};
 
-use super::consuming::{send, Seen};
+use super::support::{dead_letters, lag, push, send, with_messages, Seen};
 use crate::support::{eventually, Cluster, LIMIT};
-
-fn first(client: &Client) -> PushConsumerBuilder {
-    client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First)
-}
 
 /// REB-9: out of order right after the start.
 #[tokio::test]
@@ -25,7 +21,7 @@ async fn reb_9_keys_are_consumed_in_order_though_some_fail() {
     }
     let seen = Seen::default();
     let heard = seen.clone();
-    let consumer = first(&client)
+    let consumer = push(&client)
         .orderly(move |message| {
             let fails = message.body.ends_with(b"7") && message.reconsume_times < 2;
             if !fails {
@@ -51,41 +47,24 @@ async fn reb_9_keys_are_consumed_in_order_though_some_fail() {
         assert!(numbers.is_sorted() && numbers.len() == 10, "{key}: {numbers:?}");
     }
     consumer.stop(LIMIT).await;
-    assert_eq!(client.admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
+    assert_eq!(lag(&client).await, 0);
 }
 
 /// RTY-2: a message over its limit came back for ever.
 #[tokio::test]
 async fn rty_2_a_message_over_its_limit_makes_room() {
-    let cluster = Cluster::with_orders(1, 1).await;
-    let client = cluster.client();
-    send(&client.producer("pg").start().unwrap(), "Orders", 0..4).await;
+    let (_cluster, client) = with_messages("", 1, 4).await;
     let seen = Seen::default();
-    let heard = seen.clone();
-    let consumer = first(&client)
-        .max_reconsume_times(1)
-        .suspend(Duration::from_millis(20))
-        .orderly(move |message| {
-            heard.add(&message);
-            async move {
-                match &message.body[..] {
-                    b"m1" => OrderlyAction::Suspend,
-                    b"m2" => OrderlyAction::DeadLetter,
-                    _ => OrderlyAction::Done,
-                }
-            }
-        })
-        .await
-        .unwrap();
+    let listener = seen.deciding(|message| match &message.body[..] {
+        b"m1" => OrderlyAction::Suspend,
+        b"m2" => OrderlyAction::DeadLetter,
+        _ => OrderlyAction::Done,
+    });
+    let builder = push(&client).max_reconsume_times(1).suspend(Duration::from_millis(20));
+    let consumer = builder.orderly(listener).await.unwrap();
     seen.wait(5).await;
     assert_eq!(seen.bodies(), ["m0", "m1", "m1", "m2", "m3"]);
-    let dead = eventually(async || {
-        let queues = client.admin().queues("%DLQ%cg").await.ok()?;
-        let mut reader = client.reader().assign(queues).consume_from(ConsumeFrom::First).start().await.unwrap();
-        let dead = reader.poll(Duration::from_millis(500)).await.unwrap();
-        (dead.len() == 2).then_some(dead)
-    })
-    .await;
+    let dead = dead_letters(&client, 2).await;
     assert_eq!((&dead[0].body[..], &dead[1].body[..]), (&b"m1"[..], &b"m2"[..]));
     consumer.stop(LIMIT).await;
 }
@@ -114,7 +93,7 @@ async fn reb_4_a_stopped_member_leaves_no_locks() {
                 OrderlyAction::Done
             }
         };
-        first(client).orderly(listener).await.unwrap()
+        push(client).orderly(listener).await.unwrap()
     };
     let one = start(&clients[0], 1).await;
     let two = start(&clients[1], 2).await;

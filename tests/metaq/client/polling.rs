@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::{pin_mut, StreamExt};
 use metaq::client::{ConsumeFrom, Error, Position, PullConsumer};
 
-use super::consuming::send;
+use super::support::{lag, pull, send, with_messages};
 use crate::support::{eventually, Cluster, LIMIT};
 
 pub async fn poll(consumer: &mut PullConsumer, count: usize) -> Vec<String> {
@@ -21,13 +21,8 @@ pub async fn poll(consumer: &mut PullConsumer, count: usize) -> Vec<String> {
 
 #[tokio::test]
 async fn what_was_polled_before_is_consumed_and_the_rest_comes_again() {
-    let cluster = Cluster::with_orders(1, 1).await;
-    let client = cluster.client();
-    send(&client.producer("pg").start().unwrap(), "Orders", 0..10).await;
-    let start = async || {
-        let builder = client.pull_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
-        builder.poll_max(2).start().await.unwrap()
-    };
+    let (_cluster, client) = with_messages("", 1, 10).await;
+    let start = async || pull(&client).poll_max(2).start().await.unwrap();
     let mut consumer = start().await;
     assert_eq!(poll(&mut consumer, 4).await, ["m0", "m1", "m2", "m3"]);
     drop(consumer);
@@ -42,18 +37,14 @@ async fn what_was_polled_before_is_consumed_and_the_rest_comes_again() {
     assert_eq!(poll(&mut consumer, 4).await, ["m6", "m7", "m8", "m9"]);
     assert_eq!(consumer.poll(Duration::from_millis(50)).await.unwrap(), []);
     consumer.close().await;
-    assert_eq!(client.admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
+    assert_eq!(lag(&client).await, 0);
 }
 
 /// A stream that was dropped took along what it had not given: the next poll said that all of it was consumed.
 #[tokio::test]
 async fn a_stream_that_is_dropped_takes_nothing_along() {
-    let cluster = Cluster::with_orders(1, 1).await;
-    let client = cluster.client();
-    send(&client.producer("pg").start().unwrap(), "Orders", 0..6).await;
-    let start = async || {
-        client.pull_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First).start().await.unwrap()
-    };
+    let (_cluster, client) = with_messages("", 1, 6).await;
+    let start = async || pull(&client).start().await.unwrap();
     let mut consumer = start().await;
     let three = async |consumer: &mut PullConsumer| -> Vec<i64> {
         consumer.stream().take(3).map(|message| message.offset).collect().await
@@ -113,9 +104,7 @@ async fn a_reader_goes_where_it_likes() {
 async fn pollers_share_queues_and_pause_them() {
     let cluster = Cluster::with_orders(1, 4).await;
     let clients = [cluster.client(), cluster.client()];
-    let start = async |client: &metaq::client::Client| {
-        client.pull_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First).start().await.unwrap()
-    };
+    let start = async |client: &metaq::client::Client| pull(client).start().await.unwrap();
     let mut one = start(&clients[0]).await;
     let mut two = start(&clients[1]).await;
     let count = |consumer: &PullConsumer| consumer.positions().len();

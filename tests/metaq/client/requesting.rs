@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use metaq::client::{Action, Client, ConsumeFrom, Message, Producer, PushConsumer, RequestError, TraceKind};
 
+use super::support::push;
 use crate::support::{eventually, Cluster, LIMIT};
 
 /// A service that answers each message with its body in reverse, except `silent`.
@@ -96,8 +97,7 @@ async fn a_traced_message_tells_its_story() {
             _ => Action::Done,
         }
     };
-    let builder = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
-    let consumer = builder.concurrently(listen).await.unwrap();
+    let consumer = push(&client).concurrently(listen).await.unwrap();
     let admin = silent.admin();
     // A failed call and a successful one, each with its beginning; and the send.
     let story = eventually(async || {

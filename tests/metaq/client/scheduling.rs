@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use metaq::client::{Client, ConsumeFrom, MessageQueue, NextPull, ScheduledConsumer};
+use metaq::client::{Client, MessageQueue, NextPull, ScheduledConsumer};
 
-use super::consuming::send;
+use super::support::{lag, pull, send};
 use crate::support::{eventually, Cluster, LIMIT};
 
 /// A queue, and the bodies of one call; none if there were none.
@@ -32,7 +32,7 @@ async fn start(
     calls: &Calls,
     next: impl Fn(usize) -> NextPull + Clone + Send + Sync + 'static,
 ) -> ScheduledConsumer {
-    let builder = client.pull_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First).poll_max(2);
+    let builder = pull(client).poll_max(2);
     let calls = calls.clone();
     let task = move |queue, messages: Vec<_>| {
         let calls = calls.clone();
@@ -66,7 +66,7 @@ async fn the_task_says_when_the_next_pull_is() {
     assert_eq!(bodies(0..9), "m0 m1 m2 m3 m2 m3 m2 m3 m4");
     assert_eq!(calls.bodies().len(), 9, "without messages it is called with none");
     consumer.stop(LIMIT).await;
-    assert_eq!(client.admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
+    assert_eq!(lag(&client).await, 0);
 
     // Whoever waits an hour is not called before.
     let calls = Calls::default();
@@ -108,5 +108,5 @@ async fn queues_are_called_by_who_has_them() {
     second.stop(LIMIT).await;
     eventually(async || first.queues().len() == 4).await;
     first.stop(LIMIT).await;
-    assert_eq!(clients[0].admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
+    assert_eq!(lag(&clients[0]).await, 0);
 }

@@ -3,12 +3,12 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
-use metaq::client::{Action, Client, ConsumeFrom};
+use metaq::client::{Action, Client};
 use metaq::env::real;
 use metaq::proto::body::{from_slice, HeartbeatData};
 use metaq::proto::remoting::{request, response, Command, Response};
 
-use super::consuming::Seen;
+use super::support::{push, Seen};
 use crate::support::{eventually, stored_record, ScriptedServer, LIMIT};
 
 /// A group's broker with one queue; its only member is whoever sends heartbeats. `script` answers first.
@@ -62,8 +62,7 @@ async fn off_1_nothing_begins_before_its_start_is_known() {
     .await;
     let env = real::env();
     let client = Client::new(&env, &nameserver.address).unwrap();
-    let consumer = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
-    let _consumer = consumer.concurrently(|_| async { Action::Done }).await.unwrap();
+    let _consumer = push(&client).concurrently(|_| async { Action::Done }).await.unwrap();
     let pull = eventually(async || broker.asked(request::PULL_MESSAGE).pop()).await;
     assert_eq!(pull.ext("queueOffset"), Some("5000"));
     assert_eq!(broker.asked(request::QUERY_CONSUMER_OFFSET).len(), 3);

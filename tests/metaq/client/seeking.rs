@@ -4,20 +4,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
-use metaq::client::{
-    Action, Client, ConsumeFrom, Error, MessageQueue, NextPull, OrderlyAction, Position, PushConsumer, Received,
-};
+use metaq::client::{Action, Client, Error, MessageQueue, NextPull, OrderlyAction, Position, PushConsumer, Received};
 use metaq::env::Millis;
 use tokio::sync::Semaphore;
 
-use super::consuming::{send, Seen};
+use super::support::{pull, push, send, with_messages, Seen};
 use crate::support::{eventually, Cluster, LIMIT};
 
 /// A cluster with one queue of ten messages.
 async fn ten() -> (Cluster, Client, MessageQueue) {
-    let cluster = Cluster::with_orders(1, 1).await;
-    let client = cluster.client();
-    send(&client.producer("pg").start().unwrap(), "Orders", 0..10).await;
+    let (cluster, client) = with_messages("", 1, 10).await;
     let queue = client.admin().queues("Orders").await.unwrap().remove(0);
     (cluster, client, queue)
 }
@@ -64,7 +60,7 @@ impl Listener {
 
 async fn concurrently(client: &Client, listener: &Listener) -> PushConsumer {
     let listener = listener.clone();
-    let builder = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
+    let builder = push(client);
     let listen = move |message| {
         let listener = listener.clone();
         // What had to wait fails.
@@ -141,7 +137,7 @@ async fn a_queue_in_order_goes_on_elsewhere_once_its_call_is_over() {
     let listener = Listener::new();
     listener.shut.store(true, Ordering::SeqCst);
     let heard = listener.clone();
-    let builder = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
+    let builder = push(&client);
     let listen = move |message| {
         let heard = heard.clone();
         async move {
@@ -196,7 +192,7 @@ async fn pulls_on_a_schedule_go_on_elsewhere() {
     let (_cluster, client, queue) = ten().await;
     let seen = Seen::default();
     let heard = seen.clone();
-    let builder = client.pull_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
+    let builder = pull(&client);
     let task = move |_, messages: Vec<Arc<Received>>| {
         messages.iter().for_each(|message| heard.add(message));
         // The next pull is far: a seek does not wait for it.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
 
-use metaq::client::{Action, ConsumeFrom, Message};
+use metaq::client::{Action, Message};
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id};
 use tracing::subscriber::set_default;
@@ -12,6 +12,7 @@ use tracing::{Dispatch, Subscriber};
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 use tracing_subscriber::registry::{LookupSpan, Registry};
 
+use super::support::push;
 use crate::support::{eventually, Cluster, LIMIT};
 
 /// Keeps every span of the library, with those around it: `outer{a=1}:inner{b=2}`.
@@ -58,7 +59,7 @@ async fn a_message_leaves_spans_on_its_way() {
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
     producer.send(Message::new("Orders", "a book")).await.unwrap();
-    let consumer = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
+    let consumer = push(&client);
     let consumed = Arc::new(Mutex::new(0));
     let count = Arc::clone(&consumed);
     let listener = move |_| {
