@@ -9,7 +9,7 @@ use metaq::proto::message::{encode_record, DelayLevels};
 
 use crate::vectors::{frame_body, store, store_json, wire};
 
-fn view(bytes: &[u8]) -> RecordView<'_> {
+pub fn view(bytes: &[u8]) -> RecordView<'_> {
     match record::parse(bytes, BodyCrc::Verify) {
         Ok(Parsed::Record(view)) => view,
         other => panic!("{other:?}"),

@@ -5,7 +5,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use flate2::read::GzDecoder;
-use metaq::proto::body::{from_slice, to_vec, LockBatchRequestBody, LockBatchResponseBody, MessageQueue};
 use metaq::proto::remoting::requests::{GetKvConfig, GetKvConfigResponse};
 use metaq::proto::remoting::{request, Command};
 use serde_json::{json, Value};
@@ -202,16 +201,7 @@ impl Fixture {
         assert!(self.queue("%DLQ%billing").await[0].body.starts_with("order 0 "));
 
         for (client, locks) in [("other", 0), ("holder", 1)] {
-            let queue = MessageQueue { topic: "Orders".to_owned(), broker_name: "broker-a".to_owned(), queue_id: 1 };
-            let body = LockBatchRequestBody {
-                client_id: client.to_owned(),
-                consumer_group: "billing".to_owned(),
-                mq_set: [queue].into_iter().collect(),
-                only_this_broker: false,
-            };
-            let answer = self.broker.get(Command::request(request::LOCK_BATCH_MQ).with_body(to_vec(&body))).await;
-            let granted = from_slice::<LockBatchResponseBody>(&answer.body).unwrap().lock_ok_mq_set;
-            assert_eq!(granted.len(), locks, "{client}");
+            assert_eq!(self.broker.lock(client, "billing", "Orders", 1..2).await, locks, "{client}");
         }
     }
 

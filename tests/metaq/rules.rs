@@ -15,12 +15,13 @@ use metaq::env::Millis;
 use metaq::proto::body::{self, HeartbeatData, SubscriptionGroupWrapper, TopicConfigSerializeWrapper};
 use metaq::proto::filter::Filter;
 use metaq::proto::message::properties::{edited, iterate};
-use metaq::proto::message::record::{self, BodyCrc, Parsed, RecordView};
+use metaq::proto::message::record::RecordView;
 use metaq::proto::message::system::BootOptions;
 use metaq::proto::message::{batch, hash, ids, DelayLevels};
 use metaq::proto::remoting::requests::{ConsumerSendMsgBack, PullHeader, SendHeader};
 use metaq::proto::remoting::{frame, Command, Language};
 
+use crate::message::view;
 use crate::vectors::{store, store_json, wire};
 
 const WALL: Millis = Millis(1_700_000_000_000);
@@ -301,13 +302,6 @@ fn a_new_groups_first_questions_and_pulls() {
     let Verdict::Answer(answer) = pull::verdict(&read, true, false) else { panic!("an answer") };
     let apache = command("44_real_pull_response_no_match");
     assert_eq!((answer.code, Some(answer.remark)), (apache.code, apache.remark.as_deref()));
-}
-
-fn view(bytes: &[u8]) -> RecordView<'_> {
-    match record::parse(bytes, BodyCrc::Verify) {
-        Ok(Parsed::Record(view)) => view,
-        other => panic!("{other:?}"),
-    }
 }
 
 /// What our rules make of a record that was handed back, beside what Apache's made of it.

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use metaq::proto::body::{to_vec, ConsumeFromWhere, ConsumeType, ConsumerData, HeartbeatData, MessageModel};
-use metaq::proto::filter::{ExpressionType, SubscriptionData};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};
+use metaq::proto::remoting::response;
 
 use crate::support::{
-    commit_offset, create_topic, delete_topic, eventually, next_offset, put, query_offset, set_flags, Broker, Client,
-    Cluster, Server, Tools,
+    commit_offset, create_topic, delete_topic, eventually, next_offset, put, set_flags, Broker, Client, Cluster,
+    Server, Tools,
 };
 
 /// No queue with a message is young.
@@ -20,17 +19,6 @@ fn push(group: &str) -> ConsumerData {
 
 fn pull(group: &str) -> ConsumerData {
     ConsumerData { consume_type: ConsumeType::ConsumeActively, ..push(group) }
-}
-
-async fn join(client: &Client, member: ConsumerData) {
-    let subscription_data_set = vec![SubscriptionData::new("Orders", ExpressionType::Tag, "*", 1).unwrap()];
-    let consumer_data_set = vec![ConsumerData { subscription_data_set, ..member }];
-    let data = HeartbeatData { client_id: "c".into(), consumer_data_set, ..Default::default() };
-    client.get(Command::request(request::HEART_BEAT).with_body(to_vec(&data))).await;
-}
-
-async fn offset_of(client: &Client, group: &str) -> Option<i64> {
-    client.ask(query_offset(group, true)).await.ext("offset").map(|offset| offset.parse().unwrap())
 }
 
 /// Fills queue 0 of `Orders` from one offset to another, in later milliseconds than whatever came before.
@@ -56,29 +44,29 @@ async fn old_cluster() -> (Cluster, Client, Client) {
 #[tokio::test]
 async fn ap_22_a_master_that_has_had_no_heartbeat_yet_begins_the_group_where_the_other_has() {
     let (_cluster, first, second) = old_cluster().await;
-    assert_eq!(offset_of(&second, "cg").await, None);
-    join(&first, push("cg")).await;
+    assert_eq!(second.first_offset("cg").await, None);
+    first.join_as(push("cg"), 1).await;
     send(&second, 2..5).await;
-    assert_eq!(offset_of(&second, "cg").await, Some(2));
+    assert_eq!(second.first_offset("cg").await, Some(2));
 }
 
 #[tokio::test]
 async fn op_5_a_group_that_has_begun_at_one_master_is_not_new_at_another() {
     let (_cluster, first, second) = old_cluster().await;
-    join(&first, push("cg")).await;
+    first.join_as(push("cg"), 1).await;
     send(&second, 2..5).await;
-    join(&second, push("cg")).await;
+    second.join_as(push("cg"), 1).await;
     assert_eq!(second.committed("cg").await, 2);
 }
 
 #[tokio::test]
 async fn op_5_a_pull_consumer_that_commits_is_moved_back_from_the_end_of_a_queue_that_it_finds_late() {
     let (_cluster, first, second) = old_cluster().await;
-    join(&first, pull("cg")).await;
+    first.join_as(pull("cg"), 1).await;
     first.get(commit_offset("cg", 2)).await;
     send(&second, 2..5).await;
-    join(&second, pull("cg")).await;
-    assert_eq!(offset_of(&second, "cg").await, None);
+    second.join_as(pull("cg"), 1).await;
+    assert_eq!(second.first_offset("cg").await, None);
     let moved = second.pull("cg", "Orders", 5, Duration::ZERO).await;
     assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 2));
 }
@@ -88,20 +76,20 @@ async fn a_pull_consumer_that_has_never_committed_goes_on_where_its_predecessor_
     let broker = Broker::start(OLD_LOG).await;
     let first = broker.client().await;
     send(&first, 0..2).await;
-    join(&first, pull("cg")).await;
-    assert_eq!(offset_of(&first, "cg").await, None);
+    first.join_as(pull("cg"), 1).await;
+    assert_eq!(first.first_offset("cg").await, None);
     assert_eq!(first.pull("cg", "Orders", 2, Duration::ZERO).await.code, response::PULL_NOT_FOUND);
     send(&first, 2..5).await;
 
     let second = broker.client().await;
-    join(&second, pull("cg")).await;
-    assert_eq!(offset_of(&second, "cg").await, None);
+    second.join_as(pull("cg"), 1).await;
+    assert_eq!(second.first_offset("cg").await, None);
     let moved = second.pull("cg", "Orders", 5, Duration::ZERO).await;
     assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 2));
     assert_eq!(next_offset(&second.pull("cg", "Orders", 2, Duration::ZERO).await), 5);
 
     // It may ask again while it runs.
-    assert_eq!(offset_of(&second, "cg").await, None);
+    assert_eq!(second.first_offset("cg").await, None);
     assert_eq!(second.pull("cg", "Orders", 5, Duration::ZERO).await.code, response::PULL_NOT_FOUND);
 }
 
@@ -110,14 +98,14 @@ async fn st_5_a_start_is_saved_without_the_offsets_and_gives_them_again_after_a_
     let broker = Broker::start(OLD_LOG).await;
     let client = broker.client().await;
     send(&client, 0..2).await;
-    join(&client, push("cg")).await;
+    client.join_as(push("cg"), 1).await;
     send(&client, 2..5).await;
     let broker = broker
         .restarted_after(async |_, root| {
             std::fs::write(root.join("config/consumerOffset.json"), "{}").unwrap();
         })
         .await;
-    assert_eq!(offset_of(&broker.client().await, "cg").await, Some(2));
+    assert_eq!(broker.client().await.first_offset("cg").await, Some(2));
 }
 
 #[tokio::test]
@@ -126,7 +114,7 @@ async fn yr_2_a_stale_offset_is_caught_after_a_restart_and_at_a_broadcasting_mem
         let broker = Broker::start(OLD_LOG).await;
         let client = broker.client().await;
         send(&client, 0..2).await;
-        join(&client, ConsumerData { message_model: model, ..push("cg") }).await;
+        client.join_as(ConsumerData { message_model: model, ..push("cg") }, 1).await;
         client.get(delete_topic("Orders")).await;
         client.get(create_topic("Orders", 1, "")).await;
         let broker = broker.restarted().await;
@@ -154,8 +142,8 @@ async fn a_start_decides_for_every_member_that_asks() {
         for (number, member) in kinds.iter().enumerate() {
             let group = format!("g{expected}-{number}");
             assert_eq!(tools.run_async(&["group", "create", &group, "--start", start]).await.code, Some(0));
-            join(&client, member(&group)).await;
-            assert_eq!(offset_of(&client, &group).await, Some(expected), "{group}");
+            client.join_as(member(&group), 1).await;
+            assert_eq!(client.first_offset(&group).await, Some(expected), "{group}");
         }
     }
 }
@@ -215,7 +203,7 @@ async fn a_deletion_of_idle_groups_spares_one_that_any_master_sees() {
     for group in ["left", "runs"] {
         first.pull(group, "Orders", 0, Duration::ZERO).await;
     }
-    join(&second, push("runs")).await;
+    second.join_as(push("runs"), 1).await;
     eventually(async || tools.run_async("group delete --idle 2s --dry-run").await.out.contains("left")).await;
     let listed = tools.run_async("group list --format {group}:{idleMs}").await.out;
     assert!(listed.lines().any(|line| line == "runs:") && !listed.lines().any(|line| line == "left:"), "{listed}");

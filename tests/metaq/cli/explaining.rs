@@ -9,11 +9,11 @@ use metaq::client::{
     PushConsumerBuilder,
 };
 use metaq::env::real;
-use metaq::proto::body::{to_vec, ConsumerData, HeartbeatData, MessageModel};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::body::{ConsumerData, MessageModel};
+use metaq::proto::remoting::Command;
 use serde_json::Value;
 
-use crate::support::{commit_offset, heartbeat, pull_command, put, set_flags, Server, LIMIT};
+use crate::support::{commit_offset, heartbeat, heartbeat_of, pull_command, put, set_flags, Server, LIMIT};
 
 /// Each group has its name's topic.
 fn prepare(server: &Server, group: &str, queues: u32) {
@@ -404,9 +404,7 @@ async fn ev_7_16_a_redrive_reaches_its_group_or_is_refused() {
 }
 
 fn heartbeat_without_topics(client: &str, group: &str, message_model: MessageModel) -> Command {
-    let consumer_data_set = vec![ConsumerData { group_name: group.into(), message_model, ..ConsumerData::default() }];
-    let data = HeartbeatData { client_id: client.into(), consumer_data_set, ..HeartbeatData::default() };
-    Command::request(request::HEART_BEAT).with_body(to_vec(&data))
+    heartbeat_of(client, ConsumerData { group_name: group.into(), message_model, ..ConsumerData::default() })
 }
 
 #[tokio::test(flavor = "multi_thread")]

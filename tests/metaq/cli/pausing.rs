@@ -1,6 +1,6 @@
 //! `--ordered pause`: whom it waits for, and how an interrupted pause is finished or cancelled.
 
-use metaq::proto::body::{from_slice, to_vec, HeartbeatData, LockBatchRequestBody, MessageModel, MessageQueue};
+use metaq::proto::body::{from_slice, to_vec, HeartbeatData, MessageModel};
 use metaq::proto::remoting::{request, Command};
 
 use crate::support::{create_topic, heartbeat, lite, text, Process, Server};
@@ -135,14 +135,7 @@ async fn mo_2_a_plain_topic_whose_queues_are_locked_is_paused() {
     let server = with_lag(2, "");
     let client = server.client().await;
     client.get(heartbeat("anna", "g", "T", ("*", 1))).await;
-    let queue = MessageQueue { topic: "T".to_owned(), broker_name: "broker-a".to_owned(), queue_id: 0 };
-    let lock = LockBatchRequestBody {
-        client_id: "anna".to_owned(),
-        consumer_group: "g".to_owned(),
-        mq_set: [queue].into(),
-        only_this_broker: false,
-    };
-    client.get(Command::request(request::LOCK_BATCH_MQ).with_body(to_vec(&lock))).await;
+    client.lock("anna", "g", "T", 0..1).await;
 
     let init = "broker init broker-b --from broker-a";
     let replace = format!("broker replace broker-a --with broker-b --plan {}/plan", text(server.directory()));

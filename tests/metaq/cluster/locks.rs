@@ -2,31 +2,23 @@
 
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, to_vec, LockBatchRequestBody, LockBatchResponseBody, MessageQueue};
+use metaq::proto::body::{to_vec, LockBatchRequestBody};
 use metaq::proto::remoting::{request, response, Command, Language};
 
 use crate::support::{commit_offset, query_offset, Broker, Client};
 
 /// How many of the queues of `Orders` a client is given.
 async fn lock(client: &Client, id: &str, queues: i32) -> usize {
-    let queue = |queue_id| MessageQueue { topic: "Orders".to_owned(), broker_name: "broker-a".to_owned(), queue_id };
-    let body = LockBatchRequestBody {
-        client_id: id.to_owned(),
-        consumer_group: "cg".to_owned(),
-        mq_set: (0..queues).map(queue).collect(),
-        only_this_broker: false,
-    };
-    let answer = client.get(Command::request(request::LOCK_BATCH_MQ).with_body(to_vec(&body))).await;
-    from_slice::<LockBatchResponseBody>(&answer.body).unwrap().lock_ok_mq_set.len()
+    client.lock(id, "cg", "Orders", 0..queues).await
 }
 
 async fn commit(client: &Client, offset: i64) -> i32 {
     client.ask(commit_offset("cg", offset)).await.code
 }
 
-/// A broker with messages in one queue, and a member of a group.
-async fn with_messages() -> (Broker, Client) {
-    let broker = Broker::start("").await;
+/// A broker with ten messages in one queue, and a member of a group.
+pub(super) async fn with_messages(settings: &str) -> (Broker, Client) {
+    let broker = Broker::start(settings).await;
     let client = broker.client().await;
     for n in 0..10 {
         client.send("Orders", &n.to_string(), &[]).await;
@@ -38,7 +30,7 @@ async fn with_messages() -> (Broker, Client) {
 /// REB-2: a broker that restarted gave a queue to another one while its owner still worked on it.
 #[tokio::test]
 async fn reb_2_locks_survive_a_restart() {
-    let (broker, a) = with_messages().await;
+    let (broker, a) = with_messages("").await;
     assert_eq!(lock(&a, "a", 2).await, 2);
     assert_eq!(lock(&broker.client().await, "b", 3).await, 1, "one is free");
     let broker = broker.restarted().await;
@@ -50,7 +42,7 @@ async fn reb_2_locks_survive_a_restart() {
 
 #[tokio::test]
 async fn of_a_locked_queue_nobody_but_its_holder_commits() {
-    let (broker, a) = with_messages().await;
+    let (broker, a) = with_messages("").await;
     let b = broker.client().await;
     let nobody = broker.client().await;
     b.join("b", "cg", "Orders", Language::Java).await;
@@ -68,7 +60,7 @@ async fn of_a_locked_queue_nobody_but_its_holder_commits() {
 
 #[tokio::test]
 async fn a_tool_may_give_a_locked_queue_its_first_offset_once() {
-    let (broker, a) = with_messages().await;
+    let (broker, a) = with_messages("").await;
     let tool = broker.client().await;
     assert_eq!(lock(&a, "a", 1).await, 1);
     assert_eq!(commit(&tool, 1).await, response::SYSTEM_ERROR, "it would skip a message");

@@ -8,6 +8,7 @@ use metaq::proto::body::{from_slice, GetConsumerStatusBody, MessageQueue, ResetO
 use metaq::proto::remoting::requests::{GetConsumerStatus, ResetOffset, UpdateConsumerOffset};
 use metaq::proto::remoting::{request, response, Command, Language, Response};
 
+use super::locks::with_messages;
 use crate::support::{
     bodies, commit_offset, delete_topic, eventually, heartbeat, messages, next_offset, pull_command, send_command,
     update_settings, Broker, Client,
@@ -32,12 +33,7 @@ async fn commit(client: &Client, offset: i64) -> Command {
 
 /// A broker with ten messages and a member that has consumed them all.
 async fn consumed(settings: &str) -> (Broker, Client) {
-    let broker = Broker::start(settings).await;
-    let client = broker.client().await;
-    for n in 0..10 {
-        client.send("Orders", &n.to_string(), &[]).await;
-    }
-    client.join("a", "cg", "Orders", Language::Java).await;
+    let (broker, client) = with_messages(settings).await;
     client.pull("cg", "Orders", 0, Duration::ZERO).await;
     commit(&client, 10).await;
     (broker, client)

@@ -3,10 +3,7 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
-use metaq::proto::body::{
-    from_slice, ConsumerOffsetSerializeWrapper, RegisterBrokerBody, SubscriptionGroupWrapper,
-    TopicConfigSerializeWrapper,
-};
+use metaq::proto::body::{from_slice, ConsumerOffsetSerializeWrapper, RegisterBrokerBody, TopicConfigSerializeWrapper};
 use metaq::proto::remoting::{request, response, Command, Language, Response};
 
 use crate::support::{
@@ -52,12 +49,10 @@ async fn whole_tables_are_handed_over() {
     client.wait_messages("cg", "Orders", 1).await;
     client.get(commit_offset("cg", 2)).await;
 
-    let topics = client.get(Command::request(request::GET_ALL_TOPIC_CONFIG)).await;
-    let topics: TopicConfigSerializeWrapper = from_slice(&topics.body).unwrap();
+    let topics = client.topics().await;
     assert_eq!(topics.topic_config_table["Orders"].write_queue_nums, 1);
     assert!(topics.topic_config_table.contains_key("%RETRY%cg"));
-    let groups = client.get(Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await;
-    let groups: SubscriptionGroupWrapper = from_slice(&groups.body).unwrap();
+    let groups = client.groups().await;
     assert_eq!(groups.subscription_group_table["cg"].retry_max_times, 16);
     let offsets = client.get(Command::request(request::GET_ALL_CONSUMER_OFFSET)).await;
     let offsets: ConsumerOffsetSerializeWrapper = from_slice(&offsets.body).unwrap();

@@ -7,8 +7,8 @@ use std::time::Duration;
 use metaq::broker::offsets::Who;
 use metaq::env::Millis;
 use metaq::proto::body::{
-    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, SubscriptionGroupConfig,
-    SubscriptionGroupWrapper, TopicConfig, TopicConfigSerializeWrapper,
+    to_vec, ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, SubscriptionGroupConfig, TopicConfig,
+    TopicConfigSerializeWrapper,
 };
 use metaq::proto::remoting::frame::MAX_FRAME_LEN;
 use metaq::proto::remoting::requests::{PromoteBroker, PullResponse, RegisterBrokerResponse};
@@ -29,11 +29,17 @@ pub(super) async fn wait_master_registered(slave: &Broker, registered: bool) {
     eventually(async || role.master_is_registered() == registered).await;
 }
 
-/// A registered master with `settings`, and then a registered slave.
-async fn master_and_slave(settings: &str) -> (Cluster, Broker, Broker) {
+/// A registered master with `settings`.
+async fn with_master(settings: &str) -> (Cluster, Broker) {
     let cluster = Cluster::without_brokers().await;
     let master = cluster.start_broker(settings).await;
     cluster.wait_members(&[0]).await;
+    (cluster, master)
+}
+
+/// A registered master with `settings`, and then a registered slave.
+async fn master_and_slave(settings: &str) -> (Cluster, Broker, Broker) {
+    let (cluster, master) = with_master(settings).await;
     let slave = cluster.start_broker(SLAVE).await;
     cluster.wait_members(&[0, 1]).await;
     (cluster, master, slave)
@@ -42,14 +48,6 @@ async fn master_and_slave(settings: &str) -> (Cluster, Broker, Broker) {
 async fn committed(client: &Client, group: &str) -> Option<i64> {
     let answer = client.ask(query_offset(group, false)).await;
     answer.ext("offset").map(|offset| offset.parse().unwrap())
-}
-
-async fn topics(client: &Client) -> TopicConfigSerializeWrapper {
-    from_slice(&client.get(Command::request(request::GET_ALL_TOPIC_CONFIG)).await.body).unwrap()
-}
-
-async fn groups(client: &Client) -> SubscriptionGroupWrapper {
-    from_slice(&client.get(Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await.body).unwrap()
 }
 
 /// Code, next offset and suggested broker of a pull that may not wait.
@@ -99,9 +97,7 @@ async fn a_slave_takes_nothing() {
 /// REP-6: topics with attributes, and those after them, never came to the slave. Here all tables follow each change.
 #[tokio::test]
 async fn rep_6_a_slave_follows_each_change_of_its_masters_tables() {
-    let cluster = Cluster::without_brokers().await;
-    let master = cluster.start_broker("messageDelayLevel=1s\n").await;
-    cluster.wait_members(&[0]).await;
+    let (cluster, master) = with_master("messageDelayLevel=1s\n").await;
     let slave = cluster.start_broker(SLAVE).await;
     let at_master = master.client().await;
     let at_slave = slave.client().await;
@@ -115,33 +111,31 @@ async fn rep_6_a_slave_follows_each_change_of_its_masters_tables() {
     at_master.send("Orders", "b", &[("DELAY", "1")]).await;
     at_master.get(commit_offset("cg", 1)).await;
     let same = async || {
-        let ours = (topics(&at_slave).await, groups(&at_slave).await, committed(&at_slave, "cg").await);
-        ours == (topics(&at_master).await, groups(&at_master).await, committed(&at_master, "cg").await)
+        let ours = (at_slave.topics().await, at_slave.groups().await, committed(&at_slave, "cg").await);
+        ours == (at_master.topics().await, at_master.groups().await, committed(&at_master, "cg").await)
     };
     eventually(same).await;
-    assert_eq!(topics(&at_slave).await.topic_config_table["Fifo"].attributes["message.type"], "FIFO");
+    assert_eq!(at_slave.topics().await.topic_config_table["Fifo"].attributes["message.type"], "FIFO");
     at_slave.wait_delivered(1, 1).await;
 
     at_master.get(delete_topic("Fifo")).await;
     at_master.get(commit_offset("cg", 0)).await;
     eventually(same).await;
-    assert!(!topics(&at_slave).await.topic_config_table.contains_key("Fifo"));
+    assert!(!at_slave.topics().await.topic_config_table.contains_key("Fifo"));
 
     let slave = slave.restarted().await;
     let at_slave = slave.client().await;
-    assert_eq!(topics(&at_slave).await, topics(&at_master).await, "all was saved");
+    assert_eq!(at_slave.topics().await, at_master.topics().await, "all was saved");
 }
 
 /// ROL-8: a topic made a moment before the master died was missing on its slave.
 #[tokio::test]
 async fn rol_8_a_topic_is_at_the_slave_within_a_moment() {
-    let cluster = Cluster::without_brokers().await;
-    let master = cluster.start_broker("").await;
-    cluster.wait_members(&[0]).await;
+    let (cluster, master) = with_master("").await;
     let slave = cluster.start_broker(SLAVE).await;
     let at_master = master.client().await;
     let at_slave = slave.client().await;
-    let has = async |topic: &str| topics(&at_slave).await.topic_config_table.contains_key(topic);
+    let has = async |topic: &str| at_slave.topics().await.topic_config_table.contains_key(topic);
     at_master.send("First", "a", &[]).await;
     eventually(async || has("First").await).await;
     let begun = cluster.env.clock.monotonic();
@@ -153,9 +147,7 @@ async fn rol_8_a_topic_is_at_the_slave_within_a_moment() {
 
 #[tokio::test]
 async fn a_slave_serves_pulls_by_rocketmqs_rules() {
-    let cluster = Cluster::without_brokers().await;
-    let master = cluster.start_broker("").await;
-    cluster.wait_members(&[0]).await;
+    let (cluster, master) = with_master("").await;
     let closed = cluster.start_broker(SLAVE).await;
     let open = format!("{SLAVE}slaveReadEnable=true\n");
     let open = cluster.start_broker(&open.replace("brokerId=1", "brokerId=2")).await;
@@ -167,8 +159,8 @@ async fn a_slave_serves_pulls_by_rocketmqs_rules() {
     let at_open = open.client().await;
     for (slave, client) in [(&closed, &at_closed), (&open, &at_open)] {
         wait_master_registered(slave, true).await;
-        eventually(async || topics(client).await.topic_config_table.contains_key("Orders")).await;
-        eventually(async || groups(client).await.subscription_group_table.contains_key("cg")).await;
+        eventually(async || client.topics().await.topic_config_table.contains_key("Orders")).await;
+        eventually(async || client.groups().await.subscription_group_table.contains_key("cg")).await;
     }
     assert_eq!(pull(&at_closed, 0).await.0, response::SYSTEM_BUSY, "slaveReadEnable is false");
     let retry = response::PULL_RETRY_IMMEDIATELY;
@@ -265,7 +257,7 @@ async fn a_slave_of_an_apache_master_copies_its_tables() {
     let slave = Broker::start(&format!("{SLAVE}namesrvAddr={address}\n")).await;
     let client = slave.client().await;
     client.wait_delivered(3, 4).await;
-    assert!(topics(&client).await.topic_config_table.contains_key("Orders"), "one bad table keeps no other away");
+    assert!(client.topics().await.topic_config_table.contains_key("Orders"), "one bad table keeps no other away");
     assert_eq!(committed(&client, "cg").await, Some(7));
 }
 
@@ -274,9 +266,7 @@ async fn a_slave_of_an_apache_master_copies_its_tables() {
 async fn a_table_of_offsets_larger_than_a_frame_is_copied() {
     // Fewer rows with longer names are as large.
     let (groups, name_len) = short_or_long((2_100, 4_000), (24_000, 240));
-    let cluster = Cluster::without_brokers().await;
-    let master = cluster.start_broker("").await;
-    cluster.wait_members(&[0]).await;
+    let (cluster, master) = with_master("").await;
     let topic = "t".repeat(100);
     let long = "g".repeat(name_len);
     {
@@ -317,9 +307,7 @@ async fn promote(client: &Client, despite_master: bool) -> Command {
 /// ROL-9: after a promotion by hand queue offsets did not go on where they had been. ROL-10: messages got lost meanwhile.
 #[tokio::test]
 async fn rol_9_a_promoted_slave_goes_on_where_its_master_was() {
-    let cluster = Cluster::without_brokers().await;
-    let master = cluster.start_broker("messageDelayLevel=1s 1h\n").await;
-    cluster.wait_members(&[0]).await;
+    let (cluster, master) = with_master("messageDelayLevel=1s 1h\n").await;
     let slave = cluster.start_broker(&format!("{SLAVE}messageDelayLevel=1s 1h\n")).await;
     cluster.wait_members(&[0, 1]).await;
     let at_master = master.client().await;
@@ -369,8 +357,8 @@ async fn what_waits_is_decided_and_delivered_after_a_promotion() {
     at_master.send("Timed", "later", &[("TIMER_DELAY_SEC", "4")]).await;
     at_master.join("c1", "cg", "Orders", Language::Java).await;
     wait_copied(&master, &slave).await;
-    eventually(async || topics(&at_slave).await.topic_config_table.contains_key("Timed")).await;
-    eventually(async || groups(&at_slave).await.subscription_group_table.contains_key("cg")).await;
+    eventually(async || at_slave.topics().await.topic_config_table.contains_key("Timed")).await;
+    eventually(async || at_slave.groups().await.subscription_group_table.contains_key("cg")).await;
     drop(at_master);
     master.stop().await;
     wait_master_registered(&slave, false).await;
@@ -457,7 +445,7 @@ async fn consumers_go_on_at_a_slave_and_come_back() {
     };
     assert_eq!(poll(2).await, ["0", "1"]);
     let at_slave = slave.client().await;
-    eventually(async || groups(&at_slave).await.subscription_group_table.contains_key("cg")).await;
+    eventually(async || at_slave.groups().await.subscription_group_table.contains_key("cg")).await;
     drop(at_master);
     let master = master
         .restarted_after(async |_, _| {

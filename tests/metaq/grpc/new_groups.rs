@@ -1,11 +1,9 @@
 //! A new group begins at one moment, and waits at all masters at once.
 
 use futures::future::join;
-use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, HeartbeatData, MessageModel};
-use metaq::proto::filter::{ExpressionType, SubscriptionData};
+use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};
 
 use super::*;
-use crate::support::query_offset;
 
 /// No queue with a message is young.
 const OLD_LOG: &str = "accessMessageInMemoryMaxRatio=0";
@@ -18,20 +16,8 @@ impl Scene {
     }
 }
 
-/// Joins as `member`, with a subscription of this version.
-async fn join_as(client: &Client, member: ConsumerData, version: i64) {
-    let subscription_data_set = vec![SubscriptionData::new(TOPIC, ExpressionType::Tag, "*", version).unwrap()];
-    let consumer_data_set = vec![ConsumerData { subscription_data_set, ..member }];
-    let data = HeartbeatData { client_id: "c".into(), consumer_data_set, ..Default::default() };
-    client.get(Command::request(request::HEART_BEAT).with_body(to_vec(&data))).await;
-}
-
 fn member_of(group: &str) -> ConsumerData {
     ConsumerData { group_name: group.into(), ..Default::default() }
-}
-
-async fn first_offset(client: &Client, group: &str) -> Option<i64> {
-    client.ask(query_offset(group, true)).await.ext("offset").map(|offset| offset.parse().unwrap())
 }
 
 #[tokio::test]
@@ -75,12 +61,12 @@ async fn mo_1_a_push_consumer_begins_at_its_subscription_and_other_members_choos
     ];
     for (member, version, expected) in members {
         let group = member.group_name.clone();
-        join_as(&client, member.clone(), version).await;
+        client.join_as(member.clone(), version).await;
         if version == 1 {
             client.send(TOPIC, "new", &[]).await;
         }
-        join_as(&client, member, 2).await;
-        assert_eq!(first_offset(&client, &group).await, expected, "{group}");
+        client.join_as(member, 2).await;
+        assert_eq!(client.first_offset(&group).await, expected, "{group}");
     }
 }
 
@@ -89,10 +75,10 @@ async fn mo_9_a_group_that_begins_at_a_time_is_told_of_no_offset_in_a_young_queu
     let scene = Scene::start(Topics::Local, "").await;
     let client = scene.remoting().await;
     let member = ConsumerData { consume_from_where: ConsumeFromWhere::ConsumeFromTimestamp, ..member_of(GROUP) };
-    join_as(&client, member, 1).await;
-    assert_eq!(first_offset(&client, GROUP).await, Some(0), "the queue is empty");
+    client.join_as(member, 1).await;
+    assert_eq!(client.first_offset(GROUP).await, Some(0), "the queue is empty");
     client.send(TOPIC, "a", &[]).await;
-    assert_eq!([first_offset(&client, GROUP).await, first_offset(&client, "other").await], [None, Some(0)]);
+    assert_eq!([client.first_offset(GROUP).await, client.first_offset("other").await], [None, Some(0)]);
 }
 
 #[tokio::test]
@@ -151,7 +137,7 @@ async fn a_start_is_saved_with_the_subscription() {
     let client = broker.client().await;
     client.get(create_topic(TOPIC, 2, "")).await;
     client.send(TOPIC, "old", &[]).await;
-    join_as(&client, member_of(GROUP), 1).await;
+    client.join_as(member_of(GROUP), 1).await;
 
     let file = std::fs::read(broker.directory().join("config/subscriptionGroup.json")).unwrap();
     let saved: serde_json::Value = serde_json::from_slice(&file).unwrap();

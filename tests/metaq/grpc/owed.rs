@@ -1,7 +1,7 @@
 //! What a group is owed reaches it, and counts as its lag until then.
 
 use futures::future::{join, join_all};
-use metaq::proto::body::{ConsumerData, HeartbeatData};
+use metaq::proto::body::ConsumerData;
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
 
 use super::*;
@@ -160,9 +160,8 @@ async fn fld_3_a_retry_follows_its_group_from_pulling_to_grpc_and_back() {
         let subscription_data_set =
             [TOPIC, "%RETRY%cg"].map(|topic| SubscriptionData::new(topic, ExpressionType::Tag, "*", 1).unwrap()).into();
         let member = ConsumerData { group_name: GROUP.into(), subscription_data_set, ..Default::default() };
-        let beat = HeartbeatData { client_id: "puller".into(), consumer_data_set: vec![member], ..Default::default() };
         client.get(commit).await;
-        client.get(Command::request(request::HEART_BEAT).with_body(to_vec(&beat))).await;
+        client.get(support::heartbeat_of("puller", member)).await;
         let back = client.wait_messages(GROUP, "%RETRY%cg", 1).await;
         assert_eq!((back.len(), &*back[0].body, back[0].property("RETRY_TOPIC")), (1, "a", Some(TOPIC)));
         eventually(async || scene.lag().await == 1).await;

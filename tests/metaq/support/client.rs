@@ -2,17 +2,24 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::ops::Range;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use metaq::actors::net::{connect, ConnectionHandle, ListenerHandle, ListenerOptions, Output, Service};
 use metaq::env::{real, Env, Millis};
-use metaq::proto::body::{from_slice, DelayOffsetSerializeWrapper, KvTable};
+use metaq::proto::body::{
+    from_slice, to_vec, ConsumerData, DelayOffsetSerializeWrapper, KvTable, LockBatchRequestBody,
+    LockBatchResponseBody, MessageQueue, SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
+};
+use metaq::proto::filter::{ExpressionType, SubscriptionData};
 use metaq::proto::message::{parse, properties, BodyCrc, Parsed};
 use metaq::proto::remoting::requests::{ConsumerSendMsgBack, PullResponse, SendResponse};
 use metaq::proto::remoting::{encode_response, request, response, Command, Head, Language, RawFrame, Response};
 
-use super::{any_port, eventually, heartbeat, producer_heartbeat, pull_command, query_offset, send_command, LIMIT};
+use super::{
+    any_port, eventually, heartbeat, heartbeat_of, producer_heartbeat, pull_command, query_offset, send_command, LIMIT,
+};
 
 /// One connection, and what it answers to the broker's requests.
 pub struct Client {
@@ -142,6 +149,25 @@ impl Client {
         self.get(command).await;
     }
 
+    /// Registers the client `c` as `member`, with a subscription to `Orders` of this version.
+    pub async fn join_as(&self, member: ConsumerData, version: i64) {
+        let subscription_data_set = vec![SubscriptionData::new("Orders", ExpressionType::Tag, "*", version).unwrap()];
+        self.get(heartbeat_of("c", ConsumerData { subscription_data_set, ..member })).await;
+    }
+
+    /// Asks for the locks of these queues at `broker-a`, and returns how many `client` is given.
+    pub async fn lock(&self, client: &str, group: &str, topic: &str, queue_ids: Range<i32>) -> usize {
+        let queue = |queue_id| MessageQueue { topic: topic.to_owned(), broker_name: "broker-a".to_owned(), queue_id };
+        let body = LockBatchRequestBody {
+            client_id: client.to_owned(),
+            consumer_group: group.to_owned(),
+            mq_set: queue_ids.map(queue).collect(),
+            only_this_broker: false,
+        };
+        let answer = self.get(Command::request(request::LOCK_BATCH_MQ).with_body(to_vec(&body))).await;
+        from_slice::<LockBatchResponseBody>(&answer.body).unwrap().lock_ok_mq_set.len()
+    }
+
     /// Registers as a producer.
     pub async fn produce_as(&self, client: &str, group: &str) {
         self.get(producer_heartbeat(client, group)).await;
@@ -150,6 +176,19 @@ impl Client {
     /// Where a group is in queue 0 of `Orders`. The query has to succeed.
     pub async fn committed(&self, group: &str) -> i64 {
         self.get(query_offset(group, true)).await.ext("offset").unwrap().parse().unwrap()
+    }
+
+    /// Where a member of the group is told to begin in queue 0 of `Orders`, if it is told.
+    pub async fn first_offset(&self, group: &str) -> Option<i64> {
+        self.ask(query_offset(group, true)).await.ext("offset").map(|offset| offset.parse().unwrap())
+    }
+
+    pub async fn topics(&self) -> TopicConfigSerializeWrapper {
+        from_slice(&self.get(Command::request(request::GET_ALL_TOPIC_CONFIG)).await.body).unwrap()
+    }
+
+    pub async fn groups(&self) -> SubscriptionGroupWrapper {
+        from_slice(&self.get(Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await.body).unwrap()
     }
 
     /// The broker's settings, `key=value` a line.

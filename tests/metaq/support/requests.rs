@@ -14,10 +14,13 @@ use metaq::proto::remoting::{request, Command, Text};
 pub fn heartbeat(client: &str, group: &str, topic: &str, (tags, sub_version): (&str, i64)) -> Command {
     let subscription =
         SubscriptionData { topic: topic.into(), sub_string: tags.into(), sub_version, ..SubscriptionData::default() };
-    let consumer =
-        ConsumerData { group_name: group.into(), subscription_data_set: vec![subscription], ..ConsumerData::default() };
-    let data =
-        HeartbeatData { client_id: client.into(), consumer_data_set: vec![consumer], ..HeartbeatData::default() };
+    let subscription_data_set = vec![subscription];
+    heartbeat_of(client, ConsumerData { group_name: group.into(), subscription_data_set, ..ConsumerData::default() })
+}
+
+/// The heartbeat of a client that is a member of one group.
+pub fn heartbeat_of(client: &str, member: ConsumerData) -> Command {
+    let data = HeartbeatData { client_id: client.into(), consumer_data_set: vec![member], ..HeartbeatData::default() };
     Command::request(request::HEART_BEAT).with_body(to_vec(&data))
 }
 

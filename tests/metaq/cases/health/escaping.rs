@@ -1,11 +1,11 @@
 //! Clients' text on terminals, in hints and in the log.
 
-use metaq::proto::body::{to_vec, ConsumerData, HeartbeatData};
+use metaq::proto::body::ConsumerData;
 use metaq::proto::filter::SubscriptionData;
 use metaq::proto::remoting::{request, Command};
 
 use super::start_broker;
-use crate::support::{eventually, heartbeat, Client, Server};
+use crate::support::{eventually, heartbeat, heartbeat_of, Client, Server};
 
 const HOSTILE: &str = "\x1b[31mRED\x1b]0;title\x07\nFORGED\u{202e}it's`x`$(y)\\";
 
@@ -51,9 +51,7 @@ async fn op_15_each_event_is_one_bounded_line_of_the_log() {
     let topic = |n| SubscriptionData { topic: format!("Topic{n}"), sub_string: "*".into(), ..Default::default() };
     let subscription_data_set = (0..2000).map(topic).collect();
     let consumer = ConsumerData { group_name: "cg".into(), subscription_data_set, ..Default::default() };
-    let data =
-        HeartbeatData { client_id: "long".repeat(5000), consumer_data_set: vec![consumer], ..Default::default() };
-    second.get(Command::request(request::HEART_BEAT).with_body(to_vec(&data))).await;
+    second.get(heartbeat_of(&"long".repeat(5000), consumer)).await;
     let unknown = "\x1b[31mRED\\nFORGED\u{202e}=1";
     Client::connect(cluster.nameserver())
         .await

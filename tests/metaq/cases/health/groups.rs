@@ -20,10 +20,6 @@ async fn create(client: &Client, numbers: Range<usize>) {
     client.get(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST).with_body(list)).await;
 }
 
-async fn groups(client: &Client) -> SubscriptionGroupWrapper {
-    from_slice(&client.get(Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await.body).unwrap()
-}
-
 /// The file and its journal.
 fn files(root: &Path) -> [Vec<u8>; 2] {
     let read = |name| std::fs::read(root.join("config").join(name)).unwrap_or_default();
@@ -44,7 +40,7 @@ async fn op_14_a_new_group_costs_the_same_bytes_among_300_and_among_3000() {
         assert!(after == before, "the file was rewritten");
         assert!((20..20 * 600).contains(&journal.len()), "{} bytes for 20 groups among {count}", journal.len());
     }
-    let expected = groups(&client).await;
+    let expected = client.groups().await;
     let (directory, _) = broker.stop_and_keep().await;
     let [file, journal] = files(directory.path());
     assert!(from_slice::<SubscriptionGroupWrapper>(&file).unwrap() == expected, "RocketMQ finds all in the file");
@@ -61,8 +57,8 @@ async fn op_14_journaled_groups_reach_the_slave_and_survive_a_kill_of_both() {
     let client = master.client().await;
     let copy = slave.client().await;
     let copied = async || {
-        let expected = groups(&client).await;
-        eventually(async || groups(&copy).await == expected).await;
+        let expected = client.groups().await;
+        eventually(async || copy.groups().await == expected).await;
         // The slave's keeper works in order: this is answered after the groups are saved.
         copy.get(update_settings("slaveReadEnable=true")).await;
         expected
@@ -82,7 +78,7 @@ async fn op_14_journaled_groups_reach_the_slave_and_survive_a_kill_of_both() {
     for (folder, settings) in [("slave", &as_slave[..]), ("master", &as_master[..])] {
         assert!(!files(&cluster.directory().join(folder))[1].is_empty(), "the {folder} has a journal");
         let broker = cluster.start_broker(folder, &set_flags(settings));
-        assert!(groups(&broker.client().await).await == expected, "the {folder} lost a change");
+        assert!(broker.client().await.groups().await == expected, "the {folder} lost a change");
     }
 }
 
