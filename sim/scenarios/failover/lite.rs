@@ -12,6 +12,7 @@ use metaq::proto::remoting::{response, Command};
 use super::caller::Caller;
 use super::cut_off::SENT_ON_WITHIN;
 use super::drafts::{cluster, cut, kill, power_cut};
+use super::owed::ensure;
 use crate::checkers::Violation;
 use crate::kit::lite::{self, Delivered, Member};
 use crate::kit::requests;
@@ -103,10 +104,6 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     stage.judge(&workload).await
 }
 
-fn check(holds: bool, checker: &'static str, finding: String) -> Verdict {
-    holds.then_some(()).ok_or_else(|| Violation::new(checker, finding))
-}
-
 impl Chat {
     async fn send(&mut self, names: &[&'static str]) -> Verdict {
         for name in names {
@@ -119,7 +116,7 @@ impl Chat {
             let known = self.stored.entry(name).or_default();
             let acknowledged = self.acknowledged.entry(name).or_default();
             let is_whole = read.starts_with(known) && acknowledged.iter().all(|message| read.contains(message));
-            check(is_whole, DENSE, format!("{name} has {read:?} after {known:?}; acknowledged: {acknowledged:?}"))?;
+            ensure(is_whole, DENSE, format!("{name} has {read:?} after {known:?}; acknowledged: {acknowledged:?}"))?;
             *known = read;
         }
         Ok(())
@@ -143,7 +140,7 @@ impl Chat {
         self.world.sleep(knows_at.saturating_sub(self.world.now())).await;
         let answer = self.caller.call(old, lite::pull(GROUP, PARENT, name, self.stored[name].len() as u64)).await;
         let is_sent_back = answer.as_ref().is_some_and(|answer| answer.code == response::PULL_OFFSET_MOVED);
-        check(!is_sent_back, DENSE, format!("a pull of {name} at a master that is cut off got {answer:?}"))
+        ensure(!is_sent_back, DENSE, format!("a pull of {name} at a master that is cut off got {answer:?}"))
     }
 
     fn corrupt_a_run(&self, member: NodeId) {
@@ -163,7 +160,7 @@ impl Chat {
         for (name, stored) in &self.stored {
             let read = self.read(member, PARENT, name, stored.len()).await?;
             let at = self.world.name(member);
-            check(read == *stored, DENSE, format!("{name} has {read:?} at {at}, and {stored:?} at the master"))?;
+            ensure(read == *stored, DENSE, format!("{name} has {read:?} at {at}, and {stored:?} at the master"))?;
         }
         Ok(())
     }
@@ -179,7 +176,7 @@ impl Chat {
                 Some(answer) if answer.code == response::SUCCESS => {
                     for it in lite::delivered(&answer).map_err(|finding| Violation::new(DENSE, finding))? {
                         let is_next = it.name == name && it.offset == messages.len() as u64;
-                        check(is_next, DENSE, format!("a pull of {name} from {from} returned {it:?}"))?;
+                        ensure(is_next, DENSE, format!("a pull of {name} from {from} returned {it:?}"))?;
                         messages.push(it.message);
                     }
                 }
@@ -187,7 +184,7 @@ impl Chat {
                 other => {
                     let may_heal = other.as_ref().is_none_or(|answer| answer.code != response::PULL_OFFSET_MOVED);
                     let finding = format!("a pull of {name} from {from} at {} got {other:?}", self.world.name(member));
-                    check(may_heal && self.world.now() < deadline, DENSE, finding)?;
+                    ensure(may_heal && self.world.now() < deadline, DENSE, finding)?;
                     self.world.sleep(Duration::from_millis(200)).await;
                 }
             }
@@ -216,7 +213,7 @@ impl Chat {
         for _ in 0..3 {
             let batch = self.receive().await?;
             let is_first = !batch.is_empty() && batch.iter().all(|it| it.attempts == 1);
-            check(is_first, IN_ORDER, format!("a message that was only suspended came as {batch:?}"))?;
+            ensure(is_first, IN_ORDER, format!("a message that was only suspended came as {batch:?}"))?;
             for it in batch {
                 self.caller.insist(it.suspend(GROUP, PARENT)).await?;
             }
@@ -246,16 +243,16 @@ impl Chat {
             if is_idle && unread.is_none() {
                 return Ok(());
             }
-            check(self.world.now() < deadline, checker, format!("the group does not get the rest of {unread:?}"))?;
+            ensure(self.world.now() < deadline, checker, format!("the group does not get the rest of {unread:?}"))?;
         }
     }
 
     async fn acknowledge(&mut self, batch: Vec<Delivered>, names: &[&str]) -> Verdict {
         for it in batch {
-            check(names.contains(&&*it.name), SUBSCRIBED, format!("{it:?} came, though only {names:?} may"))?;
+            ensure(names.contains(&&*it.name), SUBSCRIBED, format!("{it:?} came, though only {names:?} may"))?;
             let next = self.consumed.entry(it.name.clone()).or_default();
             let is_next = it.offset == *next && self.stored[&*it.name].get(*next as usize) == Some(&it.message);
-            check(is_next, IN_ORDER, format!("{it:?} came where offset {next} was due"))?;
+            ensure(is_next, IN_ORDER, format!("{it:?} came where offset {next} was due"))?;
             *next += 1;
             self.caller.insist(it.ack(GROUP, PARENT)).await?;
         }
@@ -269,13 +266,13 @@ impl Chat {
         self.caller.insist(lite::send(BRIEF, "job", first)).await?;
         self.world.sleep(IDLE - margin).await;
         let kept = self.read(self.caller.master(), BRIEF, "job", 0).await?;
-        check(kept.contains(&first), LIVES, format!("after {:?} it has {kept:?}", IDLE - margin))?;
+        ensure(kept.contains(&first), LIVES, format!("after {:?} it has {kept:?}", IDLE - margin))?;
         self.world.sleep(4 * margin).await;
         self.caller.insist(lite::send(BRIEF, "job", second)).await?;
         for member in &self.caller.stage.members[0] {
             self.world.sleep(Duration::from_secs(1)).await;
             let anew = self.read(*member, BRIEF, "job", 1).await?;
-            check(anew.first() == Some(&second), LIVES, format!("after its idle time and {second} it has {anew:?}"))?;
+            ensure(anew.first() == Some(&second), LIVES, format!("after its idle time and {second} it has {anew:?}"))?;
         }
         sometimes!(true, "a lite topic began a new life");
         Ok(())

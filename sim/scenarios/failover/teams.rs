@@ -11,6 +11,7 @@ use serde_json::json;
 use super::caller::{make_topic, Caller, TOPIC};
 use super::cut_off::{a_slave, start, with_grpc};
 use super::drafts::{cluster, kill, power_cut};
+use super::owed::ensure;
 use crate::checkers::Violation;
 use crate::client::sdk::Sdk;
 use crate::client::Remote;
@@ -83,7 +84,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         let member = *world.random("member").pick(&stage.members[0]);
         teams.flood(member).await?;
         created += teams.create_topics(member, round).await;
-        check(
+        ensure(
             created == TOPICS,
             WITHIN_LIMITS,
             format!("a user with a limit of {TOPICS} has created {created} topics"),
@@ -103,7 +104,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         // The new master shows what is confirmed, and it confirms the old master's records with its first own.
         admin.insist(make_topic("shared")).await?;
         let recorded = changes::read(&admin.insist(changes::list()).await?).count("DELETE_TOPIC_IN_BROKER", &topic);
-        check(is_promised && recorded > 0, RECORDED, format!("the next master lacks the deletion of {topic}"))?;
+        ensure(is_promised && recorded > 0, RECORDED, format!("the next master lacks the deletion of {topic}"))?;
         sometimes!(round == 1, "limits and the record held at the next master");
     }
     stage.heal(&workload).await?;
@@ -125,7 +126,7 @@ async fn lost_links(world: World, plan: Arc<Plan>) -> Verdict {
     forwarded.user = security::credentials("shop");
     let message = calls::send([calls::message(TOPIC, world.next_message(), |_| {})]);
     let are_served = succeeds(&mut relayed, send(TOPIC, 10)).await && forwarded.is_ok(&message).await;
-    check(are_served, RECONNECTS, "a send through a slave failed without a fault".to_owned())?;
+    ensure(are_served, RECONNECTS, "a send through a slave failed without a fault")?;
 
     let places_at_master = async || {
         world.sleep(NOTICED_AFTER).await;
@@ -138,17 +139,13 @@ async fn lost_links(world: World, plan: Arc<Plan>) -> Verdict {
         places
     };
     let places = places_at_master().await;
-    check(places == 0, WITHIN_LIMITS, format!("{places} idle links of a living slave do not count"))?;
+    ensure(places == 0, WITHIN_LIMITS, format!("{places} idle links of a living slave do not count"))?;
     power_cut(&world.name(slave), 4_000).apply(&world);
     let places = places_at_master().await;
-    check(places == 2, RECONNECTS, format!("a user with a limit of 2 got {places} new connections"))?;
+    ensure(places == 2, RECONNECTS, format!("a user with a limit of 2 got {places} new connections"))?;
     sometimes!("a user at its limit reconnected after the loss of a host");
     stage.heal(&workload).await?;
     stage.judge(&workload).await
-}
-
-fn check(holds: bool, checker: &'static str, finding: String) -> Verdict {
-    holds.then_some(()).ok_or_else(|| Violation::new(checker, finding))
 }
 
 fn send(topic: &str, bytes: usize) -> Command {
@@ -178,7 +175,7 @@ impl Teams {
             let mut remote = self.connect("flood", at);
             let mut sent = 0;
             while world.now() < began + FLOOD {
-                check(
+                ensure(
                     succeeds(&mut remote, send("shared", BODY_BYTES)).await,
                     UNHARMED,
                     "a slowed send failed".to_owned(),
@@ -192,7 +189,7 @@ impl Teams {
             while world.now() < began + FLOOD {
                 let asked = world.now();
                 let is_prompt = succeeds(&mut remote, send("shared", 10)).await && world.now() < asked + PROMPT;
-                check(is_prompt, UNHARMED, "another user's send failed or waited during a flood".to_owned())?;
+                ensure(is_prompt, UNHARMED, "another user's send failed or waited during a flood")?;
                 world.sleep(PROMPT).await;
             }
             Ok(())
@@ -201,7 +198,7 @@ impl Teams {
         let ((sent, took), shop) = join(floods, shop).await;
         let sent = sent.into_iter().sum::<Result<usize, Violation>>()?;
         let allowed = (RATE as f64 * (took.as_secs_f64() + 1.0)) as usize + BODY_BYTES;
-        check(sent <= allowed, WITHIN_LIMITS, format!("{sent} bytes were sent in {took:?}, at a rate of {RATE}"))?;
+        ensure(sent <= allowed, WITHIN_LIMITS, format!("{sent} bytes were sent in {took:?}, at a rate of {RATE}"))?;
         self.rest().await;
         shop
     }
@@ -227,7 +224,7 @@ impl Teams {
                 }
             }
             let is_within = user == "leak" || open.len() == CONNECTIONS;
-            check(
+            ensure(
                 is_within,
                 WITHIN_LIMITS,
                 format!("a user with a limit of {CONNECTIONS} has {} connections", open.len()),
@@ -235,7 +232,7 @@ impl Teams {
         }
         for user in ["admin", "shop"] {
             let gets_in = succeeds(&mut self.connect(user, self.admin.master()), send("shared", 10)).await;
-            check(gets_in, UNHARMED, format!("{user} cannot connect while another user leaks connections"))?;
+            ensure(gets_in, UNHARMED, format!("{user} cannot connect while another user leaks connections"))?;
         }
         Ok(())
     }

@@ -18,6 +18,7 @@ use crate::draft::Draft;
 use crate::faults::{heal, DiskFault, Draw, Fault, ProcessFault};
 use crate::history::{Event, Message, Queue};
 use crate::judge::promised;
+use crate::kit::draws::power_cut;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::begin_faults;
@@ -74,17 +75,13 @@ pub const STALLED: Scenario = Scenario {
     draft: |d| {
         settings(d, FlushDiskType::SyncFlush);
         d.producers(1..=1, 100..=400, &[10]);
-        d.chained(1..=3, "stalls", [stall, cut], 1_000_000);
+        d.chained(1..=3, "stalls", [stall, power_cut], 1_000_000);
     },
     play: |world, plan| run(world, plan).boxed_local(),
 };
 
 fn stall(d: &mut Draw<'_>) -> Fault {
     Fault::Disk(DiskFault::Stall { machine: d.broker(), for_us: d.random.between(1_000_000, 3_000_000) })
-}
-
-fn cut(d: &mut Draw<'_>) -> Fault {
-    Fault::Process(ProcessFault::PowerCut { machine: d.broker(), down_us: d.us_up_to(1_000) })
 }
 
 /// ASYNC_FLUSH and the end of the process.

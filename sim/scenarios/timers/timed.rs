@@ -1,5 +1,6 @@
 //! Messages with a time of their own, through crashes, and with retention behind them.
 
+use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -101,12 +102,8 @@ pub const RETENTION: Scenario = Scenario {
     draft: |d| {
         d.set("recallMessageEnable", true).set("cleanResourceInterval", 1_000);
         d.consumer(GROUP, 0).producers(1..=2, 100..=160, &[20, 50]).timed(1_000, 60_000..=90_000).recalled(50);
-        d.sizes(200..=2_000).faults(0..=2, &["kill", "power_cut"]);
-        // A crash may come at any time until the messages are due.
-        let mut random = d.random("while files go");
-        d.each_fault(|fault| fault.at_us = random.below(50_000_000));
-        // The first deliveries are the copies that let files go.
-        d.flush(&[SyncFlush, AsyncFlush]).aimed(1..=2, &["power_cut", "kill"], &[Moment::Delivery]);
+        d.sizes(200..=2_000);
+        crashes_while_files_go(d, 0..=2);
     },
     play: |world, plan| retention(world, plan).boxed_local(),
 };
@@ -120,11 +117,8 @@ pub const LEVELS_RETENTION: Scenario = Scenario {
     draft: |d| {
         d.set("messageDelayLevel", LONG_LEVELS).set("cleanResourceInterval", 1_000);
         d.consumer(GROUP, 0).producers(1..=2, 100..=160, &[20, 50]).delayed(1_000);
-        d.sizes(200..=2_000).faults(0..=3, &["kill", "power_cut"]);
-        let mut random = d.random("while files go");
-        d.each_fault(|fault| fault.at_us = random.below(50_000_000));
-        // The first deliveries are the copies that let files go.
-        d.flush(&[SyncFlush, AsyncFlush]).aimed(1..=2, &["power_cut", "kill"], &[Moment::Delivery]);
+        d.sizes(200..=2_000);
+        crashes_while_files_go(d, 0..=3);
     },
     play: |world, plan| retention(world, plan).boxed_local(),
 };
@@ -148,6 +142,15 @@ pub const QUEUES_REMOVED: Scenario = Scenario {
 
 /// Nothing is due before a minute has passed.
 const LONG_LEVELS: &str = "60s 70s 80s 90s";
+
+fn crashes_while_files_go(d: &mut Draft, times: RangeInclusive<u64>) {
+    d.faults(times, &["kill", "power_cut"]);
+    // A crash may come at any time until the messages are due.
+    let mut random = d.random("while files go");
+    d.each_fault(|fault| fault.at_us = random.below(50_000_000));
+    // The first deliveries are the copies that let files go.
+    d.flush(&[SyncFlush, AsyncFlush]).aimed(1..=2, &["power_cut", "kill"], &[Moment::Delivery]);
+}
 
 fn crashes(d: &mut Draft) -> &mut Draft {
     d.set("recallMessageEnable", true);

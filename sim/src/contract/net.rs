@@ -9,6 +9,7 @@ use futures::future::{select, Either};
 use metaq::env::{Env, Listener, Stream};
 
 use super::{contracts, Place};
+use crate::testing::{read, read_all, write};
 
 contracts! {
     both_ways: "bytes go both ways",
@@ -53,30 +54,6 @@ async fn pair(place: &Place) -> (Box<dyn Stream>, Box<dyn Stream>, Box<dyn Liste
     let near = connect(place, port).await.unwrap();
     let (far, _) = listener.accept().await.unwrap();
     (near, far, listener)
-}
-
-async fn write(stream: &mut Box<dyn Stream>, bytes: &[u8]) -> io::Result<()> {
-    let mut done = 0;
-    while done < bytes.len() {
-        done += poll_fn(|cx| stream.poll_write(cx, &bytes[done..])).await?;
-    }
-    Ok(())
-}
-
-async fn read(stream: &mut Box<dyn Stream>) -> io::Result<Vec<u8>> {
-    let mut into = [0; 4096];
-    let len = poll_fn(|cx| stream.poll_read(cx, &mut into)).await?;
-    Ok(into[..len].to_vec())
-}
-
-async fn read_all(stream: &mut Box<dyn Stream>, len: usize) -> Vec<u8> {
-    let mut all = Vec::new();
-    while all.len() < len {
-        let some = read(stream).await.unwrap();
-        assert!(!some.is_empty(), "ended after {} bytes", all.len());
-        all.extend(some);
-    }
-    all
 }
 
 async fn shut(stream: &mut Box<dyn Stream>) {

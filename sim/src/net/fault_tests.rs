@@ -6,9 +6,9 @@ use std::time::Duration;
 use metaq::env::Stream;
 use metaq::proto::remoting::{frame, request, Command, Serialization};
 
-use super::tests::{connect_error, connected_test, nodes, read, read_all, within, write, Pair, PORT};
+use super::tests::{connect_error, connected_test, nodes, within, PORT};
 use super::{Barred, FrameFault, FrameRule, Frames, LinkSettings, Shape, Spread};
-use crate::testing::simulate;
+use crate::testing::{read, read_all, simulate, write};
 
 fn frame_of(code: i32, opaque: i32, response: bool) -> Vec<u8> {
     let mut command = Command::request(code);
@@ -45,8 +45,7 @@ fn a_rule_befalls_the_frames_it_names_and_no_others() {
         (FrameFault::Delay(Duration::from_secs(1)), vec![1, 3, 2]),
         (FrameFault::Duplicate(Duration::from_secs(1)), vec![1, 2, 3, 2]),
     ] {
-        connected_test(1, |p| async move {
-            let mut p: Pair = p.whole();
+        connected_test(1, async |mut p| {
             p.world.network().add_frame_rule(rule(Frames::Requests, &[request::LOCK_BATCH_MQ], fault));
             for (code, opaque) in [(request::HEART_BEAT, 1), (request::LOCK_BATCH_MQ, 2), (request::LOCK_BATCH_MQ, 3)] {
                 write(&mut p.near, &frame_of(code, opaque, false)).await.unwrap();
@@ -58,8 +57,7 @@ fn a_rule_befalls_the_frames_it_names_and_no_others() {
 
 #[test]
 fn an_answer_is_known_by_the_request_it_answers() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         p.world.network().add_frame_rule(rule(Frames::Responses, &[request::LOCK_BATCH_MQ], FrameFault::Drop));
         write(&mut p.near, &frame_of(request::HEART_BEAT, 1, false)).await.unwrap();
         write(&mut p.near, &frame_of(request::LOCK_BATCH_MQ, 2, false)).await.unwrap();
@@ -72,12 +70,11 @@ fn an_answer_is_known_by_the_request_it_answers() {
 
 #[test]
 fn a_damaged_frame_is_wrong_in_one_bit() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         p.world.network().add_frame_rule(rule(Frames::Requests, &[], FrameFault::Damage));
         let sent = frame_of(request::HEART_BEAT, 1, false);
         write(&mut p.near, &sent).await.unwrap();
-        let got = read_all(&mut p.far, sent.len()).await.unwrap();
+        let got = read_all(&mut p.far, sent.len()).await;
         let wrong: u32 = sent.iter().zip(&got).map(|(a, b)| (a ^ b).count_ones()).sum();
         assert_eq!((wrong, sent[8..] == got[8..]), (1, true));
     });
@@ -110,8 +107,7 @@ fn names_fail_and_addresses_do_not() {
 
 #[test]
 fn without_sockets_nobody_is_accepted_and_the_listener_lives_on() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         p.world.network().limit_sockets(p.server, 1);
         let second = p.world.env(p.client).net.connect(PORT).await.unwrap();
         let error = p.listener.accept().await.err().unwrap();
@@ -140,12 +136,11 @@ fn a_full_backlog_is_silent() {
 
 #[test]
 fn a_small_window_makes_writers_wait() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         p.world.network().limit_window(p.server, Some(10));
         let writing = write(&mut p.near, &[1; 100]);
         assert!(within(&p.world, Duration::from_secs(5), writing).await.is_none());
-        assert_eq!(read_all(&mut p.far, 10).await.unwrap(), [1; 10]);
+        assert_eq!(read_all(&mut p.far, 10).await, [1; 10]);
         p.world.network().heal();
         within(&p.world, Duration::from_secs(1), write(&mut p.near, &[2; 1_000])).await.unwrap().unwrap();
     });
@@ -153,8 +148,7 @@ fn a_small_window_makes_writers_wait() {
 
 #[test]
 fn a_forgotten_connection_is_half_open_on_both_sides() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         assert_eq!(p.world.network().forget_connections(p.client, p.server), 1);
         write(&mut p.near, b"hello?").await.unwrap();
         assert!(within(&p.world, Duration::from_secs(600), read(&mut p.far)).await.is_none(), "nobody tells it");
@@ -165,8 +159,7 @@ fn a_forgotten_connection_is_half_open_on_both_sides() {
 
 #[test]
 fn a_reset_from_between_ends_both_sides() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         assert_eq!(p.world.network().reset_connections(p.server, p.client), 1);
         for stream in [&mut p.near, &mut p.far] {
             assert_eq!(read(stream).await.unwrap_err().kind(), io::ErrorKind::ConnectionReset);
@@ -185,18 +178,17 @@ fn bandwidth_loss_and_latency_take_time() {
         (LinkSettings { spread: Spread::TwoPaths, segment_max: 500, ..LinkSettings::LAN }, 5),
         (LinkSettings { spread: Spread::Tail, ..slow }, 1_000),
     ] {
-        connected_test(1, |p| async move {
-            let mut p = p.whole();
+        connected_test(1, async |mut p| {
             p.world.network().set_link_settings(p.client, p.server, settings);
             let began = p.world.now();
             write(&mut p.near, &[7; 20_000]).await.unwrap();
-            read_all(&mut p.far, 20_000).await.unwrap();
+            read_all(&mut p.far, 20_000).await;
             let took = p.world.now() - began;
             assert!(took >= Duration::from_millis(least), "{settings:?} took {took:?}");
             p.world.network().heal();
             let began = p.world.now();
             write(&mut p.near, &[7; 2_000]).await.unwrap();
-            read_all(&mut p.far, 2_000).await.unwrap();
+            read_all(&mut p.far, 2_000).await;
             assert!(p.world.now() - began < Duration::from_secs(1), "healed");
         });
     }

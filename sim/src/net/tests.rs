@@ -8,7 +8,7 @@ use futures::future::{select, Either};
 use metaq::env::{Env, Listener, Stream};
 
 use super::LinkState;
-use crate::testing::simulate;
+use crate::testing::{read, read_all, simulate, write};
 use crate::world::{NodeId, World};
 
 pub(super) const PORT: &str = "server:7000";
@@ -20,13 +20,6 @@ pub(super) struct Pair {
     pub(super) near: Box<dyn Stream>,
     pub(super) far: Box<dyn Stream>,
     pub(super) listener: Box<dyn Listener>,
-}
-
-impl Pair {
-    /// Itself: a block that names only some fields would drop the others, and with them their connections, too early.
-    pub(super) fn whole(self) -> Pair {
-        self
-    }
 }
 
 pub(super) async fn nodes(world: &World) -> (NodeId, NodeId, Box<dyn Listener>) {
@@ -43,32 +36,8 @@ async fn connected(world: World) -> Pair {
     Pair { world, client, server, near, far, listener }
 }
 
-pub(super) fn connected_test<F: std::future::Future>(seed: u64, test: impl FnOnce(Pair) -> F) -> F::Output {
-    simulate(seed, |world| async move { test(connected(world).await).await })
-}
-
-pub(super) async fn write(stream: &mut Box<dyn Stream>, bytes: &[u8]) -> io::Result<()> {
-    let mut done = 0;
-    while done < bytes.len() {
-        done += poll_fn(|cx| stream.poll_write(cx, &bytes[done..])).await?;
-    }
-    Ok(())
-}
-
-pub(super) async fn read(stream: &mut Box<dyn Stream>) -> io::Result<Vec<u8>> {
-    let mut into = [0; 4096];
-    let len = poll_fn(|cx| stream.poll_read(cx, &mut into)).await?;
-    Ok(into[..len].to_vec())
-}
-
-pub(super) async fn read_all(stream: &mut Box<dyn Stream>, len: usize) -> io::Result<Vec<u8>> {
-    let mut all = Vec::new();
-    while all.len() < len {
-        let some = read(stream).await?;
-        assert!(!some.is_empty(), "ended after {} bytes", all.len());
-        all.extend(some);
-    }
-    Ok(all)
+pub(super) fn connected_test(seed: u64, test: impl AsyncFnOnce(Pair)) {
+    simulate(seed, |world| async move { test(connected(world).await).await });
 }
 
 /// The future's value, or `None` if it takes longer.
@@ -90,15 +59,14 @@ pub(super) async fn connect_error(env: &Env, address: &str) -> io::ErrorKind {
 #[test]
 fn bytes_arrive_in_order_both_ways_after_a_while() {
     for seed in 0..20 {
-        connected_test(seed, |p| async move {
-            let mut p = p.whole();
+        connected_test(seed, async |mut p| {
             let data: Vec<u8> = (0..50_000_u32).map(|number| number as u8).collect();
             let began = p.world.now();
             write(&mut p.near, &data).await.unwrap();
             write(&mut p.far, b"hello").await.unwrap();
-            assert_eq!(read_all(&mut p.far, data.len()).await.unwrap(), data);
+            assert_eq!(read_all(&mut p.far, data.len()).await, data);
             assert!(p.world.now() > began);
-            assert_eq!(read_all(&mut p.near, 5).await.unwrap(), b"hello");
+            assert_eq!(read_all(&mut p.near, 5).await, b"hello");
             assert_eq!(p.far.peer_addr().unwrap(), p.near.local_addr().unwrap());
             assert_eq!(p.near.peer_addr().unwrap().port(), 7000);
         });
@@ -107,13 +75,12 @@ fn bytes_arrive_in_order_both_ways_after_a_while() {
 
 #[test]
 fn a_write_waits_while_the_peer_does_not_read() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         let data = vec![7; 1 << 20];
         let writing = write(&mut p.near, &data);
         assert!(within(&p.world, Duration::from_secs(60), writing).await.is_none(), "a megabyte fitted the buffers");
         assert_eq!(p.world.now().as_secs(), 60, "waiting is no reason to give up");
-        let got = read_all(&mut p.far, super::connection::WINDOW as usize).await.unwrap();
+        let got = read_all(&mut p.far, super::connection::WINDOW as usize).await;
         assert_eq!(got.len() as u64, super::connection::WINDOW);
         within(&p.world, Duration::from_secs(1), write(&mut p.near, b"more")).await.unwrap().unwrap();
     });
@@ -156,22 +123,20 @@ fn connecting_needs_both_directions() {
 
 #[test]
 fn the_end_of_stream_comes_after_the_data_and_leaves_the_other_way_open() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         write(&mut p.near, b"last").await.unwrap();
         poll_fn(|cx| p.near.poll_shutdown(cx)).await.unwrap();
         assert_eq!(write(&mut p.near, b"x").await.unwrap_err().kind(), io::ErrorKind::BrokenPipe);
-        assert_eq!(read_all(&mut p.far, 4).await.unwrap(), b"last");
+        assert_eq!(read_all(&mut p.far, 4).await, b"last");
         assert_eq!(read(&mut p.far).await.unwrap(), b"");
         write(&mut p.far, b"reply").await.unwrap();
-        assert_eq!(read_all(&mut p.near, 5).await.unwrap(), b"reply");
+        assert_eq!(read_all(&mut p.near, 5).await, b"reply");
     });
 }
 
 #[test]
 fn a_killed_process_says_farewell_and_resets_who_still_writes() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         p.world.kill(p.server);
         assert_eq!(read(&mut p.near).await.unwrap(), b"", "its kernel ends the stream");
         write(&mut p.near, b"anybody there?").await.unwrap();
@@ -183,8 +148,7 @@ fn a_killed_process_says_farewell_and_resets_who_still_writes() {
 
 #[test]
 fn unread_bytes_turn_the_farewell_into_a_reset() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         write(&mut p.near, b"never read").await.unwrap();
         p.world.sleep(Duration::from_secs(1)).await;
         drop(p.far);
@@ -194,8 +158,7 @@ fn unread_bytes_turn_the_farewell_into_a_reset() {
 
 #[test]
 fn a_power_cut_is_silence_until_the_machine_is_back() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         p.world.power_cut(p.server);
         let heard = within(&p.world, Duration::from_secs(3_000), read(&mut p.near)).await;
         assert!(heard.is_none(), "half open for ever, but {heard:?}");
@@ -207,8 +170,7 @@ fn a_power_cut_is_silence_until_the_machine_is_back() {
 
 #[test]
 fn who_writes_into_silence_gives_up() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         p.world.power_cut(p.server);
         write(&mut p.near, b"hello?").await.unwrap();
         let began = p.world.now();
@@ -219,46 +181,42 @@ fn who_writes_into_silence_gives_up() {
 
 #[test]
 fn a_short_cut_delays_and_loses_nothing() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         p.world.network().set_link(p.client, p.server, LinkState::Cut);
         write(&mut p.near, b"late").await.unwrap();
         assert!(within(&p.world, Duration::from_secs(5), read(&mut p.far)).await.is_none());
         p.world.network().heal();
-        assert_eq!(read_all(&mut p.far, 4).await.unwrap(), b"late");
+        assert_eq!(read_all(&mut p.far, 4).await, b"late");
         write(&mut p.far, b"thanks").await.unwrap();
-        assert_eq!(read_all(&mut p.near, 6).await.unwrap(), b"thanks");
+        assert_eq!(read_all(&mut p.near, 6).await, b"thanks");
     });
 }
 
 #[test]
 fn a_one_way_cut_lets_the_data_through_but_not_its_acknowledgement() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         p.world.network().set_link(p.server, p.client, LinkState::Cut);
         write(&mut p.near, b"data").await.unwrap();
-        assert_eq!(read_all(&mut p.far, 4).await.unwrap(), b"data");
+        assert_eq!(read_all(&mut p.far, 4).await, b"data");
         assert_eq!(read(&mut p.near).await.unwrap_err().kind(), io::ErrorKind::TimedOut);
     });
 }
 
 #[test]
 fn a_clog_holds_and_releases_at_once() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         p.world.network().set_link(p.client, p.server, LinkState::Clogged);
         write(&mut p.near, b"held").await.unwrap();
         assert!(within(&p.world, Duration::from_secs(10), read(&mut p.far)).await.is_none());
         p.world.network().heal();
         let got = within(&p.world, Duration::from_millis(100), read_all(&mut p.far, 4)).await;
-        assert_eq!(got.unwrap().unwrap(), b"held");
+        assert_eq!(got.unwrap(), b"held");
     });
 }
 
 #[test]
 fn a_farewell_into_a_cut_is_heard_after_it() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         p.world.network().cut(p.client, p.server);
         p.world.kill(p.server);
         assert!(within(&p.world, Duration::from_secs(5), read(&mut p.near)).await.is_none(), "nothing came through");
@@ -269,8 +227,7 @@ fn a_farewell_into_a_cut_is_heard_after_it() {
 
 #[test]
 fn handles_of_a_dead_process_do_nothing() {
-    connected_test(1, |p| async move {
-        let mut p = p.whole();
+    connected_test(1, async |mut p| {
         let port = p.listener.local_addr().unwrap();
         p.world.power_cut(p.server);
         assert!(write(&mut p.far, b"ghost").await.is_err());
