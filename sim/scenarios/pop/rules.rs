@@ -58,8 +58,8 @@ pub const FIFO: Scenario = Scenario {
             0,
             Fault::Disk(DiskFault::ColdCache(Limit { machine: machine.clone(), amount: 100, for_us })),
         );
-        // The read from the page cache fails, and so does the one from the device.
-        at_step(d, NEXT_READ, 1, 0, Fault::Disk(DiskFault::ReadErrors(Calls { machine, count: 2, for_us })));
+        // All reads fail, however many a receive makes, until the story ends that.
+        at_step(d, NEXT_READ, 1, 0, Fault::Disk(DiskFault::ReadErrors(Calls { machine, count: 1_000, for_us })));
     },
     play: |world, plan| fifo(world, plan).boxed_local(),
 };
@@ -218,11 +218,15 @@ async fn fifo(world: World, plan: Arc<Plan>) -> Verdict {
 
     // ACK-6.
     script.step(NEXT_READ, &[]).await;
-    let batch = match holder.receive(batch_of(2, 5)).await {
+    let first = holder.receive(batch_of(2, 5)).await;
+    world.disk(group.master()).fail_reads(0);
+    let batch = match first {
         Some(batch) => batch,
         None => {
             sometimes!("a receive met a read error");
-            gets(&mut rival, batch_of(2, 6), "a receive after a read error", &[0, 1, 2]).await?
+            // A read from the device may end early, so only the oldest message is certain.
+            let oldest = Ask { messages_max: 1, ..batch_of(2, 6) };
+            gets(&mut rival, oldest, "a receive after a read error", &[0]).await?
         }
     };
     holder.ack(&batch).await;
