@@ -435,6 +435,31 @@ mod tests {
         assert_eq!((longer.compare(&later), later.compare(&longer)), (Ordering::Less, Ordering::Greater));
     }
 
+    /// What two logs share says nothing about either of them, and neither does the part of it that has expired.
+    #[test]
+    fn only_the_epochs_behind_the_last_common_one_decide() {
+        let histories: [&[(i32, u64)]; 4] =
+            [&[(1_000, 0)], &[(1_000, 0), (2_001, 100)], &[(2_000, 100)], &[(1_001, 50), (2_000, 100)]];
+        for history in histories {
+            for expired_below in [0, 100] {
+                let log = |own: &[(i32, u64)], end, min| {
+                    let mut epochs = epochs(&[history, own].concat());
+                    epochs.trim(PhysicalOffset(min));
+                    epochs.up_to(PhysicalOffset(end))
+                };
+                let old = log(&[], 900, 0);
+                let restarted = log(&[(3_000, 400)], 600, expired_below);
+                let promoted = log(&[(3_002, 400)], 500, expired_below);
+                let case = format!("{history:?}, expired below {expired_below}");
+                for (older, newer) in [(&old, &restarted), (&old, &promoted), (&restarted, &promoted)] {
+                    assert!(older.compare(newer).is_lt() && newer.compare(older).is_gt(), "{case}");
+                }
+                assert_eq!(old.left_behind_by(&promoted), Some(PhysicalOffset(400)), "{case}");
+                assert_eq!(old.left_behind_by(&restarted), None, "{case}");
+            }
+        }
+    }
+
     #[test]
     fn a_promotion_outranks_a_longer_log() {
         let log = |list: &[(i32, u64)], end| epochs(list).up_to(PhysicalOffset(end));
