@@ -276,18 +276,33 @@ fn find_committed(log: &Log, ledger: &mut HalfLedger) -> Result<(), StoreError> 
 #[cfg(feature = "tokio")]
 #[cfg(test)]
 mod tests {
-    use std::net::SocketAddr;
+    use std::net::{IpAddr, Ipv4Addr, SocketAddr};
     use std::time::Duration;
+
+    use tempfile::TempDir;
 
     use super::*;
     use crate::broker::transaction::OP_PROPERTIES;
     use crate::config::broker::BrokerSettings;
-    use crate::env::{real, Point};
+    use crate::env::{real, spawn, Point, Retry};
+    use crate::ha::part_buffer::PartBuffer;
     use crate::proto::message::NewRecord;
     use crate::server::BrokerHandle;
 
     const SMALL: &str = "brokerName=broker-a\nbrokerIP1=127.0.0.1\nmappedFileSizeCommitLog=16777216\n\
                          mappedFileSizeConsumeQueue=20000\nmaxHashSlotNum=1000\nmaxIndexNum=4000\ndiskSpaceEnoughBytes=1\n";
+
+    const ANY_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
+    const LIMIT: Duration = Duration::from_secs(30);
+    const HALF_PROPERTIES: &str = "PGROUP\x01pg\x02UNIQ_KEY\x01K\x02";
+
+    async fn start(more_settings: &str) -> (TempDir, BrokerHandle) {
+        let data = tempfile::tempdir().unwrap();
+        let mut settings = BrokerSettings::default();
+        settings.config.store_path_root_dir = data.path().display().to_string();
+        settings.apply(&format!("{SMALL}{more_settings}")).unwrap();
+        (data, BrokerHandle::start_with(&real::env(), settings, ANY_PORT).await.unwrap())
+    }
 
     async fn append(node: &Node, log: &Log, topic: &str, body: &[u8], properties: &str) {
         let record = NewRecord {
@@ -312,17 +327,12 @@ mod tests {
 
     #[tokio::test]
     async fn recovery_keeps_a_decision_that_is_stored_but_not_confirmed() {
-        let data = tempfile::tempdir().unwrap();
-        let mut settings = BrokerSettings::default();
-        settings.config.store_path_root_dir = data.path().display().to_string();
-        settings.apply(SMALL).unwrap();
-        let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-        let broker = BrokerHandle::start_with(&real::env(), settings, any_port).await.unwrap();
+        let (_data, broker) = start("").await;
         let backend = broker.watched().upgrade().unwrap();
         let (node, log) = (&backend.node, &backend.log);
         let open_after_recovery = || loaded(node, log, &backend.tables, &mut QueueCache::default()).unwrap().open();
 
-        append(node, log, system::TRANS_HALF_TOPIC, b"a", "PGROUP\x01pg\x02UNIQ_KEY\x01K\x02").await;
+        append(node, log, system::TRANS_HALF_TOPIC, b"a", HALF_PROPERTIES).await;
         assert_eq!(open_after_recovery(), 1);
         append(node, log, system::TRANS_OP_HALF_TOPIC, b"0,", OP_PROPERTIES).await;
         // A new master has the op record, but has not confirmed it yet.
@@ -330,6 +340,49 @@ mod tests {
         ops.lower_max(0);
         assert_eq!(open_after_recovery(), 0);
         ops.publish(1);
-        broker.stop(Duration::from_secs(30)).await.unwrap();
+        broker.stop(LIMIT).await.unwrap();
+    }
+
+    /// The log of a master that has rolled one transaction back.
+    async fn log_with_a_rollback() -> Vec<u8> {
+        let (_data, broker) = start("").await;
+        let backend = broker.watched().upgrade().unwrap();
+        let (node, log) = (&backend.node, &backend.log);
+        append(node, log, system::TRANS_HALF_TOPIC, b"a", HALF_PROPERTIES).await;
+        append(node, log, system::TRANS_OP_HALF_TOPIC, b"0,", OP_PROPERTIES).await;
+        let mut bytes = Vec::new();
+        assert!(log.store.transfer(PhysicalOffset(0), log.store.end().0 as usize, &mut bytes).unwrap());
+        broker.stop(LIMIT).await.unwrap();
+        bytes
+    }
+
+    /// INV-TXN-2: the next master may lack the op record, and would then skip an open half message.
+    #[tokio::test]
+    async fn a_new_master_saves_progress_over_inherited_records_only_once_they_are_confirmed() {
+        let inherited = log_with_a_rollback().await;
+        let end = PhysicalOffset(inherited.len() as u64);
+        // The only controller closes each connection, so the member neither follows nor leads by itself.
+        let mut controller = real::env().net.listen(ANY_PORT).await.unwrap();
+        let as_member =
+            format!("enableFailover=true\nlistenPort=0\nnamesrvAddr={}\n", controller.local_addr().unwrap());
+        spawn(async move { while controller.accept().await.is_ok() {} });
+
+        for (confirmed, ended) in [(PhysicalOffset(0), 0), (end, 1)] {
+            let (_data, member) = start(&as_member).await;
+            let backend = member.watched().upgrade().unwrap();
+            let mut bytes = PartBuffer::default();
+            bytes.extend(&inherited);
+            backend.log.writer.replicate(PhysicalOffset(0), bytes, Some(confirmed)).await.unwrap().result.unwrap();
+            let retry = Retry::every(&backend.node.env.clock, Duration::from_millis(10)).within(LIMIT);
+            assert!(retry.until(|| backend.log.store.flushed() >= end).await);
+
+            backend.transactions.load().await.unwrap();
+            backend.transactions.stop().await.unwrap();
+            for topic in [system::TRANS_HALF_TOPIC, system::TRANS_OP_HALF_TOPIC] {
+                let saved = backend.tables.offsets().committed_offset(system::TRANS_CONSUMER_GROUP, topic, 0);
+                assert_eq!(saved.unwrap_or(0), ended, "{topic}, with the log confirmed up to {}", confirmed.0);
+            }
+            member.stop(LIMIT).await.unwrap();
+        }
     }
 }
