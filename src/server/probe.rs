@@ -1,4 +1,4 @@
-//! Lets the simulator's checkers look at a broker's POP state, and at what it tells load balancers.
+//! Lets the simulator's checkers look at a broker's POP state, at what it has heard, and at what it tells load balancers.
 
 use super::runs::Watched;
 use super::BrokerHandle;
@@ -22,6 +22,13 @@ impl BrokerHandle {
         use crate::actors::broker::role::serving::check_master;
         let broker = self.backend();
         async move { check_master(&broker.node, &broker.tables, &broker.replication).await.is_ok() }
+    }
+
+    /// The newest version of its replica group that a controller has sent it, also if it has yet to act on that.
+    #[cfg(feature = "sim")]
+    pub fn heard_version(&self) -> Option<u64> {
+        let group = self.backend().node.failover.as_ref()?.group();
+        group.map(|group| group.version)
     }
 
     /// What its health checks would say, also in later runs.

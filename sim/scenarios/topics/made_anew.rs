@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::select_ok;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
+use metaq::proto::message::names::dlq_topic;
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::{response, Command};
 
@@ -34,7 +35,8 @@ pub const UNSAVED: Scenario = Scenario {
     play: |world, plan| unsaved(world, plan).boxed_local(),
     ..Scenario::new(
         "topic_unsaved",
-        "several producers create a topic, and the broker is killed at the first response; the topic is there afterwards",
+        "several sends or dead letters create a topic, and the broker is killed at the first response; the topic is \
+         there afterwards",
         |draft| _ = draft.flush(&[FlushDiskType::AsyncFlush]),
     )
 }
@@ -118,18 +120,29 @@ impl Member {
 async fn unsaved(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     let mut random = world.random("rounds");
+    // The log position of a message that the last round has stored.
+    let mut stored = None;
     for round in 0..ROUNDS {
-        let topic = format!("{TOPIC}-{round}");
+        let name = format!("{TOPIC}-{round}");
+        let failed = if round % 2 == 1 { stored } else { None };
+        let topic = if failed.is_some() { dlq_topic(&name) } else { name.clone() };
+        let request = || match failed {
+            Some(position) => requests::send_back(&name, TOPIC, position, -1, None),
+            None => send(&topic, world.next_message()),
+        };
         let produce = async |after: Duration| {
             world.sleep(after).await;
-            let answer = connect(&cluster).call(send(&topic, world.next_message()), LIMIT).await;
+            let answer = connect(&cluster).call(request(), LIMIT).await;
             answer.ok().filter(|answer| answer.code == response::SUCCESS).ok_or(())
         };
         let producers = [0; 3].map(|_| Box::pin(produce(Duration::from_micros(random.below(300)))));
         let is_acknowledged = select_ok(producers).await.is_ok();
         restart(&cluster).await?;
         sometimes!(is_acknowledged, "a broker was killed at the first response from a new topic");
-        if is_acknowledged && cluster.read(0, Pull::new(GROUP, &topic, 0, 0).command()).await?.is_none() {
+        let pulled = cluster.read(0, Pull::new(GROUP, &topic, 0, 0).command()).await?;
+        let body = pulled.map(|answer| answer.body).unwrap_or_default();
+        stored = iterate(&body, BodyCrc::Verify).flatten().next().map(|record| record.physical_offset().0);
+        if is_acknowledged && stored.is_none() {
             return Err(Violation::new(FOUND, format!("{topic} shows no message")));
         }
     }

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use metaq::proto::message::properties::{TIMER_DEL_UNIQKEY, UNIQ_KEY};
-use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
+use metaq::proto::message::names::{dlq_topic, retry_topic};
+use metaq::proto::message::properties::{REAL_TOPIC, TIMER_DEL_UNIQKEY, UNIQ_KEY};
+use metaq::proto::message::system::{is_system_topic, SCHEDULE_TOPIC, TIMER_TOPIC};
 
 use crate::checkers::Violation;
 use crate::history::{Event, Message, Timed};
@@ -13,6 +14,9 @@ use crate::scenarios::Verdict;
 
 /// The promise of SYNC_FLUSH. With slaves, any member's copy counts.
 pub(crate) const DURABLE_FIRST: &str = "nothing is acknowledged or consumed before it is durable";
+/// A crash would hide a message whose topic is not saved. The first save of a name on any machine counts, so a scenario must
+/// not delete a topic while its first send waits. Exempt: system topics, and a store without a broker, which saves no topics.
+const TOPIC_FIRST: &str = "nothing is acknowledged before its topic is saved";
 
 /// Records by the message that they are about. A recall is about the message that it names.
 pub(crate) struct Records<'a>(BTreeMap<Message, Vec<&'a Record>>);
@@ -51,6 +55,29 @@ impl<'a> Records<'a> {
             _ => Vec::new(),
         }
     }
+
+    /// The topic in which the broker has promised to keep a message, if the event is such a promise and has a record.
+    fn promised_topic(&self, (at, event): &Timed) -> Option<&'a str> {
+        let copies = |message: &Message, topic: String| -> Vec<&'a Record> {
+            self.0.get(message).into_iter().flatten().copied().filter(|record| real_topic(record) == topic).collect()
+        };
+        let records = match event {
+            Event::Acknowledged(..) | Event::Scheduled(..) | Event::TimedFor(..) => self.behind(event),
+            Event::HandedBack(group, message) => copies(message, retry_topic(group)),
+            Event::GivenUp(group, message) => copies(message, dlq_topic(group)),
+            _ => return None,
+        };
+        records.into_iter().find(|record| record.written_at <= *at).map(real_topic)
+    }
+}
+
+/// The topic in which consumers get a record's message, now or after its delay.
+fn real_topic(record: &Record) -> &str {
+    if record.waits() {
+        record.property(REAL_TOPIC).unwrap_or(&record.topic)
+    } else {
+        &record.topic
+    }
 }
 
 fn is_recall(record: &Record) -> bool {
@@ -69,6 +96,23 @@ pub(crate) fn durable_first(history: &[Timed], records: &Records<'_>) -> Verdict
                 DURABLE_FIRST,
                 format!("`{event}` at {at:.6?}; {record} became durable {durable}"),
             ));
+        }
+    }
+    Ok(())
+}
+
+/// `saved` has for each broker when it first saved which topic.
+pub(super) fn topics_first(history: &[Timed], records: &Records<'_>, saved: &[&BTreeMap<String, Duration>]) -> Verdict {
+    if saved.is_empty() {
+        return Ok(());
+    }
+    for timed @ (at, event) in history {
+        let Some(topic) = records.promised_topic(timed).filter(|topic| !is_system_topic(topic)) else { continue };
+        let saved_at = saved.iter().filter_map(|topics| topics.get(topic)).min();
+        if saved_at.is_none_or(|saved_at| saved_at > at) {
+            let saved = saved_at.map_or("never".to_owned(), |at| format!("at {at:.6?}"));
+            let event = event.to_string().split_whitespace().collect::<Vec<_>>().join(" ");
+            return Err(Violation::new(TOPIC_FIRST, format!("`{event}` at {at:.6?}; {topic} was saved {saved}")));
         }
     }
     Ok(())
@@ -155,6 +199,40 @@ mod tests {
                 ((ms(15), Event::TimedFor(3, ms(1_000))), "its recall does not count"),
                 ((ms(20), Event::Recalled(3)), "the recall is durable"),
                 ((ms(6), Event::Unknown(4)), "nothing was promised"),
+            ],
+        );
+    }
+
+    #[test]
+    fn clients_hear_only_of_records_whose_topic_is_saved() {
+        let log = [
+            record("orders", 1, "", None),
+            record(SCHEDULE_TOPIC, 1, "REAL_TOPIC\u{1}%RETRY%billing\u{2}", None),
+            record("%DLQ%billing", 1, "", None),
+            record(SCHEDULE_TOPIC, 2, "REAL_TOPIC\u{1}orders\u{2}", None),
+            record(TIMER_TOPIC, 3, "REAL_TOPIC\u{1}later\u{2}", None),
+        ];
+        let master = BTreeMap::from([("orders".to_owned(), ms(10)), ("%RETRY%billing".to_owned(), ms(30))]);
+        let slave = BTreeMap::from([("%RETRY%billing".to_owned(), ms(20))]);
+        let handed_back = |group: &str| Event::HandedBack(group.into(), 1);
+        judges(
+            |timed: &Timed| topics_first(std::slice::from_ref(timed), &Records::new(log.iter()), &[&master, &slave]),
+            &[
+                ((ms(9), acknowledged(1)), "the response precedes the save"),
+                ((ms(9), Event::Scheduled(2, ms(1_000))), "a delayed message needs its topic too"),
+                ((ms(99), Event::TimedFor(3, ms(1_000))), "the topic was never saved"),
+                ((ms(15), handed_back("billing")), "only the message's first topic is saved"),
+                (
+                    (ms(99), Event::GivenUp("billing".into(), 1)),
+                    "the retry topic is saved, but not that of dead letters",
+                ),
+            ],
+            &[
+                ((ms(10), acknowledged(1)), "the save has just ended"),
+                ((ms(20), handed_back("billing")), "one machine has saved the retry topic"),
+                ((ms(15), handed_back("other")), "that group keeps no retries"),
+                ((ms(4), handed_back("billing")), "the record is of a later request"),
+                ((ms(6), Event::Unknown(1)), "nothing was promised"),
             ],
         );
     }

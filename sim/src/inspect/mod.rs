@@ -54,6 +54,7 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
     follow(&as_promised(world, plan, &brokers))?;
     world.lesser_violation().map_or(Ok(()), Err)?;
     ledgers_agree(world, plan, &brokers)?;
+    topics_were_saved(world)?;
     for server in brokers.iter().chain(&nameservers) {
         reconnects::have_pauses(world, *server, plan.workloads.iter().map(Work::clients).sum())?;
         world.holdings(*server).are_bounded(&world.name(*server), brokers.len() + nameservers.len())?;
@@ -87,6 +88,16 @@ fn ledgers_agree(world: &World, plan: &Plan, brokers: &[NodeId]) -> Verdict {
         durability::durable_first(&history, &records)?;
     }
     brokers.iter().filter(|_| plan.slaves == 0).try_for_each(|node| deliveries::check(world, *node))
+}
+
+/// Clients heard of their messages only once the topics were saved.
+fn topics_were_saved(world: &World) -> Verdict {
+    let history = world.history().timed();
+    let drives: Vec<_> = world.nodes_by_name().into_values().map(|node| world.disk(node)).collect();
+    let ledgers: Vec<_> = drives.iter().map(|drive| drive.ledger()).collect();
+    let records = Records::new(ledgers.iter().flat_map(|ledger| &ledger.records));
+    let saved: Vec<_> = ledgers.iter().map(|ledger| &ledger.topics.saved_at).filter(|it| !it.is_empty()).collect();
+    durability::topics_first(&history, &records, &saved)
 }
 
 /// The history for the model. Where the promise allows losses, every end of a broker may be one; where a disk has spoiled a

@@ -5,10 +5,12 @@
 //! in [`crate::inspect`] read the ledger after the run.
 
 mod activity;
+mod closed;
 mod owed;
 mod tap;
 #[cfg(test)]
 mod tests;
+mod topics;
 mod vouched;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -126,6 +128,8 @@ pub(crate) struct Process {
     /// Its settings; `None` once a request has changed any.
     pub config: Option<Arc<BrokerConfig>>,
     pub activity: Activity,
+    /// The files other than segments that it has written since it last began their fsync.
+    pub unsynced_files: BTreeSet<Arc<Path>>,
 }
 
 /// What a record shares with its copies: body checksum, born time, reconsume times and UNIQ_KEY.
@@ -137,6 +141,7 @@ pub(crate) struct Ledger {
     /// All that were ever written, in that order.
     pub records: Vec<Record>,
     pub processes: Vec<Process>,
+    pub topics: topics::SavedTopics,
     /// The disk has lied or spoiled data at some time. It may have been replaced since.
     pub is_doubted: bool,
     /// The records that the files hold now: position and index.

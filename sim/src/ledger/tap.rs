@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, MutexGuard};
 
 use futures::future::BoxFuture;
+use futures::TryFutureExt;
 use metaq::config::broker::BrokerConfig;
 use metaq::env::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
 
-use super::{Ledger, Process, Record};
+use super::{closed, Ledger, Process, Record};
 use crate::clock::Oscillator;
 use crate::disk::Drive;
 use crate::exemptions::may_be_corrupt;
@@ -33,11 +34,13 @@ pub(super) struct Tap {
 pub(super) fn on(disk: Arc<dyn Disk>, world: &World, node: NodeId, config: &BrokerConfig) -> Arc<dyn Disk> {
     let drive = world.disk(node);
     let config = Arc::new(config.clone());
+    let root = PathBuf::from(&config.store_path_root_dir);
     let process = {
         let mut ledger = drive.ledger();
         let unsynced = ledger.unsynced.len();
-        let has = |name| disk.exists(&Path::new(&config.store_path_root_dir).join(name));
+        let has = |name| disk.exists(&root.join(name));
         ledger.forget_lost(&drive);
+        ledger.topics.on_start(&drive, &root, world.now());
         sometimes!(unsynced > 0, "a process died with records that were not synced");
         sometimes!(ledger.unsynced.len() < unsynced, "a crash took records that were not synced");
         sometimes!(!ledger.unsynced.is_empty(), "a process inherited records that were not synced");
@@ -47,7 +50,6 @@ pub(super) fn on(disk: Arc<dyn Disk>, world: &World, node: NodeId, config: &Brok
         ledger.processes.push(Process { started_at: world.now(), config: unchanged, ..Process::default() });
         ledger.processes.len() - 1
     };
-    let root = PathBuf::from(&config.store_path_root_dir);
     let clock = world.oscillator(node);
     Arc::new(TappedDisk(Arc::new(Tap { world: world.clone(), node, drive, clock, config, root, process, disk })))
 }
@@ -60,6 +62,8 @@ enum Role {
     /// A file of the timer log, with its first position.
     TimerLog(u64),
     Checkpoint,
+    /// A new version of `topics.json`, or its journal.
+    Topics,
     Other,
 }
 
@@ -76,6 +80,7 @@ impl Tap {
             (Some("commitlog"), Ok(base)) => Role::Segment(base),
             (Some("timer"), Ok(base)) => Role::TimerLog(base),
             _ if name == "checkpoint" => Role::Checkpoint,
+            _ if name.starts_with("topics.json") => Role::Topics,
             _ => Role::Other,
         }
     }
@@ -91,6 +96,9 @@ impl Tap {
     }
 
     fn written(&self, path: &Arc<Path>, role: Role, at: u64, bytes: &[u8]) {
+        if !matches!(role, Role::Segment(_)) {
+            self.ledger().processes[self.process].unsynced_files.insert(path.clone());
+        }
         match role {
             Role::Segment(base) => {
                 let written_at = self.world.now();
@@ -108,8 +116,21 @@ impl Tap {
             }
             Role::TimerLog(base) => self.check(|ledger| ledger.on_timer_units(base + at, bytes)),
             Role::Checkpoint => self.check(|ledger| ledger.on_checkpoint(self, bytes)),
+            Role::Topics => self.ledger().topics.on_write(bytes),
             Role::Other => {}
         }
+    }
+
+    /// The process needs no further fsync for what it has written to this file.
+    fn owes_no_sync(&self, path: &Path) {
+        self.ledger().processes[self.process].unsynced_files.remove(path);
+    }
+
+    /// The process has removed the file `abort`.
+    fn closed(&self) {
+        self.check(|ledger| ledger.on_closed(self));
+        self.check(|ledger| ledger.processes[self.process].has_synced_its_files(&self.world, self.node));
+        self.check(|_| closed::serves_no_slave(&self.world, self.node));
     }
 
     /// The process waits for its disk until `call` ends or is dropped.
@@ -180,7 +201,7 @@ impl Disk for TappedDisk {
                 tap.check(|ledger| ledger.on_segment_removed(tap, path, base, segment));
                 tap.ledger().forget(base..base + tap.config.mapped_file_size_commit_log);
             }
-            _ if path.ends_with("abort") => tap.check(|ledger| ledger.on_closed(tap)),
+            _ if path.ends_with("abort") => tap.closed(),
             _ => {}
         }
         Ok(())
@@ -209,6 +230,15 @@ struct TappedFile {
     file: Arc<dyn File>,
     path: Arc<Path>,
     role: Role,
+}
+
+impl Drop for TappedFile {
+    /// A master that is fenced gives up its timer log without an fsync. Any prefix of that log is enough (INV-TMR-1).
+    fn drop(&mut self) {
+        if matches!(self.role, Role::TimerLog(_)) {
+            self.tap.owes_no_sync(&self.path);
+        }
+    }
 }
 
 impl File for TappedFile {
@@ -258,7 +288,13 @@ impl File for TappedFile {
     }
 
     fn sync(&self) -> BoxFuture<'static, io::Result<()>> {
-        self.tap.waiting(self.file.sync())
+        self.tap.owes_no_sync(&self.path);
+        let sync = self.tap.waiting(self.file.sync());
+        if self.role != Role::Topics {
+            return sync;
+        }
+        let tap = self.tap.clone();
+        Box::pin(sync.map_ok(move |()| tap.ledger().topics.on_sync(tap.world.now())))
     }
 
     fn map(&self, len: u64) -> io::Result<Arc<dyn Mapping>> {

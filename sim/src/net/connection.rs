@@ -129,6 +129,8 @@ pub(super) struct Way {
     pub(super) pause: Duration,
     /// Bytes that the receiver takes beyond what it has read; [`WINDOW`] if it is 0.
     pub(super) window: u64,
+    /// A write has ever had to wait for room.
+    pub(super) was_full: bool,
     /// Where frames begin and end.
     pub(super) cutter: Cutter,
 }

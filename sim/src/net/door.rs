@@ -342,6 +342,7 @@ impl Stream for SimStream {
             if connection.ways[self.end].window() < WINDOW {
                 marks::mattered("small_window");
             }
+            connection.ways[self.end].was_full = true;
             connection.ends[self.end].writer = Some(cx.waker().clone());
             return Poll::Pending;
         }

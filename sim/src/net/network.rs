@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::task::Waker;
 use std::time::Duration;
 
-use super::connection::{Connections, Segment, Socket};
+use super::connection::{Connection, Connections, Segment, Socket};
 use super::faults::{HostFaults, PortFilter};
 use super::frames::Rules;
 use super::link::{Link, LinkSettings, LinkState};
@@ -116,6 +116,18 @@ impl Network {
         let inner = self.lock();
         let ends = inner.connections.ends();
         ends.filter(|end| end.node == node && end.socket.is_held() && (end.ended || end.socket != Socket::Open)).count()
+    }
+
+    /// How many open connections a server has at `port` on which it has sent more than `bytes`, and never waited for room.
+    pub(crate) fn unhindered_connections(&self, server: NodeId, port: u16, bytes: u64) -> usize {
+        let is_unhindered = |connection: &&Connection| {
+            let end = &connection.ends[1];
+            let way = &connection.ways[1];
+            let is_served = end.node == server && end.address.port() == port && end.socket == Socket::Open;
+            is_served && way.sent > bytes && !way.was_full
+        };
+        let inner = self.lock();
+        inner.connections.ids().filter_map(|id| inner.connections.get(id)).filter(is_unhindered).count()
     }
 
     /// Cuts two nodes off from each other.

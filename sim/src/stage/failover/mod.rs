@@ -23,7 +23,7 @@ use crate::cluster::{Cluster, HA_PORT};
 use crate::exemptions::Losses;
 use crate::faults;
 use crate::history::Message;
-use crate::plan::{Layout, Plan};
+use crate::plan::{Layout, Plan, Quality};
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
 
@@ -68,8 +68,10 @@ impl Stage {
     /// Starts all servers, waits until each group is whole, and makes the topic.
     pub(super) async fn start_with_failover(world: &World, plan: &Arc<Plan>) -> Result<Stage, Violation> {
         let stage = Stage::new(world, plan);
+        stage.watch().is_calm = plan.network == Quality::Lan;
         stage.servers().into_iter().for_each(|node| stage.launch(node));
         stage.become_whole().await?;
+        stage.watch().is_calm = false;
         for broker in 0..plan.brokers {
             stage.cluster().make_topic(broker).await;
         }

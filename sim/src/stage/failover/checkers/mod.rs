@@ -2,9 +2,11 @@
 //! and every 50 ms.
 //!
 //! [`rules`] judges the versions of a group, [`copies`] compares them with the disks, and [`voters`] judges the controllers.
+//! [`news`] judges how soon the members hear of a version.
 //! INV-FO-10 is checked at the end of a run, and INV-FO-8 by the scenarios that change tables.
 
 mod copies;
+mod news;
 mod rules;
 mod voters;
 
@@ -59,10 +61,15 @@ pub const STAYS: &str = "a healthy master stays";
 /// NameServers follow the elections. They get 15 s.
 pub const ONE_ROUTE: &str = "routes name the elected master";
 
+/// Judged while the groups form on a LAN, because any fault may delay a response.
+const AT_ONCE: &str = "members hear of a change at once";
+
 /// What the checkers have seen of one broker.
 #[derive(Default)]
 pub struct Watched {
     pub newest: Option<Arc<Group>>,
+    /// When the first controller applied the newest version.
+    applied_at: Duration,
     /// The machine of the master before the present one.
     pub former: Option<NodeId>,
     /// Members whose election an operator has forced.
@@ -86,6 +93,8 @@ pub struct Watched {
 #[derive(Default)]
 pub struct Watch {
     pub groups: Vec<Watched>,
+    /// The links are good, and no fault can have struck yet.
+    pub is_calm: bool,
     pub voters: Voters,
     pub elections: u64,
     pub last_election: Duration,
@@ -182,6 +191,7 @@ impl Stage {
                 return rules::same(&known, &group);
             }
             watched.newest = Some(group.clone());
+            watched.applied_at = self.world.now();
             (before.unwrap_or_default(), is_adoption)
         };
         self.world.note(node, "group:", &[], &self.describe(&group));
@@ -264,11 +274,22 @@ impl Stage {
         for node in self.members[broker].iter().copied() {
             let Some(status) = self.status(node) else { continue };
             self.on_start_seen(broker, &group, node, status.standing.start)?;
+            self.has_heard(broker, &group, node, status.standing.start)?;
             if matches!(status.standing.phase, Phase::Master | Phase::HandingOver) {
                 self.look_at_master(broker, &group, node, &status)?;
             }
         }
         Ok(())
+    }
+
+    /// Only a start that the group lists is sure to have reached the controllers.
+    fn has_heard(&self, broker: usize, group: &Group, node: NodeId, start: u64) -> Verdict {
+        if !self.watch().is_calm || group.members.values().all(|member| member.start != start) {
+            return Ok(());
+        }
+        let heard = self.broker(node).and_then(|running| running.heard_version()).unwrap_or(0);
+        let age = self.world.now() - self.watch().groups[broker].applied_at;
+        news::is_heard(&self.world.name(node), heard, group.version, age)
     }
 
     fn look_at_master(&self, broker: usize, group: &Group, node: NodeId, status: &FailoverStatus) -> Verdict {

@@ -1,0 +1,48 @@
+//! A heartbeat is a long poll: a change of the replica group ends it, and the member does not wait for its next one.
+
+use std::time::Duration;
+
+use super::AT_ONCE;
+use crate::checkers::Violation;
+use crate::scenarios::Verdict;
+
+/// Far more than a response takes on a LAN, and less than the default `brokerHeartbeatInterval`.
+const HEARD_WITHIN: Duration = Duration::from_millis(100);
+
+/// A member has `heard` of one version of its group, and the `newest` one has this `age`.
+pub(super) fn is_heard(member: &str, heard: u64, newest: u64, age: Duration) -> Verdict {
+    if heard >= newest || age <= HEARD_WITHIN {
+        return Ok(());
+    }
+    Err(Violation::new(
+        AT_ONCE,
+        format!("{member} knows version {heard}, {age:.3?} after version {newest} was applied"),
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::inspect::judges;
+
+    #[test]
+    fn members_hear_of_a_change_at_once() {
+        judges(
+            |&(heard, newest, age_ms)| is_heard("member", heard, newest, Duration::from_millis(age_ms)),
+            &[
+                ((0, 1, 150), "it has not heard of the adoption"),
+                ((1, 2, 249), "it waits for the end of its heartbeat"),
+                ((1, 2, 101), "it is just too late"),
+                ((1, 4, 150), "it has missed several versions"),
+                ((3, 4, 5_000), "it never hears of the last one"),
+            ],
+            &[
+                ((1, 2, 0), "the version is applied at this moment"),
+                ((1, 2, 100), "the response may be on its way"),
+                ((1, 4, 10), "several versions follow each other closely"),
+                ((2, 2, 1), "it has heard at once"),
+                ((2, 2, 5_000), "nothing has changed since"),
+            ],
+        );
+    }
+}
