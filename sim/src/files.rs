@@ -24,7 +24,12 @@ pub fn selected_runs() -> PathBuf {
     sources().join("runs.txt")
 }
 
-/// The measurements behind that list.
+/// The table of the mutants that each run kills.
+pub fn kills() -> PathBuf {
+    sources().join("kills.txt")
+}
+
+/// The measurements behind the list of runs.
 pub fn measured_runs() -> PathBuf {
     pages().join("measured.json")
 }

@@ -2,6 +2,8 @@
 //! about it.
 
 mod list;
+#[cfg(feature = "sim")]
+mod trace;
 
 use std::sync::OnceLock;
 
@@ -17,7 +19,7 @@ pub fn listen(listener: fn(&'static str)) {
 /// Reports a mark to the listener, if there is one. [`crate::sometimes!`] calls this.
 pub fn reached(name: &'static str) {
     #[cfg(feature = "sim")]
-    super::scoring::trace(name);
+    trace::add(name);
     if let Some(listener) = LISTENER.get() {
         listener(name);
     }

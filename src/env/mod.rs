@@ -29,8 +29,6 @@ mod published;
 pub mod real;
 mod retry;
 mod rng;
-#[cfg(feature = "sim")]
-mod scoring;
 mod shared_name;
 mod connection_slots;
 mod supervision;
@@ -71,8 +69,6 @@ pub(crate) use points::Point;
 pub(crate) use published::{Changes, Published, Subscriber};
 pub(crate) use retry::Retry;
 pub use rng::Rng;
-#[cfg(feature = "sim")]
-pub use scoring::blind_bug;
 pub(crate) use shared_name::{only_name, Pinned};
 pub(crate) use supervision::{catch_panic, isolate_connection, spawn_actor, StartError, TaskScope};
 pub(crate) use task::spawn;

@@ -5,6 +5,7 @@ import json
 import re
 from collections import Counter
 from dataclasses import dataclass
+from pathlib import Path
 
 from .runs import FOLDER, ROOT, output_of
 
@@ -28,6 +29,7 @@ LEFT_OUT = re.compile(
 )
 # So much of a site's code is part of its name.
 NAME_CHARS = 60
+MUTATE = ROOT / "tests/reach/mutate"
 UNPLANTED = ROOT / "tests/reach/unplanted.txt"
 NUMBERS = FOLDER / "numbers.json"
 
@@ -46,16 +48,13 @@ class Mutant:
     edits: tuple[tuple[int, int, str], ...]
 
 
-def find() -> list[Mutant]:
-    """All mutants of the working tree, but for those that are known not to compile."""
-    sources = (path.relative_to(ROOT / "src").as_posix() for path in (ROOT / "src").rglob("*.rs"))
-    paths = sorted(f"src/{path}" for path in sources if path.startswith(CORE) and not LEFT_OUT.search(path))
-    texts = {path: (ROOT / path).read_bytes() for path in paths}
-    tool = ("--manifest-path", "tests/reach/mutate/Cargo.toml", "--target-dir", str(FOLDER / "mutate"))
-    numbers: dict[str, int] = json.loads(NUMBERS.read_text()) if NUMBERS.exists() else {}
+def in_files(root: Path, paths: list[str], numbers: dict[str, int]) -> list[Mutant]:
+    """Adds the names that `numbers` lacks to it."""
+    texts = {path: (root / path).read_bytes() for path in paths}
+    tool = ("--manifest-path", str(MUTATE / "Cargo.toml"), "--target-dir", str(FOLDER / "mutate"))
     seen: Counter[str] = Counter()
     mutants = []
-    for site in map(json.loads, output_of("cargo", "run", "--quiet", *tool, "--", *paths)):
+    for site in map(json.loads, output_of("cargo", "run", "--quiet", *tool, "--", *paths, folder=root)):
         path, start, end = site["path"], site["start"], site["end"]
         code = " ".join(texts[path][start:end].decode().split())[:NAME_CHARS].rstrip()
         name = f"{path.removeprefix('src/')} {site['function']}: {site['operator']} `{code}`"
@@ -64,8 +63,17 @@ def find() -> list[Mutant]:
         number = numbers.setdefault(name, len(numbers) + 1)
         line = texts[path].count(b"\n", 0, start) + 1
         mutants.append(Mutant(number, name, path, line, start, end, tuple(map(tuple, site["edits"]))))
+    return mutants
+
+
+def find() -> list[Mutant]:
+    """All mutants of the working tree, but for those that are known not to compile."""
+    sources = (path.relative_to(ROOT / "src").as_posix() for path in (ROOT / "src").rglob("*.rs"))
+    paths = sorted(f"src/{path}" for path in sources if path.startswith(CORE) and not LEFT_OUT.search(path))
+    numbers: dict[str, int] = json.loads(NUMBERS.read_text()) if NUMBERS.exists() else {}
+    mutants = in_files(ROOT, paths, numbers)
     NUMBERS.write_text(json.dumps(numbers))
-    unplanted = set(UNPLANTED.read_text().splitlines())
+    unplanted = set(UNPLANTED.read_text(encoding="utf-8-sig").splitlines())
     return [it for it in mutants if it.name not in unplanted]
 
 

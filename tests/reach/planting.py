@@ -4,13 +4,13 @@ import json
 from collections import defaultdict
 from pathlib import Path
 
-from .mutants import Mutant
+from .mutants import MUTATE, Mutant
 from .runs import FOLDER, ROOT, output_of
 
 COPY = FOLDER / "copy"
 SWITCH = f"""
 [dependencies.mutant]
-path = {json.dumps(str(ROOT / "tests/reach/mutate/switch"))}
+path = {json.dumps(str(MUTATE / "switch"))}
 
 [profile.dev.package.mutant]
 opt-level = 3

@@ -1,5 +1,7 @@
 """Scores suites of tests on mutants, and prints the result."""
 
+import subprocess
+import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -7,7 +9,7 @@ from . import planting, switch
 from .hunt import Hunt, Options
 from .mutants import Mutant
 from .results import Results
-from .runs import Test
+from .runs import ROOT, Test
 from .suites import SUITES
 
 
@@ -15,7 +17,7 @@ from .suites import SUITES
 class Score:
     mutants: list[Mutant]
     results: Results
-    # The suites that were needed, in their order, each with its tests and with the mutants that no earlier one kills.
+    # The suites in their order, each with its tests, and with the mutants that it kills and no earlier one does.
     tests: dict[str, list[Test]]
     kills: dict[str, set[int]]
 
@@ -26,8 +28,14 @@ class Score:
 
 def measure(every: list[Mutant], selected: list[Mutant], suites: Sequence[str], options: Options) -> Score:
     planting.plant(every)
-    # Cargo may need the network.
-    tests = {suite: SUITES[suite]() for suite in suites}
+    try:
+        tests = {suite: SUITES[suite]() for suite in suites}
+    except subprocess.CalledProcessError:
+        copy = planting.COPY.relative_to(ROOT)
+        sys.exit(
+            f"error: {copy} does not compile. If the working tree does, see `unplanted.txt` in tests/reach/README.md"
+        )
+    # Only the builds needed it.
     switch.leave_network()
     score = Score(selected, Results({it.number for it in selected}), tests, {})
     for suite in suites:

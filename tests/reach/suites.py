@@ -19,10 +19,10 @@ def _tests(prefixes: tuple[str, ...], *targets: str) -> list[Test]:
     return [test for test in tests if test.name.startswith(prefixes) and not NOT_SCORED.match(test.name)]
 
 
-def _of_tier(tests: list[Test], is_long: bool) -> list[Test]:
+def _quick(tests: list[Test]) -> list[Test]:
     executables = {test.command[0] for test in tests}
     long = {(executable, path) for executable in executables for path in listed(executable, "--ignored")}
-    return [test for test in tests if ((test.command[0], test.command[-1]) in long) == is_long]
+    return [test for test in tests if (test.command[0], test.command[-1]) not in long]
 
 
 def _run(simulator: str, name: str, seed: str) -> Test:
@@ -33,26 +33,30 @@ def _run(simulator: str, name: str, seed: str) -> Test:
     return Test(f"{RUN}{name} {seed}", (simulator, "run", "-"), COPY / "sim", json.dumps(without_bugs))
 
 
-def _runs(tier: str) -> list[Test]:
+def _runs(*tiers: str) -> list[Test]:
     """Runs of sim/runs.txt, in the optimized build of `cargo sim`."""
     build = ("cargo", "build", "--profile", "sweep", "-p", "sim", "--no-default-features", *JSON)
     simulator = next(it["executable"] for it in map(json.loads, output_of(*build, folder=COPY)) if it.get("executable"))
     lines = (COPY / "sim/runs.txt").read_text(encoding="utf-8-sig").splitlines()
     rows = [line.split() for line in lines if line.strip() and not line.startswith("#")]
-    return [_run(simulator, row[0], row[1]) for row in rows if row[2] == tier]
+    return [_run(simulator, row[0], row[1]) for row in rows if row[2] in tiers]
 
 
 def _over_tcp() -> list[Test]:
     return _tests(("metaq:", "threads:"), "--test", "metaq", "--test", "threads")
 
 
-# Each builds what it needs. The first three are README's tests.
+def _on_simulated_disks() -> list[Test]:
+    return _tests(STORE_ON_SIMULATED_DISKS, "--lib")
+
+
+# Each builds what it needs. Those with `all-` include the long tier.
 SUITES: dict[str, Callable[[], list[Test]]] = {
     "unit": lambda: _tests(("lib:",), "--lib"),
-    "sim": lambda: _runs("quick") + _of_tier(_tests(STORE_ON_SIMULATED_DISKS, "--lib"), is_long=False),
-    "tcp": lambda: _of_tier(_over_tcp(), is_long=False),
-    "long-sim": lambda: _runs("long") + _of_tier(_tests(STORE_ON_SIMULATED_DISKS, "--lib"), is_long=True),
-    "long-tcp": lambda: _of_tier(_over_tcp(), is_long=True),
+    "sim": lambda: _runs("quick") + _quick(_on_simulated_disks()),
+    "tcp": lambda: _quick(_over_tcp()),
+    "all-sim": lambda: _runs("quick", "long") + _on_simulated_disks(),
+    "all-tcp": _over_tcp,
 }
 README_SUITES = ("unit", "sim", "tcp")
 

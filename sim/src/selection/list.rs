@@ -5,6 +5,7 @@ use std::fmt;
 use anyhow::{bail, Context};
 use serde::{Deserialize, Serialize};
 
+use super::rows;
 use crate::files;
 
 /// The second column of a kept plan, where a scenario has its seed.
@@ -20,6 +21,13 @@ pub enum Run {
 }
 
 impl Run {
+    pub(super) fn parse(name: &str, seed: &str) -> anyhow::Result<Run> {
+        Ok(match seed {
+            PLAN => Run::Plan(name.to_owned()),
+            _ => Run::Seed(name.to_owned(), seed.parse().with_context(|| format!("the seed {seed:?}"))?),
+        })
+    }
+
     /// The name of its scenario or plan, which is that of its test.
     pub(super) fn name(&self) -> &str {
         let (Run::Seed(name, _) | Run::Plan(name)) = self;
@@ -58,10 +66,7 @@ impl List {
     }
 
     fn parse(text: &str) -> anyhow::Result<List> {
-        let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim).zip(1..);
-        let rows = lines.filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
-        let entries = rows.map(|(line, number)| Entry::parse(line).with_context(|| format!("line {number}")));
-        entries.collect::<anyhow::Result<_>>().map(List)
+        rows(text, Entry::parse).map(List)
     }
 
     /// The seeds that a tier gives to a scenario.
@@ -89,10 +94,7 @@ impl Entry {
         let [name, seed, tier, cpu_ms, ref reason @ ..] = words[..] else {
             bail!("expected a name, a seed or `{PLAN}`, a tier and a CPU time");
         };
-        let run = match seed {
-            PLAN => Run::Plan(name.to_owned()),
-            _ => Run::Seed(name.to_owned(), seed.parse().with_context(|| format!("the seed {seed:?}"))?),
-        };
+        let run = Run::parse(name, seed)?;
         let tier = match tier {
             "quick" => Tier::Quick,
             "long" => Tier::Long,

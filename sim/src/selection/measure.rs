@@ -8,10 +8,10 @@ use anyhow::ensure;
 use serde::{Deserialize, Serialize};
 
 use super::select::seeds_min;
-use super::{Reach, Run, Tier, SEEDS_FOR_A_MARK};
+use super::{Kills, Reach, Run, Tier, SEEDS_FOR_A_MARK};
 use crate::canaries::Hunt;
 use crate::files;
-use crate::scenarios::{Scenario, SUBJECTS};
+use crate::scenarios::{self, Scenario, SUBJECTS};
 use crate::sweep::{child, child_of_plan, in_parallel, ChildRun};
 
 /// A scenario gets at least one in so many of the seeds that its subject lists.
@@ -65,6 +65,21 @@ pub fn measure(binary: &Path, hunts: &[Hunt], jobs: usize) -> anyhow::Result<Vec
     let mut all = Vec::from_iter(results.into_iter().flatten().flatten());
     all.sort_by(|a, b| a.run.cmp(&b.run));
     Ok(all)
+}
+
+/// Adds the seeds of `kills` that `measured` lacks. A scenario that is gone is passed over.
+///
+/// # Errors
+/// If a run fails.
+pub fn measure_for_kills(binary: &Path, kills: &Kills, measured: &mut Vec<Measured>) -> anyhow::Result<()> {
+    for run in kills.0.keys() {
+        let Run::Seed(scenario, seed) = run else { continue };
+        if scenarios::find(scenario).is_some() && !measured.iter().any(|it| it.run == *run) {
+            let made = child(binary, scenario, *seed, &BTreeSet::new());
+            measured.push(Measured::new(run.clone(), made, BTreeSet::new())?);
+        }
+    }
+    Ok(())
 }
 
 /// For each mark that `measured` lacks, adds further seeds of the scenario that `reach` names.

@@ -1,16 +1,27 @@
 //! Selects the runs that the tests make, by what each finds for its CPU time.
 //!
-//! [`measure`] makes the candidate runs, [`select`] picks among them, and the [`List`] is kept in `runs.txt`.
+//! [`measure`] makes the candidate runs, [`select`] picks among them by their [`Kills`], and the [`List`] is kept in `runs.txt`.
 //! [`Reach`] says what reaches each mark, and is kept in `marks.txt`.
 
+mod kills;
 mod list;
 mod measure;
 mod reach;
 mod select;
 mod summary;
 
+use anyhow::Context;
+
+pub use kills::Kills;
 pub use list::{List, Run, Tier};
-pub use measure::{measure, measure_for_marks, Measured};
+pub use measure::{measure, measure_for_kills, measure_for_marks, Measured};
 pub use reach::{Reach, SEEDS_FOR_A_MARK};
 pub use select::select;
 pub use summary::summary;
+
+/// Parses each line of a list that is neither empty nor a comment. An error names its line.
+fn rows<T, C: FromIterator<T>>(text: &str, parse: fn(&str) -> anyhow::Result<T>) -> anyhow::Result<C> {
+    let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim).zip(1..);
+    let rows = lines.filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
+    rows.map(|(line, number)| parse(line).with_context(|| format!("line {number}"))).collect()
+}

@@ -6,13 +6,11 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::list::Entry;
-use super::{List, Measured, Run, Tier};
+use super::{Kills, List, Measured, Run, Tier};
 use crate::scenarios::{self, SUBJECTS};
 
-/// The quick tier takes runs for marks, and then further seeds, up to so many units in all.
-const QUICK_BUDGET: u64 = 400;
-/// A run of more units is quick only if it is one of [`SEVERAL`].
-const QUICK_RUN_MAX: u64 = 8;
+/// The quick tier takes runs for their kills up to so many units in all.
+const QUICK_BUDGET: u64 = 150;
 /// The long tier takes further seeds up to so many units, the quick runs included.
 const LONG_BUDGET: u64 = 1_250;
 /// Quick runs of each scenario that README names.
@@ -27,25 +25,22 @@ pub(super) fn seeds_min(scenario: &str) -> usize {
     }
 }
 
-/// Selects a run for each planted bug, each scenario and each mark, and then further seeds of cheap scenarios. The quick tier
-/// has those that fit its limits. The long tier has the rest, and every kept plan.
-pub fn select(measured: &[Measured]) -> List {
+/// The quick tier has README's scenarios, and the runs with the most kills for their cost. The long tier adds a run for each
+/// planted bug, scenario and mark, every kept plan, every run that kills, and further seeds of cheap scenarios.
+pub fn select(measured: &[Measured], kills: &Kills) -> List {
     let unit_ms = unit_ms(measured);
     let all = Vec::from_iter(measured);
-    let cheap = Vec::from_iter(measured.iter().filter(|it| it.cpu_ms <= QUICK_RUN_MAX * unit_ms));
 
     let mut selection = Selection::new();
-    selection.cover_planted_bugs(&cheap);
     selection.add_readme_scenarios(&all);
-    selection.cover_scenarios(&cheap);
-    selection.cover_marks(&cheap, QUICK_BUDGET * unit_ms);
-    selection.add_further_seeds(&cheap, QUICK_BUDGET * unit_ms);
+    selection.add_killers(&all, kills, QUICK_BUDGET * unit_ms);
 
     selection.tier = Tier::Long;
     selection.cover_planted_bugs(&all);
     selection.add_kept_plans(&all);
+    selection.add_killers(&all, kills, u64::MAX);
     selection.cover_scenarios(&all);
-    selection.cover_marks(&all, u64::MAX);
+    selection.cover_marks(&all);
     selection.add_further_seeds(&all, LONG_BUDGET * unit_ms);
     List(selection.entries.into_values().collect())
 }
@@ -106,6 +101,12 @@ impl<'a> Selection<'a> {
         }
     }
 
+    fn add_killers(&mut self, candidates: &[&'a Measured], kills: &Kills, budget_ms: u64) {
+        while let Some(best) = self.best(candidates, budget_ms, |it| kills.of(&it.run)) {
+            self.add(best, &format!("kills {}", kills.of(&best.run)));
+        }
+    }
+
     /// Takes the lowest seed and not the cheapest, in which the least happens.
     fn cover_scenarios(&mut self, candidates: &[&'a Measured]) {
         for candidate in candidates {
@@ -115,8 +116,8 @@ impl<'a> Selection<'a> {
         }
     }
 
-    fn cover_marks(&mut self, candidates: &[&'a Measured], budget_ms: u64) {
-        while let Some(best) = self.best(candidates, budget_ms, |it| missing(&it.marks, &self.reached).count()) {
+    fn cover_marks(&mut self, candidates: &[&'a Measured]) {
+        while let Some(best) = self.best(candidates, u64::MAX, |it| missing(&it.marks, &self.reached).count()) {
             let marks = Vec::from_iter(missing(&best.marks, &self.reached));
             let reason = match marks.len() - 1 {
                 0 => format!("reaches \"{}\"", marks[0]),
@@ -209,35 +210,37 @@ mod tests {
         run
     }
 
+    fn kills(rows: &[(&Measured, usize)]) -> Kills {
+        Kills(rows.iter().map(|(measured, kills)| (measured.run.clone(), *kills)).collect())
+    }
+
     #[test]
-    fn dear_runs_are_long_and_nothing_is_left_uncovered() {
-        let list = select(&[
+    fn sm_10_the_long_tier_leaves_nothing_uncovered() {
+        let measured = [
             seed("ping", 0, UNIT),
             reaching("rare", seed("ping", 1, DEAR)),
             seed("ping", 2, DEAR),
-            finding(seed("ping", 3, DEAR)),
+            finding(seed("ping", 999, DEAR)),
+            seed("ping", 4, DEAR),
             seed("calm", 1, DEAR),
-        ]);
+            plan("kept"),
+        ];
+        let list = select(&measured, &kills(&[(&measured[0], 1), (&measured[4], 9)]));
         assert_eq!(list.seeds("ping", Tier::Quick), [0]);
-        assert_eq!(list.seeds("ping", Tier::Long), [0, 1, 3]);
+        assert_eq!(list.seeds("ping", Tier::Long), [0, 1, 4, 999]);
         assert_eq!([Tier::Quick, Tier::Long].map(|tier| list.seeds("calm", tier)), [vec![], vec![1]]);
+        assert_eq!([Tier::Quick, Tier::Long].map(|tier| list.has_plan("kept", tier)), [false, true]);
     }
 
     #[test]
-    fn sm_10_a_late_seed_that_finds_a_bug_goes_before_further_seeds() {
-        let mut measured = vec![seed("ping", 0, UNIT), finding(seed("ping", 999, UNIT * QUICK_RUN_MAX))];
-        measured.extend((1..QUICK_BUDGET / 4).map(|number| seed("ping", number, UNIT * 5)));
-        let list = select(&measured);
-        assert!(list.seeds("ping", Tier::Quick).contains(&999));
-        let quick_ms: u64 = list.0.iter().filter(|entry| entry.tier == Tier::Quick).map(|entry| entry.cpu_ms).sum();
-        assert!((QUICK_BUDGET - 5..=QUICK_BUDGET).contains(&(quick_ms / UNIT)), "{quick_ms}");
-    }
-
-    #[test]
-    fn a_kept_plan_is_quick_only_for_a_reason() {
-        let list = select(&[seed("ping", 0, UNIT), finding(plan("a")), reaching("rare", plan("b")), plan("c")]);
-        assert_eq!(["a", "b", "c"].map(|name| list.has_plan(name, Tier::Quick)), [true, true, false]);
-        assert!(list.has_plan("c", Tier::Long));
+    fn the_quick_budget_goes_to_the_most_kills_for_their_cost() {
+        let half = UNIT * QUICK_BUDGET / 2;
+        let measured =
+            [seed("ping", 0, UNIT), seed("ping", 1, half), seed("ping", 2, half), seed("ping", 3, UNIT), plan("kept")];
+        let list =
+            select(&measured, &kills(&[(&measured[1], 5), (&measured[2], 6), (&measured[3], 1), (&measured[4], 1)]));
+        assert_eq!(list.seeds("ping", Tier::Quick), [2, 3]);
+        assert!(list.has_plan("kept", Tier::Quick));
     }
 
     #[test]
