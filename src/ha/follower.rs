@@ -262,7 +262,7 @@ impl Follower {
         if at != expected {
             // A slave without a log takes the master's from its oldest file on, and so does one that was away for so
             // long that what it lacks has expired. It has just compared epochs: what it has is the same log.
-            let oldest = at > expected && at.is_multiple_of(self.segment_size) && !taken.news;
+            let oldest = at > expected && at.is_multiple_of(self.segment_size);
             let knows = self.protocol == Protocol::Switch || expected == 0;
             if !oldest || !knows || !log.is_empty() || self.has_taken {
                 return Err(FollowError::Elsewhere { found: at, expected });
@@ -285,7 +285,7 @@ impl Follower {
 
     /// The log has `held` bytes for good, or so the master is to believe: it is told if that is news.
     pub fn on_held(&mut self, held: u64, now: Millis, out: &mut Vec<u8>) {
-        if self.expected.is_some() && self.reported.is_some_and(|reported| held > reported) {
+        if self.reported.is_some_and(|reported| held > reported) {
             self.report(held, now, out);
         }
     }
@@ -328,116 +328,4 @@ impl Follower {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const SLAVE: SlaveHandshake = SlaveHandshake { sync_from_last_file: false, async_learner: false, broker_id: 1 };
-
-    fn frame(at: u64, epoch: (i32, u64), confirmed: u64, part: &[u8]) -> Vec<u8> {
-        let epoch = Epoch { number: epoch.0, start: PhysicalOffset(epoch.1) };
-        let at = PhysicalOffset(at);
-        let confirmed = PhysicalOffset(confirmed);
-        let header = switch::DataHeader { size: part.len() as u32, at, epoch, confirmed };
-        [&header.encode()[..], part].concat()
-    }
-
-    fn on_bytes(follower: &mut Follower, mut bytes: &[u8], log: &mut PartBuffer) -> Result<(), FollowError> {
-        while !bytes.is_empty() {
-            let room = follower.room(log, bytes.len());
-            let (now, later) = bytes.split_at(room.len());
-            room.copy_from_slice(now);
-            follower.on_read(now.len(), log, Millis(0))?;
-            bytes = later;
-        }
-        Ok(())
-    }
-
-    fn following(end: u64) -> Follower {
-        let mut follower = Follower::new(Protocol::Switch, SLAVE, Millis(0), &mut Vec::new());
-        follower.begin(end, None, 1000, Millis(0), &mut Vec::new());
-        follower
-    }
-
-    #[test]
-    fn frames_are_gathered_up_to_another_epoch() {
-        let mut follower = following(10);
-        let mut log = PartBuffer::default();
-        // However they are cut on the way.
-        for byte in [frame(10, (1, 0), 5, b"abc"), frame(13, (1, 0), 9, b"de")].concat() {
-            on_bytes(&mut follower, &[byte], &mut log).unwrap();
-            follower.take(&mut log).unwrap();
-        }
-        assert_eq!(log.bytes(), b"abcde");
-        log.drop_front(5);
-        on_bytes(&mut follower, &[frame(15, (1, 0), 9, b"f"), frame(16, (2, 16), 12, b"g")].concat(), &mut log)
-            .unwrap();
-        let taken = follower.take(&mut log).unwrap();
-        assert_eq!((log.bytes(), taken.epoch, taken.confirmed), (&b"f"[..], None, Some(9)));
-        assert_eq!(follower.take(&mut log), Err(FollowError::TornRecord), "f is no whole record");
-        log.drop_front(1);
-        let taken = follower.take(&mut log).unwrap();
-        assert_eq!((log.bytes(), taken.epoch.unwrap().number, taken.confirmed), (&b"g"[..], 2, Some(12)));
-    }
-
-    #[test]
-    fn long_parts_are_read_to_where_they_are_appended_from() {
-        let part: Vec<u8> = (0..3 * DIRECT_MIN as u32 + 100).flat_map(u32::to_be_bytes).collect();
-        let frames = [frame(0, (1, 0), 7, &part), frame(part.len() as u64, (1, 0), 9, &part)].concat();
-        let whole = [&part[..], &part[..]].concat();
-        for step in [1, 50, DIRECT_MIN, 3 * DIRECT_MIN + 7, frames.len()] {
-            let mut follower = following(0);
-            let mut log = PartBuffer::default();
-            let mut direct = false;
-            for bytes in frames.chunks(step) {
-                on_bytes(&mut follower, bytes, &mut log).unwrap();
-                direct |= follower.direct;
-                follower.take(&mut log).unwrap();
-                assert!(!follower.take(&mut log).unwrap().news, "all is taken at once");
-            }
-            assert!(log.bytes() == whole, "in steps of {step}");
-            assert_eq!(follower.expected, Some(whole.len() as u64));
-            assert!(direct || step == frames.len(), "in steps of {step}");
-        }
-    }
-
-    #[test]
-    fn a_gap_is_refused_unless_the_master_s_log_begins_behind_it() {
-        let take = |end, frames: &[Vec<u8>]| {
-            let mut follower = following(end);
-            let mut log = PartBuffer::default();
-            on_bytes(&mut follower, &frames.concat(), &mut log)?;
-            follower.take(&mut log)
-        };
-        let elsewhere = |found, expected| Err(FollowError::Elsewhere { found, expected });
-        assert_eq!(take(0, &[frame(2000, (1, 0), 0, b"abc")]).unwrap().begins_at, Some(2000), "there is no log");
-        assert_eq!(take(10, &[frame(2000, (1, 0), 0, b"abc")]).unwrap().begins_at, Some(2000), "it has expired");
-        assert_eq!(take(10, &[frame(2001, (1, 0), 0, b"abc")]), elsewhere(2001, 10), "no file begins there");
-        assert_eq!(take(3000, &[frame(2000, (1, 0), 0, b"abc")]), elsewhere(2000, 3000));
-        let later = [frame(10, (1, 0), 0, b"abc"), frame(2000, (1, 0), 0, b"abc")];
-        assert_eq!(take(10, &later), elsewhere(2000, 13), "in the middle of it");
-    }
-
-    #[test]
-    fn a_master_without_epochs_is_recognized() {
-        let mut follower = Follower::new(Protocol::Switch, SLAVE, Millis(0), &mut Vec::new());
-        let header = plain::DataHeader { at: PhysicalOffset(2), size: 0 }.encode();
-        on_bytes(&mut follower, &header, &mut PartBuffer::default()).unwrap();
-        assert_eq!(follower.handshake(), Err(FollowError::Plain));
-    }
-
-    #[test]
-    fn reports_come_with_news_and_every_five_seconds() {
-        let mut follower = following(10);
-        let mut out = Vec::new();
-        follower.on_held(10, Millis(1), &mut out);
-        assert!(out.is_empty());
-        follower.on_held(12, Millis(1), &mut out);
-        assert_eq!(out, switch::report(PhysicalOffset(12)));
-        out.clear();
-        follower.on_tick(Millis(5_000), &mut out).unwrap();
-        assert!(out.is_empty());
-        follower.on_tick(Millis(5_001), &mut out).unwrap();
-        assert_eq!(out, switch::report(PhysicalOffset(12)));
-        assert_eq!(follower.on_tick(Millis(20_001), &mut out), Err(FollowError::Silent));
-    }
-}
+mod tests;

@@ -15,6 +15,8 @@ pub(crate) mod pace;
 pub mod part_buffer;
 pub mod replicas;
 pub(crate) mod succession;
+#[cfg(test)]
+mod tests;
 
 /// After this long without writing a heartbeat is sent (`haSendHeartbeatInterval`), in milliseconds.
 pub const HEARTBEAT_MS: u64 = 5_000;

@@ -213,6 +213,8 @@ mod tests {
         three.on_acked(ONE, 7, 300, 500, Millis(1));
         three.on_acked(ONE, 1, 500, 500, Millis(1));
         assert_eq!(three.replicated(500), None);
+        assert_eq!(three.views(500, Millis(1))[0].acked, Some(300), "only the newer connection counts");
+        assert_eq!([1, 7].map(|connection| three.is_current(ONE, connection)), [false, true]);
         three.on_closed(ONE, 1);
         assert_eq!(three.views(500, Millis(2)).len(), 2, "the older connection's end is no news");
     }
@@ -235,6 +237,26 @@ mod tests {
         assert!(two.is_enough(500));
         assert!(two.is_enough(1300));
         assert!(!two.is_enough(1301));
+        two.set_gap_max(1001);
+        assert!(two.is_enough(1301));
+    }
+
+    #[test]
+    fn a_slave_is_behind_since_it_last_had_everything() {
+        let mut two = replicas(2);
+        two.on_acked(ONE, 1, 500, 500, Millis(10));
+        assert_eq!(two.views(500, Millis(90))[0].behind_ms, 0);
+        two.on_acked(ONE, 1, 600, 700, Millis(100));
+        assert_eq!(two.views(700, Millis(110))[0].behind_ms, 100);
+    }
+
+    #[test]
+    fn a_learner_is_no_copy() {
+        let mut two = Replicas::new(2, 1000, Canaries::default());
+        two.on_connected(ONE, 1, "one".into(), false, Millis(0));
+        two.on_acked(ONE, 1, 500, 500, Millis(0));
+        assert_eq!(two.replicated(500), None);
+        assert!(!two.is_enough(500) && !two.hears_enough(10, Millis(0)));
     }
 
     #[test]

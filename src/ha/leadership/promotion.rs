@@ -77,6 +77,7 @@ mod tests {
             [Doubt::NewerLog { address: "s3".into(), end: 101 }, Doubt::NotLeft { address: "s4".into() }]
         );
         assert_eq!(participants(1, &others), BTreeSet::from([2, 3]));
+        assert_eq!(participants(2, &others), BTreeSet::from([3]), "a master is not among its own slaves");
     }
 
     #[test]

@@ -78,6 +78,8 @@ fn a_slave_follows_a_successor_at_once_even_at_the_old_address() {
     on(&mut stays, Event::LeaveRequested { state_version: 3 }, 0);
     let says = |state_version| Event::ExcludedIsMaster { master: master("a"), state_version };
     assert_eq!(on(&mut stays, says(3), 1), []);
+    let of_another = Event::ExcludedIsMaster { master: master("b"), state_version: 4 };
+    assert_eq!(on(&mut stays, of_another, 1), [], "the response is about another broker");
     assert_eq!(on(&mut stays, says(4), 1), [follow("a", false)]);
 }
 
@@ -128,5 +130,28 @@ fn only_a_newer_state_version_fences_a_master() {
 fn a_master_that_lost_its_log_is_fenced_and_keeps_its_record() {
     let role = Role::master();
     assert_eq!(on(&mut Leadership::new(role.clone()), Event::LogLost, 0), []);
+    assert!(role.is_fenced());
+}
+
+#[test]
+fn a_master_neither_follows_nor_looks_for_one() {
+    for view in [names("b"), names_none()] {
+        assert_eq!(on(&mut Leadership::new(Role::master()), Event::Registered(vec![view]), 0), []);
+    }
+}
+
+#[test]
+fn with_failover_no_nameserver_or_slave_chooses_a_slave_s_master() {
+    let mut slave = Leadership::new(Role::slave(1)).for_member(true);
+    assert_eq!(on(&mut slave, Event::Registered(vec![names_none()]), 0), []);
+    assert_eq!(on(&mut slave, Event::Registered(vec![names("a")]), 0), [Command::MasterRegistered(true)]);
+    assert_eq!(on(&mut slave, Event::LeaveRequested { state_version: 3 }, 0), []);
+}
+
+#[test]
+fn with_failover_a_superseded_master_is_only_fenced() {
+    let role = Role::master();
+    let mut master = Leadership::new(role.clone()).for_member(true);
+    assert_eq!(on(&mut master, Event::Superseded { by: "b".into() }, 0), []);
     assert!(role.is_fenced());
 }
