@@ -61,4 +61,11 @@ mod tests {
         assert_eq!(absent(3, &[1, 2]), None, "of two slaves that have a message one is here");
         assert_eq!(absent(3, &[1]), Some(vec![2, 3]));
     }
+
+    #[test]
+    fn a_group_remembers_a_bounded_number_of_slaves_and_never_the_master() {
+        let mut group = ReplicaGroup::default();
+        (0..1_000).for_each(|id| group.add(id));
+        assert_eq!(group.slaves, (1..=SLAVES_MAX as u64).collect());
+    }
 }

@@ -130,7 +130,7 @@ mod tests {
             let slaves = (2..).zip(slaves.iter().copied()).collect();
             let mut bench = Bench { own: Succession::default(), group, slaves, now: Millis(0) };
             bench.own.on_measured(own, bench.now);
-            bench.own.on_leading(1, bench.now);
+            bench.own.on_leading(bench.group.epoch, bench.now);
             bench
         }
 
@@ -140,6 +140,7 @@ mod tests {
             let second = |_: &u64| {
                 self.now = self.now.plus(1_000);
                 self.own.on_measured(own, self.now);
+                self.own.on_leading(self.group.epoch, self.now);
                 self.own.hands_over(&others, self.now)
             };
             (0..seconds).filter(second).count()
@@ -204,7 +205,47 @@ mod tests {
         let mut bench = Bench::elected(Refusing, &[Fit]);
         assert_eq!((bench.attempts(Refusing, 5), bench.awaited()), (0, None));
         assert_eq!([Tight, Full].map(|own| bench.attempts(own, 5)), [0; 2], "also once cleaning has made room");
+        bench.slaves.insert(3, Refusing);
+        assert_eq!(bench.attempts(Full, 1), 0, "a slave that refuses writes makes no copy");
         bench.slaves.insert(3, Fit);
         assert_eq!(bench.attempts(Full, 1), 1);
+    }
+
+    #[test]
+    fn a_full_member_that_was_elected_hands_over_like_any_master_once_it_has_been_fit() {
+        let mut bench = Bench::elected(Refusing, &[Fit]);
+        assert_eq!([Full, Fit, Full].map(|own| bench.attempts(own, 3)), [0, 0, 1]);
+    }
+
+    #[test]
+    fn the_waits_of_an_unfit_master_count_from_its_election() {
+        let mut bench = Bench::elected(Full, &[]);
+        bench.attempts(Full, 60);
+        bench.group.epoch += 1;
+        bench.slaves.insert(2, Fit);
+        assert_eq!((bench.attempts(Full, 2), bench.awaited()), (0, Some(Fit)));
+    }
+
+    #[test]
+    fn a_new_master_does_not_wait_for_itself_while_the_last_response_lists_it_as_a_slave() {
+        let mut bench = Bench::elected(Fit, &[]);
+        bench.slaves.insert(1, Fit);
+        assert_eq!((bench.attempts(Full, 3), bench.awaited()), (0, None));
+    }
+
+    #[test]
+    fn a_member_that_has_handed_over_reports_a_worse_fitness_at_once() {
+        let mut bench = Bench::elected(Fit, &[Fit, Fit]);
+        assert_eq!(bench.attempts(Full, 3), 1);
+        bench.own.on_measured(Refusing, bench.now);
+        assert_eq!(bench.own.reported(bench.now), Refusing);
+    }
+
+    #[test]
+    fn a_member_judges_its_fitness_at_its_start_and_then_once_a_second() {
+        let mut own = Succession::default();
+        assert!(own.is_measuring_due(Millis(0)));
+        own.on_measured(Fit, Millis(0));
+        assert_eq!([900, 1_100].map(|now| own.is_measuring_due(Millis(now))), [false, true]);
     }
 }

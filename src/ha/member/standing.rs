@@ -121,4 +121,26 @@ mod tests {
         assert!(is_ready(&group, 1, Phase::Master) && !is_ready(&group, 2, Phase::Joining));
         assert!(!is_ready(&Group { master: None, ..group }, 2, Phase::Slave));
     }
+
+    #[test]
+    fn a_master_that_is_cut_off_or_closes_its_store_is_not_ready() {
+        let mut master = Standing { phase: Phase::Master, ..Standing::default() };
+        assert_eq!(master.why_not_ready(), None);
+        assert!(Standing { is_cut_off: true, ..master.clone() }.why_not_ready().is_some());
+        master.end_run();
+        assert!(master.why_not_ready().is_some());
+    }
+
+    #[test]
+    fn sessions_relay_to_another_master_also_in_the_next_run_but_never_to_their_own_broker() {
+        let members = [1, 2].map(|id| (id, Member { start: 10 + id, ..Member::default() })).into();
+        let group = Arc::new(Group { members, master: Some(1), ..Group::default() });
+        for (start, relays_to) in [(11, None), (12, Some(11))] {
+            let mut standing = Standing { group: Some(Arc::clone(&group)), start, ..Standing::default() };
+            assert_eq!(standing.is_elected(), relays_to.is_none());
+            assert_eq!(standing.other_master().map(|master| master.start), relays_to);
+            standing.begin_run(99, true);
+            assert_eq!(standing.other_master().map(|master| master.start), relays_to);
+        }
+    }
 }

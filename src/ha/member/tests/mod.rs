@@ -1,0 +1,166 @@
+//! A [`Driver`] for one member, which the tests of each subject share.
+
+mod adoption;
+mod heartbeats;
+mod phases;
+mod record;
+
+use std::sync::Arc;
+
+use super::heartbeat::Start;
+use super::messages::{Command, Event, Facts};
+use super::record::{MemberRecord, Stage};
+use super::standing::Phase::{self, HandingOver, Joining, Manual, Master, Promoting, Reopening, Slave};
+use super::standing::Standing;
+use super::Member;
+use crate::config::broker::BrokerSettings;
+use crate::env::Millis;
+use crate::proto::controller::{self, Application, Group, Heartbeat, HeartbeatAnswer};
+use crate::proto::PhysicalOffset;
+use crate::store::epoch::Epochs;
+
+const PHASES: [Phase; 7] = [Manual, Joining, Slave, Promoting, Master, HandingOver, Reopening];
+/// The member under test has id 1, store 100 and this start. Member 2 has store 200.
+const START: u64 = 11;
+
+fn group(version: u64, epoch: i32, master: Option<u64>) -> Group {
+    let member = |id: u64| controller::Member {
+        store: 100 * id,
+        start: 10 + id,
+        address: format!("host{id}:10911"),
+        ..Default::default()
+    };
+    let members = [1, 2].map(|id| (id, member(id))).into();
+    Group { id: 7, version, epoch, master, members, set: [1, 2].into(), min_in_sync: 2, ..Group::default() }
+}
+
+fn changed(group: Group) -> Event {
+    Event::GroupChanged { group: Arc::new(group), log_min: 0 }
+}
+
+fn responded(answer: HeartbeatAnswer) -> Event {
+    Event::LeaderResponded { start: START, answer: Box::new(answer) }
+}
+
+fn tick() -> Event {
+    Event::Tick(Facts::default())
+}
+
+/// The facts of a store whose log is of this epoch.
+fn log_of_epoch(number: i32) -> Facts {
+    let mut epochs = Epochs::default();
+    epochs.begin_numbered(PhysicalOffset(0), number);
+    Facts { epochs: Arc::new(epochs), ..Facts::default() }
+}
+
+fn record(stage: Stage) -> MemberRecord {
+    MemberRecord { store: 100, stage, ..MemberRecord::default() }
+}
+
+fn known_record() -> MemberRecord {
+    record(Stage::Member).as_member_of(&group(1, 1, None), 1, 0)
+}
+
+/// A member whose saves end at once.
+struct Driver {
+    member: Member,
+    /// What sessions see.
+    published: Standing,
+    now: Millis,
+    can_save: bool,
+}
+
+impl Driver {
+    /// The store's log is from 0 to 500.
+    fn opening(record: MemberRecord) -> Driver {
+        Driver::opening_with(record, |_| {})
+    }
+
+    fn opening_with(record: MemberRecord, change: impl FnOnce(&mut Start<'_>)) -> Driver {
+        let mut standing = Standing::default();
+        standing.begin_run(START, record.stage == Stage::Member);
+        let mut start = Start {
+            settings: &BrokerSettings::default(),
+            standing: standing.clone(),
+            record,
+            succession: Default::default(),
+            address: "host1:10911".to_owned(),
+            ha_address: "host1:10912".to_owned(),
+            wanted_id: None,
+            is_manual_master: false,
+            manual_slaves: [].into(),
+            log_min: 0,
+            log_end: 500,
+            canaries: Default::default(),
+        };
+        change(&mut start);
+        Driver { member: Member::new(start, Millis(0)), published: standing, now: Millis(5_000), can_save: true }
+    }
+
+    /// As a slave it follows member 2 in epoch 1, at version 1. In later phases it is elected for epoch 2, at version 2.
+    fn in_phase(phase: Phase) -> Driver {
+        let mut driver = Driver::opening(if phase == Manual { record(Stage::MovingIn) } else { known_record() });
+        let mut path = vec![
+            changed(group(1, 1, Some(2))),
+            changed(group(2, 2, Some(1))),
+            Event::PromotionEnded { has_succeeded: true },
+            Event::StopRequested,
+            Event::Tick(Facts { is_fenced: true, ..Facts::default() }),
+        ]
+        .into_iter();
+        while driver.phase() != phase {
+            driver.on(path.next().unwrap());
+        }
+        driver
+    }
+
+    fn phase(&self) -> Phase {
+        self.published.phase
+    }
+
+    fn on(&mut self, event: Event) -> Vec<Command> {
+        let mut out = Vec::new();
+        self.member.on(event, self.now, &mut out);
+        for command in &out {
+            if let Command::Publish(standing) = command {
+                self.published = standing.clone();
+            }
+        }
+        if let Some(Command::SaveRecord(record) | Command::SaveManualRole { record, .. }) = out.last() {
+            let saved = if self.can_save { record } else { &self.member.record }.clone();
+            out.extend(self.on(Event::RecordSaved(saved)));
+        }
+        out
+    }
+
+    /// The names of the commands, without those that every change or tick has.
+    fn names(&mut self, event: Event) -> String {
+        let name = |command: Command| format!("{command:?}").split([' ', '(']).next().unwrap().to_owned();
+        let is_routine = |name: &String| ["Publish", "UpdateInSyncSet", "HoldRetention"].contains(&name.as_str());
+        self.on(event).into_iter().map(name).filter(|name| !is_routine(name)).collect::<Vec<_>>().join(" ")
+    }
+
+    fn heartbeat(&mut self, facts: Facts) -> Heartbeat {
+        self.on(Event::Tick(facts.clone()));
+        match self.on(Event::HeartbeatDue(facts)).remove(0) {
+            Command::SendHeartbeat(heartbeat) => *heartbeat,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn application(&mut self, facts: Facts) -> Application {
+        self.heartbeat(facts).application.expect("the member applies")
+    }
+}
+
+/// `event` in every phase. A row has phases, the phase that follows, and the commands; in other phases nothing happens.
+#[track_caller]
+fn in_each_phase(event: Event, rows: &[(&[Phase], Option<Phase>, &str)]) {
+    for phase in PHASES {
+        let row = rows.iter().find(|(phases, ..)| phases.contains(&phase));
+        let expected = row.map_or((phase, ""), |(_, next, commands)| (next.unwrap_or(phase), *commands));
+        let mut driver = Driver::in_phase(phase);
+        let commands = driver.names(event.clone());
+        assert_eq!((driver.phase(), commands.as_str()), expected, "in phase {phase:?}");
+    }
+}
