@@ -6,13 +6,13 @@ use crate::env::Millis;
 use crate::proto::controller::{Application, Group, Heartbeat, Report};
 
 /// Broker processes whose heartbeats are kept.
-const CONTACTS_MAX: usize = 10_000;
+pub(super) const CONTACTS_MAX: usize = 10_000;
 /// The longest name or address, in bytes.
-const TEXT_MAX: usize = 300;
+pub(super) const TEXT_MAX: usize = 300;
 /// The longest epoch file, in bytes.
-const EPOCHS_TEXT_MAX: usize = 64 << 10;
+pub(super) const EPOCHS_TEXT_MAX: usize = 64 << 10;
 /// The most ids that a store may remember.
-const EXPECTED_MAX: usize = 1_000;
+pub(super) const EXPECTED_MAX: usize = 1_000;
 /// Ids are below this, as the replication handshake demands.
 const ID_LIMIT: u64 = 1 << 32;
 

@@ -18,20 +18,14 @@ pub(super) struct Ballot<'a> {
 }
 
 impl Ballot<'_> {
-    /// The reports of slaves that know the present master.
-    fn slaves(&self) -> impl Iterator<Item = (u64, &Report)> {
-        let group = self.group;
-        let all = self.living.iter().map(|(id, report)| (*id, *report));
-        all.filter(move |(id, report)| group.master != Some(*id) && report.epoch == group.epoch)
-    }
-
     /// Whether there is no master, or neither this controller nor a slave hears from it.
     pub(super) fn master_is_lost(&self) -> bool {
         let Some(master) = self.group.master else { return true };
         if self.canaries.has(Canary::SlaveLossElects) && self.group.set.iter().any(|id| !self.living.contains_key(id)) {
             return true;
         }
-        !self.living.contains_key(&master) && self.slaves().any(|(_, report)| report.misses_master)
+        let misses_this_master = |report: &&Report| report.epoch == self.group.epoch && report.misses_master;
+        !self.living.contains_key(&master) && self.living.values().any(misses_this_master)
     }
 
     /// The longest time for which a member of the set has seen nothing confirmed, in ms.
@@ -144,7 +138,7 @@ impl Ballot<'_> {
 
     /// Whom the group waits for, if it has no master that lives.
     pub(super) fn awaited(&self) -> Option<String> {
-        if self.group.manual || self.group.master.is_some_and(|id| self.living.contains_key(&id)) {
+        if self.group.master.is_some_and(|id| self.living.contains_key(&id)) {
             return None;
         }
         let absent = self.group.set.iter().filter(|id| !self.living.contains_key(id));

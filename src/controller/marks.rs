@@ -204,6 +204,11 @@ mod tests {
         }
     }
 
+    fn change_of_user(user: &str, holders: &str, lacking: &str) -> MissedChange {
+        let edits = vec![(Row::User(user.into()), Edit::Replace)];
+        MissedChange { edits, ..change("", Edit::Replace, holders, lacking) }
+    }
+
     fn serve(groups: &mut BTreeMap<String, Group>, step: Served) {
         clear(groups.get_mut("b").unwrap(), &[step]);
     }
@@ -274,6 +279,8 @@ mod tests {
         let other = change("other", Edit::Add, "a", "c");
         assert!(!needs_shared_room(&groups, &other));
         add(&mut groups, &other).unwrap();
+        add_shared(&mut groups, &last).expect("a row that is pending takes no more room");
+        assert!(!needs_shared_room(&groups, &change("no holder", Edit::Add, "", "b")));
     }
 
     #[test]
@@ -286,20 +293,98 @@ mod tests {
         assert_eq!(groups["c"].marks, []);
         add(&mut groups, &change("0", Edit::Update, "a", "b")).unwrap();
         for user in ["one", "two"] {
-            let edits = vec![(Row::User(user.into()), Edit::Replace)];
-            add(&mut groups, &MissedChange { edits, ..change("", Edit::Replace, "a", "b") }).unwrap();
+            add(&mut groups, &change_of_user(user, "a", "b")).unwrap();
             assert_eq!(
                 Vec::from_iter(groups["b"].marks[PENDING_CHANGES_MAX..].iter().map(|it| &it.row)),
                 [&Row::AllUsers]
             );
         }
+        add(&mut groups, &change_of_user("three", "a", "c")).unwrap();
+        assert!(add(&mut groups, &change_of_user("four", "c", "b")).is_err(), "c cannot give b all users");
     }
 
     #[test]
     fn a_missed_creation_outlasts_a_missed_update() {
+        for (first, creates) in [(Edit::Add, true), (Edit::Update, false)] {
+            let mut groups = groups();
+            add(&mut groups, &change("T", first, "ac", "b")).unwrap();
+            add(&mut groups, &change("T", Edit::Update, "ac", "b")).unwrap();
+            assert_eq!(groups["b"].marks[0].creates, creates, "an update after {first:?}");
+        }
+    }
+
+    #[test]
+    fn a_deletion_needs_no_holder_and_takes_one_step() {
         let mut groups = groups();
-        add(&mut groups, &change("T", Edit::Add, "ac", "b")).unwrap();
-        add(&mut groups, &change("T", Edit::Update, "ac", "b")).unwrap();
-        assert!(groups["b"].marks[0].creates, "b still has to create the topic");
+        add(&mut groups, &change("T", Edit::Delete, "", "b")).unwrap();
+        let deletion = Served::next_step_of(&groups["b"].marks[0]);
+        serve(&mut groups, deletion);
+        assert_eq!(groups["b"].marks, []);
+    }
+
+    #[test]
+    fn only_a_managed_group_gets_pending_changes() {
+        let mut groups = groups();
+        add(&mut groups, &change("T", Edit::Add, "a", "b")).unwrap();
+        groups.get_mut("b").unwrap().manual = true;
+        groups.insert("r".into(), Group { retired: true, ..Group::default() });
+        for lacking in ["b", "r", "x"] {
+            assert!(add(&mut groups, &change("T", Edit::Update, "a", lacking)).is_err(), "{lacking}");
+        }
+        let before = groups["b"].clone();
+        add(&mut groups, &change("T", Edit::Update, "a", "c")).unwrap();
+        assert_eq!(groups["b"], before);
+    }
+
+    #[test]
+    fn only_copies_that_have_no_other_holder_are_given_up_with_a_group() {
+        use Edit::{Add, Delete};
+        // The last column has whether the change that remains deletes, and whether it copies.
+        for (edits, holders, is_stranded, remains) in [
+            (&[Add][..], "a", true, None),
+            (&[Add], "ac", false, Some((false, true))),
+            (&[Add], "c", false, Some((false, true))),
+            (&[Delete], "a", false, Some((true, false))),
+            (&[Delete, Add], "a", true, Some((true, false))),
+        ] {
+            let mut groups = groups();
+            edits.iter().for_each(|edit| add(&mut groups, &change("T", *edit, holders, "b")).unwrap());
+            assert_eq!(stranded(&groups, "a").is_some(), is_stranded, "{edits:?} at {holders}");
+            let version = groups["b"].version;
+            drop_holder(&mut groups, "a");
+            let pending = groups["b"].marks.first();
+            assert_eq!(pending.map(|it| (it.deletion.is_some(), it.copies())), remains, "{edits:?} at {holders}");
+            assert!(pending.is_none_or(|it| !it.holders.contains("a")));
+            assert_eq!(groups["b"].version > version, holders.contains('a'), "a change raises the version");
+        }
+    }
+
+    #[test]
+    fn a_returning_group_copies_only_from_managed_groups_of_its_cluster_that_have_all_users() {
+        let mut groups = groups();
+        add(&mut groups, &change("T", Edit::Add, "c", "a")).unwrap();
+        add(&mut groups, &change_of_user("shop", "a", "b")).unwrap();
+        groups.get_mut("c").unwrap().cluster = "other".into();
+        groups.insert("r".into(), Group { retired: true, ..Group::default() });
+        assert_eq!(of_returning(&groups, &Group::default()).unwrap().holders, ["a".to_owned()].into());
+    }
+
+    #[test]
+    fn a_request_is_taken_up_to_its_limits() {
+        use crate::controller::groups::GROUPS_MAX;
+        let valid = || change("T", Edit::Add, "a", "b");
+        let edits = |edit: (Row, Edit), count| MissedChange { edits: vec![edit; count], ..valid() };
+        let topic = |bytes| (Row::Topic("T".repeat(bytes)), Edit::Add);
+        let user = |edit| (Row::User("shop".into()), edit);
+        let holders = |count: usize| MissedChange { holders: (0..count).map(|n| n.to_string()).collect(), ..valid() };
+        for (what, taken, refused) in [
+            ("no edit", edits(topic(1), 1), edits(topic(1), 0)),
+            ("edits", edits(topic(1), PENDING_CHANGES_MAX), edits(topic(1), PENDING_CHANGES_MAX + 1)),
+            ("name", edits(topic(NAME_BYTES_MAX), 1), edits(topic(NAME_BYTES_MAX + 1), 1)),
+            ("groups", holders(GROUPS_MAX - 1), holders(GROUPS_MAX)),
+            ("user", edits(user(Edit::Replace), 1), edits(user(Edit::Delete), 1)),
+        ] {
+            assert!(check_size(&taken).is_ok() && check_size(&refused).is_err(), "{what}");
+        }
     }
 }
