@@ -89,7 +89,8 @@ class Hunt:
         waiting = set(baseline.infected)
         # Another mutant may turn a run away from a mutant's site, so each gets two groups.
         tries: Counter[int] = Counter()
-        while waiting := (waiting & self._alive) - self._results.survivors[test.name]:
+        survivors = (self._results.lone_survivors if self._options.alone else self._results.survivors)[test.name]
+        while waiting := (waiting & self._alive) - survivors:
             group = self._group(waiting)
             is_worth_it = sum(map(self._risk, group)) * CPU_S_FOR_A_KILL >= baseline.cpu_s
             if tries and not is_worth_it and not self._options.alone:

@@ -28,9 +28,10 @@ class Results:
 
     def __init__(self, selected: set[int], path: Path = RESULTS) -> None:
         self._selected, self._path, self._lock = selected, path, threading.Lock()
-        # These three are by the test's name.
+        # These four are by the test's name.
         self.baselines: dict[str, Baseline] = {}
         self.survivors: dict[str, set[int]] = defaultdict(set)
+        self.lone_survivors: dict[str, set[int]] = defaultdict(set)
         self.kills: dict[str, set[int]] = defaultdict(set)
         # How often a mutant has failed a test only together with others.
         self.clashes: dict[int, int] = defaultdict(int)
@@ -45,6 +46,9 @@ class Results:
             executed, infected = (frozenset(self._selected.intersection(row[key])) for key in ("executed", "infected"))
             self.baselines[test] = Baseline(row["build"], row["cpu_s"], row["wall_s"], executed, infected)
             self.survivors[test].clear()
+            self.lone_survivors[test].clear()
+        if len(row.get("survivors", ())) == 1:
+            self.lone_survivors[test].update(row["survivors"])
         self.survivors[test] |= self._selected.intersection(row.get("survivors", ()))
         self.kills[test] |= self._selected.intersection(row.get("kills", ()))
         for number in row.get("clashes", ()):
