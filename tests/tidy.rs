@@ -169,6 +169,10 @@ struct Source {
 }
 
 impl Source {
+    fn is_test(&self) -> bool {
+        self.name.ends_with("tests.rs") || self.name.contains("/tests/")
+    }
+
     fn module(&self) -> Vec<String> {
         self.name.trim_end_matches(".rs").trim_end_matches("/mod").split('/').map(str::to_owned).collect()
     }
@@ -227,7 +231,7 @@ fn check_imports(source: &Source, allowed: &BTreeMap<&str, Vec<&str>>, findings:
 fn check_lines(source: &Source, findings: &mut Vec<String>) {
     let module = &*source.module()[0];
     let decides = DECIDE.contains(&module) || source.name.starts_with("client/rules");
-    let is_test = source.name.ends_with("tests.rs");
+    let is_test = source.is_test();
     let owns_role = source.name.starts_with("ha/leadership") || source.name == "broker/role.rs" || is_test;
     let mut applies_effects = false;
     for (at, line) in shipped_lines(&source.text) {
@@ -240,8 +244,8 @@ fn check_lines(source: &Source, findings: &mut Vec<String>) {
         if decides {
             forbid(&["tokio", "ractor"], "code that decides names no runtime");
         }
-        // The trace of `scoring` is not shipped, and is a real file also in a build without `env/real`.
-        if !source.name.starts_with("env/real") && source.name != "env/scoring.rs" {
+        // The trace of the marks is not shipped, and is a real file also in a build without `env/real`.
+        if !source.name.starts_with("env/real") && source.name != "env/marks/trace.rs" {
             forbid(&WORLD, "stands behind the traits of `env`");
         }
         if source.name != "env/task.rs" {
@@ -333,9 +337,7 @@ fn check_actors(sources: &[Source], findings: &mut Vec<String>) {
 fn findings(sources: &[Source]) -> Vec<String> {
     let allowed = allowed();
     let mut findings = Vec::new();
-    for source in
-        sources.iter().filter(|source| !source.name.ends_with("tests.rs") || !RULES.contains(&&*source.module()[0]))
-    {
+    for source in sources.iter().filter(|source| !source.is_test() || !RULES.contains(&&*source.module()[0])) {
         check_imports(source, &allowed, &mut findings);
     }
     sources.iter().for_each(|source| check_lines(source, &mut findings));
@@ -426,7 +428,7 @@ fn only_one_file_may_read_the_text_of_an_error() {
 /// Each asserted id, with the file that asserts it.
 fn asserted_invariants() -> BTreeSet<(String, String)> {
     let mut asserted = BTreeSet::new();
-    for Source { name, text } in read_sources().iter().filter(|source| source.name != "env/invariants.rs") {
+    for Source { name, text } in read_sources().iter().filter(|it| it.name != "env/invariants.rs" && !it.is_test()) {
         let code: String = shipped_lines(text).map(|(_, line)| line).collect();
         let ids: Vec<_> = code.split("\"INV-").skip(1).map(|message| message.split(':').next().unwrap()).collect();
         let assertions = code.matches("invariant!(").count();

@@ -140,7 +140,7 @@ settings! {
     ha_transfer_batch_size: u32 = 256 * 1024, live, min(1);
     /// Throttle replication to `maxHaTransferByteInSecond`.
     ha_flow_control_enable: bool = false, live;
-    /// Maximum bytes per second replicated to one slave, if `haFlowControlEnable` is set. A slave gets at least 1,000.
+    /// Maximum bytes per second replicated to one slave, if `haFlowControlEnable` is set. Less than 1,000 counts as 1,000.
     max_ha_transfer_byte_in_second: u64 = 100 << 20, live, min(1);
     /// A slave that lags by more than this many bytes is not in sync.
     ha_max_gap_not_in_sync: u64 = 256 << 20, live;
