@@ -10,6 +10,7 @@ mod deleted;
 mod dispatch;
 mod expire;
 mod mini_store;
+mod opening;
 mod parked;
 mod power_cuts;
 mod preload;

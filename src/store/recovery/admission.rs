@@ -129,3 +129,6 @@ fn last_entry(disk: &dyn Disk, path: &Path) -> Option<QueueEntry> {
     }
     last
 }
+
+#[cfg(all(test, feature = "client"))]
+mod tests;

@@ -115,7 +115,7 @@ impl Recovery<'_> {
             for replay in replays.into_iter() {
                 let queue = Arc::clone(&replay.queue);
                 let was = replay.was;
-                let finished = replay.finish(&self.files, log_min.min(end.at), end.at).map_err(io())?;
+                let finished = replay.finish(&self.files, log_min, end.at).map_err(io())?;
                 if was > queue.next() && self.env.canary(Canary::QueuesAheadOfLog) {
                     queue.set_next(was);
                     queue.publish(was);
@@ -170,7 +170,7 @@ impl Recovery<'_> {
             self.exit == Exit::Clean && loaded.deleted.is_empty() && cut == 0 && table.index_next == next
         });
         let from = table.map_or(next, |table| table.indexed.max(next));
-        Ok((Some(index), from.clamp(self.log_range().0.min(end), end)))
+        Ok((Some(index), from.clamp(self.log_range().0, end)))
     }
 
     fn log_range(&self) -> (u64, u64) {

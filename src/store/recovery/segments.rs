@@ -106,7 +106,7 @@ fn file_bases(disk: &dyn Disk, directory: &Path) -> Result<Vec<u64>, OpenError> 
 }
 
 fn misplaced(directory: &Path, base: u64, expected: u64, size: u64) -> OpenError {
-    if base.is_multiple_of(size) && expected.is_multiple_of(size) {
+    if base.is_multiple_of(size) {
         return OpenError::Gap { expected, found: base };
     }
     OpenError::Foreign {

@@ -77,7 +77,7 @@ pub(crate) fn check(disk: &Arc<dyn Disk>, root: &Path, log: &Path) -> Result<(),
     search.dledger(log)?;
     search.rocksdb()?;
     search.topics(used.is_some())?;
-    search.config()?;
+    search.config();
     for unserved in search.found {
         if used.is_none_or(|used| used < unserved.written) {
             return Err(unserved.into());
@@ -171,7 +171,7 @@ impl Search<'_> {
         Ok(())
     }
 
-    fn config(&mut self) -> Result<(), OpenError> {
+    fn config(&mut self) {
         #[derive(Default, Deserialize)]
         #[serde(default, rename_all = "camelCase")]
         struct Mappings {
@@ -193,7 +193,6 @@ impl Search<'_> {
                 self.add(mappings, mappings_written, &format!("the static topic {topic}"), STATIC);
             }
         }
-        Ok(())
     }
 
     /// Adds the RocksDB at `path` if it has a table or a write in its write-ahead log.

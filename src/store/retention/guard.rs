@@ -114,7 +114,7 @@ pub struct DiskGuard {
 pub fn used_percent(space: Space) -> Option<u8> {
     let used = u128::from(space.total.saturating_sub(space.available));
     let percent = (used * 100).div_ceil(u128::from(space.total).max(1));
-    (space.total > 0).then_some(percent.min(100) as u8)
+    (space.total > 0).then_some(percent as u8)
 }
 
 impl DiskGuard {
@@ -292,6 +292,9 @@ mod tests {
         let mut out = Vec::new();
         let seen = Observation { now: NOW, local_hour: hour, log: space, queues: space, no_space: false, segments };
         guard.on_pass(&seen, &mut out);
+        if let Some(RetentionEffect::DeleteSegments { count, .. }) = out.last() {
+            guard.check_deletion(&seen, *count);
+        }
         out
     }
 
@@ -358,6 +361,7 @@ mod tests {
         assert_eq!(pass(&mut guard, 95, 3, &segments), [RetentionEffect::ResumeWrites]);
         guard.policy.enough_bytes = Some(1_000 * LEN);
         assert_eq!(pass(&mut guard, 50, 3, &segments), [], "a small disk goes by its ratios");
+        assert_eq!(pass(&mut guard, 87, 3, &segments), [delete(2, DeleteReason::Forced)], "and is cleaned by them");
     }
 
     /// CU-2: a master deleted unread messages and refused sends, while its slaves had room.
@@ -381,8 +385,8 @@ mod tests {
         assert!(matches!(pass(&mut guard, 91, 3, &segments)[..], [RetentionEffect::StopWrites(_)]));
         assert_eq!(pass(&mut guard, 92, 3, &segments), [], "told once");
         assert_eq!(pass(&mut guard, 88, 3, &segments), [], "between the limits nothing changes");
-        assert!(guard.refusal().is_some());
-        assert_eq!(pass(&mut guard, 50, 3, &segments), [RetentionEffect::ResumeWrites]);
+        assert!(matches!(guard.refusal(), Some(DiskRefusal::TooFull { used_percent: 88, .. })));
+        assert_eq!(pass(&mut guard, 85, 3, &segments), [RetentionEffect::ResumeWrites]);
         assert_eq!(guard.refusal(), None);
         assert_eq!(pass(&mut guard, 88, 3, &segments), []);
         assert_eq!(guard.refusal(), None);

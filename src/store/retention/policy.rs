@@ -258,6 +258,27 @@ mod tests {
     }
 
     #[test]
+    fn equal_ratios_are_told_at_start() {
+        let (_, warnings) = policy(RetentionSettings { disk_max_used_space_ratio: 85, ..RetentionSettings::default() });
+        assert_eq!(warnings.len(), 1);
+    }
+
+    #[test]
+    fn writes_do_not_resume_above_the_limit_that_stops_them() {
+        let (policy, _) =
+            policy(RetentionSettings { disk_space_warning_level_ratio: 80, ..RetentionSettings::default() });
+        assert_eq!(policy.resume_percent(), 80);
+    }
+
+    #[test]
+    fn writes_go_on_down_to_half_of_the_space_that_is_enough() {
+        let (mut policy, _) = policy(RetentionSettings::default());
+        policy.enough_bytes = Some(30);
+        let fitness = |available| policy.fitness([Some(Space { total: 1_000, available }), None], 1);
+        assert_eq!([15, 14].map(fitness), [Fitness::Full, Fitness::Refusing]);
+    }
+
+    #[test]
     fn ratios_are_kept_within_rocketmqs_limits() {
         let low = RetentionSettings {
             disk_max_used_space_ratio: 0,
@@ -275,7 +296,7 @@ mod tests {
     #[test]
     fn hours_are_a_list_and_nonsense_is_told() {
         let (several, warnings) =
-            policy(RetentionSettings { delete_when: "04;16; 23".to_string(), ..RetentionSettings::default() });
+            policy(RetentionSettings { delete_when: "04;16; 23;".to_string(), ..RetentionSettings::default() });
         assert!(warnings.is_empty());
         assert_eq!((0..=255).filter(|hour| several.deletes_in(*hour)).collect::<Vec<_>>(), [4, 16, 23]);
         let (nonsense, warnings) =
