@@ -33,8 +33,14 @@ struct Content {
 impl Content {
     fn read(&self, at: u64, into: &mut [u8]) -> usize {
         let len = (self.len.saturating_sub(at)).min(into.len() as u64) as usize;
-        for (position, byte) in (at..).zip(&mut into[..len]) {
-            *byte = self.pages.get(&(position / PAGE)).map_or(0, |page| page[(position % PAGE) as usize]);
+        let mut done = 0;
+        while done < len {
+            let position = at + done as u64;
+            let page = self.pages.get(&(position / PAGE)).map_or(&[0; PAGE as usize][..], |page| page);
+            let rest = &page[(position % PAGE) as usize..];
+            let count = rest.len().min(len - done);
+            into[done..done + count].copy_from_slice(&rest[..count]);
+            done += count;
         }
         len
     }

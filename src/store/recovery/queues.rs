@@ -118,7 +118,7 @@ impl QueueReplay {
         let mut there = 0;
         for base in self.bases.iter().filter(|base| wanted.contains(base)) {
             // The newest one may be shorter, as long as it has the last entry.
-            there += u64::from(base == wanted.end() || files.is_whole(&self.queue, *base)?);
+            there += u64::from(base == wanted.end() || self.is_filled(files, *base)?);
         }
         let complete = there == (wanted.end() - wanted.start()) / files.file_size() + 1;
         if complete {
@@ -136,7 +136,7 @@ impl QueueReplay {
 
     /// Trusts the entries on disk up to the first that is missing, if `is_right` knows the record of the last one and they
     /// begin no later than the queue did when the table was written, at `min`.
-    /// Returns the position up to which the queue has entries of all records.
+    /// Returns the position up to which the queue has entries of all records; `u64::MAX` if it never had any.
     pub(super) fn trust_disk(
         &mut self,
         files: &QueueFiles,
@@ -147,6 +147,10 @@ impl QueueReplay {
         self.known = false;
         self.skip_below = 0;
         self.was = 0;
+        if min.is_none() && self.bases.is_empty() {
+            // A crash took all records of a new queue, and left its directory. The table is right not to know it.
+            return Ok(u64::MAX);
+        }
         let Some((first, end)) = self.valid_range(files, true)? else { return Ok(0) };
         let Some(last) = self.last_record(files, first, end)? else { return Ok(0) };
         // The names of the first files are gone: what they held lies in the log.
@@ -174,7 +178,6 @@ impl QueueReplay {
             self.extent = QueueExtent { min: first, next: end, last_end: 0 };
             self.was = end;
         }
-        self.known = false;
         self.skip_below = log_min;
         self.touched = true;
         Ok(())
@@ -188,7 +191,7 @@ impl QueueReplay {
         self.touched = true;
         if let Some((held, held_entry)) = self.held.take() {
             if number == held + 1 {
-                self.start_again(files, held)?;
+                self.start_again(held);
                 self.add(files, held, &held_entry)?;
             } else {
                 self.leave_out(held, &held_entry);
@@ -227,14 +230,11 @@ impl QueueReplay {
 
     /// The queue went back to a number it had before: its topic was deleted and made again, or a broker gave the number
     /// out twice. The newer records count.
-    fn start_again(&mut self, files: &QueueFiles, number: u64) -> io::Result<()> {
-        self.write_piece(files)?;
-        // What a full disk left waiting goes back as well.
+    fn start_again(&mut self, number: u64) {
         self.piece.truncate(number.saturating_sub(self.piece_at) as usize * CQ_UNIT_SIZE);
         self.repairs.push(Repair::OffsetReused { queue: self.name(), was: self.extent.next, is: number });
         self.extent.min = self.extent.min.min(number);
         self.extent.next = number;
-        Ok(())
     }
 
     /// Adds the entry that comes next.
@@ -269,7 +269,7 @@ impl QueueReplay {
         match self.held.take() {
             // No other record tells whether it is damaged: these two numbers are what a new start or a repeat gives.
             Some((held, entry)) if held == 0 || held + 1 == self.extent.next => {
-                self.start_again(files, held)?;
+                self.start_again(held);
                 self.add(files, held, &entry)?;
             }
             Some((held, entry)) => self.leave_out(held, &entry),
@@ -305,9 +305,7 @@ impl QueueReplay {
             files.cut(&self.queue, self.extent.next * UNIT, &self.bases)?;
             self.bases.retain(|base| *base < self.extent.next * UNIT);
         }
-        if waiting.is_empty() || self.extent.min < self.extent.next {
-            self.extent.min = self.first_at_or_above(files, log_min)?;
-        }
+        self.extent.min = self.first_at_or_above(files, log_min)?;
         self.remove_strays(files)?;
         let queue = self.name();
         let was = self.was;
@@ -372,7 +370,8 @@ impl QueueReplay {
         }
         let mut missing = None;
         let base = files.base(number * UNIT);
-        let connected = files.base(from * UNIT) == base || self.bases.contains(&base);
+        // One lost record may be the last of its file, so a gap that ends in the next file is filled too.
+        let connected = base <= files.base(from * UNIT) + files.file_size() || self.bases.contains(&base);
         if !connected {
             self.start_at(files, number)?;
             self.extent.min = number;

@@ -168,8 +168,7 @@ impl<'a> Scanner<'a> {
     /// Has at least `len` bytes from `at` on in the buffer, or all up to the segment's end.
     fn fill(&mut self, segment: &Segment, at: u64, len: usize) -> io::Result<()> {
         let left = (segment.end() - at) as usize;
-        let same = self.buffered_at >= segment.base() && self.buffered_at <= at;
-        if same && self.bytes_at(at).len() >= len.min(left) {
+        if self.bytes_at(at).len() >= len.min(left) {
             return Ok(());
         }
         match len.max(self.chunk).min(left) {
@@ -192,8 +191,7 @@ fn is_torn(record: &RecordView<'_>, at: u64) -> bool {
         return true;
     }
     let bytes = record.bytes();
-    let properties = bytes.len() - record.properties_bytes().len();
-    let mut from = if record.properties_bytes().is_empty() { bytes.len() } else { properties };
+    let mut from = bytes.len() - record.properties_bytes().len();
     while from < bytes.len() {
         // The sector's part of the record, which may begin before the properties.
         let sector = (at + from as u64) / SECTOR * SECTOR;
@@ -206,3 +204,6 @@ fn is_torn(record: &RecordView<'_>, at: u64) -> bool {
     }
     false
 }
+
+#[cfg(test)]
+mod tests;

@@ -314,6 +314,19 @@ pub struct Faults {
     pub no_system_cas: AtomicBool,
     /// How often `topics.json` was put in its place.
     pub topics_saved: AtomicUsize,
+    /// Reads of the log, and reads and changes of queue files, so far.
+    pub calls: AtomicUsize,
+    /// The one of `calls` that fails, counted from 1.
+    pub failing_call: AtomicUsize,
+}
+
+impl Faults {
+    fn call(&self, counts: bool) -> io::Result<()> {
+        if counts && self.calls.fetch_add(1, Ordering::Relaxed) + 1 == self.failing_call.load(Ordering::Relaxed) {
+            return Err(io::Error::from_raw_os_error(libc::EIO));
+        }
+        Ok(())
+    }
 }
 
 impl TestDisk {
@@ -384,6 +397,7 @@ impl Disk for TestDisk {
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
         failing(&self.faults.writes_fail, io::ErrorKind::ReadOnlyFilesystem)?;
+        self.faults.call(path.iter().any(|part| part == "consumequeue"))?;
         self.inner.remove_file(path)
     }
 
@@ -433,12 +447,14 @@ impl File for TestFile {
         if self.is_log && self.faults.log_reads_fail.load(Ordering::Relaxed) {
             return Err(io::Error::from_raw_os_error(libc::EIO));
         }
+        self.faults.call(self.is_queue || self.is_log)?;
         self.inner.read_at(at, into)
     }
 
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
         failing(&self.faults.writes_fail, io::ErrorKind::ReadOnlyFilesystem)?;
         failing(&self.faults.no_free_blocks, io::ErrorKind::StorageFull)?;
+        self.faults.call(self.is_queue)?;
         if self.is_queue {
             failing(&self.faults.queues_full, io::ErrorKind::StorageFull)?;
         }
@@ -459,6 +475,7 @@ impl File for TestFile {
 
     fn set_len(&self, len: u64) -> io::Result<()> {
         failing(&self.faults.writes_fail, io::ErrorKind::ReadOnlyFilesystem)?;
+        self.faults.call(self.is_queue)?;
         self.inner.set_len(len)
     }
 

@@ -47,6 +47,13 @@ impl QueueReplay {
         Ok(range)
     }
 
+    /// Whether a file has its length and its last entry. A start that was interrupted while it made the file again has left
+    /// only the length.
+    pub(super) fn is_filled(&self, files: &QueueFiles, base: u64) -> io::Result<bool> {
+        let last = (base + files.file_size()) / UNIT - 1;
+        Ok(files.is_whole(&self.queue, base)? && self.on_disk(files, last)?.is_some())
+    }
+
     /// Entries in a row from the start of a file on.
     fn written_in(&self, files: &QueueFiles, base: u64) -> io::Result<u64> {
         let mut block = EntryBlock::default();
