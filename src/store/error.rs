@@ -167,7 +167,7 @@ impl OpenError {
             OpenError::Unreadable { .. } => Some(
                 "check the kernel log for a device error; replace the file with a copy of its readable parts (`dd \
                  conv=noerror,sync bs=4096` fills the rest with zeros) and restart: only the messages in the \
-                 unreadable parts are lost",
+                 unreadable parts are lost, and those behind them that the checkpoint does not cover yet",
             ),
             OpenError::Io { action: "open the index", .. } => {
                 Some("move the directory away and restart: the index is rebuilt from the log")

@@ -23,6 +23,11 @@ pub(super) fn first(segments: &Segments, spans: &[(PhysicalOffset, PhysicalOffse
     })
 }
 
+/// Whether a record with keys lies at position 0.
+pub(super) fn has_keys_at_zero(segments: &Segments) -> bool {
+    has_keys(&mut Scanner::new(segments).record_by_record(), 0, 1).unwrap_or(false)
+}
+
 fn has_keys(scanner: &mut Scanner<'_>, mut at: u64, end: u64) -> io::Result<bool> {
     for _ in 0..RECORDS_MAX {
         if at >= end {

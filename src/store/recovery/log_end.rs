@@ -104,7 +104,7 @@ fn give(recovery: &Recovery<'_>, replays: &mut Replays, at: u64, record: &Record
             replays.insert(QueueReplay::find(queue, &recovery.files, recovery.exit, born_at)?)
         }
     };
-    replay.on_record(&recovery.files, number, &entry)
+    replay.on_record(&recovery.files, recovery.log_range().0, number, &entry)
 }
 
 /// Where to read on behind a bad record at `at`, if it is damage to something that was synced once; `None` if the log
@@ -115,10 +115,15 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
     if at < plan.verify_from {
         return Ok(Some(plan.verify_from.min(scanner.next_record(at)?)));
     }
+    let is_written = !matches!(bad, Bad::Unwritten);
+    if !is_written {
+        if let Some(next) = confirmed_behind_zeros(recovery, &mut scanner, at)? {
+            return Ok(Some(next));
+        }
+    }
     // A record of the checkpoint's time may have come right behind the sync that the checkpoint tells of. One before
     // that time was synced, and so was everything before it; after a clean exit all is. What was confirmed was synced too,
     // which also tells of the records of that last millisecond, such as those of a batch.
-    let is_written = !matches!(bad, Bad::Unwritten); // damage is never all zeros
     let was_synced = recovery.exit == Exit::Clean || is_written && at < recovery.checkpoint.confirmed().0;
     let is_synced =
         |first: &RecordView<'_>| was_synced || first.store_timestamp() < recovery.checkpoint.physic_msg_timestamp;
@@ -136,4 +141,24 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
     };
     let Some(first) = scanner.record_at(whole, BodyCrc::Verify)? else { return Ok(None) };
     Ok(is_synced(&first).then_some(next_segment))
+}
+
+/// The first whole record behind zeros at `at`, if it lies below the checkpoint's confirmed position. At a usual end of the
+/// log nothing is read.
+///
+/// Records behind zeros may also be left over from a truncation that a power cut interrupted. Those never lie below that
+/// position: a truncation lowers it on disk first, and it rises only over what is synced. Store times alone prove no such
+/// thing, because a clock can go back.
+fn confirmed_behind_zeros(recovery: &Recovery<'_>, scanner: &mut Scanner<'_>, mut at: u64) -> io::Result<Option<u64>> {
+    let limit = recovery.checkpoint.confirmed().0.min(recovery.log_range().1);
+    while at < limit {
+        if let Some(record) = scanner.record_at(at, BodyCrc::Verify)? {
+            // RocketMQ also confirms what it has not synced.
+            let is_synced =
+                recovery.exit == Exit::Clean || record.store_timestamp() <= recovery.checkpoint.physic_msg_timestamp;
+            return Ok(is_synced.then_some(at));
+        }
+        at = scanner.next_record(at)?;
+    }
+    Ok(None)
 }

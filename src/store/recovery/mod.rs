@@ -169,7 +169,9 @@ impl Recovery<'_> {
         let table = recovered.table.as_ref().filter(|table| {
             self.exit == Exit::Clean && loaded.deleted.is_empty() && cut == 0 && table.index_next == next
         });
-        let from = table.map_or(next, |table| table.indexed.max(next));
+        // An index without files ends at 0, and so did one that held only the log's first record.
+        let is_lost = || end > 0 && index.spans().is_empty() && index_gap::has_keys_at_zero(&self.segments);
+        let from = table.filter(|_| !is_lost()).map_or(next, |table| table.indexed.max(next));
         Ok((Some(index), from.clamp(self.log_range().0, end)))
     }
 

@@ -130,8 +130,10 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
     // A slave copies a lost tail again with its old store times, and the checkpoint must not vouch for that before it is
     // synced. The time stays above 0, which says that the store has had a log.
     let synced_until = last_record.1.max(Millis(1));
-    if checkpoint.physic_msg_timestamp > synced_until && !env.canary(Canary::CheckpointAheadOfLog) {
-        checkpoint.physic_msg_timestamp = synced_until;
+    let is_ahead = checkpoint.physic_msg_timestamp > synced_until || checkpoint.confirmed().0 > log_end;
+    if is_ahead && !env.canary(Canary::CheckpointAheadOfLog) {
+        checkpoint.physic_msg_timestamp = checkpoint.physic_msg_timestamp.min(synced_until);
+        checkpoint.confirm_phy_offset = checkpoint.confirm_phy_offset.min(log_end as i64);
         match checkpoint_file.save(&checkpoint).await {
             // It is saved again once the disk has room for a record.
             Err(error) if is_out_of_space(&error) => {}

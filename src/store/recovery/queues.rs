@@ -1,5 +1,6 @@
 //! Compares the consume queues on disk with the log during recovery, and repairs them.
 
+mod fillers;
 mod on_disk;
 
 use std::collections::BTreeMap;
@@ -51,6 +52,8 @@ pub(super) struct QueueReplay {
     replaced: u64,
     /// The disk is full: what is still to be written waits in memory.
     disk_full: bool,
+    /// The disk had no room for the fillers before the first entry. The log writer makes the first file, with those.
+    lacks_first_file: bool,
     /// Whether files may hold something behind the end.
     touched: bool,
     repairs: Vec<Repair>,
@@ -81,6 +84,7 @@ impl QueueReplay {
             piece_at: 0,
             replaced: 0,
             disk_full: false,
+            lacks_first_file: false,
             touched: false,
             repairs: Vec::new(),
         })
@@ -183,8 +187,14 @@ impl QueueReplay {
         Ok(())
     }
 
-    /// A record of this queue lies in the log.
-    pub(super) fn on_record(&mut self, files: &QueueFiles, number: u64, entry: &QueueEntry) -> io::Result<()> {
+    /// A record of this queue lies in the log, which begins at `log_min`.
+    pub(super) fn on_record(
+        &mut self,
+        files: &QueueFiles,
+        log_min: u64,
+        number: u64,
+        entry: &QueueEntry,
+    ) -> io::Result<()> {
         if entry.physical.0 < self.skip_below.max(self.born_at) {
             return Ok(());
         }
@@ -206,7 +216,7 @@ impl QueueReplay {
             self.held = Some((number, *entry));
         } else {
             if number > self.extent.next {
-                self.fill_gap(files, number, entry.physical.0)?;
+                self.fill_gap(files, log_min, number, entry.physical.0)?;
             }
             self.add(files, number, entry)?;
         }
@@ -357,63 +367,9 @@ impl QueueReplay {
         Ok(())
     }
 
-    /// The log has no records for the numbers from the queue's end up to `number`. Entries that are on disk stay, for
-    /// their records may only be unreadable; the others become fillers.
-    fn fill_gap(&mut self, files: &QueueFiles, number: u64, before: u64) -> io::Result<()> {
-        self.write_piece(files)?;
-        let from = self.extent.next;
-        if !self.piece.is_empty() {
-            // The disk is full: fillers wait with the rest.
-            self.piece.extend(QueueEntry::FILLER.encode().repeat((number - from) as usize));
-            self.repairs.push(Repair::EntriesMissing { queue: self.name(), from, to: number });
-            return Ok(());
-        }
-        let mut missing = None;
-        let base = files.base(number * UNIT);
-        // One lost record may be the last of its file, so a gap that ends in the next file is filled too.
-        let connected = base <= files.base(from * UNIT) + files.file_size() || self.bases.contains(&base);
-        if !connected {
-            self.start_at(files, number)?;
-            self.extent.min = number;
-            missing = Some((from, number));
-        }
-        let mut at = if connected { from } else { number };
-        while at < number {
-            let kept = self.on_disk(files, at)?.filter(|entry| !entry.is_filler() && entry.end().0 <= before);
-            if kept.is_none() {
-                files.write(&self.queue, at * UNIT, &QueueEntry::FILLER.encode())?;
-                self.note_file(files.base(at * UNIT));
-                let first = missing.map_or(at, |(first, _)| first);
-                missing = Some((first, at + 1));
-            }
-            at += 1;
-        }
-        if let Some((from, to)) = missing {
-            self.repairs.push(Repair::EntriesMissing { queue: self.name(), from, to });
-        }
-        Ok(())
-    }
-
-    /// Makes the files lead up to `number`: what is missing before it in its file becomes filler, and files that do not
-    /// connect to it go.
-    fn start_at(&mut self, files: &QueueFiles, number: u64) -> io::Result<()> {
-        let base = files.base(number * UNIT);
-        for &gone in self.bases.iter().filter(|other| **other != base) {
-            files.remove(&self.queue, gone)?;
-        }
-        self.bases.retain(|other| *other == base);
-        let from = (self.extent.next * UNIT).max(base);
-        if from < number * UNIT {
-            let count = (number * UNIT - from) / UNIT;
-            files.write(&self.queue, from, &QueueEntry::FILLER.encode().repeat(count as usize))?;
-            self.note_file(base);
-        }
-        Ok(())
-    }
-
     /// Writes the waiting entries where they differ from what is on disk.
     fn write_piece(&mut self, files: &QueueFiles) -> io::Result<()> {
-        if self.piece.is_empty() {
+        if self.piece.is_empty() || self.lacks_first_file {
             return Ok(());
         }
         let at = self.piece_at * UNIT;

@@ -23,10 +23,28 @@ fn damage_at_the_end_of_a_segment_is_judged_by_the_first_whole_record_of_the_nex
     crashed(10).checkpoint(10, 0).rot(7).rot(8).opens_with(0..10, "oooo ooo- -o..");
 }
 
-/// Records behind zeros are what a power cut or a truncation has left over.
+/// An operator fills unreadable sectors with zeros.
 #[test]
-fn zeros_end_the_part_of_the_log_that_is_verified() {
-    Folder::new().log(0..6).zero(3).opens_with(0..3, "ooo.");
+fn zeros_before_a_confirmed_record_cost_only_their_messages() {
+    crashed(6)
+        .checkpoint(4, 5)
+        .zero(3)
+        .opens_with(0..6, "ooo- oo..")
+        .reports("damage 3..4, missing 3..4, extended 0 to 6");
+    crashed(10).checkpoint(9, 9).zero(2).opens_with(0..10, "oo-o oooo oo..");
+    crashed(11).checkpoint(10, 10).zero(7).zero(8).opens_with(0..11, "oooo ooo- -oo.").whichever_call_fails();
+    Folder::new().log(0..6).closed().without(QUEUE).zero(3).opens_with(0..6, "ooo- oo..");
+}
+
+/// Such records are what a power cut or a truncation has left over.
+#[test]
+fn records_behind_zeros_stay_out_unless_they_were_confirmed_and_synced() {
+    // A truncation has lowered the confirmed position to its end, and the clock had gone back before the records behind it.
+    crashed(6).checkpoint(9, 3).zero(3).opens_with(0..3, "ooo.");
+    Folder::new().log(0..6).checkpoint(9, 3).zero(3).opens_with(0..3, "ooo.");
+    // The zeros reach up to the confirmed position.
+    crashed(6).checkpoint(9, 4).zero(3).opens_with(0..3, "ooo.");
+    // RocketMQ has confirmed what it had not synced.
     crashed(10).checkpoint(0, 9).zero(7).opens_with(0..7, "oooo ooo.");
     crashed(10).checkpoint(10, 0).rot(7).zero(8).opens_with(0..7, "oooo ooo.").reports("log cut at 7, extended 0 to 7");
 }

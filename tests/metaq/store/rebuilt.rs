@@ -199,11 +199,21 @@ fn a_gap_at_the_end_of_a_file_costs_no_earlier_message() {
 }
 
 #[test]
-fn behind_a_gap_of_several_files_the_queue_goes_on_in_files_without_holes() {
-    let start = log(0..2).others(8).log(13..16).start();
-    assert!(start.picture.ends_with("-ooo"), "{}", start.picture);
-    assert!(!start.picture.trim_start_matches(['_', ' ']).contains(['_', '.']), "{}", start.picture);
-    start.reports("missing 2..13, extended 0 to 16");
+fn a_gap_of_several_files_costs_no_earlier_message() {
+    let start = log(0..2).others(8).log(13..16).opens_with(0..16, "oo-- ---- ---- -ooo");
+    start.reports("missing 2..13, extended 0 to 16").whichever_call_fails();
+    // The gap is a damaged number.
+    log(0..2).others(8).log(2..5).renumber(10, 13).opens_with(0..5, "oo-o o...");
+}
+
+#[test]
+fn a_gap_for_which_the_log_has_no_room_gets_no_fillers() {
+    log(0..2).others(1).log(13..14).opens_with(0..2, "oo..").reports("impossible 13, extended 0 to 2");
+}
+
+#[test]
+fn a_gap_behind_expired_messages_gets_no_files_of_fillers() {
+    expired(2).others(8).log(13..16).crashed().opens_with(13..16, "____ ____ ____ -ooo");
 }
 
 /// The table may have promised more than the files hold.
@@ -222,7 +232,17 @@ fn entries_that_a_killed_process_left_unsynced_are_synced_before_a_table_vouches
 fn on_a_full_disk_entries_wait_in_memory() {
     log(0..10).full().opens_with(0..10, TEN).reports("extended 0 to 10");
     log(0..2).others(1).log(3..6).full().opens_with(0..6, "oo-o oo..").reports("missing 2..3, extended 0 to 6");
+    log(0..2).closed().others(1).log(3..6).full().opens_with(0..6, "oo-o oo..");
     log(0..6).killed().entry(5, BEYOND).full().opens_with(0..6, "oooo oo..").reports("replaced 1");
+}
+
+#[test]
+fn on_a_full_disk_a_queue_may_begin_within_a_file() {
+    let slave = || Folder::new().others(1).expire().log(6..9);
+    for folder in [slave(), slave().entry(4, ZEROS), slave().entry(4, WRONG).entry(10, BEYOND).crashed()] {
+        folder.full().opens_with(6..9, "____ --oo o...");
+    }
+    expired(2).others(8).log(13..16).crashed().full().opens_with(13..16, "____ ____ ____ -ooo");
 }
 
 #[test]

@@ -39,6 +39,20 @@ fn a_damaged_index_file_is_made_again_also_if_that_start_is_killed() {
 }
 
 #[test]
+fn a_lost_index_of_only_the_first_record_is_made_again() {
+    let folder = Folder::new();
+    let mut running = folder.open();
+    send_with_key(&mut running, "first");
+    assert!(is_found(&mut running, "first"));
+    now(running.close());
+    let mut lost = folder.copy();
+    lost.remove("index");
+    assert!(is_found(&mut lost.open(), "first"));
+    let store = folder.open().store;
+    assert_eq!(store.dispatched(), store.end(), "a whole index is not made again");
+}
+
+#[test]
 fn an_index_that_is_off_stays_until_a_crash() {
     let (mut folder, file) = indexed(Folder::new());
     folder.options.index_enabled = false;

@@ -127,6 +127,10 @@ fn the_checkpoint_goes_back_with_the_log_but_still_says_that_there_was_one() {
     folder.open();
     assert_eq!(folder.checkpoint().physic_msg_timestamp, Millis(START));
 
+    folder.overwrite(&segment(0), RECORD, &[0; RECORD as usize]);
+    folder.open();
+    assert_eq!(folder.checkpoint().confirmed().0, RECORD);
+
     folder.put(&segment(0), &[0; SEGMENT as usize]);
     folder.open();
     assert!((1..START).contains(&folder.checkpoint().physic_msg_timestamp.0));

@@ -1,0 +1,92 @@
+//! Writes fillers for the numbers of a consume queue that have no record in the log.
+
+use std::io;
+
+use super::{QueueReplay, UNIT};
+use crate::store::consume_queue::{QueueEntry, QueueFiles};
+use crate::store::error::is_out_of_space;
+use crate::store::recovery::report::Repair;
+
+impl QueueReplay {
+    /// The log has no records for the numbers from the queue's end up to `number`, whose record lies at `before`. Entries
+    /// that are on disk stay, for their records may only be unreadable; the others become fillers. `is_possible` has
+    /// bounded the gap by the room in the log.
+    pub(super) fn fill_gap(&mut self, files: &QueueFiles, log_min: u64, number: u64, before: u64) -> io::Result<()> {
+        self.write_piece(files)?;
+        let mut at = self.extent.next;
+        let mut missing = None;
+        let base = files.base(number * UNIT);
+        let is_near = base <= files.base(at * UNIT) + files.file_size() || self.bases.contains(&base);
+        let has_expired = self.extent.last_end <= log_min;
+        if has_expired && !is_near {
+            // No message is left that files of fillers would keep in the queue.
+            self.start_at(files, number)?;
+            self.extent.min = number;
+            missing = Some((at, number));
+            at = number;
+        }
+        while at < number {
+            if self.piece.is_empty() && self.has_entry_before(files, at, before)? {
+                at += 1;
+            } else {
+                let from = missing.map_or(at, |(from, _)| from);
+                at = self.write_fillers(files, at, number)?;
+                missing = Some((from, at));
+            }
+        }
+        if let Some((from, to)) = missing {
+            self.repairs.push(Repair::EntriesMissing { queue: self.name(), from, to });
+        }
+        Ok(())
+    }
+
+    fn has_entry_before(&self, files: &QueueFiles, number: u64, before: u64) -> io::Result<bool> {
+        Ok(self.on_disk(files, number)?.is_some_and(|entry| !entry.is_filler() && entry.end().0 <= before))
+    }
+
+    /// Writes a filler for `from`, and in a new file for all its numbers below `limit`. On a full disk all fillers below
+    /// `limit` wait in memory. Returns the number behind the last filler.
+    fn write_fillers(&mut self, files: &QueueFiles, from: u64, limit: u64) -> io::Result<u64> {
+        if self.piece.is_empty() {
+            let base = files.base(from * UNIT);
+            let is_new = self.bases.binary_search(&base).is_err();
+            let to = if is_new { limit.min((base + files.file_size()) / UNIT) } else { from + 1 };
+            match files.write(&self.queue, from * UNIT, &fillers(to - from)) {
+                Ok(()) => {
+                    self.note_file(base);
+                    return Ok(to);
+                }
+                Err(error) if is_out_of_space(&error) => self.piece_at = from,
+                Err(error) => return Err(error),
+            }
+        }
+        self.piece.extend(fillers(limit - from));
+        Ok(limit)
+    }
+
+    /// Makes the files lead up to `number`: what is missing before it in its file becomes filler, and files that do not
+    /// connect to it go.
+    pub(super) fn start_at(&mut self, files: &QueueFiles, number: u64) -> io::Result<()> {
+        let base = files.base(number * UNIT);
+        for &gone in self.bases.iter().filter(|other| **other != base) {
+            files.remove(&self.queue, gone)?;
+        }
+        self.bases.retain(|other| *other == base);
+        let from = (self.extent.next * UNIT).max(base);
+        if from < number * UNIT {
+            match files.write(&self.queue, from, &fillers(number - from / UNIT)) {
+                Ok(()) => self.note_file(base),
+                Err(error) if is_out_of_space(&error) => {
+                    self.lacks_first_file = true;
+                    self.bases.drain(..).try_for_each(|base| files.remove(&self.queue, base))?;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+}
+
+fn fillers(count: u64) -> Vec<u8> {
+    QueueEntry::FILLER.encode().repeat(count as usize)
+}
