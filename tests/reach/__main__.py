@@ -1,6 +1,7 @@
 """The command line."""
 
 import argparse
+import signal
 import subprocess
 import sys
 
@@ -8,6 +9,7 @@ from . import choose, marks, mutants, reasons, score
 from .hunt import Options
 from .mutants import Mutant
 from .results import RESULTS
+from .runs import INTERRUPTED
 from .suites import README_SUITES, SUITES
 
 
@@ -83,8 +85,15 @@ def _choose(args: argparse.Namespace) -> None:
     command(every, mutants.sample(every, args.sample, args.seed), Options(args.jobs, alone=False))
 
 
+def _interrupt(*_: object) -> None:
+    INTERRUPTED.set()
+    raise KeyboardInterrupt
+
+
 def main() -> None:
     args = _parser().parse_args()
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, _interrupt)
     match args.command:
         case "marks":
             marks.check(args.jobs)

@@ -65,6 +65,8 @@ class Hunt:
         tests = sorted(filter(results.has_baseline, self._tests), key=lambda test: results.baselines[test.name].cpu_s)
         for test in tests:
             self._survived.update(results.survivors[test.name])
+        killers = [test for test in tests if results.former_kills[test.name] & self._alive]
+        self._for_each("repeating earlier kills", killers, self._repeat_kills)
         self._for_each("scoring", tests, self._score)
 
     def _for_each(self, activity: str, tests: list[Test], work: Callable[[Test], None]) -> None:
@@ -83,6 +85,12 @@ class Hunt:
         else:
             log = save_log(test.name, trial.outcome.output)
             print(f"warning: {test.name} fails with all mutants off, and is left out: {log}", file=sys.stderr)
+
+    def _repeat_kills(self, test: Test) -> None:
+        infected = self._results.baselines[test.name].infected
+        for number in (self._results.former_kills[test.name] & infected) - self._results.survivors[test.name]:
+            if number in self._alive:
+                self._judge_alone(test, number, has_failed=False)
 
     def _score(self, test: Test) -> None:
         baseline = self._results.baselines[test.name]
@@ -144,21 +152,20 @@ class Hunt:
                 passing = len(set(prefix[:passing]).intersection(failing))
                 passing = min(passing, len(failing) - 1)
         suspect = failing[-1]
-        if suspect not in self._alive:
-            return suspect
-        if self._fails_alone(test, suspect, has_failed_alone=len(failing) == 1):
-            self._alive.discard(suspect)
-            self._results.add(test, kills=[suspect])
-        elif len(failing) > 1 and suspect in self._results.survivors[test.name]:
+        if suspect in self._alive:
+            self._judge_alone(test, suspect, has_failed=len(failing) == 1)
+        if len(failing) > 1 and suspect in self._results.lone_survivors[test.name]:
             self._results.add(test, clashes=[suspect])
         return suspect
 
-    def _fails_alone(self, test: Test, suspect: int, has_failed_alone: bool) -> bool:
+    def _judge_alone(self, test: Test, suspect: int, has_failed: bool) -> None:
         def fails(patience: int) -> bool:
             passed, acted = self._try(test, [suspect], patience)
             return not passed and bool(acted)
 
-        if not has_failed_alone and not fails(patience=1):
-            return False
+        if not has_failed and not fails(patience=1):
+            return
         # In real time a test may fail by chance, or be slow on a busy machine.
-        return is_deterministic(test) or fails(patience=2) and self._try(test, [], patience=2)[0]
+        if is_deterministic(test) or fails(patience=2) and self._try(test, [], patience=2)[0]:
+            self._alive.discard(suspect)
+            self._results.add(test, kills=[suspect])

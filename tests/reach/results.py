@@ -24,7 +24,7 @@ class Baseline:
 
 
 class Results:
-    """Those for the selected mutants. A test that is built again keeps its kills, and meets the survivors anew."""
+    """Those for the selected mutants. Only those of a test's latest build count."""
 
     def __init__(self, selected: set[int], path: Path = RESULTS) -> None:
         self._selected, self._path, self._lock = selected, path, threading.Lock()
@@ -33,6 +33,8 @@ class Results:
         self.survivors: dict[str, set[int]] = defaultdict(set)
         self.lone_survivors: dict[str, set[int]] = defaultdict(set)
         self.kills: dict[str, set[int]] = defaultdict(set)
+        # The kills of earlier builds, which are likely to be repeated.
+        self.former_kills: dict[str, set[int]] = defaultdict(set)
         # How often a mutant has failed a test only together with others.
         self.clashes: dict[int, int] = defaultdict(int)
         if path.exists():
@@ -45,6 +47,7 @@ class Results:
         if "build" in row:
             executed, infected = (frozenset(self._selected.intersection(row[key])) for key in ("executed", "infected"))
             self.baselines[test] = Baseline(row["build"], row["cpu_s"], row["wall_s"], executed, infected)
+            self.former_kills[test] |= self.kills.pop(test, set())
             self.survivors[test].clear()
             self.lone_survivors[test].clear()
         if len(row.get("survivors", ())) == 1:
@@ -68,4 +71,4 @@ class Results:
         return test.name in self.baselines and self.baselines[test.name].build == test.build()
 
     def killed_by(self, tests: list[Test]) -> set[int]:
-        return {number for test in tests for number in self.kills[test.name]}
+        return {number for test in tests if self.has_baseline(test) for number in self.kills[test.name]}

@@ -5,6 +5,7 @@ import json
 import math
 import os
 import resource
+import select
 import signal
 import subprocess
 import tempfile
@@ -18,6 +19,10 @@ FOLDER = ROOT / "target" / "reach"
 JSON = ("--message-format", "json-render-diagnostics")
 MEMORY_BYTES = 6 << 30
 OUTPUT_CHARS = 1 << 24
+WATCH_EVERY_S = 0.2
+
+# Set at a signal. The tests have process groups of their own, and so do not get it.
+INTERRUPTED = threading.Event()
 
 
 @dataclass(frozen=True)
@@ -72,22 +77,19 @@ class Test:
 
 def _wait(process: subprocess.Popen[bytes], limits: Limits) -> float:
     """Returns its CPU time. The servers that it has started end with it."""
-
-    def end() -> None:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
-
     with contextlib.suppress(ProcessLookupError):
         resource.prlimit(process.pid, resource.RLIMIT_CPU, (math.ceil(limits.cpu_s), math.ceil(limits.cpu_s)))
         resource.prlimit(process.pid, resource.RLIMIT_DATA, (MEMORY_BYTES, MEMORY_BYTES))
-    timer = threading.Timer(limits.wall_s, end)
-    timer.start()
-    try:
-        _, status, usage = os.wait4(process.pid, 0)
-    finally:
-        timer.cancel()
-        end()
+    deadline = time.monotonic() + limits.wall_s
+    with open(os.pidfd_open(process.pid)) as has_ended:
+        while time.monotonic() < deadline and not INTERRUPTED.is_set():
+            if select.select([has_ended], [], [], WATCH_EVERY_S)[0]:
+                break
+    os.killpg(process.pid, signal.SIGKILL)
+    _, status, usage = os.wait4(process.pid, 0)
     process.returncode = os.waitstatus_to_exitcode(status)
+    if INTERRUPTED.is_set():
+        raise KeyboardInterrupt
     return usage.ru_utime + usage.ru_stime
 
 

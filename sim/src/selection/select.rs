@@ -10,7 +10,7 @@ use super::{Kills, List, Measured, Run, Tier};
 use crate::scenarios::{self, SUBJECTS};
 
 /// The quick tier takes runs for their kills up to so many units in all.
-const QUICK_BUDGET: u64 = 150;
+const QUICK_BUDGET: u64 = 120;
 /// The long tier takes further seeds up to so many units, the quick runs included.
 const LONG_BUDGET: u64 = 1_250;
 /// Quick runs of each scenario that README names.

@@ -6,7 +6,7 @@ use super::plan::{Exit, Plan};
 use super::queues::{QueueReplay, Replays};
 use super::report::Repair;
 use super::scan::{Bad, Scanner, Stop};
-use super::Recovery;
+use super::{LogOwner, Recovery};
 use crate::env::{Canary, Millis};
 use crate::proto::message::record::{BodyCrc, RecordView};
 use crate::proto::PhysicalOffset;
@@ -116,7 +116,8 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
         return Ok(Some(plan.verify_from.min(scanner.next_record(at)?)));
     }
     let is_written = !matches!(bad, Bad::Unwritten);
-    if !is_written {
+    // A slave or a member copies the rest of the log again. With a hole in it, it would pass for complete in an election.
+    if !is_written && recovery.owner == LogOwner::Master {
         if let Some(next) = confirmed_behind_zeros(recovery, &mut scanner, at)? {
             return Ok(Some(next));
         }
@@ -158,7 +159,7 @@ fn confirmed_behind_zeros(recovery: &Recovery<'_>, scanner: &mut Scanner<'_>, mu
                 recovery.exit == Exit::Clean || record.store_timestamp() <= recovery.checkpoint.physic_msg_timestamp;
             return Ok(is_synced.then_some(at));
         }
-        at = scanner.next_record(at)?;
+        at = scanner.next_record_before(at, limit)?;
     }
     Ok(None)
 }

@@ -48,6 +48,7 @@ pub(super) use scan::Scanner;
 struct Recovery<'a> {
     env: &'a Env,
     options: &'a StoreOptions,
+    owner: LogOwner,
     exit: Exit,
     checkpoint: Checkpoint,
     segments: Segments,

@@ -59,13 +59,14 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
 #[derive(Clone)]
 pub(crate) struct Admitted {
     options: StoreOptions,
+    owner: LogOwner,
     locks: Locks,
 }
 
 impl Admitted {
     /// The second half of [`open`].
     pub(crate) async fn open(self, env: &Env) -> Result<Opened, OpenError> {
-        recover(env, self.options, self.locks).await
+        recover(env, self.options, self.owner, self.locks).await
     }
 }
 
@@ -78,10 +79,10 @@ pub(crate) async fn admit(env: &Env, options: StoreOptions, owner: LogOwner) -> 
     make_directories(env, &options).await?;
     locks.take_root(&*env.disk, &options.root)?;
     locks.take_existing(&*env.disk, &options)?;
-    Ok(Admitted { options, locks })
+    Ok(Admitted { options, owner, locks })
 }
 
-async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<Opened, OpenError> {
+async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: Locks) -> Result<Opened, OpenError> {
     let exit = mark_open(env, &options.root).await?;
 
     let path = paths::checkpoint(&options.root);
@@ -99,7 +100,7 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
         true => Ends::default(),
         false => deleted_topics.ends().clone(),
     };
-    let mut recovery = Recovery { env, options: &options, exit, checkpoint, segments, files, queues, deleted };
+    let mut recovery = Recovery { env, options: &options, owner, exit, checkpoint, segments, files, queues, deleted };
     let recovered = match recovery.run(table).await? {
         // The table promised more than the files hold; the log has to tell.
         Recovered { incomplete: true, .. } => recovery.run(None).await?,
@@ -130,7 +131,15 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
     // A slave copies a lost tail again with its old store times, and the checkpoint must not vouch for that before it is
     // synced. The time stays above 0, which says that the store has had a log.
     let synced_until = last_record.1.max(Millis(1));
-    let is_ahead = checkpoint.physic_msg_timestamp > synced_until || checkpoint.confirmed().0 > log_end;
+    let confirmed = checkpoint.confirmed().0;
+    if confirmed > log_end && owner == LogOwner::Master {
+        tracing::warn!(
+            log_end,
+            confirmed,
+            "the commit log ends before its confirmed position: the records between are lost"
+        );
+    }
+    let is_ahead = checkpoint.physic_msg_timestamp > synced_until || confirmed > log_end;
     if is_ahead && !env.canary(Canary::CheckpointAheadOfLog) {
         checkpoint.physic_msg_timestamp = checkpoint.physic_msg_timestamp.min(synced_until);
         checkpoint.confirm_phy_offset = checkpoint.confirm_phy_offset.min(log_end as i64);

@@ -3,6 +3,7 @@
 mod fillers;
 mod on_disk;
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
@@ -42,7 +43,7 @@ pub(super) struct QueueReplay {
     skip_below: u64,
     /// Records below this position are of a topic that was deleted.
     born_at: u64,
-    /// A record with a number that the queue had before. The next one tells whether it is damaged.
+    /// A record whose number the queue had before, or lies far ahead. The next record tells whether that number is corrupt.
     held: Option<(u64, QueueEntry)>,
     /// How the store was left.
     exit: Exit,
@@ -102,7 +103,7 @@ impl QueueReplay {
         if let Some(first) =
             self.bases.first().map(|base| base / UNIT).filter(|first| (extent.min + 1..extent.next).contains(first))
         {
-            if self.on_disk(files, first)?.is_some_and(|entry| entry.end().0 <= log.start) {
+            if self.on_disk(files, first)?.is_some_and(|entry| !entry.is_filler() && entry.end().0 <= log.start) {
                 extent.min = first;
             }
         }
@@ -201,8 +202,7 @@ impl QueueReplay {
         self.touched = true;
         if let Some((held, held_entry)) = self.held.take() {
             if number == held + 1 {
-                self.start_again(held);
-                self.add(files, held, &held_entry)?;
+                self.go_to(files, log_min, held, &held_entry)?;
             } else {
                 self.leave_out(held, &held_entry);
             }
@@ -212,15 +212,30 @@ impl QueueReplay {
         } else if !self.known {
             self.begin(files, number)?;
             self.add(files, number, entry)?;
-        } else if number < self.extent.next {
+        } else if self.needs_successor(files, log_min, number) {
             self.held = Some((number, *entry));
         } else {
-            if number > self.extent.next {
-                self.fill_gap(files, log_min, number, entry.physical.0)?;
-            }
-            self.add(files, number, entry)?;
+            self.go_to(files, log_min, number, entry)?;
         }
         Ok(())
+    }
+
+    /// Whether a number counts only if the next record continues from it. Were it corrupt, a step back would drop
+    /// entries, and a leap over living messages could fill the disk with fillers.
+    fn needs_successor(&self, files: &QueueFiles, log_min: u64, number: u64) -> bool {
+        let is_far = number > self.extent.next + files.file_size() / UNIT;
+        let is_leap = is_far && !self.bases.contains(&files.base(number * UNIT));
+        number < self.extent.next || is_leap && self.extent.last_end > log_min
+    }
+
+    /// Adds an entry whose number may lie before or beyond the queue's end.
+    fn go_to(&mut self, files: &QueueFiles, log_min: u64, number: u64, entry: &QueueEntry) -> io::Result<()> {
+        match number.cmp(&self.extent.next) {
+            Ordering::Less => self.start_again(number),
+            Ordering::Equal => {}
+            Ordering::Greater => self.fill_gap(files, log_min, number, entry.physical.0)?,
+        }
+        self.add(files, number, entry)
     }
 
     /// Whether the queue can have come to this number. Numbers are dense, and every message takes its bytes of the log:

@@ -137,10 +137,15 @@ impl<'a> Scanner<'a> {
     /// The next whole record in the segment behind the damaged one at `at`, or where the segment ends. A record says where
     /// it belongs, so nothing else is taken for one.
     pub(crate) fn next_record(&mut self, at: u64) -> io::Result<u64> {
+        self.next_record_before(at, u64::MAX)
+    }
+
+    /// The same, for a record that begins before `limit`.
+    pub(super) fn next_record_before(&mut self, at: u64, limit: u64) -> io::Result<u64> {
         let Some(segment) = self.segments.find(at) else { return Ok(at) };
         let says = PHYSICAL_OFFSET_AT..PHYSICAL_OFFSET_AT + size_of::<u64>();
         let last = segment.end().saturating_sub(OVERHEAD_V1 as u64);
-        for candidate in at + 1..=last {
+        for candidate in at + 1..limit.min(last + 1) {
             self.fill(segment, candidate, says.end)?;
             let says_so = self.bytes_at(candidate).get(says.clone()) == Some(&candidate.to_be_bytes()[..]);
             if says_so && self.record_at(candidate, BodyCrc::Verify)?.is_some() {

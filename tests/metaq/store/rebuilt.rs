@@ -202,8 +202,15 @@ fn a_gap_at_the_end_of_a_file_costs_no_earlier_message() {
 fn a_gap_of_several_files_costs_no_earlier_message() {
     let start = log(0..2).others(8).log(13..16).opens_with(0..16, "oo-- ---- ---- -ooo");
     start.reports("missing 2..13, extended 0 to 16").whichever_call_fails();
-    // The gap is a damaged number.
-    log(0..2).others(8).log(2..5).renumber(10, 13).opens_with(0..5, "oo-o o...");
+    // A file that begins with a filler does not show that the lost one before it had expired.
+    log(0..2).others(8).log(13..16).closed().lose_file(0).opens_with(0..16, "oo-- ---- ---- -ooo");
+}
+
+#[test]
+fn a_leap_that_the_next_record_does_not_continue_gets_no_fillers() {
+    let start = log(0..2).others(8).log(2..5).renumber(10, 13).opens_with(0..5, "oo-o o...");
+    start.reports("impossible 13, missing 2..3, extended 0 to 5");
+    log(0..2).others(8).log(13..14).opens_with(0..2, "oo..").reports("impossible 13, extended 0 to 2");
 }
 
 #[test]
