@@ -53,6 +53,9 @@ mod contract;
 #[cfg(test)]
 mod crash_images;
 #[cfg(test)]
+#[path = "../../tests/forms.rs"]
+mod forms;
+#[cfg(test)]
 mod large_writes;
 #[cfg(test)]
 mod testing;

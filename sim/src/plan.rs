@@ -533,18 +533,14 @@ fn spaced(value: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::forms::short_or_long;
 
     #[test]
     fn every_plan_survives_its_text_form() {
         for scenario in scenarios::ALL {
             // Swarms draw every kind of fault; the plans of other scenarios differ in numbers.
-            for seed in
-                0..if scenario.name.starts_with("swarm") || ["everything", "production"].contains(&scenario.name) {
-                    20
-                } else {
-                    2
-                }
-            {
+            let is_swarm = scenario.name.starts_with("swarm") || ["everything", "production"].contains(&scenario.name);
+            for seed in 0..if is_swarm { short_or_long(5, 20) } else { short_or_long(1, 2) } {
                 let plan = scenario.plan(seed);
                 let text = plan.text();
                 assert_eq!(Plan::parse(&text).expect(&text), plan);

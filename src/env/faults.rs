@@ -427,7 +427,7 @@ pub enum Canary {
     BucketFailureMovesOffset,
     /// Dropped objects are deleted although kept backups need them.
     ObjectsDeletedEarly,
-    /// A broker trusts its machine's clock without any check.
+    /// A broker uses its machine's clock although the controllers have overruled it.
     OwnClockTrusted,
     /// A shorter retention is in force in the bucket at once.
     ShortenedAtOnce,

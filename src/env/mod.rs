@@ -156,10 +156,10 @@ impl Env {
 
     /// The same environment with a [`CheckedClock`], for one broker.
     pub(crate) fn with_checked_clock(self) -> Self {
+        let clock = Arc::new(CheckedClock::new(self.clock.clone()));
         if self.canary(Canary::OwnClockTrusted) {
-            return self;
+            return Env { checked_clock: Some(clock), ..self };
         }
-        let clock = Arc::new(CheckedClock::new(self.clock));
         Env { clock: clock.clone(), checked_clock: Some(clock), ..self }
     }
 

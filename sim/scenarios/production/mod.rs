@@ -6,7 +6,7 @@ pub(crate) mod replica_groups;
 
 use super::{Scenario, Subject};
 use crate::faults::role::MASTER;
-use crate::faults::{Fault, SiteFault};
+use crate::faults::{ClockFault, Fault, SiteFault};
 use crate::kit::presets::MODELLED;
 use crate::security::Security;
 use crate::workload::{Consumes, Sends, Via, Work};
@@ -26,6 +26,7 @@ pub const SUBJECT: Subject = Subject {
         (drawn::FLOWS, 150),
         (RIGHTS, 100),
         (GRPC_RULES, 40),
+        (WRONG_CLOCK, 4),
         (FIFO_CUT_OFF, 2),
     ],
 };
@@ -72,6 +73,19 @@ const GRPC_RULES: Scenario =
         d.lan().brokers(2..=2).slaves(0..=1).security(Security::Users).work(Work::Rules).rest(0);
     })
     .reaches("all steps of the gRPC rules were taken");
+
+/// `production` seldom has this fault at a master that holds timed messages.
+const WRONG_CLOCK: Scenario =
+    Scenario::new("wrong_clock", "timed messages wait while the master's clock is days ahead", |d| {
+        d.failover();
+        d.flow((Sends::Timed, Via::Remoting), (Consumes::Pull, Via::Remoting));
+        let random = &mut d.random("wrong clock");
+        let by_ms = random.between(2, 30) as i64 * 86_400_000;
+        let at_us = random.between(0, 3_000_000);
+        d.push(at_us, None, Fault::Clock(ClockFault::ClockJump { machine: MASTER.into(), by_ms }));
+        d.faults(0..=1, &["kill"]);
+    })
+    .reaches("the controllers' time overruled a member's clock");
 
 /// The example of sim/README.md.
 const FIFO_CUT_OFF: Scenario = Scenario::new("fifo_cut_off", "FIFO over gRPC and TLS; the master stays cut off", |d| {

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
+use futures::future::join_all;
 
-use crate::admin::Cluster;
+use crate::admin::{note, Cluster};
 use crate::client::Error;
 use crate::proto::body::reports::{GroupReport, GroupSummary};
 use crate::proto::body::BrokerData;
@@ -36,25 +37,46 @@ pub(super) async fn add_parts(
     Ok(())
 }
 
-/// The messages in such queues, by group. A broker that does not tell adds nothing.
+/// The messages in such queues, by group. A broker that fails gets a warning, and no further request.
 pub(super) async fn lags(
     cluster: &Cluster,
     brokers: &[BrokerData],
     summaries: &[(String, Vec<GroupSummary>)],
 ) -> BTreeMap<String, i64> {
     let everywhere: BTreeSet<_> = summaries.iter().flat_map(|(_, rows)| begun(rows)).collect();
+    let asked = summaries.iter().filter_map(|(name, rows)| {
+        let broker = brokers.iter().find(|it| it.broker_name == *name)?;
+        let elsewhere = &everywhere - &begun(rows).collect();
+        (!elsewhere.is_empty()).then_some(async move { (name, lags_at(cluster, broker, elsewhere).await) })
+    });
     let mut lags = BTreeMap::new();
-    for (name, rows) in summaries {
-        let here: BTreeSet<_> = begun(rows).collect();
-        let Some(broker) = brokers.iter().find(|it| it.broker_name == *name && here != everywhere) else { continue };
-        let topics = cluster.admin.topics_on(broker).await.unwrap_or_default();
-        for (group, topic) in everywhere.difference(&here).filter(|(_, topic)| topics.contains_key(*topic)) {
-            let report = cluster.admin.group_report(broker, group, Some(topic)).await.unwrap_or_default();
-            let queues = report.topics.iter().flat_map(|it| &it.queues);
-            *lags.entry((*group).clone()).or_default() += queues.map(|queue| queue.lag()).sum::<i64>();
+    for (name, outcome) in join_all(asked).await {
+        match outcome {
+            Ok(parts) => parts.into_iter().for_each(|(group, lag)| *lags.entry(group).or_default() += lag),
+            Err(Error::Refused { .. }) => {}
+            Err(error) => note!(cluster, "warning: the lag at {name} may be incomplete: {error}"),
         }
     }
     lags
+}
+
+/// The lag at one broker for each pair of a group and a topic. Pairs that it lacks or refuses are left out.
+async fn lags_at(
+    cluster: &Cluster,
+    broker: &BrokerData,
+    pairs: BTreeSet<(&String, &String)>,
+) -> Result<Vec<(String, i64)>, Error> {
+    let topics = cluster.admin.topics_on(broker).await?;
+    let mut lags = Vec::new();
+    for (group, topic) in pairs.into_iter().filter(|(_, topic)| topics.contains_key(*topic)) {
+        let report = match cluster.admin.group_report(broker, group, Some(topic)).await {
+            Err(Error::Refused { .. }) => continue,
+            report => report?,
+        };
+        let queues = report.topics.iter().flat_map(|it| &it.queues);
+        lags.push((group.clone(), queues.map(|queue| queue.lag()).sum()));
+    }
+    Ok(lags)
 }
 
 /// Each group with each topic in which it has an offset.

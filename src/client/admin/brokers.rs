@@ -18,6 +18,8 @@ pub(crate) struct MissedMasters {
     pub read_from_slave: BTreeSet<String>,
     /// The addresses of NameServers that lack a change which others have.
     pub nameservers: BTreeSet<String>,
+    /// The addresses of members that let a read time out and were passed over.
+    silent: BTreeSet<String>,
 }
 
 impl Admin {
@@ -54,7 +56,7 @@ impl Admin {
             return read(slave).await;
         }
         let mut failure = None;
-        for (id, address) in &broker.broker_addrs {
+        for (id, address) in self.reading_order(broker).await {
             let mut is_repeat = false;
             let error = loop {
                 match read(address).await {
@@ -62,6 +64,7 @@ impl Admin {
                     Err(Error::Disconnected { .. }) if !is_repeat => is_repeat = true,
                     Err(error) if may_have_lost_master(&error) => break error,
                     answer => {
+                        self.missed_masters().silent.remove(address);
                         self.note_read(broker, *id);
                         return answer;
                     }
@@ -73,12 +76,29 @@ impl Admin {
                 self.note_read(broker, *id);
                 return Err(error);
             }
+            if matches!(error, Error::TimedOut { .. }) {
+                self.missed_masters().silent.insert(address.clone());
+            }
             // A refusal may be the answer that every member gives.
             if failure.is_none() || error.code().is_some() {
                 failure = Some(error);
             }
         }
         Err(failure.unwrap_or_else(|| Error::NoBroker { broker: broker.broker_name.clone() }))
+    }
+
+    /// The members by id. A silent one comes last unless it is the living master, so that a command waits for it once.
+    async fn reading_order<'a>(&self, broker: &'a BrokerData) -> Vec<(&'a i64, &'a String)> {
+        let (mut first, mut last) = (Vec::new(), Vec::new());
+        for (id, address) in &broker.broker_addrs {
+            let was_silent = self.missed_masters().silent.contains(address);
+            if was_silent && self.is_no_living_master(&broker.broker_name, address).await {
+                last.push((id, address));
+            } else {
+                first.push((id, address));
+            }
+        }
+        [first, last].concat()
     }
 
     fn note_read(&self, broker: &BrokerData, id: i64) {
