@@ -65,6 +65,7 @@ mod tests {
             checks.report(Millis(at + 10))[0].series_ms
         });
         assert_eq!(series, [None, None, None, Some(310), Some(310)]);
+        assert_eq!(checks.arrivals[&checker(1)].len(), SERIES, "a balancer checks for ever");
     }
 
     #[test]

@@ -90,6 +90,7 @@ impl GroupTable {
 mod tests {
     use super::*;
     use crate::broker::groups::GroupRules;
+    use crate::broker::role::Role;
 
     const RULES: GroupRules = GroupRules { auto_create: true, groups_max: 100 };
 
@@ -103,6 +104,7 @@ mod tests {
         let mut saves = Vec::new();
         (1..=100).for_each(|scan| table.find_idle(at(10 * scan), |group| group == "runs", &mut saves));
         assert_eq!(saves, [Effect::PersistGroups]);
+        assert_eq!(table.get("runs").unwrap().idle_ms(at(1000)), 0);
 
         let mut restarted = GroupTable::load(RULES, table.stored(), at(2000), &mut Vec::new());
         restarted.find_idle(at(2010), |_| false, &mut Vec::new());
@@ -113,5 +115,9 @@ mod tests {
         assert!(restarted.get("left").unwrap().note_use(at(2014)));
         restarted.end_idleness("left", &mut Vec::new());
         assert_eq!(idle(&restarted), [1, 5]);
+
+        let mut deposed = restarted.with_role(Role::slave(1));
+        deposed.find_idle(at(2015), |_| false, &mut Vec::new());
+        assert_eq!(idle(&deposed), [0, 0], "they may be in use at the new master");
     }
 }

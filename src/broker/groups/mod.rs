@@ -553,6 +553,11 @@ mod tests {
         slave.follow(master.snapshot(), false, &mut out);
         assert!(slave.directory().get("g").is_none() && slave.get("here").is_some());
         assert_eq!(slave.version, master.version);
+
+        slave.promote();
+        slave.set_state_version(master.version.state_version);
+        slave.follow(master.snapshot(), true, &mut out);
+        assert_eq!(slave.snapshot(), master.snapshot(), "also after its own promotion has failed");
     }
 
     #[test]

@@ -246,6 +246,7 @@ impl GroupTable {
 mod tests {
     use super::*;
     use crate::broker::groups::GroupRules;
+    use crate::broker::role::Role;
 
     const WALL: Millis = Millis(1_800_000_000_000);
     const NOW: Moment = Moment { wall: WALL, log_end: 700, has_offsets: false };
@@ -278,6 +279,12 @@ mod tests {
     }
 
     #[test]
+    fn inv_off_3_a_group_that_began_at_an_unknown_time_is_owed_everything() {
+        let start = new_start(None, Wish::Last { version: WALL.0 }, Moment { has_offsets: true, ..NOW });
+        assert_eq!([start.time, shifted(start, 40).time], [BEFORE_ALL; 2]);
+    }
+
+    #[test]
     fn another_masters_time_never_becomes_later_than_it_was() {
         let shift = |theirs| clock_shift(Millis(theirs), Millis(100)..=Millis(104));
         assert_eq!([60, 100, 104, 500].map(shift), [40, 0, 0, -400]);
@@ -289,6 +296,11 @@ mod tests {
         assert_eq!([merged(Some(start(5)), start(9)), merged(Some(start(9)), start(5))], [start(9); 2]);
         let broadcasts = new_start(None, Wish::Broadcasts, Moment { wall: Millis(1), ..NOW });
         assert_eq!([merged(Some(broadcasts), start(5)), merged(Some(start(5)), broadcasts)], [start(5); 2]);
+        for (ago, earliest) in [(1, start(5)), (9, start(9))] {
+            let chooses = new_start(None, Wish::Unknown, Moment { wall: WALL.plus(-ago), ..NOW });
+            assert_eq!([merged(Some(chooses), start(5)), merged(Some(start(5)), chooses)], [earliest; 2]);
+        }
+        assert!(stands(&start(5), &start(9)), "a further member of the same kind changes nothing");
     }
 
     #[test]
@@ -297,6 +309,9 @@ mod tests {
         let mut table = table_with(&[("a", start), ("b", start), ("c", start)], 2);
         let topics = |table: &GroupTable| Vec::from_iter(table.get("g").unwrap().starts().map(|it| it.0.to_owned()));
         assert_eq!(topics(&table), ["a", "b"]);
+        let earlier = GroupStart { time: WALL.plus(-1), ..start };
+        table.begin("g", &[("a", earlier)], 2, &mut Vec::new());
+        assert_eq!(table.get("g").unwrap().start_in("a"), Some(earlier), "a full table still merges");
 
         table.on_topics_deleted(&BTreeSet::from(["a", "b"]), WALL, &mut Vec::new());
         table.expire_starts(WALL.plus(DELETION_KEPT_MS as i64 - 1), |_, _| false, &mut Vec::new());
@@ -305,5 +320,32 @@ mod tests {
         table.expire_starts(WALL.plus(DELETION_KEPT_MS as i64), |_, topic| topic == "b", &mut Vec::new());
         assert_eq!((topics(&table), table.start_count), (vec!["b".to_owned()], 1));
         assert!(table.get("g").unwrap().outlived("b").is_none());
+    }
+
+    #[test]
+    fn a_deletion_leaves_the_starts_in_other_topics_alone() {
+        let start = new_start(None, Wish::Unknown, NOW);
+        let mut table = table_with(&[("deleted", start), ("kept", start)], 2);
+        table.on_topics_deleted(&BTreeSet::from(["deleted"]), WALL, &mut Vec::new());
+        let group = table.get("g").unwrap();
+        assert_eq!([group.start_in("kept"), group.outlived("kept")], [Some(start), None]);
+    }
+
+    #[test]
+    fn a_slave_has_exactly_its_masters_groups_and_starts() {
+        let start = new_start(None, Wish::Unknown, NOW);
+        let out = &mut Vec::new();
+        let mut master = table_with(&[("a", start), ("b", start)], 2);
+        let mut slave = table_with(&[("a", start), ("b", start)], 2).with_role(Role::slave(1));
+        slave.find_or_create("deleted", WALL, out);
+
+        let before = master.changes();
+        master.forget_start("g", "a", out);
+        assert!(master.changes() > before, "slaves are told of it");
+
+        let delta = slave.delta_to(master.stored());
+        slave.mirror(delta, out);
+        slave.forget_start("g", "b", out);
+        assert_eq!(slave.stored(), master.stored());
     }
 }

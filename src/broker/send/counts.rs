@@ -85,6 +85,7 @@ mod tests {
         let warning = sends.unconfirmed_warning(Millis(3_599_999)).unwrap();
         assert!(warning.contains("3, of the producer groups `shop`, `a\\n`;"), "{warning}");
         assert_eq!(sends.unconfirmed_warning(Millis(3_600_000)), None);
+        assert!(sends.add("shop", Millis(3_600_000)), "its count begins anew");
     }
 
     #[test]

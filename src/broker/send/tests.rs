@@ -217,6 +217,8 @@ fn half_messages_that_nobody_could_decide_about_are_refused() {
     assert_eq!(plan(rules(), 0, "TRAN_MSG=false"), Ok("t".to_owned()));
     assert_eq!(plan(rules(), 4, "PGROUP=p"), Err(13), "without its mark");
     assert_eq!(plan(rules(), 4, "TRAN_MSG=true"), Err(13), "without a group");
+    let unnamed_sender = plan(rules(), 4, "TRAN_MSG=true PGROUP=p REAL_TOPIC=t");
+    assert_eq!(unnamed_sender, Ok("RMQ_SYS_TRANS_HALF_TOPIC".to_owned()), "its sender may be `p`, who decides");
     let rejecting = SendRules { reject_transactions: true, ..rules() };
     assert_eq!(plan(rejecting, 4, "TRAN_MSG=true PGROUP=p"), Err(16));
 }

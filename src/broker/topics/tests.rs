@@ -227,6 +227,49 @@ fn who_finds_a_topic_that_is_not_saved_has_it_saved() {
 }
 
 #[test]
+fn sends_wait_for_the_queues_that_a_crash_or_an_election_could_take() {
+    let set_queues = |table: &mut TopicTable, queues: i32| {
+        table.update(vec![TopicConfig::new("t", queues, 6)], WALL, &mut Vec::new()).unwrap();
+    };
+    let waiting = |table: &TopicTable| {
+        let queues = 0..table.get("t").unwrap().queues();
+        Vec::from_iter(queues.filter(|id| table.unconfirmed.any() && table.is_unconfirmed("t", *id)))
+    };
+    let mut table = table();
+    let before = table.changes();
+    set_queues(&mut table, 1);
+    table.on_saved(before);
+    assert_eq!(waiting(&table), [0], "that save began too early");
+    table.on_saved(table.changes());
+    set_queues(&mut table, 3);
+    assert_eq!(waiting(&table), [1, 2]);
+
+    table.delete("t", WALL, &mut Vec::new()).unwrap();
+    table.on_deleted("t");
+    set_queues(&mut table, 2);
+    assert_eq!(waiting(&table), [0, 1], "the next topic of that name has no old queues");
+    table.on_saved(table.changes());
+    assert!(waiting(&table).is_empty());
+
+    table.await_confirmations();
+    table.on_saved(table.changes());
+    assert_eq!(waiting(&table), [0, 1], "the in-sync set may lack any topic");
+    table.on_confirmed(table.changes());
+    set_queues(&mut table, 3);
+    table.on_saved(table.changes());
+    assert_eq!(waiting(&table), [2], "the own disk is not enough");
+}
+
+#[test]
+fn inv_off_3_other_masters_are_asked_who_consumes_a_new_topic() {
+    let mut table = table();
+    for topic in ["orders", "%RETRY%g", "%DLQ%g", "rmq_sys_anything"] {
+        table.ensure(topic, 1, false, 0, WALL, &mut Vec::new()).unwrap();
+    }
+    assert_eq!(Vec::from_iter(table.unseeded().iter().map(|topic| &**topic)), ["orders"]);
+}
+
+#[test]
 fn dj_10_a_large_table_tells_a_thousand_changes_by_themselves() {
     let mut table = table();
     table.set_rules(TopicRules { auto_create: true, validate_system: true, topics_max: 10_000 });
