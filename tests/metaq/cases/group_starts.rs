@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};
-use metaq::proto::remoting::response;
+use metaq::proto::remoting::requests::{QueryConsumerOffset, UpdateConsumerOffset};
+use metaq::proto::remoting::{request, response, Command};
 
 use crate::support::{
-    commit_offset, create_topic, delete_topic, eventually, next_offset, put, set_flags, Broker, Client, Cluster,
-    Server, Tools,
+    commit_offset, create_group, create_topic, delete_topic, eventually, heartbeat_of, next_offset, put, query_offset,
+    set_flags, Broker, Client, Cluster, Server, Tools,
 };
 
 /// No queue with a message is young.
@@ -19,6 +20,14 @@ fn push(group: &str) -> ConsumerData {
 
 fn pull(group: &str) -> ConsumerData {
     ConsumerData { consume_type: ConsumeType::ConsumeActively, ..push(group) }
+}
+
+fn timed(group: &str) -> ConsumerData {
+    ConsumerData { consume_from_where: ConsumeFromWhere::ConsumeFromTimestamp, ..push(group) }
+}
+
+fn broadcasting(group: &str) -> ConsumerData {
+    ConsumerData { message_model: MessageModel::Broadcasting, ..push(group) }
 }
 
 /// Fills queue 0 of `Orders` from one offset to another, in later milliseconds than whatever came before.
@@ -41,13 +50,135 @@ async fn old_cluster() -> (Cluster, Client, Client) {
     (cluster, first, second)
 }
 
+/// Waits until the NameServer has saved the first master's name. From then on the others miss that master while it is down.
+async fn wait_first_master_known(cluster: &Cluster) {
+    let nameserver = Client::connect(cluster.nameserver()).await;
+    let query =
+        || Command::request(request::GET_KV_CONFIG).with("namespace", "METAQ_BROKER_NAMES").with("key", "broker-a");
+    eventually(async || nameserver.ask(query()).await.code == response::SUCCESS).await;
+}
+
+/// Waits until a start is on disk. An orderly stop would save it in any case.
+async fn wait_start_saved(broker: &Broker) {
+    let file = broker.directory().join("config/subscriptionGroup.json");
+    eventually(async || std::fs::read_to_string(&file).is_ok_and(|groups| groups.contains("\"starts\""))).await;
+}
+
 #[tokio::test]
 async fn ap_22_a_master_that_has_had_no_heartbeat_yet_begins_the_group_where_the_other_has() {
-    let (_cluster, first, second) = old_cluster().await;
+    let (mut cluster, first, second) = old_cluster().await;
     assert_eq!(second.first_offset("cg").await, None);
     first.join_as(push("cg"), 1).await;
     send(&second, 2..5).await;
     assert_eq!(second.first_offset("cg").await, Some(2));
+
+    // From now on it does not need the other master.
+    wait_start_saved(cluster.broker(1)).await;
+    cluster.stop_broker(0).await;
+    assert_eq!(second.first_offset("cg").await, Some(2));
+}
+
+#[tokio::test]
+async fn a_group_that_has_offsets_but_no_start_is_owed_all_messages_at_another_master() {
+    let (_cluster, first, second) = old_cluster().await;
+    first.get(create_group(r#"{"groupName":"cg"}"#)).await;
+    first.get(commit_offset("cg", 1)).await;
+    second.join_as(push("cg"), 1).await;
+    assert_eq!(second.committed("cg").await, 0);
+}
+
+#[tokio::test]
+async fn a_group_that_has_not_consumed_is_moved_back_when_a_master_returns_with_an_earlier_start() {
+    let (mut cluster, first, _) = old_cluster().await;
+    wait_first_master_known(&cluster).await;
+    let (second_directory, second_settings) = cluster.brokers[1].take().unwrap().stop_and_keep().await;
+    let before_all_sends = cluster.env.clock.now().0 - 100_000;
+    first.join_as(push("cg"), before_all_sends).await;
+    let (first_directory, first_settings) = cluster.brokers[0].take().unwrap().stop_and_keep().await;
+
+    let second_broker = Broker::start_again(second_directory, &second_settings).await;
+    let second = second_broker.client().await;
+    second.join_as(push("cg"), 1).await;
+    assert_eq!(second.committed("cg").await, 2);
+
+    let _first_broker = Broker::start_again(first_directory, &first_settings).await;
+    cluster.wait_route("Orders", &["broker-a", "broker-b"]).await;
+    // A new topic makes the master ask the others before its next retry.
+    second.get(create_topic("Other", 1, "")).await;
+    eventually(async || second.committed("cg").await == 0).await;
+}
+
+#[tokio::test]
+async fn any_group_is_owed_all_of_a_new_topic_while_another_master_cannot_say_who_consumes_it() {
+    let mut cluster = Cluster::start(2, OLD_LOG).await;
+    wait_first_master_known(&cluster).await;
+    cluster.stop_broker(0).await;
+    let client = cluster.broker(1).client().await;
+    client.get(create_topic("Orders", 1, "")).await;
+    send(&client, 0..2).await;
+    eventually(async || client.first_offset("absent").await == Some(0)).await;
+    for (group, member) in [("push", push("push")), ("timed", timed("timed"))] {
+        client.join_as(member, 1).await;
+        assert_eq!(client.first_offset(group).await, Some(0), "{group}");
+    }
+}
+
+#[tokio::test]
+async fn a_slave_does_not_acknowledge_the_subscription_of_a_grpc_consumer() {
+    let cluster = Cluster::with_orders(1, 1).await;
+    let slave = cluster.start_broker("brokerId=1\nbrokerRole=SLAVE\n").await;
+    let client = slave.client().await;
+    eventually(async || client.ask(query_offset("cg", false)).await.code == response::QUERY_NOT_FOUND).await;
+
+    // An endpoint takes either code to mean that the start is saved.
+    let answer = client.ask(query_offset("cg", false).with("subscribedAt", "1")).await;
+    assert!(![response::SUCCESS, response::QUERY_NOT_FOUND].contains(&answer.code), "{answer:?}");
+}
+
+#[tokio::test]
+async fn a_push_consumer_is_owed_what_its_group_was_owed_before_it_joined() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    send(&client, 0..2).await;
+    client.join_as(pull("pulled"), 1).await;
+    client.join_as(broadcasting("broadcast"), 1).await;
+    // A pull consumer that assigns queues to itself shows its topic only by asking for an offset.
+    client.get(heartbeat_of("c", pull("assigned"))).await;
+    assert_eq!(client.first_offset("assigned").await, None);
+    send(&client, 2..3).await;
+
+    // Broadcasting members are owed nothing as a group.
+    for (group, owed_from) in [("pulled", 2), ("assigned", 2), ("broadcast", 3)] {
+        client.join_as(push(group), 1).await;
+        assert_eq!(client.first_offset(group).await, Some(owed_from), "{group}");
+    }
+}
+
+#[tokio::test]
+async fn a_group_that_subscribed_before_its_topic_was_created_is_owed_all_of_it() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    client.join_as(push("cg"), broker.env.clock.now().0).await;
+    send(&client, 0..2).await;
+    assert_eq!(client.first_offset("cg").await, Some(0));
+    wait_start_saved(&broker).await;
+}
+
+#[tokio::test]
+async fn a_group_is_owed_all_its_retries_wherever_it_begins_in_other_topics() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    client.get(create_group(r#"{"groupName":"cg","attributes":{"+start":"end"}}"#)).await;
+    client.join_as(timed("cg"), 1).await;
+    client.send("%RETRY%cg", "failed", &[]).await;
+    client.wait_messages("audit", "%RETRY%cg", 0).await;
+    let query = Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&QueryConsumerOffset {
+        consumer_group: "cg".into(),
+        topic: "%RETRY%cg".into(),
+        queue_id: 0,
+        set_zero_if_not_found: true,
+    });
+    assert_eq!(client.get(query).await.ext("offset"), Some("0"));
 }
 
 #[tokio::test]
@@ -68,6 +199,26 @@ async fn op_5_a_pull_consumer_that_commits_is_moved_back_from_the_end_of_a_queue
     second.join_as(pull("cg"), 1).await;
     assert_eq!(second.first_offset("cg").await, None);
     let moved = second.pull("cg", "Orders", 5, Duration::ZERO).await;
+    assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 2));
+}
+
+#[tokio::test]
+async fn a_pull_consumer_that_commits_in_one_queue_is_moved_back_from_the_end_of_another() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    client.get(create_topic("Orders", 2, "")).await;
+    send(&client, 0..2).await;
+    client.join_as(pull("cg"), 1).await;
+    let commit = Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&UpdateConsumerOffset {
+        consumer_group: "cg".into(),
+        topic: "Orders".into(),
+        queue_id: Some(1),
+        commit_offset: Some(0),
+    });
+    client.get(commit).await;
+    send(&client, 2..5).await;
+    assert_eq!(client.first_offset("cg").await, None);
+    let moved = client.pull("cg", "Orders", 5, Duration::ZERO).await;
     assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 2));
 }
 
@@ -126,6 +277,21 @@ async fn yr_2_a_stale_offset_is_caught_after_a_restart_and_at_a_broadcasting_mem
 }
 
 #[tokio::test]
+async fn a_running_group_that_has_only_offsets_in_a_deleted_topic_is_owed_all_of_its_successor() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    send(&client, 0..2).await;
+    client.get(heartbeat_of("c", pull("cg"))).await;
+    client.get(commit_offset("cg", 2)).await;
+    client.get(delete_topic("Orders")).await;
+    client.get(create_topic("Orders", 1, "")).await;
+    send(&client, 0..4).await;
+    assert_eq!(client.first_offset("cg").await, Some(0));
+    let moved = client.pull("cg", "Orders", 2, Duration::ZERO).await;
+    assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 0));
+}
+
+#[tokio::test]
 async fn a_start_decides_for_every_member_that_asks() {
     let cluster = Cluster::start(1, "").await;
     let tools = Tools::new(cluster.nameserver());
@@ -135,8 +301,6 @@ async fn a_start_decides_for_every_member_that_asks() {
     send(&client, 2..5).await;
     let first =
         |group: &str| ConsumerData { consume_from_where: ConsumeFromWhere::ConsumeFromFirstOffset, ..push(group) };
-    let timed =
-        |group: &str| ConsumerData { consume_from_where: ConsumeFromWhere::ConsumeFromTimestamp, ..push(group) };
     let kinds: [&dyn Fn(&str) -> ConsumerData; 4] = [&push, &pull, &first, &timed];
     for (start, expected) in [("begin", 0), ("end", 5), (&*time, 2)] {
         for (number, member) in kinds.iter().enumerate() {
@@ -191,9 +355,14 @@ fn yr_11_an_undo_goes_back_also_in_a_queue_that_had_no_offset() {
     server.done("send T first --queue 0");
     assert_eq!(server.done("tail T -g billing --from begin --format {body}").trim(), "first");
     server.done("send T second --queue 1");
-    server.done("group reset billing T --to end --yes");
+    server.done("group reset billing T --to end --queue 1 --yes");
     server.done("group reset billing T --undo --yes");
     assert_eq!(server.done("tail T -g billing --format {body}").trim(), "second");
+
+    server.done("send T third --queue 2");
+    server.done("group reset billing T --to end --yes");
+    server.done("group reset billing T --undo --yes");
+    assert_eq!(server.done("tail T -g billing --format {body}").trim(), "third");
 }
 
 #[tokio::test]

@@ -37,6 +37,11 @@ async fn every_kind_of_read_sees_the_whole_queue() {
         let view = of_queue(request::VIEW_MESSAGE_BY_ID, "Orders").with("offset", &message.position.to_string());
         assert_eq!(messages(&client.get(view).await.body), std::slice::from_ref(message));
     }
+    // A group is owed what was stored after its start, also if only the bucket has it.
+    let start = local[7].stored;
+    server.done(&format!("group create late --start {}", start.0));
+    let owed_from = local.iter().position(|it| it.stored >= start).unwrap();
+    assert_eq!(client.first_offset("late").await, Some(owed_from as i64));
     let pop = of_queue(request::POP_MESSAGE, "Orders").with("consumerGroup", "poppers").with("maxMsgNums", "1");
     let popped = client.get(pop.with("invisibleTime", "60000").with("pollTime", "5000").with("initMode", "0")).await;
     assert_eq!(bodies(&messages(&popped.body)), [&local[0].body]);
