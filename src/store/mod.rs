@@ -77,3 +77,6 @@ pub use recovery::{open, Opened, RecoveryReport, Repair};
 pub(crate) use system_topic::SystemTopic;
 pub use time_search::Boundary;
 pub use writer::{JobDone, LogWriter, Progress, ReplicateError, SyncDone};
+
+#[cfg(test)]
+mod tests;

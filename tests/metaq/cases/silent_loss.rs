@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use metaq::proto::remoting::requests::PullHeader;
 use metaq::proto::remoting::{request, response, Command, Language};
+use serde_json::{json, Value};
 
 use crate::support::{
-    bodies, commit_offset, create_topic, delete_topic, encoded, eventually, messages, next_offset, pull_command,
-    send_command, update_settings, Broker, Client, Peer,
+    bodies, commit_offset, create_group, create_topic, delete_topic, encoded, eventually, heartbeat, messages,
+    next_offset, pull_command, send_command, update_settings, Broker, Client, Peer,
 };
 
 /// A pull of `Orders` by the Java push consumer of the group `cg`: it commits, and brings no expression.
@@ -58,8 +59,56 @@ async fn yr_2_a_pull_beyond_the_end_goes_on_at_its_groups_offset() {
     client.send("Orders", "unread", &[]).await;
     client.wait_messages("audit", "Orders", 10).await;
     assert_eq!(next_offset(&client.ask(member_pull(50)).await), 10);
+    let mut with_commit_in_queue = member_pull(50);
+    with_commit_in_queue.ext.set("commitOffset", "11");
+    assert_eq!(next_offset(&client.ask(with_commit_in_queue).await), 10);
     let of_a_tool = client.pull("audit", "Orders", 50, Duration::ZERO).await;
     assert_eq!(next_offset(&of_a_tool), 11);
+}
+
+/// `group delete --idle` removes a group with its offsets, and an idle group does not outlive its topic.
+#[tokio::test]
+async fn a_group_is_no_longer_idle_once_it_is_used_in_any_way() {
+    let receive = Command::request(request::POP_MESSAGE).with("consumerGroup", "receives").with("topic", "Orders");
+    let uses = [
+        ("pulls", pull_command("pulls", "Orders", 0, Duration::ZERO)),
+        ("names", pull_command("names", "Chat", 0, Duration::ZERO).with("liteTopic", "a")),
+        ("commits", commit_offset("commits", 0)),
+        (
+            "receives",
+            receive.with("queueId", "-1").with("maxMsgNums", "1").with("invisibleTime", "60000").with("pollTime", "0"),
+        ),
+        ("joins", heartbeat("a", "joins", "Orders", ("*", 0))),
+    ];
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.get(create_topic("Orders", 1, "")).await;
+    client.get(create_topic("Chat", 1, "+message.type=LITE")).await;
+    for (group, _) in &uses {
+        client.get(create_group(json!({ "groupName": group }).to_string())).await;
+    }
+    let broker = broker
+        .restarted_after(async |_, root| {
+            let path = root.join("config/subscriptionGroup.json");
+            let mut groups: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+            for (group, _) in &uses {
+                groups["historyTable"][*group] = json!({ "idleSince": 1 });
+            }
+            std::fs::write(path, groups.to_string()).unwrap();
+        })
+        .await;
+
+    let client = broker.client().await;
+    let is_idle = async |group: &str| {
+        let ask = Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).with("withHistory", "true");
+        let groups: Value = serde_json::from_slice(&client.get(ask).await.body).unwrap();
+        groups["historyTable"][group]["idleSince"].is_number()
+    };
+    for (group, command) in uses {
+        assert!(is_idle(group).await, "{group}");
+        client.ask(command).await;
+        assert!(!is_idle(group).await, "{group}");
+    }
 }
 
 #[tokio::test]

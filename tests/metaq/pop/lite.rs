@@ -78,6 +78,8 @@ async fn bounds_and_bad_requests_have_their_remoting_codes() {
         (changed(r#""topic""#, r#""offsetOption":{"type":"OFFSET","value":-1},"topic""#), 29, "not negative"),
         (changed(r#""c""#, &format!("\"{}\"", "c".repeat(256))), 29, "at most 255 bytes"),
         (create_group(both.to_string()), 1, "cannot be Exclusive"),
+        (create_group(json!({ "groupName": "off", "consumeEnable": false }).to_string()), 0, ""),
+        (pull_command("off", "Chat", 0, Duration::ZERO).with("liteTopic", "a"), 16, "no permission"),
     ] {
         let answer = client.ask(request).await;
         assert!(

@@ -1,14 +1,18 @@
 //! The power goes at any moment: what was synced is there, of everything else any part may be, torn or whole.
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::path::Path;
 
 use metaq::env::Millis;
 use metaq::proto::PhysicalOffset;
+use metaq::store::timer::{TimerCheckpoint, TimerLog, Unit, UnitLog, UnitPosition, FILE_SIZE, UNIT_SIZE};
 use metaq::store::{FlushMode, StoreError};
 
+use super::folder::Folder;
 use super::support::{message, Dice, Running, World, START};
 use crate::forms::short_or_long;
-use crate::mem_disk::MemDisk;
+use crate::mem_disk::{MemDisk, Op};
 
 /// Lives of one store, each ended by a power cut.
 const LIVES: u64 = 4;
@@ -132,5 +136,89 @@ async fn run(seed: u64) {
 async fn nothing_flushed_is_ever_lost() {
     for seed in 0..short_or_long(SEEDS / 4, SEEDS) {
         run(seed).await;
+    }
+}
+
+fn refuse(disk: &MemDisk, is_refused: fn(&Op) -> bool) {
+    disk.refuse(move |op| is_refused(op).then_some(ErrorKind::Other));
+}
+
+/// The lengths of the files below `folder`, if the power goes now and takes all that is not synced.
+fn surviving(disk: &MemDisk, folder: &str) -> Vec<usize> {
+    let found = disk.power_cut(|| 0);
+    found.files().iter().filter(|file| file.starts_with(folder)).map(|file| found.get(file).unwrap().len()).collect()
+}
+
+#[tokio::test]
+async fn a_sync_or_a_cut_of_the_timer_log_fails_or_survives_a_power_cut() {
+    const FILE: usize = FILE_SIZE as usize;
+    let disk = MemDisk::new();
+    let mut log = TimerLog::open(disk.door(), Path::new("/store")).await.unwrap();
+    let begin_second_file = |log: &mut TimerLog| {
+        while log.end().0 <= FILE_SIZE {
+            log.append(&Unit::Mark(TimerCheckpoint::default()));
+        }
+        log.write().unwrap();
+    };
+
+    begin_second_file(&mut log);
+    refuse(&disk, |op| matches!(op, Op::Sync { .. }));
+    assert!(log.sync().await.is_err());
+    refuse(&disk, |op| matches!(op, Op::SyncDir { .. }));
+    assert!(log.sync().await.is_err());
+    disk.refuse_nothing();
+    log.sync().await.unwrap();
+    assert_eq!(surviving(&disk, "/store"), [FILE, UNIT_SIZE]);
+
+    let from = UnitPosition(FILE_SIZE - UNIT_SIZE as u64);
+    refuse(&disk, |op| matches!(op, Op::SetLen { .. }));
+    assert!(log.cut(from).await.is_err());
+    refuse(&disk, |op| matches!(op, Op::Remove { .. }));
+    assert!(log.cut(from).await.is_err());
+    disk.refuse_nothing();
+    log.cut(from).await.unwrap();
+    assert_eq!(surviving(&disk, "/store"), [FILE - UNIT_SIZE]);
+
+    begin_second_file(&mut log);
+    log.delete_first_file().unwrap();
+    log.sync().await.unwrap();
+    assert_eq!(surviving(&disk, "/store"), [UNIT_SIZE]);
+}
+
+/// An old file that came back would leave a gap in the log, or keep a queue from taking its master's numbers.
+#[tokio::test]
+async fn a_log_begins_anew_only_once_its_old_files_are_gone_for_good() {
+    let folder = Folder::new().log(0..10).closed();
+    let refusals: [fn(&Op) -> bool; 4] = [
+        |_| false,
+        |op| matches!(op, Op::Remove { path } if path.starts_with("/store/consumequeue")),
+        |op| matches!(op, Op::SyncDir { path } if path.starts_with("/store/consumequeue")),
+        |op| matches!(op, Op::SyncDir { path } if path.starts_with("/store/commitlog")),
+    ];
+    for (row, is_refused) in refusals.into_iter().enumerate() {
+        let disk = folder.disk.durable();
+        let mut running = folder.open_on(&disk, 0).0.unwrap();
+        refuse(&disk, is_refused);
+        let begun = running.writer.begin_anew(PhysicalOffset(8 * folder.options.segment_size)).await;
+        let left = [surviving(&disk, "/store/commitlog"), surviving(&disk, "/store/consumequeue")].concat();
+        assert_eq!((begun.is_ok(), left.is_empty()), (row == 0, row == 0), "row {row}: {begun:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_truncation_that_cannot_quarantine_or_remove_the_tail_fails_and_keeps_it() {
+    let folder = Folder::new().log(0..10).closed();
+    let end = PhysicalOffset(folder.at(5));
+    let refusals: [fn(&Op) -> bool; 2] = [
+        |op| matches!(op, Op::Create { path, .. } if path.starts_with("/store/parked")),
+        |op| matches!(op, Op::Remove { path } if path.starts_with("/store/commitlog")),
+    ];
+    for (row, is_refused) in refusals.into_iter().enumerate() {
+        let disk = folder.disk.durable();
+        let mut running = folder.open_on(&disk, 0).0.unwrap();
+        running.writer.unconfirm(end).unwrap();
+        refuse(&disk, is_refused);
+        assert!(running.writer.truncate(end).await.is_err(), "row {row}");
+        assert_eq!(folder.open_on(&disk.power_cut(|| 0), 0).0.unwrap().range("T", 0), (0, 10), "row {row}");
     }
 }

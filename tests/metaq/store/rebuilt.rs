@@ -221,6 +221,7 @@ fn a_gap_for_which_the_log_has_no_room_gets_no_fillers() {
 #[test]
 fn a_gap_behind_expired_messages_gets_no_files_of_fillers() {
     expired(2).others(8).log(13..16).crashed().opens_with(13..16, "____ ____ ____ -ooo");
+    expired(2).others(8).log(13..14).crashed().opens_with(13..14, "____ ____ ____ -o..");
 }
 
 /// The table may have promised more than the files hold.

@@ -1,0 +1,79 @@
+//! Rules of an open store that its public interface does not show.
+
+use tempfile::TempDir;
+
+use super::checkpoint::Checkpoint;
+use super::recovery::{admit, LogOwner};
+use super::{paths, Opened, StoreOptions};
+use crate::env::{real, Millis, OpenMode};
+use crate::proto::message::{encode_record, patch_offsets, NewRecord};
+use crate::proto::{PhysicalOffset, QueueOffset};
+
+const SEGMENT: u64 = 4096;
+/// The bytes of each record.
+const RECORD: u64 = 100;
+
+/// Opens a log that is synced and confirmed. Each store time stands for a record of queue 0 of `T`, and `None` for zeros.
+async fn open_log(owner: LogOwner, times: &[Option<i64>]) -> (TempDir, Opened) {
+    let host = "127.0.0.1:10911".parse().unwrap();
+    let message = NewRecord {
+        topic: "T",
+        queue_id: 0,
+        flag: 0,
+        sys_flag: 0,
+        born_timestamp: Millis(1),
+        born_host: host,
+        store_host: host,
+        reconsume_times: 0,
+        prepared_transaction_offset: 0,
+        body: &[7; 8],
+        properties: "",
+        edits: &[],
+    };
+    let env = real::env();
+    let root = tempfile::tempdir().unwrap();
+    let options = StoreOptions {
+        segment_size: SEGMENT,
+        queue_file_size: 160,
+        index_enabled: false,
+        ..StoreOptions::new(root.path())
+    };
+    env.disk.create_dir_all(&options.commit_log_dir).unwrap();
+    let segment = env.disk.open(&options.commit_log_dir.join(paths::file_name(0)), OpenMode::CreateNew).unwrap();
+    segment.set_len(SEGMENT).unwrap();
+    for (number, time) in (0..).zip(times) {
+        let Some(time) = time else { continue };
+        let mut bytes = Vec::new();
+        assert_eq!(encode_record(&mut bytes, &message).unwrap() as u64, RECORD);
+        patch_offsets(&mut bytes, QueueOffset(number), PhysicalOffset(number * RECORD), Millis(*time));
+        segment.write_at(number * RECORD, &bytes).unwrap();
+    }
+    let checkpoint = Checkpoint {
+        physic_msg_timestamp: Millis(1000),
+        confirm_phy_offset: times.len() as i64 * RECORD as i64,
+        ..Checkpoint::default()
+    };
+    let file = env.disk.open(&paths::checkpoint(root.path()), OpenMode::CreateNew).unwrap();
+    file.write_at(0, &checkpoint.encode()).unwrap();
+    let opened = admit(&env, options, owner).await.unwrap().open(&env).await.unwrap();
+    (root, opened)
+}
+
+/// A slave copies the rest again. With a hole in its log, it could be elected without those messages.
+#[tokio::test]
+async fn only_a_master_keeps_the_confirmed_records_behind_zeros() {
+    for (owner, end) in [(LogOwner::Master, 3 * RECORD), (LogOwner::Slave, RECORD)] {
+        let (_root, opened) = open_log(owner, &[Some(10), None, Some(30)]).await;
+        assert_eq!(opened.store.end().0, end, "{owner:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_message_comes_after_a_moment_by_its_time_or_by_its_place_in_the_log() {
+    let (_root, opened) = open_log(LogOwner::Master, &[10, 20, 20, 30].map(Some)).await;
+    let queue = opened.store.queue("T", 0).unwrap();
+    for (time, records_then, first) in [(5, 4, 0), (20, 4, 3), (30, 4, 4), (20, 2, 2), (99, 1, 1)] {
+        let found = opened.store.first_after(&queue, Millis(time), records_then * RECORD).unwrap();
+        assert_eq!(found.0, first, "at {time}, with {records_then} records in the log");
+    }
+}
