@@ -115,3 +115,23 @@ impl Neighbours {
         self.exist.store(exist, Ordering::Relaxed);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_kept_start_counts_only_for_its_group_and_topic_and_not_for_ever() {
+        let neighbours = Neighbours::default();
+        let keep = |group: &str| neighbours.keep_start((group, "Orders"), Elsewhere::default(), Millis(5_000));
+        let is_kept = |group: &str, topic: &str, now| neighbours.kept_start((group, topic), Millis(now)).is_some();
+        keep("billing");
+        assert!(is_kept("billing", "Orders", 4_000));
+        assert!(!is_kept("audit", "Orders", 4_000));
+        assert!(!is_kept("billing", "Refunds", 4_000));
+        assert!(!is_kept("billing", "Orders", 6_000));
+
+        (0..KEPT_MAX).for_each(|number| keep(&number.to_string()));
+        assert!(!is_kept("billing", "Orders", 4_000), "the oldest makes room");
+    }
+}

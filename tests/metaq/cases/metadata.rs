@@ -10,7 +10,7 @@ use metaq::proto::remoting::{request, Command, Language};
 use serde_json::{json, Value};
 use tempfile::TempDir;
 
-use crate::support::{any_port, bodies, Broker, Client, Cluster};
+use crate::support::{any_port, bodies, eventually, Broker, Client, Cluster};
 
 const TEXT: &str = "Bestellungen für 订单 🚀 \u{7f} \"'\\";
 
@@ -94,4 +94,32 @@ async fn nsr_7_a_topic_is_made_again_when_its_only_broker_leaves() {
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["second"]);
     stays.stop().await;
     cluster.stop_nameserver().await;
+}
+
+/// `group delete --idle` would take a group that stays idle, and the table would grow with each deleted topic.
+#[tokio::test]
+async fn a_pull_ends_a_saved_idle_time_and_the_start_in_a_long_deleted_topic_is_forgotten() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.send("Orders", "a", &[]).await;
+    client.join("c", "cg", "Orders", Language::Java).await;
+    let edit = async |_: &_, directory: &Path| {
+        let path = directory.join("config/subscriptionGroup.json");
+        let mut content = read(&path);
+        content["historyTable"]["cg"] = json!({ "idleSince": 1, "starts": { "Gone": { "deletion": { "time": 1 } } } });
+        std::fs::write(&path, content.to_string()).unwrap();
+    };
+    let broker = broker.restarted_after(edit).await;
+    let client = broker.client().await;
+    let history = async || {
+        let asked = Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).with("withHistory", "true");
+        let groups: Value = serde_json::from_slice(&client.get(asked).await.body).unwrap();
+        groups["historyTable"]["cg"].clone()
+    };
+    assert_eq!(history().await["idleSince"], 1);
+
+    // The consumer sends no heartbeat.
+    client.wait_messages("cg", "Orders", 0).await;
+    assert_eq!(history().await["idleSince"], Value::Null);
+    eventually(async || history().await["starts"]["Gone"].is_null()).await;
 }

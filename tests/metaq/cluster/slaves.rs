@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use metaq::broker::offsets::Who;
+use metaq::broker::Effect;
 use metaq::env::Millis;
 use metaq::proto::body::{
     to_vec, ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, SubscriptionGroupConfig, TopicConfig,
@@ -65,7 +66,7 @@ async fn a_slave_registers_with_its_id_and_finds_its_master() {
     cluster.wait_members(&[1]).await;
     let master = cluster.start_broker("brokerIP2=127.0.0.3\nhaListenPort=4000\n").await;
     cluster.wait_members(&[0, 1]).await;
-    slave.handle().shared().carry_out(vec![metaq::broker::Effect::Register]);
+    slave.handle().shared().carry_out(vec![Effect::Register]);
     wait_master_registered(&slave, true).await;
     assert_eq!(slave.handle().shared().ha_address.ip().to_string(), "127.0.0.2");
     assert_eq!(master.handle().shared().ha_address.to_string(), "127.0.0.3:4000");
@@ -397,6 +398,43 @@ async fn an_old_master_comes_back_as_a_slave() {
     at_slave.send("Orders", "11", &[]).await;
     wait_copied(&slave, &old).await;
     assert!(slave.handle().ha_status().slaves.iter().any(|slave| slave.in_sync));
+}
+
+/// Each attempt at a promotion raises the state version of a slave's tables, also one that fails at a later step.
+#[tokio::test]
+async fn a_slave_whose_promotion_failed_takes_the_tables_of_the_one_promoted_instead() {
+    let (cluster, master, failed) = master_and_slave("").await;
+    let next = cluster.start_broker("brokerRole=SLAVE\nbrokerId=2\n").await;
+    let at_master = master.client().await;
+    at_master.send("Orders", "a", &[]).await;
+    at_master.get(create_group(to_vec(&SubscriptionGroupConfig::new("cg")))).await;
+    let tables = async |client: &Client| (client.topics().await, client.groups().await);
+    for slave in [&failed, &next] {
+        wait_copied(&master, slave).await;
+        let at_slave = slave.client().await;
+        eventually(async || tables(&at_slave).await == tables(&at_master).await).await;
+    }
+    drop(at_master);
+    master.stop().await;
+    wait_master_registered(&next, false).await;
+
+    let shared = failed.handle().shared();
+    for _ in 0..2 {
+        shared.topics().promote();
+        shared.groups().promote();
+    }
+    shared.carry_out_now(vec![Effect::PersistTopics, Effect::PersistGroups]).await.unwrap();
+    let at_next = next.client().await;
+    let failed = failed
+        .restarted_after(async |_, _| {
+            next.handle().shared().promote(true, true).await.unwrap();
+            at_next.get(delete_topic("Orders")).await;
+            at_next.get(Command::request(request::DELETE_SUBSCRIPTIONGROUP).with("groupName", "cg")).await;
+            cluster.wait_members(&[0]).await;
+        })
+        .await;
+    let at_failed = failed.client().await;
+    eventually(async || tables(&at_failed).await == tables(&at_next).await).await;
 }
 
 /// An old master that is started as one, by mistake, takes nothing that the new one would not have.

@@ -63,6 +63,33 @@ fn a_member_that_lost_its_oldest_segments_fetches_them_and_serves_them_as_the_ma
     assert_eq!(check.code, Some(0), "{check:?}");
 }
 
+#[test]
+fn a_member_that_was_away_continues_expired_queues_and_serves_nothing_of_a_deleted_topic() {
+    let mut trio = Trio::start(&["mappedFileSizeCommitLog=8192", "maxMessageSize=4096", "fileReservedTime=0"]);
+    trio.done("topic create Quiet --queues 1");
+    trio.done("topic create Orders --queues 1");
+    let master = trio.master();
+    let away = (master + 1) % 3;
+    trio.stop(away);
+    trio.group_when(|group| group.set.len() == 2);
+
+    trio.done("send Quiet expires");
+    let lines: Vec<String> = (0..10).map(|n| format!("{n:01000}")).collect();
+    assert_eq!(trio.run_with("send Orders", lines.join("\n")).code, Some(0));
+    let first_segment = trio.nodes[master].data.join(format!("commitlog/{:020}", 0));
+    trio.until(&["broker", "clean", NAME, "expired-log", "--yes"], |_| !first_segment.exists());
+    trio.done("topic delete Orders --yes");
+    trio.done("topic create Orders --queues 1");
+
+    trio.start_node(away);
+    let group = trio.whole();
+    let (id, _) = group.members.iter().find(|(_, member)| member.address == trio.nodes[away].broker).unwrap();
+    trio.done(&["broker", "promote", NAME, "--id", &id.to_string(), "--yes"]);
+    assert_eq!(trio.master(), away);
+    assert_eq!(trio.json("send Quiet next")["offset"], 1);
+    assert_eq!(trio.bodies(), BTreeSet::new());
+}
+
 /// Sends with the default options until it is told to stop, and returns what it sent. No send may fail.
 #[tokio::main(flavor = "current_thread")]
 async fn load(nameservers: &str, count: &AtomicUsize, stop: &AtomicBool) -> BTreeSet<String> {

@@ -61,6 +61,7 @@ fn st_3_no_member_saves_what_its_next_start_would_refuse() {
         ("brokerHeartbeatInterval=2000", "at most half of"),
         ("enableFailover=false", "metaq broker manual"),
         ("brokerClusterName=Other", "refuse another name"),
+        ("brokerName=other", "belongs to its replica group"),
     ] {
         trio.until(&["cluster", "config", "set", NAME, "--slaves", setting], |it| it.code == Some(1) && it.says(why));
     }
@@ -68,11 +69,15 @@ fn st_3_no_member_saves_what_its_next_start_would_refuse() {
 
 #[test]
 fn op_4_op_6_an_empty_member_takes_the_promises_of_its_group_but_not_another_segment_size() {
-    let mut trio = Trio::start(&[]);
-    let promises = ["cluster", "config", "set", NAME, "flushDiskType=SYNC_FLUSH", "messageDelayLevel=1s 1h"];
+    let levels = "messageDelayLevel=1h 1s";
+    let mut trio = Trio::start(&[levels]);
+    let promises = ["cluster", "config", "set", NAME, "flushDiskType=SYNC_FLUSH", levels];
     trio.until(&promises, |ran| ran.code == Some(0));
+    trio.until("send Orders late --delay 1", |ran| ran.code == Some(0));
     let wiped = (trio.master() + 1) % 3;
     trio.stop(wiped);
+    // By its own settings, level 1 is a second.
+    trio.settings.clear();
 
     // The controller keeps its files.
     let wipe = |trio: &Trio| {
@@ -90,9 +95,17 @@ fn op_4_op_6_an_empty_member_takes_the_promises_of_its_group_but_not_another_seg
 
     wipe(&trio);
     trio.start_node(wiped);
-    trio.whole();
+    let group = trio.whole();
     let show = ["cluster", "config", &trio.nodes[wiped].broker, "--json"];
     let shown = trio.until(&show, |ran| ran.code == Some(0)).out;
-    assert!(shown.contains("SYNC_FLUSH\"") && shown.contains("1s 1h") && !shown.contains("inEffect\":\""), "{shown}");
+    assert!(shown.contains("SYNC_FLUSH\"") && shown.contains("1h 1s") && !shown.contains("inEffect\":\""), "{shown}");
     assert!(!shown.contains("ASYNC_FLUSH"), "{shown}");
+    let running = trio.json(&["cluster", "config", &trio.nodes[(wiped + 1) % 3].broker, "-k", "flushDiskType"]);
+    assert_eq!(running[0]["inEffect"], "ASYNC_FLUSH", "a running member does not reopen its store by itself");
+
+    let (id, _) = group.members.iter().find(|(_, member)| member.address == trio.nodes[wiped].broker).unwrap();
+    trio.done(&["broker", "promote", NAME, "--id", &id.to_string(), "--yes"]);
+    trio.until("send Orders soon --delay 2", |ran| ran.code == Some(0));
+    eventually_blocking(|| trio.bodies().contains("soon"));
+    assert!(!trio.bodies().contains("late"), "the copied message waits for the group's level");
 }

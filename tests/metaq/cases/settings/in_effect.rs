@@ -160,6 +160,7 @@ async fn st_3_a_request_is_checked_by_the_rules_of_the_next_start() {
         (format!("{failover}\nbrokerId=4294967296"), "below 4294967296"),
         ("listenPort=7000\ngrpcServerPort=7000".to_owned(), "have to differ"),
         ("listenPort=7000\nhaListenPort=0\ngrpcServerPort=7001".to_owned(), "have to differ"),
+        ("metricsExporterType=PROM\nmetricsPromExporterPort=7000\nlistenPort=7000".to_owned(), "have to differ"),
         ("metricsPromExporterHost=192.0.2.1".to_owned(), "loopback or wildcard"),
     ] {
         let answer = client.ask(update_settings(&text)).await;
