@@ -294,10 +294,10 @@ impl Following {
         }
     }
 
-    /// A new member copies no record before it runs with its group's settings: its consume queues keep the delivery times
-    /// that its delay levels give.
+    /// A member that is new or was away copies no record before it runs with its group's settings: its consume queues keep
+    /// the delivery times that its delay levels give.
     async fn await_group_settings(&self) {
-        if self.followed.is_some_and(|followed| !followed.is_in_set) && self.ha.store().end().0 == 0 {
+        if self.followed.is_some_and(|followed| !followed.is_in_set) {
             self.tell(FollowState::Connecting);
             self.until(|| self.is_stopped() || self.ha.settings_copy() == SettingsCopy::InEffect).await;
         }

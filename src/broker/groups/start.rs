@@ -160,7 +160,7 @@ pub(crate) fn stands(own: &GroupStart, new: &GroupStart) -> bool {
     rank(own) >= rank(new)
 }
 
-/// One start that is owed what either is. Broadcasting members are owed nothing as a group.
+/// One start with the earlier of the two times. Broadcasting members are owed nothing as a group.
 pub(crate) fn merged(own: Option<GroupStart>, new: GroupStart) -> GroupStart {
     let Some(own) = own else { return new };
     match (own.readers, new.readers) {

@@ -3,6 +3,9 @@
 use crate::support::eventually_blocking;
 use crate::support::trio::{overview, Trio, NAME};
 
+/// With the default levels, the first is a second.
+const LEVELS: &str = "messageDelayLevel=1h 1s";
+
 #[track_caller]
 fn await_retention(trio: &Trio, node: usize, hours: &str) {
     let show = ["cluster", "config", &trio.nodes[node].broker, "--format", "{key}={value}"];
@@ -69,14 +72,12 @@ fn st_3_no_member_saves_what_its_next_start_would_refuse() {
 
 #[test]
 fn op_4_op_6_an_empty_member_takes_the_promises_of_its_group_but_not_another_segment_size() {
-    let levels = "messageDelayLevel=1h 1s";
-    let mut trio = Trio::start(&[levels]);
-    let promises = ["cluster", "config", "set", NAME, "flushDiskType=SYNC_FLUSH", levels];
+    let mut trio = Trio::start(&[LEVELS]);
+    let promises = ["cluster", "config", "set", NAME, "flushDiskType=SYNC_FLUSH", LEVELS];
     trio.until(&promises, |ran| ran.code == Some(0));
     trio.until("send Orders late --delay 1", |ran| ran.code == Some(0));
     let wiped = (trio.master() + 1) % 3;
     trio.stop(wiped);
-    // By its own settings, level 1 is a second.
     trio.settings.clear();
 
     // The controller keeps its files.
@@ -95,7 +96,7 @@ fn op_4_op_6_an_empty_member_takes_the_promises_of_its_group_but_not_another_seg
 
     wipe(&trio);
     trio.start_node(wiped);
-    let group = trio.whole();
+    trio.whole();
     let show = ["cluster", "config", &trio.nodes[wiped].broker, "--json"];
     let shown = trio.until(&show, |ran| ran.code == Some(0)).out;
     assert!(shown.contains("SYNC_FLUSH\"") && shown.contains("1h 1s") && !shown.contains("inEffect\":\""), "{shown}");
@@ -103,7 +104,28 @@ fn op_4_op_6_an_empty_member_takes_the_promises_of_its_group_but_not_another_seg
     let running = trio.json(&["cluster", "config", &trio.nodes[(wiped + 1) % 3].broker, "-k", "flushDiskType"]);
     assert_eq!(running[0]["inEffect"], "ASYNC_FLUSH", "a running member does not reopen its store by itself");
 
-    let (id, _) = group.members.iter().find(|(_, member)| member.address == trio.nodes[wiped].broker).unwrap();
+    assert_late_message_waits_at(&trio, wiped);
+}
+
+#[test]
+fn a_member_that_was_down_copies_delayed_messages_with_the_levels_of_its_group() {
+    let mut trio = Trio::start(&[LEVELS]);
+    trio.send("first");
+    let away = (trio.master() + 1) % 3;
+    trio.stop(away);
+    trio.until(&["cluster", "config", "set", NAME, LEVELS], |ran| ran.code == Some(0));
+    trio.until("send Orders late --delay 1", |ran| ran.code == Some(0));
+    trio.settings.clear();
+    trio.start_node(away);
+    trio.whole();
+    assert_late_message_waits_at(&trio, away);
+}
+
+/// Promotes a node that has copied a message of the first of [`LEVELS`].
+#[track_caller]
+fn assert_late_message_waits_at(trio: &Trio, node: usize) {
+    let group = trio.group_when(|_| true);
+    let (id, _) = group.members.iter().find(|(_, member)| member.address == trio.nodes[node].broker).unwrap();
     trio.done(&["broker", "promote", NAME, "--id", &id.to_string(), "--yes"]);
     trio.until("send Orders soon --delay 2", |ran| ran.code == Some(0));
     eventually_blocking(|| trio.bodies().contains("soon"));
