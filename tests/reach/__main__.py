@@ -52,6 +52,8 @@ def _selected(every: list[Mutant], args: argparse.Namespace) -> list[Mutant]:
     if not (args.paths or args.since or args.sample):
         sys.exit(f"error: all {len(every)} mutants would take a day; give a PATH, --since or --sample")
     for path in args.paths:
+        if not mutants.located(path).exists():
+            sys.exit(f"error: src/ has no file or folder {path}")
         if not mutants.under(every, path):
             sys.exit(f"error: {path} has no mutants; tests/reach/mutants.py lists the folders of the core")
     selected = list({it: None for path in args.paths for it in mutants.under(every, path)}) or every
@@ -76,7 +78,7 @@ def _score(args: argparse.Namespace) -> None:
     for name in stale:
         print(f"warning: survivors.txt lists a mutant that is gone: {name}", file=sys.stderr)
     if args.strict and (open_survivors or stale):
-        sys.exit(f"error: {open_survivors} survivors are not in survivors.txt, and {len(stale)} of its lines are stale")
+        sys.exit(f"error: survivors that survivors.txt lacks: {open_survivors}; its stale lines: {len(stale)}")
 
 
 def _choose(args: argparse.Namespace) -> None:

@@ -73,9 +73,7 @@ class Hunt:
         with ThreadPoolExecutor(self._options.jobs) as pool:
             for done, _ in enumerate(pool.map(work, tests), start=1):
                 if done % 50 == 0 or done == len(tests):
-                    print(
-                        f"{activity}: {done} of {len(tests)} tests, {len(self._alive)} mutants alive", file=sys.stderr
-                    )
+                    print(f"{activity}: {done} of {len(tests)} tests; alive: {len(self._alive)}", file=sys.stderr)
 
     def _trace(self, test: Test) -> None:
         trial = switch.run(test, [], Limits())

@@ -82,9 +82,13 @@ def sample(mutants: list[Mutant], count: int, seed: int) -> list[Mutant]:
     return sorted(mutants, key=lambda it: hashlib.sha256(f"{seed} {it.name}".encode()).digest())[:count]
 
 
+def located(path: str) -> Path:
+    """A folder or file, which is given with or without `src/`."""
+    return ROOT / "src" / path.removeprefix("./").removeprefix("src/")
+
+
 def under(mutants: list[Mutant], path: str) -> list[Mutant]:
-    """Those in a folder or file, which is given with or without `src/`."""
-    wanted = ROOT / "src" / path.removeprefix("src/")
+    wanted = located(path)
     return [it for it in mutants if (ROOT / it.path).is_relative_to(wanted)]
 
 

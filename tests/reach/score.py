@@ -58,7 +58,7 @@ def print_survivors(score: Score, reasons: dict[str, str]) -> int:
         elif any(mutant.number in baseline.executed for baseline in baselines.values()):
             reach = "is executed, but changes no value"
         else:
-            reach = "is not executed"
+            reach = "is not executed by these suites"
         print(f"{mutant.name}\n    {mutant.path}:{mutant.line} {reach}")
     return len(unexplained)
 
