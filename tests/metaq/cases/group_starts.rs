@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};
 use metaq::proto::remoting::requests::{QueryConsumerOffset, UpdateConsumerOffset};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{request, response, Command, Response};
 
 use crate::support::{
     commit_offset, create_group, create_topic, delete_topic, eventually, heartbeat_of, next_offset, put, query_offset,
-    set_flags, Broker, Client, Cluster, Server, Tools,
+    set_flags, Broker, Client, Cluster, ScriptedServer, Server, Tools, LIMIT,
 };
 
 /// No queue with a message is young.
@@ -58,10 +58,11 @@ async fn wait_first_master_known(cluster: &Cluster) {
     eventually(async || nameserver.ask(query()).await.code == response::SUCCESS).await;
 }
 
-/// Waits until a start is on disk. An orderly stop would save it in any case.
+/// Waits until a start is on disk. An orderly stop would save it in any case, and so would a group that becomes idle.
 async fn wait_start_saved(broker: &Broker) {
     let file = broker.directory().join("config/subscriptionGroup.json");
-    eventually(async || std::fs::read_to_string(&file).is_ok_and(|groups| groups.contains("\"starts\""))).await;
+    let saved = eventually(async || std::fs::read_to_string(&file).is_ok_and(|groups| groups.contains("\"starts\"")));
+    tokio::time::timeout(LIMIT, saved).await.expect("the start was not saved");
 }
 
 #[tokio::test]
@@ -78,13 +79,29 @@ async fn ap_22_a_master_that_has_had_no_heartbeat_yet_begins_the_group_where_the
     assert_eq!(second.first_offset("cg").await, Some(2));
 }
 
+/// The group is saved beforehand, since the save of a new group would include the start.
+#[tokio::test]
+async fn a_master_saves_the_start_that_it_takes_over_for_an_existing_group() {
+    let (cluster, first, second) = old_cluster().await;
+    second.get(create_group(r#"{"groupName":"cg"}"#)).await;
+    first.join_as(push("cg"), 1).await;
+    assert_eq!(second.first_offset("cg").await, Some(2));
+    wait_start_saved(cluster.broker(1)).await;
+}
+
 #[tokio::test]
 async fn a_group_that_has_offsets_but_no_start_is_owed_all_messages_at_another_master() {
     let (_cluster, first, second) = old_cluster().await;
-    first.get(create_group(r#"{"groupName":"cg"}"#)).await;
-    first.get(commit_offset("cg", 1)).await;
-    second.join_as(push("cg"), 1).await;
-    assert_eq!(second.committed("cg").await, 0);
+    // A broadcasting member does not begin its group.
+    for (group, members) in [("cg", vec![]), ("mixed", vec![broadcasting("mixed"), push("mixed")])] {
+        first.get(create_group(format!(r#"{{"groupName":"{group}"}}"#))).await;
+        first.get(commit_offset(group, 1)).await;
+        for member in members {
+            first.join_as(member, 1).await;
+        }
+        second.join_as(push(group), 1).await;
+        assert_eq!(second.committed(group).await, 0, "{group}");
+    }
 }
 
 #[tokio::test]
@@ -121,6 +138,13 @@ async fn any_group_is_owed_all_of_a_new_topic_while_another_master_cannot_say_wh
         client.join_as(member, 1).await;
         assert_eq!(client.first_offset(group).await, Some(0), "{group}");
     }
+
+    // This outlasts a restart, also while no NameServer says that there are other masters.
+    eventually(async || client.ask(query_offset("CID_RMQ_SYS_UNSEEDED", false)).await.code == response::SUCCESS).await;
+    let failing = ScriptedServer::start(|_| Some(Response::error(response::SYSTEM_ERROR, "out of order"))).await;
+    let settings = format!("brokerName=broker-b\nnamesrvAddr={}\n{OLD_LOG}", failing.address);
+    let broker = cluster.brokers[1].take().unwrap().restarted_with(&settings).await;
+    assert_eq!(broker.client().await.first_offset("late").await, Some(0));
 }
 
 #[tokio::test]
@@ -160,6 +184,8 @@ async fn a_group_that_subscribed_before_its_topic_was_created_is_owed_all_of_it(
     let client = broker.client().await;
     client.join_as(push("cg"), broker.env.clock.now().0).await;
     send(&client, 0..2).await;
+    // This waits for all earlier saves of groups, so that none of them includes the start.
+    client.get(create_group(r#"{"groupName":"other"}"#)).await;
     assert_eq!(client.first_offset("cg").await, Some(0));
     wait_start_saved(&broker).await;
 }

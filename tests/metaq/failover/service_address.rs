@@ -5,10 +5,13 @@ use std::time::Duration;
 
 use metaq::proto::body::{from_slice, TopicRouteData};
 use metaq::proto::remoting::{response, Command, Language};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
 
 use crate::support::trio::Trio;
 use crate::support::{
-    bodies, eventually_blocking, free_address, free_port, messages, pull_command, query_route, Client, HttpPort,
+    bodies, eventually, eventually_blocking, free_address, free_port, messages, pull_command, query_route, Client,
+    HttpPort,
 };
 
 /// Over a new connection.
@@ -82,4 +85,52 @@ fn cu_7_routes_keep_the_service_address_and_only_the_master_passes_the_probe() {
     let is_sent_on =
         |response: Command| response.remark.is_some_and(|remark| remark.contains("cut off from its group"));
     eventually_blocking(|| is_sent_on(pull(Language::Java, 0)));
+}
+
+/// Leads a port's connections to `target`. They end when this future is dropped.
+async fn forward(port: TcpListener, target: String) {
+    let mut connections = JoinSet::new();
+    while let Ok((mut client, _)) = port.accept().await {
+        let target = target.clone();
+        connections.spawn(async move {
+            let mut server = TcpStream::connect(target).await?;
+            tokio::io::copy_bidirectional(&mut client, &mut server).await
+        });
+    }
+}
+
+/// A member that is not cut off may hold the pull.
+async fn sends_client_on(address: &str) -> bool {
+    let client = Client::connect(address).await;
+    let pull = pull_command("billing", "Orders", 0, Duration::ZERO);
+    let response = client.handle.call(&*client.env.clock, pull, Duration::from_millis(500)).await;
+    response.is_ok_and(|response| response.remark.is_some_and(|remark| remark.contains("cut off from its group")))
+}
+
+/// The members advertise forwarded request ports, and replicate directly. All three ports close, so no election helps.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn slaves_that_get_the_log_but_cannot_reach_the_masters_request_port_send_their_clients_on() {
+    let service = free_address();
+    let mut trio = Trio::new(&[]);
+    let listened = trio.nodes.each_ref().map(|node| node.broker.clone());
+    let mut forwarded = JoinSet::new();
+    for (n, target) in listened.iter().enumerate() {
+        let advertised = free_address();
+        forwarded.spawn(forward(TcpListener::bind(&advertised).await.unwrap(), target.clone()));
+        let flags = ["--peers", &trio.nameservers, "--service-address", &service, "--advertise", &advertised];
+        let process = trio.up(n, &flags);
+        trio.nodes[n].process = Some(process);
+        trio.nodes[n].broker = advertised;
+    }
+    trio.whole();
+
+    forwarded.shutdown().await;
+    eventually(async || {
+        let mut sending_on = 0;
+        for address in &listened {
+            sending_on += usize::from(sends_client_on(address).await);
+        }
+        sending_on >= 2
+    })
+    .await;
 }

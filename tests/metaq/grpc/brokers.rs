@@ -128,6 +128,19 @@ async fn renewals_of_a_forwarded_receive_follow_the_master() {
 }
 
 #[tokio::test]
+async fn a_forwarded_receive_keeps_waiting_at_a_master_that_is_not_the_first_of_its_route() {
+    let scene = Scene::start(Topics::Both, "").await;
+    let request = ReceiveMessageRequest { auto_renew: true, ..scene.waiting() };
+    let send = async {
+        scene.wait_for_polls(1).await;
+        // Each second the port looks whether that master has been replaced.
+        tokio::time::sleep(ms(1_500)).await;
+        scene.remoting().await.send(TOPIC, "a", &[]).await;
+    };
+    assert_eq!(bodies(&futures::future::join(scene.receive(&request), send).await.0), ["a"]);
+}
+
+#[tokio::test]
 async fn a_slave_forwards_everything_to_its_master() {
     let mut scene = Scene::start(Topics::Local, "").await;
     let port = free_port();
