@@ -19,9 +19,12 @@ const SEVERAL: usize = 3;
 /// The quick runs that a scenario gets whatever they cost.
 pub(super) fn seeds_min(scenario: &str) -> usize {
     let is_first = SUBJECTS[0].scenarios.iter().any(|(first, _)| first.name == scenario);
-    match is_first || ["generated", "production"].contains(&scenario) {
-        true => SEVERAL,
-        false => 0,
+    match scenario {
+        "generated" | "production" => SEVERAL,
+        // The commands have no mutants, so no kills speak for it.
+        "interrupted" => 1,
+        _ if is_first => SEVERAL,
+        _ => 0,
     }
 }
 
