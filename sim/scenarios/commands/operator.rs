@@ -7,8 +7,9 @@ use std::time::Duration;
 use anyhow::{ensure, Context, Result};
 use futures::channel::oneshot;
 use metaq::env::OpenMode;
+use metaq::proto::controller::Overview;
 use metaq::proto::message::ids::parse_offset_message_id;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{own_request, request, Command};
 use serde_json::Value;
 
 use super::servers::{credentials, master, master_of, Servers};
@@ -144,6 +145,12 @@ impl Operator {
         eventually(&world, async || self.check_whole(groups_min).await).await.context("the cluster is not whole")
     }
 
+    /// Waits until no running replica group has a pending change. Until then, a command's change of that row is deferred too.
+    pub async fn await_caught_up(&mut self) -> Result<()> {
+        let world = self.hosts.world.clone();
+        eventually(&world, async || self.check_caught_up().await).await
+    }
+
     /// The host that has the master of this replica group.
     pub async fn host_of_master(&mut self, group: usize) -> Result<NodeId> {
         let world = self.hosts.world.clone();
@@ -162,6 +169,18 @@ impl Operator {
         for member in members.as_array().into_iter().flatten() {
             let is_trusted = member["inSet"] == true && member["doubted"] == false;
             ensure!(member["state"] == "up" && is_trusted && member["isInSync"] != false, "a member is {member}");
+        }
+        Ok(())
+    }
+
+    async fn check_caught_up(&mut self) -> Result<()> {
+        for nameserver in self.servers.nameservers.clone() {
+            let response = self.servers.ask(&nameserver, Command::request(own_request::GET_CONTROLLERS)).await?;
+            let overview: Overview = serde_json::from_slice(&response.body)?;
+            for (name, report) in overview.groups {
+                let is_behind = report.group.is_some_and(|group| !group.marks.is_empty());
+                ensure!(!is_behind || report.living.is_empty(), "{name} has a pending change");
+            }
         }
         Ok(())
     }

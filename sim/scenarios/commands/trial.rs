@@ -157,6 +157,7 @@ impl<'a> Trials<'a> {
     }
 
     async fn undisturbed(&mut self) -> Result<()> {
+        self.operator.await_caught_up().await?;
         self.before = self.steady_state().await?;
         let running = self.operator.launch(&self.case.line, self.case.logins.first());
         let tap = running.tap.clone();

@@ -89,7 +89,12 @@ impl Position {
     fn after(&self, restart: Restart, saved_within: Duration) -> Vec<Option<u64>> {
         let unsaved = |replaced: &Duration| !restart.was_clean && *replaced + saved_within > restart.down_at;
         let former = self.former.iter().filter(|(_, replaced)| unsaved(replaced)).map(|(offset, _)| *offset);
-        former.chain([self.offset]).collect()
+        let mut allowed = Vec::from_iter(former.chain([self.offset]));
+        // The restart may have made room in the table for a first offset, at either end of the queue (INV-OFF-3).
+        if allowed.contains(&None) {
+            allowed.extend([Some(0), Some(END)]);
+        }
+        allowed
     }
 }
 
@@ -388,5 +393,9 @@ mod tests {
         let after = |at, was_clean| position.after(Restart { down_at: s(at), up_at: s(at), was_clean }, s(8));
         assert_eq!(after(21, false), [Some(1), Some(2)]);
         assert_eq!([after(29, false), after(21, true)], [[Some(2)], [Some(2)]]);
+        assert_eq!(
+            Position::default().after(Restart { down_at: s(1), up_at: s(1), was_clean: false }, s(8)),
+            [None, Some(0), Some(END)]
+        );
     }
 }
