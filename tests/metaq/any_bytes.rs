@@ -46,6 +46,7 @@ fn damaged_records_and_batches() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn damaged_bodies() {
     damage(frame_body(&wire("11_heartbeat_request_json")), bodies::heartbeat);
     damage(frame_body(&wire("25_register_broker_request_compressed")), bodies::registration);

@@ -37,6 +37,7 @@ mod transactions;
 mod whereabouts;
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn up_stops_cleanly_when_asked_and_keeps_what_was_sent() {
     let directory = TempDir::new().unwrap();
     for (signal, before) in [(libc::SIGINT, 0), (libc::SIGTERM, 1)] {

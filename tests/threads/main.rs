@@ -173,6 +173,7 @@ fn sessions_never_take_more_than_the_budget_and_give_all_back() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_session_that_waits_for_memory_is_woken_when_others_free_it() {
     bounded_model(|| {
         let gauge = gauge::Gauge::new(100);

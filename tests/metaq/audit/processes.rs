@@ -58,6 +58,7 @@ fn check(plan: &Plan, played: &Played) {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn killed_stopped_and_cut_off_sync_flush_keeps_its_promises() {
     let (plan, played, folder) = kept("processes-sync.json", session_threads()).await;
     check(&plan, &played);
@@ -65,6 +66,7 @@ async fn killed_stopped_and_cut_off_sync_flush_keeps_its_promises() {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn killed_stopped_and_cut_off_async_flush_on_two_threads_keeps_its_promises() {
     let (plan, played, _folder) = kept("processes-async.json", "2".to_owned()).await;
     check(&plan, &played);
@@ -90,6 +92,7 @@ fn a_dropped_message_is_found(histories: &Path) {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn a_log_that_was_cut_while_its_broker_was_down_is_found() {
     let folder = TempDir::new().unwrap();
     let settings = BTreeMap::from([("flushDiskType".to_owned(), "SYNC_FLUSH".to_owned())]);

@@ -5,6 +5,7 @@ use tempfile::TempDir;
 use crate::support::{run, text, Server};
 
 #[test]
+#[ignore = "long tier"]
 fn mqadmins_names_and_options_work() {
     let server = Server::start();
     let mqadmin = |args: &[&str]| server.run(&[&["mqadmin"], args].concat());

@@ -46,6 +46,7 @@ fn produce_fails_if_every_send_is_refused() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn each_neighbour_does_its_work() {
     // The backlog ends long before the time does.
     let messages = short_or_long(2_000, 4_000);

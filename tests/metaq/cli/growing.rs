@@ -27,6 +27,7 @@ fn key_queues(server: &Server, topic: &str) -> String {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn gr_2_each_command_that_changes_the_queues_of_keys_warns_or_pauses() {
     let server = Server::start();
     server.done("topic create Fifo -q 2 --type fifo");
@@ -75,6 +76,7 @@ fn gr_1_a_key_waits_for_its_broker() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_lite_topic_waits_for_its_broker() {
     let server = Server::start();
     let second = start_second(&server, &[]);
@@ -122,6 +124,7 @@ async fn a_pause_and_a_retirement_wait_for_lite_groups() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn gr_7_ev_1_a_group_skips_nothing_at_a_broker_that_gets_its_topic_later() {
     let server = Server::with(&set_flags(&[OLD_LOG]));
     let _second = start_second(&server, &[]);
@@ -157,6 +160,7 @@ fn ev_5_the_lag_counts_a_broker_that_no_member_has_reached() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn ev_4_dj_7_a_result_without_one_group_is_a_failure() {
     let server = Server::start();
     let second = start_second(&server, &[]);
@@ -233,6 +237,7 @@ fn gr_6_a_name_that_has_stopped_is_missed_until_it_is_retired() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn gr_9_one_process_runs_several_groups_and_keeps_their_number() {
     let data = tempfile::TempDir::new().unwrap();
     let server = Server::in_directory(data.path(), &["--groups", "3", "--http", "127.0.0.1:0"]);

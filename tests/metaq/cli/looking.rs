@@ -10,6 +10,7 @@ use metaq::proto::remoting::{request, Response};
 use crate::support::{metaq, run, ScriptedServer, Server};
 
 #[test]
+#[ignore = "long tier"]
 fn topics_are_made_shown_changed_and_deleted() {
     let server = Server::start();
     let none = server.run(&["topic", "list"]);
@@ -112,6 +113,7 @@ fn a_cluster_is_listed_and_checked() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn groups_are_shown_moved_cloned_and_deleted() {
     let server = Server::start();
     server.done(&["topic", "create", "Orders", "--queues", "1"]);

@@ -60,6 +60,7 @@ fn op_16_a_drained_broker_serves_only_consumers_also_after_a_restart() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn op_16_mqadmin_imports_inspects_and_cleans() {
     let server = Server::start();
     let directory = TempDir::new().unwrap();

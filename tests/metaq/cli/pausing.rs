@@ -38,6 +38,7 @@ fn assert_open_with(server: &Server, list: &str) {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn gp_2_the_pause_of_each_command_fails_health_and_is_cancelled_or_resumed() {
     for (groups, line, list) in [
         (1, "topic update T --queues 1", "broker-a:1"),
@@ -60,6 +61,7 @@ fn gp_2_the_pause_of_each_command_fails_health_and_is_cancelled_or_resumed() {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn gp_2_a_paused_topic_is_opened_only_by_finishing_its_pause() {
     let server = with_lag(1, "--type fifo");
     let definition = server.done("cluster export");
@@ -113,6 +115,7 @@ fn gp_1_a_pause_passes_a_lost_nameserver() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn gp_3_a_replacement_leaves_the_keys_where_its_pause_has_put_them() {
     let server = with_lag(3, "--type fifo");
     server.done("broker init broker-b --from broker-a --yes");
@@ -131,6 +134,7 @@ fn gp_3_a_replacement_leaves_the_keys_where_its_pause_has_put_them() {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn mo_2_a_plain_topic_whose_queues_are_locked_is_paused() {
     let server = with_lag(2, "");
     let client = server.client().await;

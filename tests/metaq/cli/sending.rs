@@ -111,6 +111,7 @@ fn a_message_without_traces_says_so() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn lines_and_files_become_messages() {
     let server = Server::start();
     let directory = TempDir::new().unwrap();

@@ -470,6 +470,7 @@ fn codes() -> impl Iterator<Item = i32> {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn every_request_to_a_broker_with_bad_input_is_answered() {
     let broker = Broker::start("").await;
     let mut walk = Walk { client: broker.client().await, findings: Vec::new() };

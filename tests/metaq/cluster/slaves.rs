@@ -264,6 +264,7 @@ async fn a_slave_of_an_apache_master_copies_its_tables() {
 
 /// Frames end at 16 MiB, and RocketMQ hands the table over in one.
 #[tokio::test]
+#[ignore = "long tier"]
 async fn a_table_of_offsets_larger_than_a_frame_is_copied() {
     // Fewer rows with longer names are as large.
     let (groups, name_len) = short_or_long((2_100, 4_000), (24_000, 240));

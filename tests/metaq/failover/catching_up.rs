@@ -49,6 +49,7 @@ impl Pair {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn gp_11_a_returning_group_gets_modes_and_loses_deleted_dead_letters() {
     let (pair, second) = Pair::start();
     let node = &pair.node;
@@ -121,6 +122,7 @@ fn a_group_that_is_down_holds_up_only_commands_about_its_own_topics() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn an_undo_finishes_a_partial_undo_and_covers_a_repeated_reset() {
     let (pair, _second) = Pair::start();
     let node = &pair.node;
@@ -142,6 +144,7 @@ fn an_undo_finishes_a_partial_undo_and_covers_a_repeated_reset() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_reset_waits_until_a_hanging_slave_has_left_the_set() {
     let trio = Trio::start(&["haMaxTimeSlaveNotCatchup=6000"]);
     trio.send("first");

@@ -14,6 +14,7 @@ use crate::support::trio::{Trio, NAME};
 use crate::support::{eventually_blocking, run, LIMIT};
 
 #[test]
+#[ignore = "long tier"]
 fn a_killed_master_is_replaced_and_rejoins_with_the_same_line() {
     let mut trio = Trio::start(&[]);
     trio.send("before");
@@ -39,6 +40,7 @@ fn a_killed_master_is_replaced_and_rejoins_with_the_same_line() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_member_that_lost_its_oldest_segments_fetches_them_and_serves_them_as_the_master() {
     let mut trio = Trio::start(&["mappedFileSizeCommitLog=8192", "maxMessageSize=4096"]);
     trio.done(&["topic", "create", "Orders"]);
@@ -64,6 +66,7 @@ fn a_member_that_lost_its_oldest_segments_fetches_them_and_serves_them_as_the_ma
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_member_that_was_away_continues_expired_queues_and_serves_nothing_of_a_deleted_topic() {
     let mut trio = Trio::start(&["mappedFileSizeCommitLog=8192", "maxMessageSize=4096", "fileReservedTime=0"]);
     trio.done("topic create Quiet --queues 1");
@@ -109,6 +112,7 @@ async fn load(nameservers: &str, count: &AtomicUsize, stop: &AtomicBool) -> BTre
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_switch_over_and_a_stop_of_the_master_fail_no_send() {
     static COUNT: AtomicUsize = AtomicUsize::new(0);
     static STOP: AtomicBool = AtomicBool::new(false);
@@ -136,6 +140,7 @@ fn a_switch_over_and_a_stop_of_the_master_fail_no_send() {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn each_grpc_port_takes_sends_before_and_after_a_switch_over() {
     let mut trio = Trio::start(&[]);
     trio.send("first");

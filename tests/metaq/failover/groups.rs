@@ -86,6 +86,7 @@ impl Secure {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn gr_4_gr_8_a_new_group_has_the_users_and_one_that_was_down_catches_up() {
     let cluster = Secure::start();
     let admin = &cluster.admin;
@@ -130,6 +131,7 @@ fn gr_4_gr_8_a_new_group_has_the_users_and_one_that_was_down_catches_up() {
 
 /// `-b` leaves what an interruption after the first request does.
 #[test]
+#[ignore = "long tier"]
 fn gp_5_the_same_line_finishes_a_change_of_the_own_secret() {
     let cluster = Secure::start();
     let admin = &cluster.admin;
@@ -149,6 +151,7 @@ fn gp_5_the_same_line_finishes_a_change_of_the_own_secret() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn gr_6_a_retired_group_stops_and_its_store_is_refused_until_that_is_undone() {
     let cluster = Secure::start();
     let start_second = cluster.add_host();
@@ -173,6 +176,7 @@ fn gr_6_a_retired_group_stops_and_its_store_is_refused_until_that_is_undone() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn gr_9_three_nodes_grow_one_by_one_and_a_host_is_vacated() {
     let mut trio = Trio::new(&[]);
     // Addresses that no other test has, because each group takes further ports.
@@ -211,6 +215,7 @@ fn gr_9_three_nodes_grow_one_by_one_and_a_host_is_vacated() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn sh_13_health_begins_with_the_host_that_is_down() {
     let mut trio = Trio::new(&[]);
     let hosts = [1, 2, 3].map(|n| format!("127.{}.13.{n}", 1 + std::process::id() % 250));
@@ -249,6 +254,7 @@ fn gr_16_a_master_of_another_cluster_takes_no_route() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_cluster_of_version_7_keeps_its_groups_marks_and_queues_of_keys() {
     let folder = crate::released::unpack("7/groups.tar.gz");
     let peer = "127.0.5.7:11876";

@@ -45,6 +45,7 @@ impl Apart {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_running_group_moves_in_and_out_and_keeps_its_messages() {
     // Without failover, a restarted NameServer has no routes until the next period.
     let trio = Trio::new(&["registerNameServerPeriod=10000"]);

@@ -6,6 +6,7 @@ use crate::released::{unpack, SETTINGS};
 use crate::support::trio::{overview, Trio, NAME};
 
 #[test]
+#[ignore = "long tier"]
 fn a_cluster_of_version_5_keeps_its_voters_members_and_messages() {
     let folder = unpack("5/failover.tar.gz");
     let mut trio = Trio::new(&[]);

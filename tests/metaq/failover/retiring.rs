@@ -29,6 +29,7 @@ fn process(trio: &Trio, n: usize) -> &Process {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn gp_4_a_closed_group_stays_closed_through_an_election() {
     let mut trio = Trio::start(&[]);
     trio.done("topic create T -q 1");
@@ -58,6 +59,7 @@ fn gp_10_vacate_takes_the_name_of_a_peer_and_warns_of_an_outage() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn gp_12_another_group_takes_the_grpc_port_of_a_retired_one() {
     let mut trio = two_groups(12);
     trio.stop(2);
@@ -76,6 +78,7 @@ fn gp_12_another_group_takes_the_grpc_port_of_a_retired_one() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn gp_12_a_retired_name_starts_anew_where_its_folder_is_deleted_and_not_on_a_wiped_host() {
     let mut trio = two_groups(13);
     trio.done("broker retire broker-b --force --yes");

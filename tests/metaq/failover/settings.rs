@@ -13,6 +13,7 @@ fn await_retention(trio: &Trio, node: usize, hours: &str) {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn gp_6_a_longer_retention_reaches_a_lost_host_and_outlasts_a_restart_of_all() {
     let mut trio = Trio::start(&["fileReservedTime=48"]);
     let lost = trio.master();
@@ -58,6 +59,7 @@ fn gp_6_a_member_that_promises_less_is_the_last_choice() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn st_3_no_member_saves_what_its_next_start_would_refuse() {
     let trio = Trio::start(&[]);
     for (setting, why) in [
@@ -71,6 +73,7 @@ fn st_3_no_member_saves_what_its_next_start_would_refuse() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn op_4_op_6_an_empty_member_takes_the_promises_of_its_group_but_not_another_segment_size() {
     let mut trio = Trio::start(&[LEVELS]);
     let promises = ["cluster", "config", "set", NAME, "flushDiskType=SYNC_FLUSH", LEVELS];
@@ -108,6 +111,7 @@ fn op_4_op_6_an_empty_member_takes_the_promises_of_its_group_but_not_another_seg
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_member_that_was_down_copies_delayed_messages_with_the_levels_of_its_group() {
     let mut trio = Trio::start(&[LEVELS]);
     trio.send("first");

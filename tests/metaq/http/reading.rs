@@ -49,6 +49,7 @@ fn column(rows: &Value, key: &str) -> Vec<Value> {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn og_1_lists_of_compressed_bodies_stay_within_memory() {
     let up = capped(512, 1);
     let body = "a".repeat(3_000_000);
@@ -69,6 +70,7 @@ async fn og_1_lists_of_compressed_bodies_stay_within_memory() {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn og_1_many_queues_and_half_messages_stay_within_memory() {
     let up = capped(192, 40);
     let message = Message::new(LETTERS, vec![b'a'; 3_000_000]).key("k");
@@ -96,6 +98,7 @@ fn og_1_the_start_of_a_text_is_a_text() {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn og_5_commands_read_many_messages_in_order() {
     let count: usize = short_or_long(20_000, 100_000);
     let up = capped(512, 8);
@@ -141,6 +144,7 @@ async fn og_5_commands_read_many_messages_in_order() {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn a_read_is_limited_by_its_json_and_not_by_its_properties() {
     let up = Server::with_http(&[]);
     let message = (0..300).fold(Message::new("T", "x"), |message, at| message.property(format!("p{at}"), "v"));

@@ -17,6 +17,7 @@ use crate::support::{eventually_blocking, set_flags, Ended, HttpPort, Peer, Proc
 const RELEASES: [&str; 4] = ["5", "6", "7", "8"];
 
 #[test]
+#[ignore = "long tier"]
 fn released_routes_and_commands_give_their_keys() {
     let folder = unpack("2/stopped.tar.gz");
     let flags = ["--slaves", "1", "--http", ANY, "--set", "traceTopicEnable=true"];
@@ -28,6 +29,7 @@ fn released_routes_and_commands_give_their_keys() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn released_routes_of_failover_give_their_keys() {
     let trio = Trio::start(&[]);
     let console = Process::start(&["console", "-n", &trio.nameservers, "--http", ANY]);

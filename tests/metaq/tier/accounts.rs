@@ -5,6 +5,7 @@ use super::s3::header;
 use crate::support::{eventually_blocking, put, Process};
 
 #[test]
+#[ignore = "long tier"]
 fn bk_16_the_key_comes_from_the_source_that_is_named() {
     let (mut site, s3) = with_server();
     let token = put(&site.directory, "token", "the/token\n");

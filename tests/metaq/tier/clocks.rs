@@ -53,6 +53,7 @@ fn settings() -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long tier"]
 async fn gr_10_a_master_whose_clock_jumps_stamps_the_right_time_and_hands_over() {
     let site = Site::with_folder();
     let peers = [(); 3].map(|()| free_address());

@@ -49,6 +49,7 @@ fn assert_same(keys: &[&str], given: &str, print: &Ended, remark: &str, shown: [
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn doc_42_a_start_print_and_a_request_agree_on_the_extremes_of_every_key_of_a_broker() {
     let keys = numeric_keys(&BrokerSettings::default().to_properties());
     let asked = Broker::start("").await;

@@ -34,6 +34,7 @@ fn opn_17_delete_topic_deletes_in_the_named_cluster_only() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn op_6_an_unknown_cluster_is_an_error_for_every_command() {
     let (site, _test, live) = two_clusters();
     site.done("group create g");
@@ -68,6 +69,7 @@ fn op_6_an_unknown_cluster_is_an_error_for_every_command() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn op_6_topics_and_groups_are_changed_in_the_named_cluster_only() {
     let (site, test, _live) = two_clusters();
     site.done("mqadmin updateTopic -c Live -t T -r 1 -w 1 -o true");

@@ -7,6 +7,7 @@ use super::{kill, start_broker, start_site};
 use crate::support::{free_address, ScriptedServer};
 
 #[test]
+#[ignore = "long tier"]
 fn opn_15_commands_that_only_read_ask_the_slave() {
     let site = start_site();
     let master = start_broker(&site, "C", "a", 0, &[]);

@@ -15,6 +15,7 @@ fn eight_messages() -> (Server, Server) {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn op_7_a_time_in_the_past_never_skips_messages() {
     let (site, _broker) = eight_messages();
     for (to, says) in [
