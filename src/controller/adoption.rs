@@ -1,5 +1,5 @@
-//! Adoption: how the controllers start to manage a replica group that they do not know. It may be new, have run without
-//! failover, or its controllers may have lost their files.
+//! Adoption: how the controllers start to manage a replica group that they do not know. The group may be new, may have
+//! run without failover, or its controllers may have lost their files.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,23 +7,25 @@ use super::groups::{because, Refusal, MEMBERS_MAX};
 use crate::proto::controller::{Application, Group, Report, RunningMaster};
 use crate::store::epoch::Epochs;
 
-/// Why a store that ran without failover cannot join the group of its name, and the two ways out.
+/// The error for a store that ran without failover and cannot join the replica group of its name, with the two
+/// remedies.
 pub(crate) const OTHER_HISTORY: &str =
     "this store has another history than the group of its brokerName, which was formed without it. To keep the group, start \
      this member on an empty folder. To keep this store instead, stop the group's members and all NameServers, delete every \
      controller/ folder, and start this member first and the others on empty folders";
 
-/// Versions go on this far above the highest that a member remembers: members save it only when the membership changes.
+/// An adopted group's version starts this far above the highest version that a member remembers. The gap is needed
+/// because members save the version only when the membership changes.
 const VERSION_GAP: u64 = 1_000;
-/// A new group's first epoch is drawn below this.
+/// A new replica group's first epoch is a random number below this limit.
 const FIRST_EPOCH_LIMIT: u64 = 1_000_000_000;
 const MIB: f64 = 1024.0 * 1024.0;
 
-/// The applicants of one broker name that fit together.
+/// The brokers of one broker name that have applied to form a replica group and do not conflict with each other.
 #[derive(Default)]
 pub(super) struct Adoption<'a> {
     applicants: Vec<&'a Application>,
-    /// The applicants' reports, by start.
+    /// The applicants' heartbeat reports, by the random number that identifies each broker start.
     reports: BTreeMap<u64, &'a Report>,
     /// The address of a broker that will apply once its store is open.
     opening: Option<&'a str>,
@@ -69,21 +71,23 @@ impl<'a> Adoption<'a> {
         Ok(())
     }
 
-    /// The applicants of one history: that of former members, else of a running master, else of the first with a log. The
-    /// others are refused once the group exists.
+    /// Returns the applicants whose logs share one epoch history: that of former members if there are any, otherwise
+    /// that of a running master, otherwise that of the first applicant with a log. The other applicants are refused
+    /// once the group exists.
     fn members(&self) -> impl Iterator<Item = &'a Application> + '_ {
         let with_log = self.applicants.iter().filter(|it| it.past.epoch != 0);
         let epoch = with_log.min_by_key(|it| (it.group.is_none(), !it.past.is_master)).map(|it| it.past.epoch);
         self.applicants.iter().copied().filter(move |it| epoch.is_none_or(|epoch| has_history_of(it, epoch)))
     }
 
-    /// The master that serves without failover, unless it was replaced and does not know it yet.
+    /// Returns the applicant that serves as the master without failover, unless it was replaced and does not know that
+    /// yet.
     fn serving(&self) -> Option<&'a Application> {
         let state_version = self.members().map(|it| it.past.state_version).max()?;
         self.members().find(|it| it.past.was_master && it.past.is_master && it.past.state_version == state_version)
     }
 
-    /// Whom the other applicants have to catch up with.
+    /// Returns the master that still serves without failover. The other applicants must catch up with its log.
     pub(super) fn running_master(&self) -> Option<RunningMaster> {
         let member = &self.serving()?.member;
         let end = self.reports.get(&member.start)?.end;
@@ -94,12 +98,13 @@ impl<'a> Adoption<'a> {
         self.members().flat_map(|applicant| &applicant.past.expected).copied().collect()
     }
 
-    /// Whom it waits for, in words.
+    /// Describes, for an operator, which brokers the adoption still waits for. Returns `None` if it waits for none.
     pub(super) fn awaited(&self) -> Option<String> {
         if let Some(address) = self.opening {
             return Some(format!("the broker at {address} to open its store"));
         }
-        // The master without failover has become a member like any other, if the group was adopted before.
+        // Id 0 means the master without failover. If the group was adopted before, that master has become an ordinary
+        // member, so any former member satisfies id 0.
         let is_master = |it: &Application| it.past.was_master || it.group.is_some();
         let has = |id: u64| self.members().any(|it| it.id == Some(id) || id == 0 && is_master(it));
         let name = |id: u64| if id == 0 { "the master".to_owned() } else { format!("member {id}") };
@@ -111,8 +116,8 @@ impl<'a> Adoption<'a> {
         }
     }
 
-    /// After the adoption, sends wait for `minInSyncReplicas` members. So a running master serves as before until that many
-    /// have its log, and at least two.
+    /// Describes the replicas that must still catch up with a running master, if any. After the adoption, sends wait
+    /// for `minInSyncReplicas` members, so the master serves as before until that many, and at least two, have its log.
     fn awaited_copies(&self) -> Option<String> {
         let master = &self.serving()?.member;
         let others = || self.members().map(|it| &it.member).filter(|it| !it.learner && it.start != master.start);
@@ -134,8 +139,11 @@ impl<'a> Adoption<'a> {
         })
     }
 
-    /// The group of these applicants. It has no master, and trusts only one that runs: the next election takes that one, or else
-    /// the best log. `before` was retired, or went back to promotion by hand.
+    /// Builds the replica group of these applicants, without a master. Only a running master is trusted to have the
+    /// whole log, so the next election picks it, or otherwise the member with the best log.
+    ///
+    /// `before` is an earlier group of this name that was retired or went back to manual promotion. `drawn` is a random
+    /// number.
     pub(super) fn group(&self, before: Option<&Group>, drawn: u64) -> Option<Group> {
         let first = self.members().find(|applicant| !applicant.member.learner)?;
         let pasts = || self.members().map(|applicant| &applicant.past);
@@ -151,7 +159,7 @@ impl<'a> Adoption<'a> {
             members.insert(id, applicant.member.clone());
             if !applicant.member.learner {
                 set.insert(id);
-                // A master with older tables was replaced and does not know it yet.
+                // A master with an older state version was replaced and does not know that yet.
                 if !applicant.past.is_master || applicant.past.state_version < state_version {
                     doubted.insert(id);
                 }
@@ -188,7 +196,8 @@ impl<'a> Adoption<'a> {
     }
 }
 
-/// Whether a store may belong to the history that `epoch` is of. A former member is judged by its group's id instead.
+/// Whether the applicant's log may share its epoch history with a log in `epoch`. A former member always passes,
+/// because its group's id is checked instead.
 pub(super) fn has_history_of(application: &Application, epoch: i32) -> bool {
     let own = application.past.epoch;
     application.group.is_some() || own == 0 || Epochs::are_related(own, epoch)

@@ -1,35 +1,35 @@
-//! The last heartbeat of each broker process, from which a controller tells which are alive.
+//! Keeps the last heartbeat of each broker process, so that a controller knows which brokers are alive.
 
 use std::collections::BTreeMap;
 
 use crate::env::Millis;
 use crate::proto::controller::{Application, Group, Heartbeat, Report};
 
-/// Broker processes whose heartbeats are kept.
+/// The maximum number of broker processes whose heartbeats are kept.
 pub(super) const CONTACTS_MAX: usize = 10_000;
 /// The longest name or address, in bytes.
 pub(super) const TEXT_MAX: usize = 300;
 /// The longest epoch file, in bytes.
 pub(super) const EPOCHS_TEXT_MAX: usize = 64 << 10;
-/// The most ids that a store may remember.
+/// The maximum number of member ids that a broker may list as known from its past.
 pub(super) const EXPECTED_MAX: usize = 1_000;
-/// Ids are below this, as the replication handshake demands.
+/// Member ids must be below this limit, as the replication handshake requires.
 const ID_LIMIT: u64 = 1 << 32;
 
-/// One start of one store.
+/// The last heartbeat of one start (incarnation) of a broker.
 pub(super) struct Contact {
     pub heartbeat: Heartbeat,
-    /// When its first heartbeat came.
+    /// When the first heartbeat of this broker start arrived.
     pub since: Millis,
     heard: Millis,
     connection: u64,
     closed: bool,
 }
 
-/// The last heartbeat of each broker process, from which the controller tells which are alive.
+/// The last heartbeat of each broker process. The controller uses them to decide which brokers are alive.
 pub(super) struct Contacts {
     timeout_ms: u64,
-    /// By broker name and start.
+    /// The contacts, by broker name and then by the number that identifies the broker's start.
     all: BTreeMap<String, BTreeMap<u64, Contact>>,
     count: usize,
 }
@@ -51,7 +51,8 @@ impl Contacts {
         let since = since.unwrap_or(now);
         let contact = Contact { heartbeat: heartbeat.clone(), since, heard: now, connection, closed: false };
         let of_name = self.all.entry(heartbeat.name.clone()).or_default();
-        // A broker that reopens its store goes on over the same connection, under another start.
+        // A broker that reopens its store keeps its connection but gets a new start number, so its earlier start has
+        // ended.
         of_name.values_mut().filter(|it| it.connection == connection).for_each(|earlier| earlier.closed = true);
         of_name.insert(heartbeat.start, contact);
         Ok(())
@@ -62,7 +63,7 @@ impl Contacts {
         contacts.filter(|contact| contact.connection == connection).for_each(|contact| contact.closed = true);
     }
 
-    /// Forgets those that have been silent for a time-out.
+    /// Removes the brokers whose last heartbeat is older than the timeout.
     pub(super) fn sweep(&mut self, now: Millis) {
         self.all.retain(|_, of_name| {
             of_name.retain(|_, contact| now.since(contact.heard) < self.timeout_ms);
@@ -83,14 +84,16 @@ impl Contacts {
         !contact.closed && now.since(contact.heard) < self.timeout_ms
     }
 
-    /// The reports of the members whose committed start sends heartbeats, by id.
+    /// Returns the reports of the group's live members, by member id. A member is live if the start (incarnation) that
+    /// the group lists for it sends heartbeats.
     pub(super) fn living(&self, name: &str, group: &Group, now: Millis) -> BTreeMap<u64, &Report> {
         let report = |start| self.get(name, start).filter(|it| self.lives(it, now)).map(|it| &it.heartbeat.report);
         group.members.iter().filter_map(|(id, member)| Some((*id, report(member.start)?))).collect()
     }
 
-    /// Whether no other start of this store was heard later. One that has lost its power counts as living for a time-out.
-    pub(super) fn is_last_heard(&self, name: &str, start: u64, now: Millis) -> bool {
+    /// Whether no other live start (incarnation) of the same store has sent a later heartbeat. The check is needed
+    /// because a start that lost power still looks alive until the timeout.
+    pub(super) fn is_latest_start(&self, name: &str, start: u64, now: Millis) -> bool {
         let Some(own) = self.get(name, start) else { return false };
         let mut of_store = self.all[name].values().filter(|it| it.heartbeat.store == own.heartbeat.store);
         of_store.all(|it| it.heard <= own.heard || !self.lives(it, now))
@@ -100,12 +103,13 @@ impl Contacts {
         self.all.get(name).into_iter().flat_map(BTreeMap::values).filter(move |it| self.lives(it, now))
     }
 
-    /// The address of a broker that is opening a store which has run before.
+    /// Returns the address of a broker of this name that is still opening an existing store, if there is one.
     pub(super) fn opening(&self, name: &str, now: Millis) -> Option<&str> {
         self.living_of(name, now).find_map(|it| it.heartbeat.opening.as_deref())
     }
 
-    /// The living starts that ask to be committed, oldest first.
+    /// Returns the applications of live brokers that wait to be admitted to the group, oldest first, each with the time
+    /// of the broker's first heartbeat.
     pub(super) fn applicants(&self, name: &str, now: Millis) -> Vec<(&Application, Millis)> {
         let living = self.living_of(name, now);
         let mut all: Vec<_> = living.filter_map(|it| Some((it.heartbeat.application.as_ref()?, it.since))).collect();

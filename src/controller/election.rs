@@ -10,7 +10,7 @@ use crate::proto::controller::{Fitness, Group, Report};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::{Epochs, Lineage};
 
-/// A group and the reports of its living members.
+/// The input of an election: a replica group, and the heartbeat reports of its live members.
 pub(super) struct Ballot<'a> {
     pub group: &'a Group,
     pub living: BTreeMap<u64, &'a Report>,
@@ -18,7 +18,8 @@ pub(super) struct Ballot<'a> {
 }
 
 impl Ballot<'_> {
-    /// Whether there is no master, or neither this controller nor a slave hears from it.
+    /// Whether the group has no master, or both this controller and at least one slave have lost contact with the
+    /// master.
     pub(super) fn master_is_lost(&self) -> bool {
         let Some(master) = self.group.master else { return true };
         if self.canaries.has(Canary::SlaveLossElects) && self.group.set.iter().any(|id| !self.living.contains_key(id)) {
@@ -28,7 +29,7 @@ impl Ballot<'_> {
         !self.living.contains_key(&master) && self.living.values().any(misses_this_master)
     }
 
-    /// The longest time for which a member of the set has seen nothing confirmed, in ms.
+    /// Returns the longest time, in ms, for which a member of the in-sync set has seen replication make no progress.
     pub(super) fn stuck_ms(&self) -> u64 {
         let reports = self.group.set.iter().filter_map(|id| self.living.get(id));
         reports.filter(|report| report.epoch == self.group.epoch).map(|report| report.stuck_ms).max().unwrap_or(0)
@@ -38,7 +39,7 @@ impl Ballot<'_> {
         self.group.master.and_then(|id| self.living.get(&id)).is_some_and(|report| report.promoting)
     }
 
-    /// Whether this member can take over without loss.
+    /// Whether member `id` can become the master without losing an acknowledged message.
     pub(super) fn can_take_over(&self, id: u64) -> bool {
         self.group.trusts(id) && self.is_ready(id)
     }
@@ -48,21 +49,22 @@ impl Ballot<'_> {
         self.group.master != Some(id) && !is_learner && self.living.get(&id).is_some_and(|report| report.ready)
     }
 
-    /// Of all that are ready.
+    /// Returns the fitness (the ability to store messages) of each slave that is ready for promotion, by member id.
     pub(super) fn fitness(&self) -> BTreeMap<u64, Fitness> {
         self.living.iter().filter(|(id, _)| self.is_ready(**id)).map(|(id, report)| (*id, report.fitness)).collect()
     }
 
-    /// The best of those that can take over.
+    /// Returns the best of the members that can become the master without losing an acknowledged message.
     pub(super) fn successor(&self, load: &Load<'_>) -> Option<u64> {
         self.best_of(self.group.trusted().filter(|id| self.is_ready(*id)), load)
     }
 
-    /// Whom a forced election takes if nobody is named.
-    pub(super) fn anybody(&self) -> Option<u64> {
+    /// Returns the member that a forced election picks if the operator names none.
+    pub(super) fn forced_choice(&self) -> Option<u64> {
         let ready = || self.living.keys().copied().filter(|id| self.is_ready(*id));
         let newest = |ids: &mut dyn Iterator<Item = u64>| ids.max_by_key(|id| self.living[id].end);
-        // Of equal logs, that of a member of the set: another may lack the tables.
+        // Among equal logs, prefer a member of the in-sync set: another member may lack the topics, offsets and other
+        // metadata.
         let (inside, outside): (Vec<u64>, Vec<u64>) = ready().partition(|id| self.group.set.contains(id));
         self.successor(&Load::default())
             .or_else(|| best_log(inside.into_iter().chain(outside).filter_map(|id| Some((id, self.log_of(id)?)))))
@@ -70,9 +72,16 @@ impl Ballot<'_> {
             .or_else(|| newest(&mut ready()))
     }
 
-    /// Fitness counts first, and then an operator's choice. Then the last master comes last, because its promotion may have failed.
-    /// Then a member wins whose settings keep the master's promises. Then a log that begins earlier: the other member may have
-    /// deleted unread messages. Then a member that can deliver timed messages at once, and then the host with fewer masters.
+    /// Returns the best candidate for master. In order of priority, it prefers a member:
+    ///
+    /// - with better fitness (the ability to store messages);
+    /// - whose host an operator has not vacated;
+    /// - that did not win the last election, because that promotion may have failed;
+    /// - whose settings are no weaker than the master's, for example in retention;
+    /// - whose log begins earlier, because the other member may have deleted unread messages;
+    /// - that can deliver timed messages at once;
+    /// - on a host with fewer masters;
+    /// - with a longer log.
     fn best_of(&self, ids: impl Iterator<Item = u64>, load: &Load<'_>) -> Option<u64> {
         ids.min_by_key(|id| {
             let report = self.living[id];
@@ -84,7 +93,8 @@ impl Ballot<'_> {
         })
     }
 
-    /// A member's log as it stays until the next election.
+    /// Returns the epoch history of a member's log, but only once the member has stopped replicating, so that the log
+    /// cannot change before the next election.
     fn log_of(&self, id: u64) -> Option<Lineage> {
         let is_final = |report: &&&Report| self.group.master.is_none() && report.version >= self.group.masterless_since;
         let report = self.living.get(&id).filter(is_final).filter(|report| report.ready)?;
@@ -92,8 +102,11 @@ impl Ballot<'_> {
         Some(epochs.up_to(PhysicalOffset(report.end)))
     }
 
-    /// How many members of the set have to show their logs if none is trusted. What was confirmed under SYNC_FLUSH survives a
-    /// crash on each of them; the second one is there for a disk that lost it all the same.
+    /// Returns how many members of the in-sync set must report their logs for an election after all of them have
+    /// crashed.
+    ///
+    /// Under SYNC_FLUSH, every member still has all confirmed messages after a crash. A second log is required in case
+    /// one disk lost data despite the fsync.
     fn logs_needed(&self) -> usize {
         let set = &self.group.set;
         let all_sync = set.iter().all(|id| self.group.members.get(id).is_some_and(|member| member.sync_flush));
@@ -105,14 +118,14 @@ impl Ballot<'_> {
         }
     }
 
-    /// What replaces a lost master, if anything can.
+    /// Returns the next step towards replacing a lost master, or `None` if the group has to wait.
     pub(super) fn replacement(&self, load: &Load<'_>) -> Option<Step> {
         let Group { version, set, master, .. } = self.group;
         let elect = |id| Step::Elect { version: *version, id, forced: false };
         if let Some(id) = self.successor(load) {
             return Some(elect(id));
         }
-        // One that lives and is trusted will be ready soon.
+        // A live member that is known to have all acknowledged messages will be ready soon, so wait for it.
         if self.group.trusted().any(|id| self.living.contains_key(&id)) {
             return None;
         }
@@ -136,7 +149,8 @@ impl Ballot<'_> {
         best_log(logs.iter().cloned()).filter(|_| logs.len() >= self.logs_needed()).map(elect)
     }
 
-    /// Whom the group waits for, if it has no master that lives.
+    /// Describes, for an operator, the absent members that an election waits for. Returns `None` if the master is alive
+    /// or a successor is ready.
     pub(super) fn awaited(&self) -> Option<String> {
         if self.group.master.is_some_and(|id| self.living.contains_key(&id)) {
             return None;
@@ -148,7 +162,7 @@ impl Ballot<'_> {
     }
 }
 
-/// Of equal logs, the first.
+/// Returns the id of the member with the most up-to-date log. Among equal logs, the first wins.
 fn best_log(logs: impl Iterator<Item = (u64, Lineage)>) -> Option<u64> {
     logs.reduce(|best, next| if next.1.compare(&best.1).is_gt() { next } else { best }).map(|(id, _)| id)
 }

@@ -9,14 +9,14 @@ use crate::env::{debug_invariant, Canaries, Canary};
 use crate::proto::controller::{Alter, Application, Group};
 use crate::proto::marks::{MissedChange, Served};
 
-/// Broker names that the controllers keep.
+/// The maximum number of replica groups that the controllers keep.
 pub(super) const GROUPS_MAX: usize = 1_000;
-/// Members of one group.
+/// The maximum number of members of one replica group.
 pub(super) const MEMBERS_MAX: usize = 32;
-/// An epoch's last three digits name the member, as those of a promotion by hand do.
+/// The last three decimal digits of an epoch identify the elected member, as they do after a manual promotion.
 const EPOCH_IDS: i32 = 1_000;
 
-/// All groups, by broker name.
+/// All replica groups, by broker name. This is the state that Raft replicates.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Groups(BTreeMap<String, Group>);
@@ -24,91 +24,94 @@ pub struct Groups(BTreeMap<String, Group>);
 /// One entry of the Raft log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
-    /// The broker name.
+    /// The broker name of the replica group to change.
     pub name: String,
-    /// What happens to its group.
+    /// The change to apply to the replica group.
     pub step: Step,
 }
 
-/// What happens to a group.
+/// A change to the replicated state of a replica group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub enum Step {
-    /// It is made, or takes the place of one that went back to promotion by hand.
+    /// Creates the replica group, or replaces one that was retired or went back to manual promotion.
     Adopt(Box<Group>),
-    /// A broker has started.
+    /// Records that a broker has started, and admits it to the replica group if it is new.
     Start(Box<Application>),
-    /// Its master changes the in-sync set.
+    /// Changes the in-sync set, at the master's request.
     Alter {
         /// The master's epoch.
         epoch: i32,
-        /// The change.
+        /// The new in-sync set.
         alter: Alter,
     },
-    /// It has no master from now on, so that doubted members stop copying and report their logs.
+    /// Leaves the group without a master, so that members that have crashed stop replicating and report their logs for
+    /// an election.
     Depose {
-        /// Of the group.
+        /// The group version for which the step was proposed. The step is refused at any other version.
         version: u64,
     },
     /// A member becomes the master.
     Elect {
-        /// Of the group.
+        /// The group version for which the step was proposed. The step is refused at any other version.
         version: u64,
-        /// The member.
+        /// The id of the elected member.
         id: u64,
-        /// An operator has accepted the risk.
+        /// Whether an operator forced the election, accepting that acknowledged messages may be lost.
         forced: bool,
     },
     /// A member is removed.
     Forget {
-        /// Of the group.
+        /// The group version for which the step was proposed. The step is refused at any other version.
         version: u64,
-        /// The member.
+        /// The id of the member to remove.
         id: u64,
     },
-    /// It goes back to promotion by hand.
+    /// Takes the replica group out of automatic failover, back to manual promotion.
     Release {
-        /// Of the group.
+        /// The group version for which the step was proposed. The step is refused at any other version.
         version: u64,
     },
-    /// Groups have missed a change. It concerns all groups, so its broker name is empty.
+    /// Records that some replica groups have missed a change of a topic, consumer group or user. The step concerns all
+    /// groups, so its broker name is empty.
     Mark(MissedChange),
-    /// Its master has caught up.
+    /// Records that the group's master has applied metadata changes that it had missed.
     Served {
         /// The master's epoch.
         epoch: i32,
-        /// On what.
+        /// The missed changes that the master has applied.
         served: Vec<Served>,
     },
-    /// It leaves the cluster.
+    /// Retires the replica group: it leaves the cluster, and its members are refused.
     Retire {
-        /// See [`Group::id`].
+        /// The [`Group::id`] of the group to retire.
         id: u64,
-        /// Also if other groups lack a change that only this one has.
+        /// Whether to retire the group even if other groups lack a metadata change that only this one has.
         forced: bool,
     },
-    /// It returns from retirement.
+    /// Lets a retired replica group return to the cluster.
     Reinstate {
-        /// Of the group.
+        /// The group version for which the step was proposed. The step is refused at any other version.
         version: u64,
-        /// It copies the users of another group before it serves any.
+        /// Whether the group must copy the ACL users from another group before it serves any user.
         copies_users: bool,
     },
-    /// An operator has chosen the master of this epoch.
+    /// Records that an operator chose the master of this epoch, so that load balancing does not move it.
     Choose {
-        /// The epoch.
+        /// The epoch of the chosen master.
         epoch: i32,
     },
-    /// The new [`Group::vacated`].
+    /// Replaces [`Group::vacated`], the members that an operator does not want as the master.
     Vacate(BTreeMap<u64, u64>),
-    /// As [`Step::Mark`], for a group that has used up its own room. It is a step of its own because controllers of
-    /// release 0.4.0 refuse such a `Mark`, and all controllers have to apply a step alike.
+    /// Like [`Step::Mark`], for a group that has reached its own limit of missed changes and uses the limit that all
+    /// groups share. This is a separate step because controllers of release 0.4.0 refuse such a `Mark`, and all
+    /// controllers must apply a step in the same way.
     MarkShared(MissedChange),
 }
 
 impl Step {
-    /// Whether a controller of release 0.3 can read it.
+    /// Whether a controller of release 0.3 can decode this step.
     pub(crate) fn is_known_to_all_releases(&self) -> bool {
         use Step::{Adopt, Alter, Depose, Elect, Forget, Release, Start};
         matches!(
@@ -117,7 +120,7 @@ impl Step {
         )
     }
 
-    /// Whether it can change other groups than the one that it names.
+    /// Whether this step can change replica groups other than the one that it names.
     pub(crate) fn concerns_all(&self) -> bool {
         matches!(self, Step::Mark(_) | Step::MarkShared(_) | Step::Retire { .. })
     }
@@ -128,13 +131,13 @@ impl Step {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub enum Refusal {
-    /// Another change came first.
+    /// The change was proposed for an older state of the group: another change came first.
     #[error("the group has changed meanwhile; try again")]
     Stale,
     /// There is no such group.
     #[error("the controllers manage no group of that name")]
     Unknown,
-    /// The text names the cause and the way out.
+    /// Any other refusal. The text gives the cause and the remedy.
     #[error("{0}")]
     Because(String),
 }
@@ -144,27 +147,27 @@ pub(super) fn because<T>(reason: impl Into<String>) -> Result<T, Refusal> {
 }
 
 impl Groups {
-    /// The group of this broker name.
+    /// Returns the replica group with this broker name.
     pub fn get(&self, name: &str) -> Option<&Group> {
         self.0.get(name)
     }
 
-    /// All groups.
+    /// Iterates over all replica groups, with their broker names.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &Group)> {
         self.0.iter().map(|(name, group)| (name.as_str(), group))
     }
 
-    /// The group of this name, unless it was retired or went back to promotion by hand.
+    /// Returns the replica group with this name, unless it was retired or went back to manual promotion.
     pub(crate) fn managed(&self, name: &str) -> Option<&Group> {
         self.get(name).filter(|group| !group.manual && !group.retired)
     }
 
-    /// All groups that are [managed](Groups::managed).
+    /// Iterates over the replica groups that are under automatic failover. See [`Groups::managed`].
     pub(crate) fn all_managed(&self) -> impl Iterator<Item = (&str, &Group)> {
         self.iter().filter(|(_, group)| !group.manual && !group.retired)
     }
 
-    /// The step that stores a missed change.
+    /// Returns the step that records a metadata change that some replica groups have missed.
     pub(crate) fn step_for(&self, missed: MissedChange) -> Step {
         match marks::needs_shared_room(&self.0, &missed) {
             true => Step::MarkShared(missed),
@@ -175,7 +178,7 @@ impl Groups {
     /// Applies a committed change. The outcome depends on nothing but the state and the change.
     ///
     /// # Errors
-    /// Why nothing has changed.
+    /// Returns a [`Refusal`] if the change does not apply. The state is then unchanged.
     pub fn apply(&mut self, change: &Change, canaries: &Canaries) -> Result<(), Refusal> {
         let group = match &change.step {
             Step::Adopt(group) => return self.adopt(&change.name, group),
@@ -233,7 +236,7 @@ impl Groups {
         Ok(())
     }
 
-    /// The group stays, so that its stores are known when they return.
+    /// Retires a replica group. Its entry is kept, so that its brokers are recognized if they return.
     fn retire(&mut self, name: &str, id: u64, forced: bool) -> Result<(), Refusal> {
         self.managed(name).filter(|group| group.id == id).ok_or(Refusal::Unknown)?;
         if let Some((other, row)) = marks::stranded(&self.0, name).filter(|_| !forced) {
@@ -260,7 +263,8 @@ impl Groups {
     }
 }
 
-/// Not in a release build: all controllers apply a step, and again after a restart, so a panic would stop them for good.
+/// Asserts the invariants of an applied step, in debug builds only. Every controller applies each step, and again after
+/// a restart, so a panic would stop all controllers permanently.
 fn check_step(before: &Group, step: &Step, after: &Group) {
     let master = |group: &Group| Some((group.master?, group.master_member()?.start));
     debug_invariant!(after.epoch >= before.epoch, "INV-FO-1: a group's epoch went back");
@@ -287,7 +291,7 @@ fn check_step(before: &Group, step: &Step, after: &Group) {
     }
 }
 
-/// The id that a start gets in a group that exists.
+/// Returns the member id that a starting broker gets in an existing group, or the reason why it is refused.
 pub(super) fn admit(group: &Group, application: &Application) -> Result<u64, Refusal> {
     if application.group.is_some_and(|id| id != group.id) {
         return because(
@@ -330,7 +334,7 @@ fn start(group: &mut Group, application: &Application, canaries: &Canaries) -> R
     let mut member = application.member.clone();
     if let Some(before) = group.members.get(&id) {
         let is_clean = application.clean_start == Some(before.start);
-        // What the run that crashed had reported counts, not what this one will.
+        // After a crash, the flush mode of the crashed run decides what is on disk, not only that of the new run.
         member.sync_flush &= is_clean || before.sync_flush;
         if !is_clean && group.set.contains(&id) && !canaries.has(Canary::CrashedTrusted) {
             crate::sometimes!("a member of the in-sync set was doubted after a crash");
@@ -371,7 +375,8 @@ fn depose(group: &mut Group) {
     group.masterless_since = group.version + 1;
 }
 
-/// Whether enough trusted members stay without this one.
+/// Whether the in-sync set keeps `minInSyncReplicas` trusted members (known to have all acknowledged messages) without
+/// member `id`.
 fn may_leave(group: &Group, id: u64) -> bool {
     group.trusted().filter(|other| *other != id).count() >= group.min_in_sync
 }
@@ -387,7 +392,7 @@ fn elect(group: &mut Group, id: u64, forced: bool) -> Result<(), Refusal> {
         group.doubted.remove(&id);
         if forced {
             crate::sometimes!("a forced election chose a member that was not trusted");
-            // The others may have what this log lacks, so none of them is a copy of it.
+            // The other members may have records that this log lacks, so none of them is in sync with it.
             group.set = [id].into();
             group.doubted = BTreeSet::new();
             group.forced_epoch = epoch;

@@ -17,17 +17,22 @@ use crate::proto::remoting::Reason;
 
 /// How often [`Judge::on_tick`] is to be called, in ms.
 pub(crate) const TICK_MS: u64 = 125;
-/// A master that lives is replaced for being stuck no sooner than this after its election, in ms.
+/// A live master that cannot confirm writes is replaced no sooner than this after its election, in ms.
 const STUCK_ELECTION_EVERY_MS: u64 = 10_000;
-/// How long a master is asked to hand over, in ms.
+/// How long heartbeat responses repeat a request that the master hand over its role, in ms.
 const HAND_OVER_REQUEST_MS: i64 = 3_000;
-/// A start that conflicts with a living one is refused after so many time-outs: the other may just have died.
+/// A starting broker that conflicts with a live one is refused only after this many heartbeat timeouts, because the
+/// other broker may just have died.
 const CONFLICT_TIMEOUTS: u64 = 3;
 
-/// A master is moved to spread the load once its group has been whole for so many ms.
+/// A master is moved for load balancing only after all members of its group have been alive and in sync for this long,
+/// in ms.
 const WHOLE_BEFORE_MOVE_MS: u64 = 30_000;
 
-/// Every controller feeds one, so that a new leader knows who lives. Times are monotonic.
+/// Tracks the brokers' heartbeats, and decides which changes the Raft leader proposes.
+///
+/// Every controller keeps a `Judge` up to date, so that a new leader already knows which brokers are alive. Times are
+/// monotonic.
 pub(crate) struct Judge {
     timeout_ms: u64,
     canaries: Canaries,
@@ -36,37 +41,40 @@ pub(crate) struct Judge {
     awake_since: Millis,
     ticked: Millis,
     watches: BTreeMap<String, Watch>,
-    /// Brokers can copy users from each other only with these.
+    /// Whether credentials for requests between servers are configured. Brokers need them to copy ACL users from each
+    /// other.
     has_inner_credentials: bool,
-    /// `spreadMasters`
+    /// The setting `spreadMasters`: whether to balance the masters across hosts.
     spreads_masters: bool,
     /// The last election that was proposed for each group: the group's version then, and the member.
     proposed: BTreeMap<String, (u64, u64)>,
 }
 
-/// What is noted of one group.
+/// The timers and flags that a controller keeps in memory for one replica group. Raft does not replicate them.
 struct Watch {
     epoch: i32,
     epoch_since: Millis,
-    /// The master of this epoch was last seen in its promotion.
+    /// Whether the master of this epoch last reported that its promotion was still in progress.
     promoting: bool,
-    /// Promotions in a row that an election has cut short. Each doubles the time that the next one gets.
-    cut_short: u32,
-    /// Whom an operator wants as the master, and until when the master is told so.
+    /// The number of consecutive promotions that a new election interrupted. Each one doubles the time allowed for the
+    /// next promotion.
+    interrupted_promotions: u32,
+    /// The member to which the master should hand over, and until when heartbeat responses request that.
     hand_over: Option<(u64, Millis)>,
-    /// Since when the group has been whole, in this epoch.
+    /// Since when, in this epoch, the group has had a serving master and all members alive and in sync.
     whole_since: Option<Millis>,
 }
 
-/// What an [`Order`] comes to.
+/// What the controller must do to carry out an operator's [`Order`].
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Ordered {
-    /// Propose this, and respond with its outcome.
+    /// Propose this change, and respond with its outcome.
     Propose(Change),
-    /// The same, but then judge the order again once the members have acted on it (a second is enough).
+    /// Propose this change, then evaluate the order again once the members have acted on the change (a second is
+    /// enough).
     First(Change),
-    /// Respond to the master's waiting heartbeat now, and to the order once the group's epoch is above this one. If that takes
-    /// more than a few seconds, the master has not handed over.
+    /// Respond at once to the master's long-polling heartbeat, which asks it to hand over. Respond to the order once
+    /// the group's epoch is above `epoch`. If that takes more than a few seconds, the hand-over has failed.
     Await { epoch: i32 },
 }
 
@@ -89,15 +97,15 @@ impl Judge {
         }
     }
 
-    /// With the rest of its NameServer's settings.
+    /// Applies two settings of the NameServer that hosts this controller.
     pub(crate) fn with_settings(self, spreads_masters: bool, has_inner_credentials: bool) -> Judge {
         Judge { spreads_masters, has_inner_credentials, ..self }
     }
 
-    /// A heartbeat came over this connection.
+    /// Records a heartbeat that arrived over `connection`.
     ///
     /// # Errors
-    /// The remark with which it is refused.
+    /// Returns the remark for the error response if the heartbeat is invalid, or too many brokers are known.
     pub(crate) fn on_heartbeat(&mut self, connection: u64, heartbeat: &Heartbeat, now: Millis) -> Result<(), String> {
         self.contacts.on_heartbeat(connection, heartbeat, now)
     }
@@ -106,7 +114,7 @@ impl Judge {
         self.contacts.on_closed(connection);
     }
 
-    /// Every [`TICK_MS`], at every controller.
+    /// Expires old heartbeats and updates each group's timers. Every controller calls this every [`TICK_MS`].
     pub(crate) fn on_tick(&mut self, groups: &Groups, now: Millis) {
         if self.has_paused(now) {
             self.awake_since = now;
@@ -117,11 +125,11 @@ impl Judge {
             let ballot = self.ballot(name, group, now);
             let promoting = ballot.master_is_promoting();
             let is_whole = ballot.is_whole();
-            let new = |cut_short| Watch {
+            let new = |interrupted_promotions| Watch {
                 epoch: group.epoch,
                 epoch_since: now,
                 promoting,
-                cut_short,
+                interrupted_promotions,
                 hand_over: None,
                 whole_since: None,
             };
@@ -130,16 +138,19 @@ impl Judge {
                     watch.promoting = promoting;
                     watch.whole_since = watch.whole_since.or(Some(now)).filter(|_| is_whole);
                 }
-                Some(watch) => *watch = new(if watch.promoting { watch.cut_short + 1 } else { 0 }),
+                Some(watch) => *watch = new(if watch.promoting { watch.interrupted_promotions + 1 } else { 0 }),
                 None => drop(self.watches.insert(name.to_owned(), new(0))),
             }
         }
     }
 
-    /// At the leader, after a tick: asks one master to hand over, because its host is vacated or has too many. Returns its
-    /// broker name and the successor. The next one is asked after the election, or some time after that request has run out.
+    /// Asks one master to hand over its role, because an operator has vacated its host or the host has too many
+    /// masters. Returns the broker name and the successor's id. The Raft leader calls this after a tick.
+    ///
+    /// The next master is asked only after the election, or some time after the request has expired.
     pub(crate) fn move_master(&mut self, groups: &Groups, now: Millis) -> Option<(String, u64)> {
-        // A master follows a request once, and takes the next only after a response without any.
+        // A master acts on a hand-over request once, and accepts the next only after a heartbeat response without one.
+        // So leave a gap between requests.
         let is_waiting =
             |watch: &Watch| watch.hand_over.is_some_and(|(_, until)| now < until.plus(HAND_OVER_REQUEST_MS));
         if !self.has_listened(now) || self.watches.values().any(is_waiting) {
@@ -150,7 +161,7 @@ impl Judge {
             let ballot = self.ballot(name, group, now);
             let whole_ms = self.watches.get(name)?.whole_since.map_or(0, |since| now.since(since));
             let may_spread = self.spreads_masters && whole_ms >= WHOLE_BEFORE_MOVE_MS;
-            Some((name, ballot.relief(&load).or_else(|| ballot.lighter_member(&load).filter(|_| may_spread))?))
+            Some((name, ballot.successor_if_vacated(&load).or_else(|| ballot.less_loaded_member(&load).filter(|_| may_spread))?))
         })?;
         crate::sometimes!("the controllers asked a master to move to another host");
         let watch = self.watches.get_mut(name)?;
@@ -159,7 +170,8 @@ impl Judge {
         Some((name.to_owned(), id))
     }
 
-    /// The leader proposes this. When a host is lost, its groups are elected side by side, and each has to count the others.
+    /// Records a change that the leader proposes. When a host fails, its groups hold elections concurrently, and each
+    /// must include the masters proposed for the others in the hosts' load.
     pub(crate) fn on_proposed(&mut self, change: &Change) {
         if let Step::Elect { version, id, .. } = change.step {
             self.proposed.insert(change.name.clone(), (version, id));
@@ -186,9 +198,12 @@ impl Judge {
         Ballot { group, living: self.contacts.living(name, group, now), canaries: &self.canaries }
     }
 
-    /// What the leader proposes for this broker name. Ask after each of its heartbeats and applied changes, and for all
-    /// [`Judge::names`] after a tick or a closed connection; but not while a proposal for the name is under way, nor before the
-    /// leader has applied an entry of its own term. `drawn` is any random number.
+    /// Returns the change that the Raft leader should propose for this broker name, if any. `drawn` is any random
+    /// number.
+    ///
+    /// Call this after each heartbeat and applied change of the name, and for all [`Judge::names`] after a tick or a
+    /// closed connection. Do not call it while a proposal for the name is in flight, or before the leader has applied
+    /// an entry of its own term.
     pub(crate) fn decide(&self, groups: &Groups, name: &str, now: Millis, drawn: u64) -> Option<Change> {
         let step = match groups.managed(name) {
             Some(group) => self.start(name, group, now).or_else(|| self.election(groups, name, group, now)),
@@ -197,7 +212,7 @@ impl Judge {
         step.map(|step| Change { name: name.to_owned(), step })
     }
 
-    /// The broker names that anybody sends heartbeats for.
+    /// Iterates over the broker names for which heartbeats have arrived recently.
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.contacts.names()
     }
@@ -205,7 +220,7 @@ impl Judge {
     fn start(&self, name: &str, group: &Group, now: Millis) -> Option<Step> {
         let mut applicants = self.contacts.applicants(name, now).into_iter().map(|(application, _)| application);
         let is_new = |it: &&Application| group.members.values().all(|member| member.start != it.member.start);
-        let is_last = |it: &&Application| self.contacts.is_last_heard(name, it.member.start, now);
+        let is_last = |it: &&Application| self.contacts.is_latest_start(name, it.member.start, now);
         let next = applicants.find(|it| is_new(it) && is_last(it) && self.check_start(name, group, it, now).is_ok());
         next.map(|application| Step::Start(Box::new(application.clone())))
     }
@@ -228,7 +243,7 @@ impl Judge {
             return ballot.replacement(&self.load(groups));
         }
         let watch = self.watches.get(name).filter(|watch| watch.epoch == group.epoch)?;
-        let patience = STUCK_ELECTION_EVERY_MS << if ballot.master_is_promoting() { watch.cut_short.min(8) } else { 0 };
+        let patience = STUCK_ELECTION_EVERY_MS << if ballot.master_is_promoting() { watch.interrupted_promotions.min(8) } else { 0 };
         if ballot.stuck_ms() >= 2 * self.timeout_ms && now.since(watch.epoch_since) >= patience {
             let successor = ballot.successor(&self.load(groups));
             return successor.map(|id| Step::Elect { version: group.version, id, forced: false });
@@ -236,7 +251,8 @@ impl Judge {
         replaced_member(&ballot).map(|id| Step::Forget { version: group.version, id })
     }
 
-    /// The applicants for a group that is not managed, and when the last of those came that it cannot do without.
+    /// Collects the brokers that apply to form a replica group that the controllers do not manage yet. Also returns
+    /// when the last required applicant arrived, or `None` if one is still missing.
     fn adoption(&self, groups: &Groups, name: &str, now: Millis) -> (Adoption<'_>, Option<Millis>) {
         let opening = self.contacts.opening(name, now).filter(|_| !self.canaries.has(Canary::OpeningNotAwaited));
         let mut adoption = Adoption::new(opening);
@@ -251,7 +267,8 @@ impl Judge {
         (adoption, complete_since)
     }
 
-    /// Without the stores that have yet to learn that their group was retired, or went back to promotion by hand.
+    /// Returns the brokers that apply to join the group, except those that do not know yet that their group was retired
+    /// or went back to manual promotion.
     fn applicants(&self, groups: &Groups, name: &str, now: Millis) -> Vec<(&Application, Millis)> {
         let released = groups.get(name).filter(|group| group.manual || group.retired).map(|group| group.id);
         let mut applicants = self.contacts.applicants(name, now);
@@ -265,13 +282,14 @@ impl Judge {
         adoption.group(groups.get(name), drawn).filter(|_| is_due).map(|group| Step::Adopt(Box::new(group)))
     }
 
-    /// Whether [`Judge::answer`] has something that should not wait: respond to the heartbeat now.
+    /// Whether the broker lacks the newest version of its group, so that its long-polling heartbeat must get its
+    /// response ([`Judge::answer`]) at once.
     pub(crate) fn has_news(&self, groups: &Groups, heartbeat: &Heartbeat) -> bool {
         newer_group(groups, heartbeat).is_some()
     }
 
-    /// The response to a heartbeat, when it [has news](Judge::has_news) or has waited for its `wait_ms`. `leads`: this is the
-    /// leader, and it has applied an entry of its own term.
+    /// Builds the response to a heartbeat, once [`Judge::has_news`] is true or the heartbeat's `wait_ms` has passed.
+    /// `leads` says that this controller is the Raft leader and has applied an entry of its own term.
     pub(crate) fn answer(&self, groups: &Groups, heartbeat: &Heartbeat, leads: bool, now: Millis) -> HeartbeatAnswer {
         let mut answer =
             HeartbeatAnswer { group: newer_group(groups, heartbeat).cloned(), leads, ..Default::default() };
@@ -314,7 +332,7 @@ impl Judge {
         answer
     }
 
-    /// The change that a master's request comes to; `None` for [`Wish::Probe`].
+    /// Returns the change to propose for a master's request; `None` for [`Wish::Probe`], which changes nothing.
     pub(crate) fn on_request(
         &self,
         groups: &Groups,
@@ -329,7 +347,8 @@ impl Judge {
         let step = match wish {
             Wish::Probe => return Ok(None),
             Wish::Alter(alter) => Step::Alter { epoch: *epoch, alter: alter.clone() },
-            // A master of 0.4.0 reports all its steps at once. The one for all users needs no room.
+            // A master of release 0.4.0 reports all the missed changes that it has applied in one request. The entry
+            // that covers all users is exempt from the limit, hence the `+ 1`.
             Wish::Served(served) if served.len() > SHARED_PENDING_CHANGES_MAX + 1 => {
                 return because("too many pending changes")
             }
@@ -342,7 +361,7 @@ impl Judge {
         Ok(Some(Change { name: name.clone(), step }))
     }
 
-    /// An operator's request, at the leader. `drawn` is any random number.
+    /// Decides how the Raft leader carries out an operator's request. `drawn` is any random number.
     pub(crate) fn on_order(
         &mut self,
         groups: &Groups,
@@ -393,7 +412,7 @@ impl Judge {
                     return Ok(Ordered::Await { epoch: group.epoch });
                 }
                 Ok(id) => Step::Elect { version, id, forced: force },
-                Err(refusal) => match id.or_else(|| ballot.anybody()).filter(|id| force && ballot.is_ready(*id)) {
+                Err(refusal) => match id.or_else(|| ballot.forced_choice()).filter(|id| force && ballot.is_ready(*id)) {
                     Some(id) => Step::Elect { version, id, forced: true },
                     None => return Err(refusal),
                 },
@@ -402,7 +421,8 @@ impl Judge {
         Ok(Ordered::Propose(change(step)))
     }
 
-    /// All groups for people to look at, also those whose adoption waits.
+    /// Returns a status report of each replica group for operators, including groups that still wait for enough brokers
+    /// to form.
     pub(crate) fn reports(&self, groups: &Groups, now: Millis) -> BTreeMap<String, GroupReport> {
         let report = |name: &str| {
             let applicants = self.applicants(groups, name, now);
@@ -423,7 +443,9 @@ impl Judge {
     }
 }
 
-/// [`admit`], but no forgotten store, and no new one of another history. Only the leader judges that: all releases must apply an entry alike.
+/// Like [`admit`], but also refuses a store that was removed from the group, and a new store whose log has another
+/// epoch history. Only the leader checks these, before it proposes: all releases must apply a Raft entry in the same
+/// way.
 fn admit_store(group: &Group, application: &Application) -> Result<u64, Refusal> {
     if group.forgotten.contains(&application.member.store) {
         crate::sometimes!("the store of a forgotten member was refused");
@@ -440,7 +462,8 @@ fn newer_group<'a>(groups: &'a Groups, heartbeat: &Heartbeat) -> Option<&'a Grou
     group.filter(|it| it.version > heartbeat.seen && it.id_of(heartbeat.store).is_some())
 }
 
-/// The vacated members once those on `host` are too, or are no longer.
+/// Returns the group's vacated members (which should not be the master) after adding those on `host`, or removing them
+/// if `undo` is set. Maps each member id to the number of its process.
 fn vacated(ballot: &Ballot<'_>, host: &str, undo: bool) -> BTreeMap<u64, u64> {
     let is_vacated = |id: u64| match ballot.group.members[&id].host() == host {
         true => !undo,
@@ -449,16 +472,16 @@ fn vacated(ballot: &Ballot<'_>, host: &str, undo: bool) -> BTreeMap<u64, u64> {
     ballot.living.iter().filter(|(id, _)| is_vacated(**id)).map(|(id, report)| (*id, report.process)).collect()
 }
 
-/// The member that takes over in a planned switch-over: `wanted`, or the best.
-fn successor(ballot: &Ballot<'_>, wanted: Option<u64>, load: &Load<'_>) -> Result<u64, Refusal> {
+/// Returns the member that takes over in a planned switch-over: `requested`, or otherwise the best one.
+fn successor(ballot: &Ballot<'_>, requested: Option<u64>, load: &Load<'_>) -> Result<u64, Refusal> {
     const RISK: &str = "--force elects it all the same, and can lose acknowledged messages";
-    match wanted {
+    match requested {
         Some(id) if ballot.can_take_over(id) => Ok(id),
         Some(id) if ballot.group.master == Some(id) => because(format!("member {id} is the master")),
         Some(id) if !ballot.group.members.contains_key(&id) => because(format!("the group has no member {id}")),
         Some(id) if !ballot.is_ready(id) => because(format!("member {id} does not run, is starting, or is a learner")),
         Some(id) => because(format!("member {id} is not known to have every acknowledged message; {RISK}")),
-        None => match (ballot.successor(load), ballot.anybody()) {
+        None => match (ballot.successor(load), ballot.forced_choice()) {
             (Some(id), _) => Ok(id),
             (None, Some(id)) => successor(ballot, Some(id), load),
             (None, None) => because("no other member runs"),
@@ -466,7 +489,8 @@ fn successor(ballot: &Ballot<'_>, wanted: Option<u64>, load: &Load<'_>) -> Resul
     }
 }
 
-/// Refuses a switch-over to a member that would hand back at once.
+/// Refuses a switch-over to a member that is so much less fit than the master, for example with a full disk, that it
+/// would hand the role back at once.
 fn check_stays(ballot: &Ballot<'_>, id: u64) -> Result<(), Refusal> {
     let master = ballot.group.master.and_then(|it| ballot.living.get(&it));
     let fitness = ballot.living[&id].fitness;
@@ -478,8 +502,10 @@ fn check_stays(ballot: &Ballot<'_>, id: u64) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// An absent member outside the set whose address a new store has taken, as after a wiped disk. It is forgotten once the new one
-/// is trusted. The newer store has the higher id: for a moment after a crash, the wiped one still counts as living.
+/// Finds an absent member outside the in-sync set whose address a new store has taken over, as after a wiped disk. The
+/// old member can be removed once the new one is in sync.
+///
+/// The id shows which store is newer, because for a moment after a crash the wiped store still looks alive.
 fn replaced_member(ballot: &Ballot<'_>) -> Option<u64> {
     let group = ballot.group;
     let is_taken = |old: u64, address: &str| {

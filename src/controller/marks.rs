@@ -9,11 +9,11 @@ use crate::proto::marks::{
     Edit, KeptFields, MissedChange, PendingChange, Row, Served, PENDING_CHANGES_MAX, SHARED_PENDING_CHANGES_MAX,
 };
 
-/// Holders that a pending change names. Any one of them is enough.
+/// The maximum number of replica groups that a missed change lists as sources to copy from. Any one of them is enough.
 const HOLDERS_MAX: usize = 8;
 const NAME_BYTES_MAX: usize = 300;
 
-/// Refuses a request that must not get into the log.
+/// Refuses a change that is malformed or too large for the Raft log.
 pub(crate) fn check_size(change: &MissedChange) -> Result<(), Refusal> {
     let rows = change.edits.iter().filter_map(|(row, _)| match row {
         Row::Topic(name) | Row::Group(name) | Row::User(name) => Some(name),
@@ -30,14 +30,14 @@ pub(crate) fn check_size(change: &MissedChange) -> Result<(), Refusal> {
     }
 }
 
-/// Adds a pending change to the groups that lack it: all of them, or none.
+/// Records a missed metadata change in each replica group that lacks it. On an error, no group is changed.
 pub(super) fn add(groups: &mut BTreeMap<String, Group>, change: &MissedChange) -> Result<(), Refusal> {
     let marked = with_change(groups, change, PENDING_CHANGES_MAX)?;
     groups.extend(marked);
     Ok(())
 }
 
-/// As [`add`], in the room that all groups share.
+/// Like [`add`], but applies the larger limit of missed changes that all replica groups share.
 pub(super) fn add_shared(groups: &mut BTreeMap<String, Group>, change: &MissedChange) -> Result<(), Refusal> {
     let marked = with_change(groups, change, SHARED_PENDING_CHANGES_MAX)?;
     let before: usize = groups.values().map(|group| group.marks.len()).sum();
@@ -51,12 +51,13 @@ pub(super) fn add_shared(groups: &mut BTreeMap<String, Group>, change: &MissedCh
     Ok(())
 }
 
-/// Whether [`add`] would refuse the change only for lack of room.
+/// Whether [`add`] would refuse the change only because a group has reached its own limit of missed changes.
 pub(super) fn needs_shared_room(groups: &BTreeMap<String, Group>, change: &MissedChange) -> bool {
     with_change(groups, change, PENDING_CHANGES_MAX).is_err() && with_change(groups, change, usize::MAX).is_ok()
 }
 
-/// The groups that lack the change, each with at most `limit` pending changes.
+/// Returns copies of the replica groups that lack `change`, with the change recorded as pending. Fails if a group would
+/// have more than `limit` pending changes.
 fn with_change(
     groups: &BTreeMap<String, Group>,
     change: &MissedChange,
@@ -67,7 +68,8 @@ fn with_change(
     }
     let mut marked = BTreeMap::<String, Group>::new();
     for (row, edit) in &change.edits {
-        // A group that lacks an earlier change of the row cannot have all of this one.
+        // A group that has missed an earlier change of the same topic, consumer group or user is not up to date after
+        // this change either.
         let lacks = |name: &str, group: &Group| {
             change.lacking.contains(name) || group.marks.iter().any(|pending| pending.row.covers(row))
         };
@@ -83,7 +85,8 @@ fn with_change(
             if group.marks.len() <= limit {
                 continue;
             }
-            // A revocation must not fail for lack of room, so one more pending change stands for all users.
+            // Revoking a user must not fail at the limit, so one extra pending change replaces those of single users
+            // and covers all users.
             let has_all_users = |name: &&String| groups.get(*name).is_none_or(has_users);
             let holders: BTreeSet<String> = holders.iter().filter(has_all_users).cloned().collect();
             if row.is_about_users() && !holders.is_empty() {
@@ -110,7 +113,8 @@ fn next_version(group: &Group) -> Group {
     Group { version: group.version.saturating_add(1), ..group.clone() }
 }
 
-/// A deletion stays in the pending change when the row is created again, since the old messages and offsets still have to go.
+/// Merges `edit` into the group's pending (missed) change of `row`. A pending deletion is kept when the row is created
+/// again, because the old messages and offsets must still be deleted.
 fn put(group: &mut Group, row: &Row, edit: Edit, kept: KeptFields, holders: &BTreeSet<String>) {
     let earlier = group.marks.iter().position(|pending| pending.row == *row).map(|at| group.marks.remove(at));
     let earlier_deletion = earlier.as_ref().and_then(|pending| pending.deletion);
@@ -137,7 +141,8 @@ fn put(group: &mut Group, row: &Row, edit: Edit, kept: KeptFields, holders: &BTr
     });
 }
 
-/// Takes off what the master has done. A pending change that has changed since stays whole.
+/// Removes the pending (missed) changes that the master reports as applied. A pending change that was modified in the
+/// meantime is kept unchanged.
 pub(super) fn clear(group: &mut Group, served: &[Served]) {
     for step in served {
         let Some(at) = group.marks.iter().position(|pending| Served::next_step_of(pending) == *step) else { continue };
@@ -147,7 +152,8 @@ pub(super) fn clear(group: &mut Group, served: &[Served]) {
     }
 }
 
-/// A group and a row that it can get only from `leaving`.
+/// Finds a replica group that has missed a change which it can copy only from the group `leaving`. Returns the group's
+/// name and the changed topic, consumer group or user.
 pub(super) fn stranded<'a>(groups: &'a BTreeMap<String, Group>, leaving: &str) -> Option<(&'a str, &'a Row)> {
     let mut pending_changes =
         groups.iter().flat_map(|(name, group)| group.marks.iter().map(move |pending| (name, pending)));
@@ -155,7 +161,7 @@ pub(super) fn stranded<'a>(groups: &'a BTreeMap<String, Group>, leaving: &str) -
     stranded.map(|(name, pending)| (name.as_str(), &pending.row))
 }
 
-/// Nobody copies from `leaving` any more. What only that group had is given up.
+/// Removes the group `leaving` from the sources of all missed changes. A change that only that group had is dropped.
 pub(super) fn drop_holder(groups: &mut BTreeMap<String, Group>, leaving: &str) {
     for group in groups.values_mut().filter(|group| group.marks.iter().any(|pending| pending.holders.contains(leaving)))
     {
@@ -170,7 +176,8 @@ pub(super) fn drop_holder(groups: &mut BTreeMap<String, Group>, leaving: &str) {
     }
 }
 
-/// The pending change of a group that returns from retirement. Nobody has noted which secrets were revoked meanwhile.
+/// Returns the pending change that makes a group copy all ACL users when it returns from retirement. A full copy is
+/// needed because secrets revoked in the meantime were not recorded for the group.
 pub(super) fn of_returning(groups: &BTreeMap<String, Group>, returning: &Group) -> Option<PendingChange> {
     let others = groups.iter().filter(|(_, it)| is_managed(it) && it.cluster == returning.cluster && has_users(it));
     let holders: BTreeSet<String> = others.take(HOLDERS_MAX).map(|(name, _)| name.clone()).collect();
@@ -339,7 +346,7 @@ mod tests {
     #[test]
     fn only_copies_that_have_no_other_holder_are_given_up_with_a_group() {
         use Edit::{Add, Delete};
-        // The last column has whether the change that remains deletes, and whether it copies.
+        // The last column describes the pending change that remains: whether it deletes, and whether it copies.
         for (edits, holders, is_stranded, remains) in [
             (&[Add][..], "a", true, None),
             (&[Add], "ac", false, Some((false, true))),

@@ -1,8 +1,8 @@
 //! The rules of a controller, which elects each replica group's master and keeps its in-sync set.
 //!
-//! [`Groups`] is the state machine that Raft replicates, and a [`Change`] is one entry of its log. The [`Judge`] knows what is
-//! not replicated, the brokers' heartbeats, and at the leader proposes changes. A change names the version of the group that
-//! it was made for, so one that comes late or twice does no harm.
+//! [`Groups`] is the state machine that Raft replicates, and a [`Change`] is one entry of its log. The [`Judge`] keeps
+//! the brokers' heartbeats, which are not replicated, and proposes changes at the Raft leader. A change names the group
+//! version that it was made for, so a late or duplicate change is harmless.
 
 mod adoption;
 mod contacts;

@@ -24,7 +24,7 @@ impl<'a> Load<'a> {
 }
 
 impl Ballot<'_> {
-    /// Whether it has a master that serves, and every member that could be in sync is.
+    /// Whether the group has a serving master, and every member except learners is alive and in sync.
     pub(super) fn is_whole(&self) -> bool {
         let mut candidates = self.group.members.iter().filter(|(_, member)| !member.learner);
         self.group.master.is_some()
@@ -32,15 +32,17 @@ impl Ballot<'_> {
             && candidates.all(|(id, _)| self.group.trusts(*id) && self.living.contains_key(id))
     }
 
-    /// Who takes over from a master whose host an operator has vacated.
-    pub(super) fn relief(&self, load: &Load<'_>) -> Option<u64> {
+    /// Returns the member that should take over if an operator has vacated the master's host, that is, wants no master
+    /// there.
+    pub(super) fn successor_if_vacated(&self, load: &Load<'_>) -> Option<u64> {
         let master = self.group.master.filter(|id| self.is_vacated(*id) && !self.master_is_promoting())?;
         let stays = |id: &u64| !self.is_vacated(*id) && !self.living[&master].fitness.relieves(self.living[id].fitness);
         self.successor(load).filter(stays)
     }
 
-    /// Who takes over to even out the load. A log that begins later than the master's may lack unread messages.
-    pub(super) fn lighter_member(&self, load: &Load<'_>) -> Option<u64> {
+    /// Returns a member that should take over because its host has at least two masters fewer. A member whose log
+    /// begins later than the master's is skipped, because it may lack unread messages.
+    pub(super) fn less_loaded_member(&self, load: &Load<'_>) -> Option<u64> {
         let master = self.group.master.filter(|_| self.group.chosen_epoch != self.group.epoch)?;
         let begin = self.living.get(&master)?.begin;
         let gap = if self.canaries.has(Canary::MastersNeverSettle) { 1 } else { 2 };
@@ -82,7 +84,8 @@ mod tests {
         assert_is_last_resort(|promises_less| Report { promises_less, ..Report::default() });
     }
 
-    /// `report` makes the report of a member with or without the shortcoming.
+    /// Asserts that a member with some shortcoming is elected only if no other can be. `report` builds a member's
+    /// report with or without the shortcoming.
     fn assert_is_last_resort(report: fn(bool) -> Report) {
         let member = |id| (id, Member { address: format!("host{id}:1"), ..Member::default() });
         let members = [1, 2, 3].map(member).into();
@@ -92,7 +95,7 @@ mod tests {
             let reports = fall_short.map(|falls_short| Report { ready: true, ..report(falls_short) });
             let canaries = &Canaries::default();
             let ballot = Ballot { group: &group, living: (1..).zip(&reports).collect(), canaries };
-            (ballot.lighter_member(&load), ballot.successor(&load))
+            (ballot.less_loaded_member(&load), ballot.successor(&load))
         };
         assert_eq!(chosen([false, false, false]), (Some(2), Some(2)));
         assert_eq!(chosen([false, true, false]), (Some(3), Some(3)));

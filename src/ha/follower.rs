@@ -8,14 +8,15 @@ use crate::proto::ha::switch::{Epoch, MasterHandshake, SlaveHandshake};
 use crate::proto::ha::{plain, switch, Decoded, FrameError};
 use crate::proto::PhysicalOffset;
 
-/// The longest part of the log that a master sends in a frame, in bytes: what RocketMQ's slaves can take.
+/// The maximum size of the log data in one frame, in bytes. RocketMQ's slaves accept no more.
 const PART_MAX: u32 = 4 << 20;
-/// The log's bytes are given away when there are so many, at least if there are any more.
+/// Once this many bytes of log data are buffered, no further frame is parsed until the caller has taken them.
 pub const GATHERED_BYTES: usize = 256 << 10;
-/// What is missing of a part is read straight to where it is appended from if it is at least so long, in bytes.
+/// If at least this many bytes of a frame's body are missing, they are read directly into the log buffer, which saves a
+/// copy.
 const DIRECT_MIN: usize = 4 << 10;
 
-/// What a master speaks.
+/// The replication protocol that a master uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Protocol {
     /// AutoSwitchHA: a metaq broker.
@@ -28,44 +29,45 @@ pub enum Protocol {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum FollowError {
-    /// What it sends is no frame.
+    /// The master sent bytes that are not a valid frame.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// It does not speak the protocol with epochs.
+    /// The master uses DefaultHA, which has no epochs, instead of AutoSwitchHA.
     #[error("the master uses the replication protocol without epochs")]
     Plain,
-    /// It sends another part of the log than the one that comes next.
+    /// The master sent log data from an offset other than the next one.
     #[error("the master sent the log from offset {found}, but this slave expects {expected}")]
     Elsewhere {
-        /// What it sends.
+        /// The log offset that the master sent.
         found: u64,
-        /// What was to come.
+        /// The log offset that this slave expected.
         expected: u64,
     },
-    /// A part that is too long.
+    /// The master sent a frame whose body exceeds the size limit.
     #[error("the master sent an oversized frame of {size} bytes")]
     TooLong {
-        /// Its length.
+        /// The size of the frame's body, in bytes.
         size: u32,
     },
     /// An epoch begins within a record.
     #[error("an epoch of the master starts inside a record")]
     TornRecord,
-    /// Nothing came from it.
+    /// The master has sent nothing within the timeout.
     #[error("received nothing from the master for too long")]
     Silent,
 }
 
-/// What the bytes of the log that came belong to.
+/// Describes the log data received since the last call of [`Follower::take`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Taken {
-    /// The log begins there, in the master's oldest file, for a slave that has none or only what has expired.
+    /// The new start of the slave's log, if the master skipped ahead to its oldest segment. That happens when the slave
+    /// has no log, or its log ends in data that has expired at the master.
     pub begins_at: Option<u64>,
-    /// The master's epoch of the bytes, if it is another one than before.
+    /// The epoch of the received data, if it differs from the previous epoch.
     pub epoch: Option<Epoch>,
-    /// Up to here consumers may read, if the master said so.
+    /// The master's confirmed position (high watermark), if it has sent one. Consumers may read up to it.
     pub confirmed: Option<u64>,
-    /// Whether anything came.
+    /// Whether any frame or log data has arrived.
     pub news: bool,
 }
 
@@ -73,25 +75,26 @@ pub struct Taken {
 pub struct Follower {
     protocol: Protocol,
     input: Vec<u8>,
-    /// Bytes of it that have come.
+    /// The number of received bytes in `input`.
     filled: usize,
-    /// What has been taken of them.
+    /// The number of bytes at the start of `input` that are already parsed.
     consumed: usize,
-    /// What comes next of the log; `None` until the slave has reported.
+    /// The next log offset to receive; `None` until the slave has reported the end of its log.
     expected: Option<u64>,
-    /// Bytes that are missing of the part whose header has come.
+    /// The number of bytes of the current frame's body that have not arrived yet.
     part_left: usize,
-    /// The last parts were long: what follows a header is worth reading apart from it.
+    /// Whether the last frame was large. The next read is then kept short, so that most of the next body can be read
+    /// directly into the log buffer.
     long_parts: bool,
-    /// The room given last was in the log.
+    /// Whether the last [`Follower::room`] returned space in the log buffer instead of in `input`.
     direct: bool,
-    /// What has come since [`Follower::take`].
+    /// Describes the data received since the last [`Follower::take`].
     taken: Taken,
     segment_size: u64,
     epoch: Option<Epoch>,
-    /// Up to here consumers may read, if the master says so.
+    /// The master's confirmed position (high watermark), if it has sent one.
     confirmed: Option<u64>,
-    /// A part of the log has come.
+    /// Whether any data frame has arrived on this connection.
     has_taken: bool,
     reported: Option<u64>,
     last_read: Millis,
@@ -100,7 +103,8 @@ pub struct Follower {
 }
 
 impl Follower {
-    /// A slave has connected; what it says first goes to `out`.
+    /// Creates the state of a new connection to the master. Appends the slave's handshake to `out` if the protocol has
+    /// one.
     pub fn new(protocol: Protocol, slave: SlaveHandshake, now: Millis, out: &mut Vec<u8>) -> Follower {
         if protocol == Protocol::Switch {
             out.extend_from_slice(&slave.encode());
@@ -126,8 +130,8 @@ impl Follower {
         }
     }
 
-    /// Room for bytes that the master sends next, `most` of them or fewer; [`Follower::on_read`] says how many came. `log`
-    /// is what [`Follower::take`] adds to.
+    /// Returns a buffer of at most `most` bytes for the next socket read. Pass the number of bytes read to
+    /// [`Follower::on_read`]. `log` is the buffer that collects the received log data.
     pub fn room<'a>(&'a mut self, log: &'a mut PartBuffer, most: usize) -> &'a mut [u8] {
         if self.consumed > 0 {
             self.input.copy_within(self.consumed..self.filled, 0);
@@ -145,10 +149,10 @@ impl Follower {
         &mut self.input[self.filled..self.filled + most]
     }
 
-    /// So many bytes came from the master, into the [`Follower::room`] for them.
+    /// Processes `bytes` bytes that were read from the master into the buffer from [`Follower::room`].
     ///
     /// # Errors
-    /// Why the connection has to be closed.
+    /// Returns an error if the master violates the protocol. The caller must close the connection.
     pub fn on_read(&mut self, bytes: usize, log: &mut PartBuffer, now: Millis) -> Result<(), FollowError> {
         self.last_read = now;
         if self.direct {
@@ -160,22 +164,22 @@ impl Follower {
         self.unpack(log)
     }
 
-    /// So many bytes of a part are in the log's buffer.
+    /// Records that `bytes` more bytes of the current frame's body are in the log buffer.
     fn on_part(&mut self, bytes: usize) {
         self.taken.news = true;
         self.part_left -= bytes;
         self.expected = self.expected.map(|expected| expected + bytes as u64);
     }
 
-    /// Bytes that came and have not been taken.
+    /// Returns the received bytes that are not parsed yet.
     fn rest(&self) -> &[u8] {
         &self.input[self.consumed..self.filled]
     }
 
-    /// The master's handshake, once it is there.
+    /// Returns the master's handshake, or `None` until all of it has arrived.
     ///
     /// # Errors
-    /// [`FollowError::Plain`] if it does not answer with one.
+    /// Returns [`FollowError::Plain`] if the master responds with something other than a handshake.
     pub fn handshake(&mut self) -> Result<Option<MasterHandshake>, FollowError> {
         match MasterHandshake::decode(self.rest()) {
             Ok(Decoded::Frame(handshake, len)) => {
@@ -188,8 +192,8 @@ impl Follower {
         }
     }
 
-    /// Asks for the log from `end` on, where it ends here; its last epoch is `epoch`, and its files have `segment_size`
-    /// bytes each.
+    /// Starts the transfer by reporting `end`, the end of the slave's log, to the master. `epoch` is the last epoch of
+    /// that log, and `segment_size` the size of its files in bytes.
     pub fn begin(&mut self, end: u64, epoch: Option<Epoch>, segment_size: u64, now: Millis, out: &mut Vec<u8>) {
         self.expected = Some(end);
         self.epoch = epoch;
@@ -202,17 +206,17 @@ impl Follower {
         self.expected.is_some()
     }
 
-    /// Tells what the bytes belong to that came to the end of `log` since the last time: they are of one epoch. There may
-    /// be more until there is no news.
+    /// Describes the data that was appended to `log` since the last call. All of it belongs to one epoch. Call this
+    /// again until [`Taken::news`] is false.
     ///
     /// # Errors
-    /// Why the connection has to be closed.
+    /// Returns an error if the master violates the protocol. The caller must close the connection.
     pub fn take(&mut self, log: &mut PartBuffer) -> Result<Taken, FollowError> {
         self.unpack(log)?;
         Ok(Taken { confirmed: self.confirmed, ..std::mem::take(&mut self.taken) })
     }
 
-    /// Moves bytes of the log that have come to the end of `log`.
+    /// Parses the received frames, and appends their log data to `log`.
     fn unpack(&mut self, log: &mut PartBuffer) -> Result<(), FollowError> {
         while self.expected.is_some() {
             let rest = &self.input[self.consumed..self.filled];
@@ -224,7 +228,8 @@ impl Follower {
                 self.on_part(bytes);
             }
             let enough = self.taken.news && log.len() >= GATHERED_BYTES;
-            // What is missing of a part is read to the end of the log's buffer: nothing else may come there before it.
+            // The rest of a frame's body is read directly to the end of the log buffer, so nothing else may be appended
+            // there first.
             if self.part_left > 0 || enough || !self.next_part(log)? {
                 break;
             }
@@ -232,7 +237,8 @@ impl Follower {
         Ok(())
     }
 
-    /// Reads the header of the next part; `false` if it is not here, or if what was taken has to be appended before.
+    /// Parses the header of the next frame. Returns `false` if the header is incomplete, or if it begins a new epoch
+    /// and the caller must first take the data of the previous one.
     fn next_part(&mut self, log: &PartBuffer) -> Result<bool, FollowError> {
         let Some(expected) = self.expected else { return Ok(false) };
         let taken = &mut self.taken;
@@ -260,8 +266,9 @@ impl Follower {
             return Err(FollowError::TornRecord);
         }
         if at != expected {
-            // A slave without a log takes the master's from its oldest file on, and so does one that was away for so
-            // long that what it lacks has expired. It has just compared epochs: what it has is the same log.
+            // A gap is allowed only at the start of the transfer, up to the master's oldest segment: either the slave
+            // has no log, or the data that it lacks has expired. In the second case the handshake has just compared
+            // epochs, so both have the same log.
             let oldest = at > expected && at.is_multiple_of(self.segment_size);
             let knows = self.protocol == Protocol::Switch || expected == 0;
             if !oldest || !knows || !log.is_empty() || self.has_taken {
@@ -283,7 +290,8 @@ impl Follower {
         Ok(true)
     }
 
-    /// The log has `held` bytes for good, or so the master is to believe: it is told if that is news.
+    /// Acknowledges to the master that the slave has stored the log up to `held`, unless it has already reported as
+    /// much.
     pub fn on_held(&mut self, held: u64, now: Millis, out: &mut Vec<u8>) {
         if self.reported.is_some_and(|reported| held > reported) {
             self.report(held, now, out);
@@ -294,10 +302,10 @@ impl Follower {
         self.pulse = pulse;
     }
 
-    /// Time has passed.
+    /// Checks the timeout, and appends a heartbeat to `out` if one is due.
     ///
     /// # Errors
-    /// Why the connection has to be closed.
+    /// Returns [`FollowError::Silent`] if the master has timed out. The caller must close the connection.
     pub fn on_tick(&mut self, now: Millis, out: &mut Vec<u8>) -> Result<(), FollowError> {
         if now.since(self.last_read) > self.pulse.silence_ms {
             return Err(FollowError::Silent);

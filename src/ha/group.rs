@@ -9,20 +9,20 @@ use serde::{Deserialize, Serialize};
 
 use crate::proto::body::config_files::ConfigFile;
 
-/// Slaves that are remembered, at most.
+/// The maximum number of slave ids that are saved.
 const SLAVES_MAX: usize = 256;
 
-/// A master and its slaves; the content of `config/replicaGroup.json`, our own file.
+/// A master and its slaves. This is the content of `config/replicaGroup.json`, a file that RocketMQ does not have.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ReplicaGroup {
-    /// Nodes that hold a message before the master acknowledges it, itself included; 0: not known.
+    /// The number of brokers, including the master, that must have a message before it is acknowledged; 0 if unknown.
     pub nodes_needed: usize,
     /// The id that the master had before it was promoted; 0 if it never was.
     pub promoted_id: u64,
     /// Ids of the slaves that took part in the last promotion, or have followed since.
     pub slaves: BTreeSet<u64>,
-    /// The master's; each promotion raises it.
+    /// The master's state version (RocketMQ's `stateVersion`). Each promotion raises it.
     pub state_version: i64,
 }
 
@@ -31,16 +31,17 @@ impl ConfigFile for ReplicaGroup {
 }
 
 impl ReplicaGroup {
-    /// A slave follows the master.
+    /// Records the id of a slave that replicates from the master.
     pub fn add(&mut self, slave: u64) {
         if slave > 0 && self.slaves.len() < SLAVES_MAX {
             self.slaves.insert(slave);
         }
     }
 
-    /// The slaves that are not among `heard`, if they are enough to have acknowledged a message without any of those.
-    pub fn decisive_absentees(&self, heard: &BTreeSet<u64>) -> Option<Vec<u64>> {
-        let absent: Vec<u64> = self.slaves.difference(heard).copied().collect();
+    /// Returns the slaves that are not in `present`, if they alone could have formed a quorum with the master. They may
+    /// then be the only slaves that have an acknowledged message.
+    pub fn decisive_absentees(&self, present: &BTreeSet<u64>) -> Option<Vec<u64>> {
+        let absent: Vec<u64> = self.slaves.difference(present).copied().collect();
         (self.nodes_needed > 1 && absent.len() >= self.nodes_needed - 1).then_some(absent)
     }
 }
@@ -51,9 +52,9 @@ mod tests {
 
     #[test]
     fn absent_slaves_matter_if_they_make_a_quorum_with_the_master() {
-        let absent = |nodes_needed, heard: &[u64]| {
+        let absent = |nodes_needed, present: &[u64]| {
             let group = ReplicaGroup { nodes_needed, slaves: [1, 2, 3].into(), ..ReplicaGroup::default() };
-            group.decisive_absentees(&heard.iter().copied().collect())
+            group.decisive_absentees(&present.iter().copied().collect())
         };
         assert_eq!(absent(1, &[1]), None, "nothing was promised of slaves");
         assert_eq!(absent(2, &[1, 2, 3]), None);

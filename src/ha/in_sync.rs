@@ -1,11 +1,12 @@
 //! An elected master's view of its in-sync set (Kafka's ISR): the confirmed position, and when to ask the controllers
 //! to grow or shrink the set.
 //!
-//! The master waits for the committed set, and for every member that it has asked to add, until it sees a newer
-//! version. That covers every set that the controllers can hold for its epoch (INV-FO-5), so any member that they elect
-//! has all confirmed records.
+//! The master waits for the committed set, and for every member that it has asked to add, until it sees a newer version
+//! of the group. That covers every set that the controllers can hold for its epoch (INV-FO-5), so any member that they
+//! elect has all confirmed records.
 //!
-//! Tables are a second log here. Each saved change gets a *stamp*, and slaves report the stamp up to which they have saved them.
+//! The tables (topics, consumer groups and other metadata) are treated as a second log. Each saved change gets a
+//! sequence number, its *stamp*, and slaves report the stamp up to which they have saved the tables.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,21 +15,22 @@ use crate::env::{debug_invariant, invariant, Canaries, Canary, Millis};
 use crate::proto::controller::{Alter, Group};
 use crate::proto::ha::member::Hello;
 
-/// For how long something has lacked what it should have.
+/// Measures how long a position, such as a slave's acknowledged offset, has lagged behind a moving target.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct LagTimer(Option<(u64, Millis)>);
 
 impl LagTimer {
-    /// Call it regularly. Progress counts once it covers all that was lacking at the last such time.
-    pub(crate) fn note(&mut self, has: u64, wanted: u64, now: Millis) {
-        if has >= wanted {
+    /// Records the current position `has` and its target `required`. Call this regularly. The timer restarts only when
+    /// `has` reaches the target that applied when the timer last started.
+    pub(crate) fn note(&mut self, has: u64, required: u64, now: Millis) {
+        if has >= required {
             self.0 = None;
         } else if self.0.is_none_or(|(target, _)| has >= target) {
-            self.0 = Some((wanted, now));
+            self.0 = Some((required, now));
         }
     }
 
-    /// In ms.
+    /// Returns how long the position has lagged, in ms.
     pub(crate) fn age(&self, now: Millis) -> u64 {
         self.0.map_or(0, |(_, since)| now.since(since))
     }
@@ -44,14 +46,14 @@ pub(crate) struct MasterLog {
     pub min_in_sync: usize,
 }
 
-/// One start of one slave.
+/// The master's view of one start (incarnation) of a slave.
 #[derive(Default)]
 struct Slave {
-    /// Its newest connection, while that is open.
+    /// The slave's newest connection, while it is open.
     connection: Option<u64>,
-    /// It has had a connection.
+    /// Whether the slave has ever connected.
     was_connected: bool,
-    /// It has lost the log before this position.
+    /// The slave's disk has lost the log before this position; 0 if it has lost nothing.
     lost_before: u64,
     acked: Option<u64>,
     stamp: u64,
@@ -64,23 +66,24 @@ pub(crate) struct InSyncSet {
     epoch: i32,
     /// Where the log ended at the election. An earlier master may have confirmed up to there.
     epoch_start: u64,
-    /// `haMaxTimeSlaveNotCatchup`.
+    /// The setting `haMaxTimeSlaveNotCatchup`: a slave that lags this long leaves the in-sync set.
     lag_ms_max: u64,
     group: Arc<Group>,
-    asked: Option<Alter>,
-    /// By id and start. A start that is not committed yet counts once it is.
+    requested: Option<Alter>,
+    /// The slaves, by member id and start (incarnation) number. Reports of a start are used only once the controllers
+    /// have committed that start.
     slaves: BTreeMap<(u64, u64), Slave>,
     stamp: u64,
-    /// The highest position and stamp that were ever called confirmed.
-    granted: (u64, u64),
+    /// The highest log position and the highest metadata stamp (change number) that were ever returned as replicated.
+    highest_confirmed: (u64, u64),
     unconfirmed: LagTimer,
-    /// Since when a member that is counted, or needed, has been missing.
+    /// Since when the in-sync set has been too small, or has had a disconnected or lagging member.
     short_since: Option<Millis>,
     canaries: Canaries,
 }
 
 impl InSyncSet {
-    /// `own` is the master of `group`.
+    /// Creates the in-sync set of a newly elected master, whose member id is `own`.
     pub(crate) fn new(own: u64, group: Arc<Group>, epoch_start: u64, lag_ms_max: u64, canaries: Canaries) -> InSyncSet {
         InSyncSet {
             own,
@@ -88,31 +91,33 @@ impl InSyncSet {
             epoch_start,
             lag_ms_max,
             group,
-            asked: None,
+            requested: None,
             slaves: BTreeMap::new(),
             stamp: 1,
-            granted: (0, 1),
+            highest_confirmed: (0, 1),
             unconfirmed: LagTimer::default(),
             short_since: None,
             canaries,
         }
     }
 
-    /// A version in which this broker is not the master of its epoch changes nothing: the set that it counts fences it.
+    /// Adopts a newer version of the replica group. A version with another master or epoch is ignored: this broker
+    /// keeps waiting for its old in-sync set, which fences it.
     pub(crate) fn on_group(&mut self, group: Arc<Group>) {
         if group.version > self.group.version && (group.epoch, group.master) == (self.epoch, Some(self.own)) {
-            // The reports of a slave's earlier start say nothing of what it has now.
+            // Acknowledgements from before a slave's restart do not show what the slave has now.
             let replaced = |id, start| start_of(&self.group, id) == Some(start) && start_of(&group, id) != Some(start);
             self.slaves.retain(|(id, start), _| !replaced(*id, *start));
             self.group = group;
-            self.asked = None;
+            self.requested = None;
         }
     }
 
-    /// The members whose reports a confirmation waits for, the master included.
+    /// Iterates over the members that must acknowledge a write, including the master: the committed in-sync set, and
+    /// any member that the master has asked to add.
     pub(crate) fn counted(&self) -> impl Iterator<Item = u64> + '_ {
         let mut one = &self.group.set;
-        let mut other = self.asked.as_ref().map_or(&self.group.set, |asked| &asked.set);
+        let mut other = self.requested.as_ref().map_or(&self.group.set, |requested| &requested.set);
         if self.canaries.has(Canary::JoinerNotCounted) {
             other = one;
         } else if self.canaries.has(Canary::ShrinkAtOnce) {
@@ -129,9 +134,10 @@ impl InSyncSet {
         self.slaves.get(&(id, start_of(&self.group, id)?))
     }
 
-    /// `None` for a slave that was told of another epoch, or of which too many starts are known.
+    /// Returns the state of this start (incarnation) of a slave, and creates it if needed. Returns `None` if the slave
+    /// follows another epoch, or gives the master's own id.
     fn entry(&mut self, id: u64, start: u64, epoch: i32) -> Option<&mut Slave> {
-        /// Starts that are not committed, over all members.
+        /// The number of uncommitted slave starts, over all members, at which the disconnected ones are dropped.
         const UNKNOWN_MAX: usize = 64;
         if epoch != self.epoch || id == self.own {
             return None;
@@ -143,7 +149,7 @@ impl InSyncSet {
         Some(self.slaves.entry((id, start)).or_default())
     }
 
-    /// A slave has reported over a connection that began with `hello`.
+    /// Records that a slave has acknowledged the log up to `acked`, over a connection that began with `hello`.
     pub(crate) fn on_acked(&mut self, hello: &Hello, connection: u64, acked: u64) {
         let Some(slave) = self.entry(hello.id, hello.start, hello.epoch) else { return };
         if slave.connection.is_none_or(|newest| newest <= connection) {
@@ -158,7 +164,8 @@ impl InSyncSet {
         self.slaves.values_mut().filter(|it| it.connection == Some(connection)).for_each(|it| it.connection = None);
     }
 
-    /// The master has saved a change of its tables. Returns the change's stamp.
+    /// Records that the master has saved a change of its metadata tables. Returns the change's sequence number, its
+    /// *stamp*.
     pub(crate) fn on_tables_changed(&mut self) -> u64 {
         self.stamp += 1;
         self.stamp
@@ -184,14 +191,16 @@ impl InSyncSet {
         self.is_large_enough() && self.counted().all(|id| id == self.own)
     }
 
-    /// The least of what the counted slaves have, and of `own`.
+    /// Returns the minimum of `own` and of the value `of` over all slaves that must acknowledge. Returns 0 if the
+    /// in-sync set is smaller than `minInSyncReplicas`.
     fn least(&self, own: u64, of: impl Fn(&Slave) -> u64) -> u64 {
         let all = self.counted().filter(|id| *id != self.own).map(|id| self.slave(id).map_or(0, &of));
         let least = if self.canaries.has(Canary::AnySlaveConfirms) { all.max() } else { all.min() };
         least.map_or(own, |least| least.min(own)) * u64::from(self.is_large_enough())
     }
 
-    /// Up to where the whole set has the log, which ends at `end` here. The caller may confirm that much.
+    /// Returns the position up to which the whole in-sync set has the log. `end` is the end of the master's log. The
+    /// caller may confirm up to the result.
     pub(crate) fn replicated(&mut self, end: u64) -> u64 {
         let replicated = self.least(end, |slave| slave.acked.unwrap_or(0));
         invariant!(self.group.epoch == self.epoch, "INV-FO-4: a master confirms by the set of another epoch");
@@ -199,33 +208,35 @@ impl InSyncSet {
             self.is_held_by_every_set(replicated, |slave| slave.acked.unwrap_or(0)),
             "INV-FO-5: a member that may be elected lacks what is confirmed"
         );
-        self.granted.0 = self.granted.0.max(replicated);
+        self.highest_confirmed.0 = self.highest_confirmed.0.max(replicated);
         replicated
     }
 
-    /// The stamp up to which the whole set has saved the tables. The caller may confirm that much.
+    /// Returns the stamp (change number) up to which the whole in-sync set has saved the metadata tables. The caller
+    /// may confirm up to the result.
     pub(crate) fn tables_replicated(&mut self) -> u64 {
         let replicated = self.least(self.stamp, |slave| slave.stamp);
         debug_invariant!(
             self.is_held_by_every_set(replicated, |slave| slave.stamp),
             "INV-FO-8: a member that may be elected lacks a confirmed change of a table"
         );
-        self.granted.1 = self.granted.1.max(replicated);
+        self.highest_confirmed.1 = self.highest_confirmed.1.max(replicated);
         replicated
     }
 
-    /// Whether a report of this member may be what lets it join.
+    /// Whether an acknowledgement from member `id` could let it join the in-sync set: it is not a full member yet, and
+    /// no change of the set is in flight.
     pub(crate) fn is_outside(&self, id: u64) -> bool {
-        self.asked.is_none() && !self.group.trusts(id)
+        self.requested.is_none() && !self.group.trusts(id)
     }
 
-    /// Call it several times a second.
+    /// Updates the lag timers of all slaves. Call this several times a second.
     pub(crate) fn on_tick(&mut self, own: MasterLog, now: Millis) {
         for id in self.group.set.iter().filter(|id| **id != self.own) {
             self.slaves.entry((*id, start_of(&self.group, *id).unwrap_or(0))).or_default();
         }
         for slave in self.slaves.values_mut() {
-            // One that has said nothing lacks even an empty log.
+            // The `+ 1` makes a slave that has never reported lag even behind an empty log.
             slave.log_lag.note(slave.acked.map_or(0, |acked| acked + 1), own.end + 1, now);
             slave.tables_lag.note(slave.stamp, self.stamp, now);
         }
@@ -236,7 +247,7 @@ impl InSyncSet {
         self.short_since = self.short_since.or(Some(now)).filter(|_| is_short);
     }
 
-    /// For how long nothing could be confirmed, in ms.
+    /// Returns for how long the master has been unable to confirm writes, in ms.
     pub(crate) fn stuck_ms(&self, now: Millis) -> u64 {
         self.unconfirmed.age(now).max(self.short_since.map_or(0, |since| now.since(since)))
     }
@@ -248,7 +259,8 @@ impl InSyncSet {
 
     fn must_leave(&self, id: u64, own: MasterLog, now: Millis) -> bool {
         let Some(slave) = self.slave(id) else { return false };
-        // One that has just restarted would hold up sends while it catches up.
+        // A slave that has just restarted after a crash leaves at once, because it would block sends while it catches
+        // up.
         let is_behind = self.group.doubted.contains(&id) && !self.may_join(id, own, now);
         slave.was_connected && slave.connection.is_none() || self.lags(slave, now) || is_behind
     }
@@ -261,7 +273,7 @@ impl InSyncSet {
         );
         let Some(slave) = self.slave(id).filter(|_| !self.group.members[&id].learner) else { return false };
         let epoch_start = if self.canaries.has(Canary::JoinBeforeEpochStart) { 0 } else { self.epoch_start };
-        let needed = own.confirmed.max(self.granted.0).max(epoch_start);
+        let needed = own.confirmed.max(self.highest_confirmed.0).max(epoch_start);
         crate::sometimes!(
             slave.lost_before > own.min && slave.acked >= Some(needed),
             "a member without its oldest segments was not trusted"
@@ -269,38 +281,39 @@ impl InSyncSet {
         slave.connection.is_some()
             && slave.acked.is_some_and(|acked| acked >= needed)
             && slave.lost_before <= own.min
-            && slave.stamp >= self.granted.1
+            && slave.stamp >= self.highest_confirmed.1
             && !self.lags(slave, now)
     }
 
-    /// The change that the controllers are to be asked for, until a higher version comes. It counts from this call on.
+    /// Returns the change of the in-sync set to request from the controllers. The same change is returned until a newer
+    /// version of the group arrives. From this call on, writes also wait for any member that the change adds.
     pub(crate) fn desired_change(&mut self, own: MasterLog, now: Millis) -> Option<&Alter> {
-        if self.asked.is_none() && !self.group.manual {
-            self.asked = self.next_change(own, now);
+        if self.requested.is_none() && !self.group.manual {
+            self.requested = self.next_change(own, now);
             self.check_shrink();
             self.check_joiners();
         }
-        self.asked.as_ref()
+        self.requested.as_ref()
     }
 
     /// INV-FO-5: whichever set the controllers hold, all of its members have the log or the tables up to `replicated`.
     fn is_held_by_every_set(&self, replicated: u64, of: impl Fn(&Slave) -> u64) -> bool {
-        let mut members = self.group.set.iter().chain(self.asked.iter().flat_map(|asked| &asked.set));
+        let mut members = self.group.set.iter().chain(self.requested.iter().flat_map(|requested| &requested.set));
         members.all(|id| *id == self.own || self.slave(*id).map_or(0, &of) >= replicated)
     }
 
     fn check_shrink(&self) {
-        let Some(asked) = &self.asked else { return };
-        if !self.group.set.is_subset(&asked.set) {
-            let trusted = asked.set.difference(&asked.doubted).count();
-            invariant!(trusted >= asked.min_in_sync, "INV-FO-6: a shrink leaves too few trusted members");
+        let Some(requested) = &self.requested else { return };
+        if !self.group.set.is_subset(&requested.set) {
+            let trusted = requested.set.difference(&requested.doubted).count();
+            invariant!(trusted >= requested.min_in_sync, "INV-FO-6: a shrink leaves too few trusted members");
         }
     }
 
     fn check_joiners(&self) {
-        let Some(asked) = &self.asked else { return };
-        let (position, stamp) = self.granted;
-        for id in asked.set.difference(&asked.doubted).filter(|id| !self.group.trusts(**id)) {
+        let Some(requested) = &self.requested else { return };
+        let (position, stamp) = self.highest_confirmed;
+        for id in requested.set.difference(&requested.doubted).filter(|id| !self.group.trusts(**id)) {
             let slave = self.slave(*id);
             debug_invariant!(
                 slave.is_some_and(|slave| slave.acked >= Some(position.max(self.epoch_start))),

@@ -10,19 +10,20 @@ use crate::proto::ha::{plain, switch, Decoded, FrameError};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::Epochs;
 
-/// Eight bytes that fit either protocol wait this long for the next eight, in milliseconds.
+/// How long to wait for more input, in milliseconds, if a slave's first eight bytes fit both protocols. After that,
+/// DefaultHA is assumed.
 const UNDECIDED_MS: u64 = 1_000;
-/// Most bytes that a slave may have sent and that make no frame yet.
+/// The maximum number of unparsed bytes from a slave.
 const INPUT_MAX: usize = 64 << 10;
 
-/// How many bytes of the log a slave may get, as time passes.
+/// A token bucket that limits the rate at which log data is sent to a slave.
 #[derive(Clone, Copy, Debug)]
 struct Pace {
-    /// Bytes of a second, at least 1,000; `None`: any number.
+    /// The rate in bytes per second, at least 1,000; `None` for no limit.
     per_second: Option<u64>,
-    /// What may be sent at once: at most a second's.
+    /// The bytes that may be sent now, at most one second's worth.
     left: u64,
-    /// When that was.
+    /// When `left` was last refilled.
     at: Millis,
 }
 
@@ -38,7 +39,7 @@ impl Pace {
         self.left
     }
 
-    /// When there will be some again, if there are none now.
+    /// Returns when the empty bucket will allow bytes again, or `None` if it is not empty.
     fn again_at(&self) -> Option<Millis> {
         let per_second = self.per_second.filter(|_| self.left == 0)?;
         Some(self.at.plus((1_000 / per_second) as i64 + 1))
@@ -49,48 +50,48 @@ impl Pace {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum LinkError {
-    /// What it sends is no frame.
+    /// The slave sent bytes that are not a valid frame.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// It says that it has what it was never sent.
+    /// The slave acknowledged an offset beyond what it can have.
     #[error(
         "the peer reports offset {reported}, but can have at most {most}: its log has diverged, or it is not a slave"
     )]
     Ahead {
-        /// What it says.
+        /// The offset that the slave reported.
         reported: u64,
-        /// What it can have.
+        /// The highest offset that the slave can have.
         most: u64,
     },
-    /// It does not read what it sends itself.
+    /// The peer sent more unparsed data than a slave ever would.
     #[error("the peer sent more data than a slave would")]
     Flood,
-    /// Nothing came from it.
+    /// The slave has sent nothing within the timeout.
     #[error("received nothing from the peer for too long")]
     Silent,
-    /// No epoch says whose bytes these are.
+    /// No epoch covers the log position to send next.
     #[error("no epoch covers position {at}")]
     NoEpoch {
-        /// The position.
+        /// The log position that has no epoch.
         at: u64,
     },
 }
 
 enum State {
-    /// Which protocol it speaks is open, since when.
+    /// The slave's protocol is not known yet. `since` is when it connected or sent its first bytes.
     Undecided { since: Millis },
-    /// It has introduced itself and is to report.
+    /// The protocol is known, and the master waits for the slave to report the end of its log.
     Handshaken,
-    /// It gets the log from `next` on.
+    /// The master streams the log to the slave, from offset `next`.
     Transfer { next: u64 },
 }
 
-/// What is sent next: a header and this part of the log.
+/// The range of the log to send to the slave in the next frame, after the header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Batch {
-    /// Where the part begins.
+    /// The log offset at which the range begins.
     pub at: u64,
-    /// Bytes of it; 0 for a heartbeat.
+    /// The length of the range in bytes; 0 for a heartbeat.
     pub len: u32,
 }
 
@@ -98,16 +99,16 @@ pub struct Batch {
 pub struct Link {
     batch_max: u32,
     state: State,
-    /// What it said of itself, if it speaks AutoSwitchHA.
+    /// The slave's handshake, if it uses AutoSwitchHA.
     slave: Option<SlaveHandshake>,
     input: Vec<u8>,
     reports: u64,
     first_report: Option<u64>,
     acked: Option<u64>,
-    /// The slave was told that this much is confirmed.
-    told: u64,
-    /// More is by now.
-    has_news: bool,
+    /// The confirmed position (high watermark) that was last sent to the slave.
+    confirmed_sent: u64,
+    /// Whether the confirmed position has advanced since it was last sent to the slave.
+    has_unsent_confirmation: bool,
     last_read: Millis,
     last_write: Millis,
     pulse: Pulse,
@@ -116,7 +117,7 @@ pub struct Link {
 }
 
 impl Link {
-    /// A slave has connected. Parts of the log have `batch_max` bytes at most.
+    /// Creates the state of a slave's new connection. A frame carries at most `batch_max` bytes of the log.
     pub fn new(batch_max: u32, now: Millis) -> Link {
         Link {
             batch_max: batch_max.max(1),
@@ -126,8 +127,8 @@ impl Link {
             reports: 0,
             first_report: None,
             acked: None,
-            told: 0,
-            has_news: false,
+            confirmed_sent: 0,
+            has_unsent_confirmation: false,
             last_read: now,
             last_write: now,
             pulse: Pulse::USUAL,
@@ -136,35 +137,37 @@ impl Link {
         }
     }
 
-    /// Sends so many bytes of the log a second at most.
+    /// Limits the transfer to `per_second` bytes of the log per second.
     pub fn with_pace(mut self, per_second: Option<u64>) -> Link {
         self.set_limits(self.batch_max, per_second);
         self
     }
 
-    /// Changes the size of parts and the pace, see [`Link::new`] and [`Link::with_pace`].
+    /// Changes the maximum frame size and the rate limit. See [`Link::new`] and [`Link::with_pace`].
     pub(crate) fn set_limits(&mut self, batch_max: u32, per_second: Option<u64>) {
         self.batch_max = batch_max.max(1);
         self.pace.per_second = per_second.map(|per_second| per_second.max(1_000));
     }
 
-    /// With these planted bugs.
+    /// Enables deliberate bugs, which the simulator uses to test its own checks.
     pub fn with_canaries(self, canaries: Canaries) -> Link {
         Link { canaries, ..self }
     }
 
-    /// What the slave said of itself; `None` if it speaks the plain protocol, or has not said yet.
+    /// Returns the slave's handshake; `None` if the slave uses DefaultHA, or has not sent it yet.
     pub fn slave(&self) -> Option<&SlaveHandshake> {
         self.slave.as_ref()
     }
 
-    /// Up to where the slave is known to have the log. Any eight bytes are a plain peer's report, so it counts only once
-    /// it has moved on, or repeats where the log ends.
+    /// Returns the offset up to which the slave has acknowledged the log.
+    ///
+    /// In DefaultHA, any eight bytes look like a report. So such a peer is believed only once its offset has advanced,
+    /// or a later report equals the end of the log.
     pub fn acked(&self) -> Option<u64> {
         self.acked
     }
 
-    /// What is sent next, once the slave has said where its log ends.
+    /// Returns the next log offset to send, once the slave has reported the end of its log.
     pub fn begins_at(&self) -> Option<u64> {
         match self.state {
             State::Transfer { next } => Some(next),
@@ -172,15 +175,15 @@ impl Link {
         }
     }
 
-    /// How many times the slave has said how far it is.
+    /// Returns the number of offset reports received from the slave.
     pub fn reports(&self) -> u64 {
         self.reports
     }
 
-    /// Bytes came from the slave. What is to be answered at once goes to `out`.
+    /// Processes bytes from the slave. Appends an immediate response, the master's handshake, to `out`.
     ///
     /// # Errors
-    /// Why the connection has to be closed.
+    /// Returns an error if the slave violates the protocol. The caller must close the connection.
     pub fn on_bytes(
         &mut self,
         bytes: &[u8],
@@ -213,10 +216,10 @@ impl Link {
         self.pulse = pulse;
     }
 
-    /// Time has passed.
+    /// Checks the timeouts: for a silent slave, and for detecting the slave's protocol.
     ///
     /// # Errors
-    /// Why the connection has to be closed.
+    /// Returns an error if the slave has timed out or violates the protocol. The caller must close the connection.
     pub fn on_tick(&mut self, now: Millis, log: &dyn LogView) -> Result<(), LinkError> {
         if now.since(self.last_read) > self.pulse.silence_ms {
             return Err(LinkError::Silent);
@@ -243,10 +246,11 @@ impl Link {
         }
     }
 
-    /// What is sent next, whose header goes to `out`; `None` if there is nothing.
+    /// Returns the next range of the log to send, and appends its frame header to `out`. Returns `None` if neither data
+    /// nor a heartbeat is due.
     ///
     /// # Errors
-    /// Why the connection has to be closed.
+    /// Returns [`LinkError::NoEpoch`] if no epoch covers the range. The caller must close the connection.
     pub fn next(
         &mut self,
         now: Millis,
@@ -257,14 +261,14 @@ impl Link {
         let State::Transfer { next } = self.state else { return Ok(None) };
         let confirmed = log.confirmed();
         let left = log.end().saturating_sub(next).min(self.pace.allowed(now));
-        self.has_news = self.slave.is_some() && confirmed > self.told;
+        self.has_unsent_confirmation = self.slave.is_some() && confirmed > self.confirmed_sent;
         if left == 0 && now < self.heartbeat_at() {
             return Ok(None);
         }
         let in_file = log.segment_size() - next % log.segment_size();
         let mut len = left.min(in_file).min(u64::from(self.batch_max));
         if self.slave.is_some() {
-            // A heartbeat at the end belongs to the last epoch.
+            // A heartbeat at the end of the log carries the last epoch.
             let (epoch, until) = epochs.of(PhysicalOffset(next)).ok_or(LinkError::NoEpoch { at: next })?;
             len = len.min(until.map_or(u64::MAX, |until| until.0 - next));
             let at = PhysicalOffset(next);
@@ -273,21 +277,21 @@ impl Link {
         } else {
             out.extend_from_slice(&plain::DataHeader { at: PhysicalOffset(next), size: len as u32 }.encode());
         }
-        self.told = confirmed;
-        self.has_news = false;
+        self.confirmed_sent = confirmed;
+        self.has_unsent_confirmation = false;
         self.last_write = now;
         self.pace.left = self.pace.left.saturating_sub(len);
         self.state = State::Transfer { next: next + len };
         Ok(Some(Batch { at: next, len: len as u32 }))
     }
 
-    /// When a frame without any of the log is due. News of what is confirmed waits for the next millisecond: it mostly goes
-    /// with the next message then, and does not stand before the answer to the last one.
+    /// Returns when a frame without log data is due. A new confirmed position waits for the next millisecond: it then
+    /// usually travels with the next message, and does not delay the response to the previous send.
     fn heartbeat_at(&self) -> Millis {
-        self.last_write.plus(if self.has_news { 1 } else { self.pulse.heartbeat_ms as i64 })
+        self.last_write.plus(if self.has_unsent_confirmation { 1 } else { self.pulse.heartbeat_ms as i64 })
     }
 
-    /// Whether the slave speaks AutoSwitchHA; `None` while that is open.
+    /// Whether the slave uses AutoSwitchHA; `None` until enough bytes have arrived to decide.
     fn speaks_switch(&self) -> Option<bool> {
         let first: [u8; 8] = *self.input.first_chunk()?;
         let flags = [[first[4], first[5]], [first[6], first[7]]];
@@ -295,7 +299,8 @@ impl Link {
         if !fits {
             return Some(false);
         }
-        // A plain slave that is at 4 GiB reports no less the next time, and no broker has such an id.
+        // The first bytes of a handshake look like a DefaultHA report of 4 GiB. The next eight decide: a second report
+        // would be at least 2^32, and a broker id is always less.
         let second: [u8; 8] = *self.input.get(8..)?.first_chunk()?;
         Some(u64::from_be_bytes(second) < 1 << 32)
     }
@@ -344,7 +349,8 @@ impl Link {
                 || self.canaries.has(Canary::FreshSlaveFromLastFile);
             let next = match reported {
                 0 if from_last => log.end() - log.end() % log.segment_size(),
-                // From the oldest file on, also for one that is behind it: it sees the gap instead of waiting for ever.
+                // A slave that is behind the oldest segment is served from that segment, so that it sees the gap
+                // instead of waiting forever.
                 _ => reported.max(log.min()),
             };
             self.state = State::Transfer { next };

@@ -18,12 +18,12 @@ pub(crate) mod succession;
 #[cfg(test)]
 mod tests;
 
-/// After this long without writing a heartbeat is sent (`haSendHeartbeatInterval`), in milliseconds.
+/// A heartbeat is sent after this many milliseconds without a write (`haSendHeartbeatInterval`).
 pub const HEARTBEAT_MS: u64 = 5_000;
-/// After this long without a byte from the peer the connection is given up (`haHousekeepingInterval`), in milliseconds.
+/// A connection is closed after this many milliseconds without a byte from the peer (`haHousekeepingInterval`).
 pub const SILENCE_MS: u64 = 20_000;
 
-/// How often one end of a connection writes at least, and how long it waits for the other, in milliseconds.
+/// The heartbeat interval and the idle timeout of a replication connection, in milliseconds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pulse {
     pub heartbeat_ms: u64,
@@ -33,20 +33,21 @@ pub(crate) struct Pulse {
 impl Pulse {
     const USUAL: Pulse = Pulse { heartbeat_ms: HEARTBEAT_MS, silence_ms: SILENCE_MS };
 
-    /// A member has to miss its master as soon as the controllers do.
+    /// Returns the timing for a broker with automatic failover, which must detect a lost master as quickly as the
+    /// controllers do.
     pub(crate) fn of_member(heartbeat_ms: u64) -> Pulse {
         Pulse { heartbeat_ms, silence_ms: (20 * heartbeat_ms).max(HEARTBEAT_MS) }
     }
 }
 
-/// The log as replication looks at it.
+/// The positions of the master's commit log that replication needs.
 pub trait LogView {
-    /// Where the oldest file begins.
+    /// The offset at which the oldest segment begins.
     fn min(&self) -> u64;
-    /// Where the last record ends.
+    /// The offset at which the last record ends.
     fn end(&self) -> u64;
-    /// Up to here slaves may let consumers read.
+    /// The confirmed position (high watermark). Slaves may let consumers read up to it.
     fn confirmed(&self) -> u64;
-    /// Bytes of a file.
+    /// The size of a segment file, in bytes.
     fn segment_size(&self) -> u64;
 }

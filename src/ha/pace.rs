@@ -2,10 +2,12 @@
 
 use crate::env::Millis;
 
-/// A copy has caught up if it gets within this time what the log had, in ms. Sends wait about that long after an adoption.
+/// A replica has caught up if it reaches the master's log end of a given moment within this many ms. Sends wait about
+/// that long when a group switches to automatic failover.
 const LEVEL_WITHIN_MS: u64 = 1_000;
 
-/// Under load a copy is never quite level, so this measures rounds: each ends when the copy has what the log had at its start.
+/// Decides whether a replica has caught up. Under load, a replica never has the very last byte. So this measures how
+/// long the replica takes to reach an earlier end of the log, and then starts the next measurement.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Pace {
     round: Option<(u64, Millis)>,
@@ -13,9 +15,10 @@ pub(crate) struct Pace {
 }
 
 impl Pace {
-    /// Call it several times a second. Returns whether the copy has caught up.
-    pub(crate) fn note(&mut self, has: u64, wanted: u64, now: Millis) -> bool {
-        let (target, since) = *self.round.get_or_insert((wanted, now));
+    /// Records the replica's position `has` and the master's log end `required`, and returns whether the replica has
+    /// caught up. Call this several times a second.
+    pub(crate) fn note(&mut self, has: u64, required: u64, now: Millis) -> bool {
+        let (target, since) = *self.round.get_or_insert((required, now));
         let is_in_time = now.since(since) <= LEVEL_WITHIN_MS;
         if has >= target {
             self.round = None;

@@ -1,30 +1,32 @@
 //! A slave's reusable receive buffer for bytes of its master's log.
 
-/// A buffer that is read into and emptied from the front, again and again, and is never filled with zeros twice.
+/// A byte buffer that is filled at the end and drained from the front. It keeps its memory initialized, so that
+/// repeated reads need not zero it again.
 #[derive(Debug, Default)]
 pub struct PartBuffer {
-    /// As long as the buffer ever was.
+    /// The storage, which never shrinks. Only the first `len` bytes are content.
     bytes: Vec<u8>,
     len: usize,
 }
 
 impl PartBuffer {
-    /// What is in it.
+    /// Returns the buffered bytes.
     pub fn bytes(&self) -> &[u8] {
         &self.bytes[..self.len]
     }
 
-    /// How many bytes are in it.
+    /// Returns the number of buffered bytes.
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether none are.
+    /// Whether the buffer holds no bytes.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// Room for `most` bytes behind what is in it; [`PartBuffer::grow`] says how many came.
+    /// Returns space for `most` bytes after the content. Call [`PartBuffer::grow`] with the number of bytes written to
+    /// it.
     pub fn room(&mut self, most: usize) -> &mut [u8] {
         let end = self.len + most;
         if self.bytes.len() < end {
@@ -33,7 +35,7 @@ impl PartBuffer {
         &mut self.bytes[self.len..end]
     }
 
-    /// So many bytes came into the [`PartBuffer::room`] for them.
+    /// Adds to the content the first `bytes` bytes of the space that [`PartBuffer::room`] returned.
     pub fn grow(&mut self, bytes: usize) {
         self.len += bytes;
         assert!(self.len <= self.bytes.len(), "there was no room for them");
@@ -45,7 +47,7 @@ impl PartBuffer {
         self.len += bytes.len();
     }
 
-    /// Takes bytes out at the front; all there are, if there are fewer.
+    /// Removes up to `bytes` bytes from the front.
     pub fn drop_front(&mut self, bytes: usize) {
         let bytes = bytes.min(self.len);
         self.bytes.copy_within(bytes..self.len, 0);

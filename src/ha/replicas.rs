@@ -6,48 +6,49 @@ use std::net::IpAddr;
 
 use crate::env::{debug_invariant, Canaries, Canary, Millis};
 
-/// Who a slave is. Two connections of one slave are one copy.
+/// Identifies a slave, so that two connections of one slave are counted as one replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SlaveId {
-    /// The broker of this id.
+    /// A slave that has sent its broker id.
     Broker(u64),
-    /// A slave of the plain protocol says no id: whoever comes from this machine.
+    /// A DefaultHA slave, which sends no id and is identified by its IP address.
     Machine(IpAddr),
 }
 
-/// One slave.
+/// A snapshot of one slave's replication state, for status output.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SlaveView {
-    /// Who it is.
+    /// The slave's identity.
     pub id: SlaveId,
-    /// Where it comes from.
+    /// The address from which the slave has connected.
     pub address: String,
-    /// Up to where it has the log, as far as it said.
+    /// The log offset that the slave has acknowledged, if any.
     pub acked: Option<u64>,
-    /// Bytes of the master's log it lacks; `None` if it has said nothing yet.
+    /// The number of bytes of the master's log that the slave lacks; `None` until its first report.
     pub behind: Option<u64>,
-    /// For how long it has lacked any, in milliseconds.
+    /// The time since the slave last had the whole log, in milliseconds; 0 if it has all of it.
     pub behind_ms: u64,
-    /// It counts for what is replicated.
+    /// Whether the slave is in sync: it is not a learner, and lags by at most `haMaxGapNotInSync` bytes.
     pub in_sync: bool,
 }
 
 struct Slave {
-    /// The newest of its connections; older ones are dead and do not know it yet.
+    /// The slave's newest connection. Older ones are stale, even if they are still open.
     connection: u64,
     address: String,
     acked: Option<u64>,
-    /// When it last said anything.
-    heard: Millis,
-    /// When it last had everything there was.
+    /// When the slave connected or last reported its offset.
+    last_report: Millis,
+    /// When the slave last had the master's whole log.
     caught_up: Millis,
-    /// Its acknowledgements count.
+    /// Whether the slave's acknowledgements count towards the quorum. A learner's do not.
     counts: bool,
 }
 
 /// What each slave of a master has stored, and from that, how much of the log counts as replicated.
 pub struct Replicas {
-    /// Nodes that have to hold what is replicated, the master included; 1 or less: nobody waits.
+    /// The number of brokers, including the master, that must have a record for it to be replicated. With 1 or less, no
+    /// send waits for a slave.
     needed: usize,
     /// A slave that lacks more bytes than this is not in sync (`haMaxGapNotInSync`).
     gap_max: u64,
@@ -56,56 +57,58 @@ pub struct Replicas {
 }
 
 impl Replicas {
-    /// No slave is there yet.
+    /// Creates a tracker without any slaves. `needed` is the quorum including the master, and `gap_max` the largest lag
+    /// in bytes of an in-sync slave.
     pub fn new(needed: usize, gap_max: u64, canaries: Canaries) -> Replicas {
         Replicas { needed, gap_max, slaves: BTreeMap::new(), canaries }
     }
 
-    /// Nodes that have to hold what is replicated, the master included.
+    /// Returns the number of brokers, including the master, that must have a record for it to be replicated.
     pub fn needed(&self) -> usize {
         self.needed
     }
 
-    /// From now on so many nodes have to hold what is replicated.
+    /// Sets the number of brokers, including the master, that must have a record for it to be replicated.
     pub fn set_needed(&mut self, needed: usize) {
         self.needed = needed;
     }
 
-    /// From now on a slave that lacks more bytes than this is not in sync.
+    /// Sets the largest lag, in bytes, at which a slave is still in sync.
     pub(crate) fn set_gap_max(&mut self, gap_max: u64) {
         self.gap_max = gap_max;
     }
 
-    /// A slave has connected, by the connection of this number. Learners do not count.
+    /// Records a slave's new connection. `counts` is false for a learner, whose acknowledgements do not count towards
+    /// the quorum.
     pub fn on_connected(&mut self, id: SlaveId, connection: u64, address: String, counts: bool, now: Millis) {
-        let slave = Slave { connection, address, acked: None, heard: now, caught_up: now, counts };
+        let slave = Slave { connection, address, acked: None, last_report: now, caught_up: now, counts };
         self.slaves.insert(id, slave);
     }
 
-    /// A slave has said up to where it has the log, which ends at `end` here.
+    /// Records that a slave has acknowledged the log up to `acked`. `end` is the end of the master's log.
     pub fn on_acked(&mut self, id: SlaveId, connection: u64, acked: u64, end: u64, now: Millis) {
-        // Never beyond the own end, whoever says so.
+        // Never believe an acknowledgement beyond the end of the master's log.
         let acked = acked.min(end);
         if let Some(slave) = self.slaves.get_mut(&id).filter(|slave| slave.connection == connection) {
             slave.acked = slave.acked.max(Some(acked));
-            slave.heard = now;
+            slave.last_report = now;
             if acked == end {
                 slave.caught_up = now;
             }
         }
     }
 
-    /// Whether the slave counts by any connection.
+    /// Whether the slave is connected.
     pub fn knows(&self, id: SlaveId) -> bool {
         self.slaves.contains_key(&id)
     }
 
-    /// Whether the slave counts by this connection, and no later one has taken its place.
+    /// Whether `connection` is the slave's newest connection.
     pub fn is_current(&self, id: SlaveId, connection: u64) -> bool {
         self.slaves.get(&id).is_some_and(|slave| slave.connection == connection)
     }
 
-    /// A connection has ended.
+    /// Removes the slave if the closed connection was its newest one.
     pub fn on_closed(&mut self, id: SlaveId, connection: u64) {
         let Some(slave) = self.slaves.get_mut(&id).filter(|slave| slave.connection == connection) else { return };
         if self.canaries.has(Canary::AbsentSlaveCounts) {
@@ -115,7 +118,8 @@ impl Replicas {
         }
     }
 
-    /// Up to where enough nodes hold the log, which ends at `end` here; `None` if too few are there.
+    /// Returns the offset up to which a quorum of brokers has the log, or `None` if too few slaves have reported. `end`
+    /// is the end of the master's log.
     pub fn replicated(&self, end: u64) -> Option<u64> {
         if self.needed <= 1 {
             return Some(end);
@@ -132,28 +136,28 @@ impl Replicas {
         Some(replicated)
     }
 
-    /// Slaves in sync and the master.
+    /// Returns the number of in-sync brokers, including the master.
     pub fn in_sync(&self, end: u64) -> usize {
         1 + self.slaves.values().filter(|slave| self.is_in_sync(slave, end)).count()
     }
 
-    /// Whether enough nodes are there for a send to be replicated.
+    /// Whether enough brokers are in sync for a send to be replicated.
     pub fn is_enough(&self, end: u64) -> bool {
         self.in_sync(end) >= self.needed
     }
 
-    /// Whether enough nodes for a send to be replicated have said anything within these milliseconds.
+    /// Whether enough slaves for a quorum have reported within the last `within_ms` milliseconds.
     pub fn hears_enough(&self, within_ms: u64, now: Millis) -> bool {
         1 + self.heard(within_ms, now) >= self.needed
     }
 
-    /// The number of slaves that count and have said anything within these milliseconds.
+    /// Returns the number of slaves, without learners, that have reported within the last `within_ms` milliseconds.
     pub(crate) fn heard(&self, within_ms: u64, now: Millis) -> usize {
-        let heard = |slave: &&Slave| slave.counts && slave.acked.is_some() && now.since(slave.heard) <= within_ms;
-        self.slaves.values().filter(heard).count()
+        let is_responsive = |slave: &&Slave| slave.counts && slave.acked.is_some() && now.since(slave.last_report) <= within_ms;
+        self.slaves.values().filter(is_responsive).count()
     }
 
-    /// All slaves, for people to look at.
+    /// Returns the state of every slave, for status output.
     pub fn views(&self, end: u64, now: Millis) -> Vec<SlaveView> {
         let view = |(id, slave): (&SlaveId, &Slave)| {
             let behind = slave.acked.map(|acked| end.saturating_sub(acked));

@@ -1,29 +1,33 @@
 //! Decides when an unfit master, such as one with a full disk, hands over to another member, and how long forced
 //! cleaning waits for that.
 //!
-//! Elections stay bounded: a master hands over only to a member that is clearly better off, and one that has tried does not
-//! count as better off for a minute.
+//! The number of elections stays bounded: a master hands over only to a member that is clearly fitter. A member that
+//! has tried to hand over reports no better fitness for a minute.
 
 use std::collections::BTreeMap;
 
 use crate::env::Millis;
 use crate::proto::controller::{Fitness, Group};
 
-/// How often a member judges itself, in ms.
+/// How often a broker measures its fitness (its ability to store messages), in ms.
 const MEASURE_EVERY_MS: u64 = 1_000;
-/// A master hands over once it has been unfit for so many ms. By then the others have reported a cause that they share.
-const LASTING_MS: u64 = 2 * MEASURE_EVERY_MS;
-/// Retention waits this long for a switch-over, in ms. A group without controllers must still make room.
-const PATIENCE_MS: u64 = 30_000;
-/// The pause between two attempts, in ms. Each one holds sends for a moment.
+/// A master hands over once it has been unfit, for example with a full disk, for this many ms. If the other members
+/// have the same problem, they have reported it by then.
+const UNFIT_BEFORE_HAND_OVER_MS: u64 = 2 * MEASURE_EVERY_MS;
+/// How long retention waits for a switch-over before it deletes unexpired segments, in ms. The wait is bounded because
+/// a group without controllers must still free disk space.
+const RETENTION_WAIT_MS: u64 = 30_000;
+/// The minimum and maximum pause between two hand-over attempts, in ms. Each attempt briefly blocks sends.
 const RETRY_MS: (u64, u64) = (1_000, 60_000);
-/// After an attempt, a member reports no better fitness for so many ms: opening its store again may only hide the cause.
+/// After a hand-over attempt, a broker reports no better fitness for this many ms, because reopening its store may only
+/// hide the cause.
 const PROBATION_MS: u64 = 60_000;
 
 /// The rest of the group, as its master knows it.
 pub(crate) struct Others<'a> {
     pub group: &'a Group,
-    /// Of the slaves that run and could be elected, now or once they have caught up.
+    /// The fitness (ability to store messages) of each running slave that could be elected, now or after catching up,
+    /// by member id.
     pub fitness: &'a BTreeMap<u64, Fitness>,
 }
 
@@ -32,23 +36,24 @@ impl Others<'_> {
         self.fitness.iter().map(|(id, fitness)| (*id, *fitness)).filter(|(id, _)| self.group.master != Some(*id))
     }
 
-    /// Whether they have `minInSyncReplicas` copies without the master.
+    /// Whether the slaves that accept writes are enough for `minInSyncReplicas` without the master.
     fn suffice(&self) -> bool {
         self.slaves().filter(|(_, fitness)| *fitness < Fitness::Refusing).count() >= self.group.min_in_sync
     }
 }
 
-/// One member's view, over all its runs. Times are monotonic.
+/// Tracks a broker's fitness (its ability to store messages), and decides when it hands over the master role. The state
+/// survives reopening the store. Times are monotonic.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Succession {
     fitness: Fitness,
     measured_at: Option<Millis>,
-    /// The last epoch that it was elected for.
+    /// The last epoch for which this broker was elected.
     epoch: Option<i32>,
-    /// It refused writes when it was elected, and has not been fit since.
+    /// Whether this broker was elected although it refused writes, and has not been fit since.
     was_last_resort: bool,
     unfit_since: Option<Millis>,
-    /// When it last tried to hand over, and its fitness then.
+    /// When this broker last tried to hand over, and its fitness at that time.
     attempt: Option<(Millis, Fitness)>,
 }
 
@@ -64,7 +69,7 @@ impl Succession {
         self.was_last_resort &= fitness != Fitness::Fit;
     }
 
-    /// It is the master of `epoch`, or is being promoted to that.
+    /// Records that this broker is the master of `epoch`, or is being promoted to it.
     pub(crate) fn on_leading(&mut self, epoch: i32, now: Millis) {
         if self.epoch.replace(epoch) != Some(epoch) {
             self.was_last_resort = self.fitness == Fitness::Refusing;
@@ -72,28 +77,30 @@ impl Succession {
         }
     }
 
-    /// As last measured.
+    /// Returns the last measured fitness.
     pub(crate) fn fitness(&self) -> Fitness {
         self.fitness
     }
 
-    /// What the controllers are told.
+    /// Returns the fitness to report to the controllers. For a minute after a hand-over attempt, it is no better than
+    /// at the attempt.
     pub(crate) fn reported(&self, now: Millis) -> Fitness {
         let attempt = self.attempt.filter(|(at, _)| now.since(*at) < PROBATION_MS);
         attempt.map_or(self.fitness, |(_, then)| then.max(self.fitness))
     }
 
-    /// At a master: the best fitness of those that retention waits for, before it deletes early or stops writes.
+    /// Returns the best fitness among the slaves that might take over from this master. Retention waits for such a
+    /// switch-over before it deletes unexpired segments or stops writes. Returns `None` if retention should not wait.
     pub(crate) fn awaited(&self, others: &Others<'_>, now: Millis) -> Option<Fitness> {
-        let is_patient = self.unfit_since.is_none_or(|since| now.since(since) < PATIENCE_MS);
-        others.slaves().map(|(_, fitness)| fitness).min().filter(|_| is_patient && !self.must_stay(others))
+        let may_wait = self.unfit_since.is_none_or(|since| now.since(since) < RETENTION_WAIT_MS);
+        others.slaves().map(|(_, fitness)| fitness).min().filter(|_| may_wait && !self.must_stay(others))
     }
 
-    /// At a master: whether to try a switch-over now. `true` counts as an attempt.
+    /// Whether this master should try a switch-over now. A result of `true` is recorded as an attempt.
     pub(crate) fn hands_over(&mut self, others: &Others<'_>, now: Millis) -> bool {
         let unfit_ms = self.unfit_since.map_or(0, |since| now.since(since));
         let pause_ms = (unfit_ms / 4).clamp(RETRY_MS.0, RETRY_MS.1);
-        let is_due = unfit_ms >= LASTING_MS && self.attempt.is_none_or(|(at, _)| now.since(at) >= pause_ms);
+        let is_due = unfit_ms >= UNFIT_BEFORE_HAND_OVER_MS && self.attempt.is_none_or(|(at, _)| now.since(at) >= pause_ms);
         let has_successor = others.slaves().any(|(id, it)| others.group.trusts(id) && it.relieves(self.fitness));
         let hands_over = is_due && has_successor && !self.must_stay(others);
         crate::sometimes!(is_due && has_successor && !hands_over, "a full master stayed because the set needed it");
@@ -104,7 +111,8 @@ impl Succession {
         hands_over
     }
 
-    /// As a slave it has held up all sends, because the group needs its copy. Only a master can make room.
+    /// Whether this master must keep its role despite a full disk. The group needs its replica, so as a slave it
+    /// blocked all sends, and only a master can free disk space.
     fn must_stay(&self, others: &Others<'_>) -> bool {
         self.was_last_resort && !others.suffice()
     }
@@ -134,7 +142,8 @@ mod tests {
             bench
         }
 
-        /// The attempts in so many seconds, none of which succeeds.
+        /// Runs for `seconds` seconds with fitness `own`, and returns the number of hand-over attempts. None of them
+        /// succeeds.
         fn attempts(&mut self, own: Fitness, seconds: u64) -> usize {
             let others = Others { group: &self.group, fitness: &self.slaves };
             let second = |_: &u64| {

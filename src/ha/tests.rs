@@ -15,7 +15,7 @@ const SEGMENT_SIZE: u64 = 25_000;
 const LOG_BYTES: usize = 60_000;
 const PROTOCOLS: [Protocol; 2] = [Protocol::Switch, Protocol::Plain];
 
-/// A log of which all is confirmed.
+/// A log whose bytes are all confirmed.
 struct Log(Vec<u8>);
 
 impl LogView for Log {
@@ -82,7 +82,7 @@ impl Connection {
         Ok(())
     }
 
-    /// The slave reads up to `most` bytes, appends what it has got of the log, and writes all that is due.
+    /// Lets the slave read up to `most` bytes, append the received log data, and write all that is due.
     fn slave_turn(&mut self, most: usize) -> Result<(), FollowError> {
         let room = self.follower.room(&mut self.buffer, most);
         let read = room.len().min(self.to_slave.len());
@@ -108,7 +108,7 @@ impl Connection {
         self.follower.on_tick(self.now, &mut self.to_master)
     }
 
-    /// Both ends take turns until no byte is under way.
+    /// Lets both ends take turns until no byte is in flight.
     fn settle(&mut self) {
         loop {
             self.slave_turn(LOG_BYTES).unwrap();
@@ -167,7 +167,7 @@ fn heartbeats_keep_an_idle_connection_open() {
 
 #[test]
 fn each_end_of_a_cut_connection_sends_heartbeats_until_the_silence_is_too_long() {
-    // However short a member's heartbeat is, its connection outlasts a stall of some seconds.
+    // Even with a very short heartbeat interval, the connection survives a stall of several seconds.
     let pulses = [(Pulse::USUAL, 20_000), (Pulse::of_member(500), 10_000), (Pulse::of_member(50), 5_000)];
     for (pulse, silence_ms) in pulses {
         for is_master in [true, false] {

@@ -14,13 +14,13 @@ impl Bench {
     }
 }
 
-/// What one row of a table does to the applications of two stores.
+/// A test case's changes to the applications of two brokers.
 type Pair = fn(&mut Application, &mut Application);
 
-/// Stores 1 and 2 have applied, in this order.
+/// Returns a bench on which stores 1 and 2 have applied to form a group, in this order.
 fn applied(pair: Pair) -> Bench {
     let mut bench = Bench::empty();
-    // Starts are drawn, so the later one can have the lower number.
+    // Start numbers are random, so the later start can have the lower number.
     let mut first = heartbeat(1, 200);
     let mut second = heartbeat(2, 100);
     pair(first.application.as_mut().unwrap(), second.application.as_mut().unwrap());

@@ -1,4 +1,4 @@
-//! When the controller elects by itself, and whom.
+//! Tests when the controller starts an election by itself, and which member it elects.
 
 use super::*;
 
@@ -14,7 +14,8 @@ impl Bench {
         }
     }
 
-    /// The master of the next epoch takes all members into its set, and still confirms nothing.
+    /// Lets the current master add all members to its in-sync set, and then makes all report that no write gets
+    /// confirmed.
     fn get_stuck(&mut self, promoting: bool) {
         self.alter(&[1, 2, 3]).unwrap();
         self.pass(TICK_MS);
@@ -50,7 +51,7 @@ fn a_master_that_a_slave_misses_stays_until_the_controller_has_listened_in_vain_
         assert_eq!(bench.group().master, Some(1));
         bench.hang(1);
         event(&mut bench);
-        bench.hear();
+        bench.send_heartbeats();
         assert_eq!(bench.decide(NAME), None, "row {row}");
         assert_eq!(bench.seconds_until_election(), 2, "row {row}");
     }
@@ -59,7 +60,7 @@ fn a_master_that_a_slave_misses_stays_until_the_controller_has_listened_in_vain_
 #[test]
 fn complaints_about_an_earlier_master_do_not_count_against_the_present_one() {
     let mut bench = Bench::settled();
-    bench.deaf.insert(3);
+    bench.without_responses.insert(3);
     bench.report(3).misses_master = true;
     bench.report(3).stuck_ms = 60_000;
     bench.elect(2);
@@ -78,7 +79,7 @@ fn a_master_is_replaced_when_nothing_was_confirmed_for_two_time_outs() {
     bench.report(3).stuck_ms += 2;
     bench.pass(TICK_MS);
     assert_eq!(bench.group().master, Some(2));
-    bench.hear();
+    bench.send_heartbeats();
     assert_eq!(bench.decide(NAME), None, "the new master gets its time, also before the next tick");
 }
 
@@ -152,7 +153,7 @@ fn of_equal_logs_the_fittest_member_wins() {
 
 #[test]
 fn a_log_counts_once_its_member_is_ready_and_has_learned_that_there_is_no_master() {
-    let obstacles: [Setup; 2] = [|it| it.report(3).ready = false, |it| it.deaf = [3].into()];
+    let obstacles: [Setup; 2] = [|it| it.report(3).ready = false, |it| it.without_responses = [3].into()];
     for obstacle in obstacles {
         let mut bench = Bench::settled();
         bench.crash_all();
@@ -160,7 +161,7 @@ fn a_log_counts_once_its_member_is_ready_and_has_learned_that_there_is_no_master
         bench.pass(3_000);
         assert_eq!((bench.group().master, bench.shown().unwrap().awaited), (None, None));
         bench.report(3).ready = true;
-        bench.deaf.clear();
+        bench.without_responses.clear();
         assert_eq!(bench.seconds_until_election(), 0);
     }
 }

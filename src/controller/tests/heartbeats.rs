@@ -1,4 +1,4 @@
-//! Which heartbeats are taken, who counts as living, and what a response has.
+//! Tests which heartbeats are accepted, which brokers are considered alive, and the content of responses.
 
 use super::*;
 use crate::controller::contacts::{CONTACTS_MAX, EPOCHS_TEXT_MAX, EXPECTED_MAX, TEXT_MAX};

@@ -1,4 +1,4 @@
-//! Groups that are retired or go back to promotion by hand, and their return.
+//! Tests replica groups that are retired or go back to manual promotion, and their return.
 
 use super::*;
 use crate::proto::marks::{Edit, MissedChange, Row};

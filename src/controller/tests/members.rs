@@ -1,4 +1,4 @@
-//! Which starts a group admits, and which members it forgets.
+//! Tests which starting brokers a replica group admits, and which members it removes.
 
 use super::*;
 use crate::controller::groups::MEMBERS_MAX;
@@ -25,7 +25,7 @@ fn a_member_returns_at_any_address_and_is_shown_as_an_applicant_until_then() {
     let application = bench.crash(3);
     application.group = group;
     application.member.address = "new:1".into();
-    bench.hear();
+    bench.send_heartbeats();
     assert_eq!(bench.shown().unwrap().applicants, ["new:1"]);
     bench.pass(TICK_MS);
     assert_eq!(bench.group().members[&3].address, "new:1");
@@ -34,7 +34,7 @@ fn a_member_returns_at_any_address_and_is_shown_as_an_applicant_until_then() {
 #[test]
 fn a_start_is_proposed_once_however_often_it_applies() {
     let mut bench = Bench::settled();
-    bench.deaf.insert(3);
+    bench.without_responses.insert(3);
     bench.crash(3);
     bench.pass(TICK_MS);
     assert_eq!(bench.decide(NAME), None);
@@ -57,7 +57,7 @@ fn a_start_that_lost_its_power_does_not_displace_the_next_one() {
     let version = bench.group().version;
     bench.hang(3);
     bench.start(3);
-    bench.hear();
+    bench.send_heartbeats();
     bench.hang(3);
     let start = bench.start(3).member.start;
     bench.pass(1_000);
@@ -69,7 +69,7 @@ fn a_start_waits_only_for_a_living_start_of_its_store_that_was_heard_later() {
     let mut bench = Bench::settled();
     bench.judge.on_heartbeat(40, &heartbeat(4, 40), bench.now).unwrap();
     bench.pause(1);
-    bench.hear();
+    bench.send_heartbeats();
     bench.judge.on_heartbeat(41, &heartbeat(4, 41), bench.now).unwrap();
     bench.judge.on_closed(41);
     bench.pass(TICK_MS);

@@ -21,7 +21,7 @@ const NAME: &str = "broker-a";
 const OTHER: &str = "broker-b";
 const TIMEOUT_MS: u64 = 2_000;
 
-/// What one row of a table does to its bench.
+/// A test case's preparation of the bench.
 type Setup = fn(&mut Bench);
 
 /// A leading controller whose proposals are committed at once. Store N runs on the host `mN`.
@@ -29,10 +29,10 @@ struct Bench {
     groups: Groups,
     judge: Judge,
     now: Millis,
-    /// The brokers that run. The number of a start is also that of its connection.
+    /// The running brokers, as their next heartbeats. Each broker's start number is also its connection number.
     brokers: Vec<Heartbeat>,
-    /// The stores that get no responses, and so go on reporting an old version and epoch.
-    deaf: BTreeSet<u64>,
+    /// The stores that get no heartbeat responses, and so keep reporting an old version and epoch.
+    without_responses: BTreeSet<u64>,
     /// Whether brokers start with `SYNC_FLUSH`.
     sync_flush: bool,
     last_start: u64,
@@ -45,13 +45,13 @@ impl Bench {
             judge: Judge::new(TIMEOUT_MS, Canaries::default(), Millis(0)),
             now: Millis(0),
             brokers: Vec::new(),
-            deaf: BTreeSet::new(),
+            without_responses: BTreeSet::new(),
             sync_flush: false,
             last_start: 0,
         }
     }
 
-    /// Three new stores whose ids are 1 to 3, with master 1 and all trusted.
+    /// Returns a bench with three new brokers, with ids 1 to 3. Member 1 is the master, and all are in sync.
     fn settled() -> Bench {
         Bench::empty().settle()
     }
@@ -118,10 +118,10 @@ impl Bench {
         &mut self.broker(store).report
     }
 
-    /// Each broker acts on the state of its group, and sends a heartbeat.
-    fn hear(&mut self) {
+    /// Lets each broker act on the state of its group and send a heartbeat.
+    fn send_heartbeats(&mut self) {
         for broker in &mut self.brokers {
-            if let Some(group) = self.groups.managed(&broker.name).filter(|_| !self.deaf.contains(&broker.store)) {
+            if let Some(group) = self.groups.managed(&broker.name).filter(|_| !self.without_responses.contains(&broker.store)) {
                 broker.report.version = group.version;
                 broker.report.epoch = group.epoch;
                 broker.application.take_if(|it| group.members.values().any(|member| member.start == it.member.start));
@@ -137,7 +137,7 @@ impl Bench {
     fn pass(&mut self, ms: u64) {
         for _ in 0..ms / TICK_MS {
             self.now = self.now.plus(TICK_MS as i64);
-            self.hear();
+            self.send_heartbeats();
             self.judge.on_tick(&self.groups, self.now);
             if let Some(change) = self.decide(NAME) {
                 self.apply(change.step).unwrap();
@@ -145,12 +145,12 @@ impl Bench {
         }
     }
 
-    /// Time passes in which the controller does not run.
+    /// Advances the clock while the controller does not run, as in a process pause.
     fn pause(&mut self, ms: u64) {
         self.now = self.now.plus(ms as i64);
     }
 
-    /// Passes time until the condition holds, and rounds that time to seconds.
+    /// Runs the bench until the condition holds. Returns the elapsed time, rounded to seconds.
     fn seconds_until(&mut self, mut holds: impl FnMut(&mut Bench) -> bool) -> u64 {
         let since = self.now;
         while !holds(self) {
@@ -178,7 +178,7 @@ impl Bench {
         self.apply(Step::Elect { version: self.group().version, id, forced: false }).unwrap();
     }
 
-    /// Judges an order, and commits the change that it comes to.
+    /// Evaluates an operator's order, and commits the resulting change.
     fn order(&mut self, order: Order) -> Result<(), Refusal> {
         match self.judge.on_order(&self.groups, &order, self.now, 0)? {
             Ordered::Propose(change) | Ordered::First(change) => self.apply_to(&change.name, change.step),
@@ -205,7 +205,7 @@ impl Bench {
     }
 }
 
-/// The first heartbeat of a start.
+/// Returns the first heartbeat that a broker sends after it starts.
 fn heartbeat(store: u64, start: u64) -> Heartbeat {
     let address = format!("m{store}:1");
     let ha_address = format!("m{store}:2");

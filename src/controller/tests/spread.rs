@@ -1,4 +1,4 @@
-//! Masters that move to another host, because theirs has too many or is vacated.
+//! Tests moving masters off a host that has too many of them, or that an operator has vacated.
 
 use super::*;
 
@@ -18,7 +18,7 @@ impl Bench {
         }
     }
 
-    /// The member that a master is asked to hand over to.
+    /// Returns the member to which the controller asks a master to hand over, if any.
     fn move_master(&mut self) -> Option<u64> {
         self.judge.move_master(&self.groups, self.now).map(|(_, id)| id)
     }
@@ -71,7 +71,7 @@ fn elections_side_by_side_count_each_other_until_they_are_overtaken() {
     let mut bench = Bench::crowded();
     bench.kill(1);
     bench.brokers.iter_mut().for_each(|broker| broker.report.misses_master = true);
-    bench.hear();
+    bench.send_heartbeats();
     let version = bench.group().version;
     let election = |id| Step::Elect { version, id, forced: false };
     let first = bench.decide(NAME).unwrap();
@@ -101,7 +101,7 @@ fn a_master_leaves_a_vacated_host_at_once_for_a_member_that_can_keep_the_role() 
     }
 }
 
-/// A master follows a request once, and takes the next only after a response without any.
+/// A master acts on a hand-over request once, and accepts the next only after a heartbeat response without one.
 #[test]
 fn a_master_whose_switch_over_has_failed_hears_a_new_request() {
     let mut bench = Bench::settled();

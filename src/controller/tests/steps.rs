@@ -25,7 +25,7 @@ impl Dice {
         Step::Start(Box::new(application))
     }
 
-    /// Any step. A late one was made for an earlier version, epoch or group.
+    /// Returns a random step. With `is_late`, the step is for an earlier version, epoch or group id.
     fn step(&mut self, group: &Group, is_late: bool) -> Step {
         let version = group.version - u64::from(is_late);
         let epoch = group.epoch - i32::from(is_late);
@@ -38,7 +38,7 @@ impl Dice {
                 let set = ids.clone().filter(|id| self.one_in(8) != group.members.contains_key(id)).collect();
                 let doubted = ids.filter(|_| self.one_in(8)).collect();
                 let mut alter = Alter { version, set, doubted, min_in_sync: self.below(4) };
-                // One of the two numbers is enough to make a request late.
+                // Either an old epoch or an old version alone must make the request stale.
                 if self.one_in(2) {
                     alter.version = group.version;
                     return Step::Alter { epoch, alter };
@@ -55,7 +55,7 @@ impl Dice {
     }
 }
 
-/// The promises about a step that was taken, and whether it kept each.
+/// Returns the invariants that an applied step must keep, each with whether it held.
 fn promises(before: &Group, step: &Step, after: &Group) -> Vec<(&'static str, bool)> {
     let is_candidate = |id: &u64| after.members.get(id).is_some_and(|member| !member.learner);
     let lost_master = before.master.is_some() && after.master.is_none();
@@ -137,7 +137,8 @@ fn a_group_that_went_back_to_promotion_by_hand_takes_no_step() {
     }
 }
 
-/// The last three digits of an epoch tell a promotion from the start of a master without failover, which has 000.
+/// The last three digits of an epoch distinguish a promotion from the start of a master without failover, for which
+/// they are 000.
 #[test]
 fn the_epoch_of_an_election_marks_a_promotion_whatever_the_id() {
     let mut bench = Bench::settled();

@@ -31,7 +31,7 @@ fn following(end: u64) -> Follower {
 fn frames_are_gathered_up_to_another_epoch() {
     let mut follower = following(10);
     let mut log = PartBuffer::default();
-    // However they are cut on the way.
+    // Feed the frames byte by byte: the result must not depend on how the network splits them.
     for byte in [frame(10, (1, 0), 5, b"abc"), frame(13, (1, 0), 9, b"de")].concat() {
         on_bytes(&mut follower, &[byte], &mut log).unwrap();
         follower.take(&mut log).unwrap();

@@ -4,7 +4,7 @@ use crate::proto::controller::Member;
 const LAG_MS_MAX: i64 = 2_000;
 const LOG: MasterLog = MasterLog { min: 0, confirmed: 100, end: 100, min_in_sync: 2 };
 
-/// Member 1 is the master of epoch 5. A member's start is ten times its id.
+/// Returns a group in which member 1 is the master of epoch 5. Each member's start number is ten times its id.
 fn group(version: u64, set: &[u64]) -> Group {
     let members = (1..=3).map(|id| (id, Member { start: 10 * id, ..Member::default() })).collect();
     let set = set.iter().copied().collect();
@@ -19,13 +19,13 @@ fn hello(id: u64) -> Hello {
     Hello { epoch: 5, id, start: 10 * id, lost_before: 0 }
 }
 
-/// The slave has the log up to `acked`, and all tables. Its connection has its id as a number.
+/// Reports that slave `id` has the log up to `acked`, and all metadata tables. The connection number is the slave's id.
 fn report(set: &mut InSyncSet, id: u64, acked: u64) {
     set.on_acked(&hello(id), id, acked);
     set.on_tables_saved(id, 10 * id, 5, set.stamp());
 }
 
-/// Both slaves have all of [`LOG`], and the tables.
+/// Returns a master whose two slaves have all of [`LOG`] and all metadata tables.
 fn level(members: &[u64]) -> InSyncSet {
     let mut set = master_of(members);
     report(&mut set, 2, 100);
@@ -40,7 +40,7 @@ fn restart(set: &mut InSyncSet, version: u64, id: u64) {
     set.on_group(Arc::new(group));
 }
 
-/// A row of a table: its name, and what happens to the master.
+/// A test case: its name, and what happens to the master's in-sync set.
 type Case = (&'static str, fn(&mut InSyncSet));
 
 fn desired_set(set: &mut InSyncSet, now: i64) -> Option<Vec<u64>> {
@@ -143,8 +143,8 @@ fn a_learner_that_has_caught_up_neither_joins_nor_holds_up_sends() {
 #[test]
 fn a_lag_counts_from_the_oldest_byte_that_is_still_lacking() {
     let mut lag = LagTimer::default();
-    for (now, has, wanted, age) in [(0, 0, 10, 0), (100, 9, 20, 100), (200, 10, 30, 0), (300, 29, 30, 100)] {
-        lag.note(has, wanted, Millis(now));
+    for (now, has, required, age) in [(0, 0, 10, 0), (100, 9, 20, 100), (200, 10, 30, 0), (300, 29, 30, 100)] {
+        lag.note(has, required, Millis(now));
         assert_eq!(lag.age(Millis(now)), age, "at {now}");
     }
     lag.note(30, 30, Millis(400));

@@ -110,7 +110,7 @@ impl NotPromoted {
 /// The state machine that decides one broker's role.
 pub(crate) struct Leadership {
     role: Role,
-    /// The master that this slave was last told to follow, unless it has left it.
+    /// The master of the last [`Command::Follow`], unless this slave has left it since.
     followed: Option<Master>,
     /// `false` once copying has stopped, until the next [`Command::Follow`].
     is_following: bool,
@@ -211,8 +211,8 @@ impl Leadership {
         }
         // The stale view of a failing NameServer is used only if all NameServers are failing.
         let all_fail = self.nameservers.iter().all(|nameserver| nameserver.failing);
-        let heard = self.nameservers.iter().filter(|nameserver| all_fail || !nameserver.failing);
-        let mut named: Vec<&Master> = heard.filter_map(|nameserver| nameserver.master.as_ref()).collect();
+        let usable = self.nameservers.iter().filter(|nameserver| all_fail || !nameserver.failing);
+        let mut named: Vec<&Master> = usable.filter_map(|nameserver| nameserver.master.as_ref()).collect();
         if self.role.set_master_registered(!named.is_empty()) {
             out.push(Command::MasterRegistered(!named.is_empty()));
         }

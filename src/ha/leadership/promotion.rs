@@ -46,9 +46,9 @@ pub(crate) fn doubts(own_id: u64, own: &Lineage, others: &[Asked], group: &Repli
             }
         }
     }
-    let mut heard = participants(own_id, others);
-    heard.insert(own_id);
-    if let Some(ids) = group.decisive_absentees(&heard) {
+    let mut present = participants(own_id, others);
+    present.insert(own_id);
+    if let Some(ids) = group.decisive_absentees(&present) {
         crate::sometimes!("a promotion missed a slave that does not run");
         doubts.push(Doubt::Absent { ids });
     }

@@ -15,7 +15,7 @@ pub(crate) struct Member {
 pub(crate) enum Succession {
     /// No member knows of a later master. That includes the case that none responds.
     None,
-    /// A promotion is under way: ask again when it has ended.
+    /// A promotion is in progress, so the check must be repeated when it has ended.
     Pending,
     /// The member at this address is the new master, or knows it.
     By(String),

@@ -22,7 +22,7 @@ fn on(leadership: &mut Leadership, event: Event, now: i64) -> Vec<Command> {
     out
 }
 
-/// Slave 1, following `a`.
+/// Returns slave 1, which follows the master at address `a`.
 fn slave() -> (Leadership, Role) {
     let role = Role::slave(1);
     let mut leadership = Leadership::new(role.clone());

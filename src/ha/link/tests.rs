@@ -21,7 +21,7 @@ fn epochs() -> Epochs {
     Epochs::decode(b"2\n0\n1-0\n2-1500\n").unwrap()
 }
 
-/// Feeds a link in one piece.
+/// Passes `bytes` to the link in one call, and returns its response.
 fn feed(link: &mut Link, now: i64, log: &Log, bytes: &[u8]) -> Result<Vec<u8>, LinkError> {
     let mut out = Vec::new();
     link.on_bytes(bytes, Millis(now), log, &epochs(), &mut out).map(|()| out)
@@ -74,7 +74,7 @@ fn a_slave_is_not_believed_beyond_what_it_can_have() {
 fn a_slave_with_epochs_shakes_hands_first() {
     let mut link = Link::new(400, Millis(0));
     let log = Log(1000, 2100, 1600);
-    // Byte by byte.
+    // Feed the slave's handshake byte by byte.
     let mut answer = Vec::new();
     for byte in switch_slave(7) {
         answer.extend(feed(&mut link, 0, &log, &[byte]).unwrap());

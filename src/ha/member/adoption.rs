@@ -1,8 +1,8 @@
 //! A broker's part in switching its replica group to automatic failover (*adoption*), and back.
 //!
-//! Before a running group is adopted, its other brokers catch up with its master, which serves as before meanwhile. A slave
-//! that moves in follows that master anyway. A new store copies it as a plain slave would, but does not register and counts
-//! for no send.
+//! Before a running group is adopted, its other brokers catch up with its master, which keeps serving. An existing
+//! slave replicates from that master anyway. A broker with a new store replicates like an ordinary slave, but does not
+//! register with the NameServers, and no send waits for it.
 
 use super::messages::{Command, Facts};
 use super::record::{MemberRecord, Stage};
@@ -19,10 +19,11 @@ const LOOK_UP_EVERY_MS: u64 = 1_000;
 
 #[derive(Default)]
 pub(super) struct CatchUp {
-    /// The master that a new store copies.
+    /// The master without failover from which a new store replicates.
     copied: Option<Master>,
     pace: Pace,
-    /// See [`Report::behind`](crate::proto::controller::Report::behind).
+    /// The bytes that this broker lacks of the running master's log; `None` once it has caught up. See
+    /// [`Report::behind`](crate::proto::controller::Report::behind).
     pub(super) behind: Option<u64>,
 }
 
@@ -39,9 +40,9 @@ impl Member {
         if self.record.stage == Stage::MovingIn {
             return;
         }
-        // A new store must not found a group beside a master that has yet to be restarted with failover.
+        // A new store must not form a replica group without a master that has yet to be restarted with failover.
         if facts.epochs.last().is_some() {
-            // Nor may a part of that master's log found one, while the master is down.
+            // This store has copied part of the old master's log. It must not form a group while that master is down.
             self.application.past.expected.insert(MASTER_ID);
         } else if self.looked_up.is_none_or(|at| now.since(at) >= LOOK_UP_EVERY_MS) {
             out.push(Command::LookUpManualMaster);
@@ -71,7 +72,8 @@ impl Member {
         };
     }
 
-    /// Keeps the role that it has in `group`, for promotion by hand.
+    /// Returns the command that saves this broker's current role in `group`, when the group goes back to manual
+    /// promotion.
     pub(super) fn release(&self, group: &Group, id: u64) -> Command {
         let master = group.master.unwrap_or(MASTER_ID);
         let mut record: MemberRecord = self.record.clone();

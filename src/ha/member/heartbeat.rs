@@ -13,7 +13,7 @@ use crate::ha::in_sync::LagTimer;
 use crate::ha::succession::Succession;
 use crate::proto::controller::{self, Application, Heartbeat, Report};
 
-/// A broker whose store has just been opened.
+/// The inputs for creating a [`Member`]: the state of a broker whose store has just been opened.
 pub(crate) struct Start<'a> {
     pub settings: &'a BrokerSettings,
     pub standing: Standing,
@@ -23,9 +23,9 @@ pub(crate) struct Start<'a> {
     pub ha_address: String,
     /// The `brokerId` that the operator has set, if that is above 0.
     pub wanted_id: Option<u64>,
-    /// It has opened the store as the master that its settings make it.
+    /// Whether the broker has opened its store as a master because of its settings, not by an election.
     pub is_manual_master: bool,
-    /// The slaves that it knows from the time without failover.
+    /// The ids of the slaves that the broker knows from when it ran without failover.
     pub manual_slaves: BTreeSet<u64>,
     pub log_min: u64,
     pub log_end: u64,
@@ -33,7 +33,7 @@ pub(crate) struct Start<'a> {
 }
 
 impl Start<'_> {
-    /// The disk has lost the log before this position; 0 if it has lost nothing.
+    /// Returns the position before which the disk has lost the log; 0 if it has lost nothing.
     pub(crate) fn lost_before(&self) -> u64 {
         if self.record.id.is_some() && self.log_min > self.record.oldest {
             self.log_min
@@ -99,12 +99,12 @@ pub(crate) fn is_urgent(old: &Heartbeat, new: &Heartbeat) -> bool {
 }
 
 impl Member {
-    /// Whether the controllers have yet to commit this start.
+    /// Whether this broker still waits for the controllers to admit it to its replica group after its start.
     pub(crate) fn is_waiting_to_join(&self) -> bool {
         self.standing.id.is_none() && !self.record.is_released()
     }
 
-    /// Whom the leading controller says that it waits for.
+    /// Returns the leading controller's description of the brokers that it waits for before it forms the replica group.
     pub(crate) fn awaited(&self) -> Option<&str> {
         self.leader.as_ref()?.awaited.as_deref()
     }
@@ -113,7 +113,7 @@ impl Member {
         if self.record.is_released() {
             return out.push(Command::StopHeartbeats);
         }
-        // Controllers that have lost their files ask for it again.
+        // Controllers that have lost their files ask for the application again.
         let must_apply = self.standing.id.is_none() || self.leader.as_ref().is_some_and(|answer| answer.apply);
         out.push(Command::SendHeartbeat(Box::new(Heartbeat {
             name: self.name.clone(),

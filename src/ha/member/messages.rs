@@ -11,25 +11,27 @@ use crate::proto::controller::{Alter, Fitness, Group, Heartbeat, HeartbeatAnswer
 use crate::proto::ha::member::Hello;
 use crate::store::epoch::Epochs;
 
-/// What happened.
+/// The inputs of a [`Member`](super::Member): events that may change the broker's role in its replica group.
 #[derive(Clone, Debug)]
 pub(crate) enum Event {
-    /// The newest version that a controller has sent. It is repeated with every tick, so that a failed save is tried again.
+    /// The newest version of the replica group that a controller has sent. The event is repeated on every tick, so that
+    /// a failed save is retried.
     GroupChanged {
         group: Arc<Group>,
         log_min: u64,
     },
-    /// The leading controller's last response, which was for this start. It is repeated too.
+    /// The leading controller's last heartbeat response, with the broker start (incarnation) that it was meant for. The
+    /// event is repeated on every tick.
     LeaderResponded {
         start: u64,
         answer: Box<HeartbeatAnswer>,
     },
-    /// A save has ended, and this is what the file holds. After a failure that is the old record.
+    /// A save of the member record has ended. Carries what the file holds, which after a failure is the old record.
     RecordSaved(MemberRecord),
     FitnessMeasured(Fitness),
-    /// Time has passed, or the controllers or replication have something new.
+    /// A periodic tick, also sent when the controllers' response or the replication state has changed.
     Tick(Facts),
-    /// It follows each tick. Its facts are from after the tick's commands.
+    /// A heartbeat should be built. The event follows each tick, with facts collected after the tick's commands.
     HeartbeatDue(Facts),
     ManualMasterLookedUp {
         is_registered: bool,
@@ -37,7 +39,7 @@ pub(crate) enum Event {
     PromotionEnded {
         has_succeeded: bool,
     },
-    /// The in-sync set wants this change.
+    /// The master should request this change of the in-sync set from the controllers.
     AlterWanted(Alter),
     AlterEnded,
     /// The broker is about to stop, and waits for [`Command::AllowStop`].
@@ -45,7 +47,7 @@ pub(crate) enum Event {
     HandOverEnded,
 }
 
-/// How the broker's other parts stand.
+/// A snapshot of the state of the broker's store and replication, as input for failover decisions.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Facts {
     pub log_min: u64,
@@ -56,56 +58,57 @@ pub(crate) struct Facts {
     pub state_version: i64,
     pub takes_writes: bool,
     pub is_fenced: bool,
-    /// At a master: for how long it could confirm nothing.
+    /// At a master: for how long it has been unable to confirm writes, in ms.
     pub stuck_ms: u64,
-    /// At a slave: it copies the log, and has copied the tables at least once.
+    /// At a slave: whether it is replicating the log, and has copied the metadata tables at least once.
     pub is_copying_all: bool,
     pub heard_master: Option<Millis>,
-    /// Up to where the master has confirmed.
+    /// At a slave: the confirmed position (high watermark) that the master last sent.
     pub master_confirmed: u64,
-    /// The master lacks records that were confirmed here.
+    /// Whether the master lacks records that this slave has already seen confirmed.
     pub is_left_behind: bool,
-    /// It has fetched segments that its disk had lost. They count once the store is opened again.
+    /// Whether the broker has fetched segments that its disk had lost. They are used only after the store is reopened.
     pub has_fetched_segments: bool,
-    /// It has saved promised settings of its group that count once the store is opened again.
+    /// Whether the broker has saved settings of its replica group that take effect only after the store is reopened.
     pub lacks_group_settings: bool,
-    /// At a slave: it is still reading the log for timed messages.
+    /// At a slave: whether it is still scanning the log for timed messages.
     pub timer_lags: bool,
-    /// At a slave: its settings promise less than its master's.
+    /// At a slave: whether its settings give weaker guarantees than its master's, such as a shorter retention.
     pub promises_less: bool,
 }
 
-/// What is to be done, in order. Each is complete before the next begins, unless it says "begin". The events that it causes
-/// come before any other.
+/// The outputs of a [`Member`](super::Member), to be executed in order. Each command completes before the next begins,
+/// unless its description says "begin". The events that a command causes are handled before any other event.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Command {
-    /// Let sessions see this phase, group and id.
+    /// Publish this phase, replica group and member id to the client sessions.
     Publish(Standing),
-    /// Report [`Event::RecordSaved`].
+    /// Save this member record to disk, and report [`Event::RecordSaved`].
     SaveRecord(MemberRecord),
-    /// Save this broker's role in `group` as settings, for promotion by hand. Then save `record`, and report that.
+    /// Save this broker's role in `group` as settings, for manual promotion. Then save `record`, and report
+    /// [`Event::RecordSaved`].
     SaveManualRole {
         id: u64,
         group: ReplicaGroup,
         record: MemberRecord,
     },
-    /// Take this id as a slave.
+    /// Become a slave with this member id.
     Admit {
         id: u64,
     },
     Register,
-    /// Stop copying any other log, then copy this elected master.
+    /// Stop any other replication, then replicate from this elected master.
     Follow {
         master: Master,
         hello: Hello,
         unsure_epoch: i32,
         forced_epoch: i32,
     },
-    /// Stop copying the log: the group has no master.
+    /// Stop replicating the log, because the group has no master.
     AwaitElection,
-    /// Copy this master, which runs without failover.
+    /// Replicate from this master, which runs without failover.
     CopyManualMaster(Master),
-    /// Copy neither log nor tables.
+    /// Stop replicating both the log and the metadata tables.
     StopFollowing,
     /// Ask the NameServers for a master, and report [`Event::ManualMasterLookedUp`].
     LookUpManualMaster,
@@ -114,33 +117,35 @@ pub(crate) enum Command {
         epoch: i32,
     },
     UpdateInSyncSet(Arc<Group>),
-    /// Let the in-sync set note the time, and report [`Event::AlterWanted`] if it wants a change.
+    /// Update the in-sync set's lag timers, and report [`Event::AlterWanted`] if the set should change.
     ReviewInSyncSet,
-    /// Begin to ask the controllers for this change, and report [`Event::AlterEnded`].
+    /// Begin to request this change of the in-sync set from the controllers, and report [`Event::AlterEnded`].
     RequestAlter(Alter),
-    /// Retention neither deletes early nor stops writes while a `successor` of this fitness may take over.
+    /// Keep retention from deleting unexpired segments or stopping writes while a member with the fitness `successor`
+    /// may take over. `None` ends the hold.
     HoldRetention {
         successor: Option<Fitness>,
     },
-    /// Log why a hand-over follows.
+    /// Log that this master hands over because it is unfit, for example with a full disk.
     LogUnfit(Fitness),
-    /// Begin to have this member elected, or the best, and report [`Event::HandOverEnded`].
+    /// Begin to hand the master role over to member `to`, or to the best member, and report [`Event::HandOverEnded`].
     HandOver {
         to: Option<u64>,
     },
-    /// Another member is elected, or none can be.
+    /// Let a requested shutdown proceed: another member was elected, or none can be.
     AllowStop,
-    /// Confirm nothing from now on, and fail the sends that wait. `refuses_writes`: the log writer takes no more.
+    /// Give up the role: confirm no more writes, and fail the waiting sends. With `refuses_writes`, the log writer also
+    /// accepts no more writes.
     Resign {
         why: &'static str,
         refuses_writes: bool,
     },
-    /// Begin to close the store and to open it again, for the next run.
+    /// Begin to close and reopen the store, which starts the broker's next incarnation.
     Reopen,
-    /// What the next heartbeats say.
+    /// Use this content for the next heartbeats to the controllers.
     SendHeartbeat(Box<Heartbeat>),
     StopHeartbeats,
-    /// The controllers will never commit this start: stop the broker.
+    /// Stop the broker, because the controllers have permanently refused to admit it.
     Fail {
         kind: StartRefusal,
         refusal: String,
@@ -150,8 +155,8 @@ pub(crate) enum Command {
 /// Why a member's start is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum StartRefusal {
-    /// An operator has retired its replica group.
+    /// An operator has retired the broker's replica group.
     Retired,
-    /// Its store or its settings do not fit the group.
+    /// The broker's store or settings do not fit the replica group.
     WrongSetup,
 }

@@ -1,6 +1,7 @@
 //! Decides what a broker with failover does in its group: when it joins, follows, is promoted, hands over or resigns.
 //!
-//! [`Member`] takes [`Event`]s and gives [`Command`]s, for one run of the broker. No other code changes a [`Phase`].
+//! [`Member`] turns [`Event`]s into [`Command`]s for one *run* of the broker, from opening its store to closing it. No
+//! other code changes a [`Phase`].
 //!
 //! ```text
 //! Joining ──► Slave ──► Promoting ──► Master ◄──► HandingOver        Manual
@@ -32,14 +33,15 @@ use crate::proto::controller::{Application, Group, HeartbeatAnswer};
 use crate::proto::ha::member::Hello;
 use crate::proto::remoting::Reason;
 
-/// A run lasts at least this long, in ms, before it ends for a reason that the next one may meet again.
+/// The minimum time, in ms, between opening the store and reopening it for a reason that may recur. This prevents a
+/// tight loop.
 const RETRY_AFTER_MS: u64 = 1_000;
 
 /// A [`Phase`] with its data.
 enum State {
     Manual(CatchUp),
     Joining(CatchUp),
-    /// `None` while the group has no master.
+    /// The broker is a slave, with its link to the master; `None` while the group has no master.
     Slave(Option<MasterLink>),
     Promoting(Mastership),
     Master(Mastership),
@@ -52,46 +54,46 @@ struct Mastership {
     epoch: i32,
     /// A request for a change of the in-sync set is under way.
     is_altering: bool,
-    /// An operator's order to hand over is followed once, however often the controllers repeat it. They end it before the
-    /// command returns, so the next order counts again.
+    /// Whether the master has acted on the current hand-over order, which the controllers repeat in every heartbeat
+    /// response. They withdraw the order before the operator's command returns, so a later order is followed again.
     has_taken_order: bool,
 }
 
-/// When the store may be opened again.
+/// When the store may be reopened after the broker has given up its role.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Ending {
     Now,
-    /// A promotion is still under way.
+    /// Reopen the store once the promotion in progress has ended.
     AfterPromotion,
-    /// The promotion has failed. The next run may be elected and fail again.
+    /// Reopen the store after a pause: the promotion has failed, and the broker may be elected and fail again.
     AfterPause,
 }
 
-/// One run of one broker with failover.
+/// The state machine that decides the role of a broker with failover, from opening its store to closing it.
 pub(crate) struct Member {
     state: State,
-    /// As the commands so far have published it.
+    /// The broker's failover state, as last published with [`Command::Publish`].
     standing: Standing,
-    /// As it is saved.
+    /// The member record, as it is saved on disk.
     record: MemberRecord,
     name: String,
     began: Millis,
     application: Application,
-    /// The version of the group that it has acted on.
+    /// The last version of the replica group that this broker has acted on.
     version: u64,
-    /// A version that it acts on once the save of the record has ended.
+    /// A version of the replica group to act on once the member record has been saved.
     awaits_save: Option<Arc<Group>>,
-    /// The leading controller's last response to this start.
+    /// The leading controller's last heartbeat response to this incarnation of the broker.
     leader: Option<HeartbeatAnswer>,
     /// The disk has lost the log before this position.
     lost_before: u64,
     /// A master that is silent for longer is reported as missing.
     silence_ms_max: u64,
-    /// When it last asked the NameServers for a master that runs without failover.
+    /// When this broker last asked the NameServers for a master that runs without failover.
     looked_up: Option<Millis>,
     /// The process was asked to stop.
     is_stopping: bool,
-    /// It outlasts the run: see [`Member::succession`].
+    /// The state of fitness-based hand-overs, which survives reopening the store. See [`Member::succession`].
     succession: Succession,
 }
 
@@ -147,7 +149,8 @@ impl Member {
                 self.hand_over(None, out);
             }
             Event::HandOverEnded => {
-                // If nobody was elected it goes on as the master. That is safe even if the election comes later.
+                // If no other member was elected, this broker stays the master. That is safe even if the election
+                // happens later.
                 if let State::HandingOver(mastership) = self.state {
                     self.enter(State::Master(mastership), out);
                 }
@@ -157,13 +160,13 @@ impl Member {
         self.check();
     }
 
-    /// What the next run starts with.
+    /// Returns the hand-over state to pass to the next `Member`, after the store is reopened.
     pub(crate) fn succession(&self) -> Succession {
         self.succession
     }
 
-    /// INV-FO-1: it leads only the epoch for which this start was elected, and only while it knows no later version that
-    /// says otherwise.
+    /// Asserts INV-FO-1: a broker leads only the epoch for which its current start (incarnation) was elected, and only
+    /// until a later version of the group says otherwise.
     fn check(&self) {
         if let State::Promoting(mastership) | State::Master(mastership) | State::HandingOver(mastership) = &self.state {
             invariant!(self.standing.is_elected(), "INV-FO-1: leading, although another start is the master");
@@ -192,7 +195,8 @@ impl Member {
         }
     }
 
-    /// It saves who it is before it acts as that.
+    /// Handles a new version of the replica group. The broker saves its member id and the membership before it acts on
+    /// them.
     fn on_group_changed(&mut self, group: Arc<Group>, log_min: u64, out: &mut Vec<Command>) {
         let is_own = group.version > self.version && self.record.group.is_none_or(|own| own == group.id);
         let Some(id) = group.id_of(self.record.store).filter(|_| is_own) else { return };
@@ -220,7 +224,8 @@ impl Member {
         group.members[&id].start == self.standing.start
     }
 
-    /// After a failed save, a store that knows its id goes on. One that does not is given the group again.
+    /// Acts on the group version that waited for the save. After a failed save, a broker whose id is already on disk
+    /// continues. One without a saved id waits until the group is delivered again.
     fn on_record_saved(&mut self, record: MemberRecord, out: &mut Vec<Command>) {
         let is_released_now = record.is_released() && !self.record.is_released();
         self.record = record;
@@ -286,7 +291,8 @@ impl Member {
         match self.state {
             State::Promoting(mastership) if has_succeeded => self.enter(State::Master(mastership), out),
             State::Reopening(Ending::AfterPromotion) if has_succeeded => self.state = State::Reopening(Ending::Now),
-            // The next start ends its mastership, and finds the files as a crash would have left them.
+            // The promotion has failed. The broker's next start ends its term as the master, and finds the files as a
+            // crash would have left them.
             State::Promoting(_) | State::Reopening(Ending::AfterPromotion) => {
                 self.enter(State::Reopening(Ending::AfterPause), out);
             }
@@ -324,7 +330,8 @@ impl Member {
         }
     }
 
-    /// What a master asks for, and what ends a run although the controllers have said nothing.
+    /// On each tick, lets a master review its in-sync set. Also gives up the role for local reasons that the
+    /// controllers do not know of, and reopens the store when that is due.
     fn review_role(&mut self, facts: &Facts, now: Millis, out: &mut Vec<Command>) {
         let may_retry = now.since(self.began) >= RETRY_AFTER_MS;
         match self.state {
@@ -347,7 +354,7 @@ impl Member {
         }
     }
 
-    /// A master that cannot store messages makes way, by the rules of [`Succession`].
+    /// Hands the master role over if this broker cannot store messages, by the rules of [`Succession`].
     fn review_fitness(&mut self, now: Millis, out: &mut Vec<Command>) {
         let leads = self.mastership().is_some();
         match self.standing.group.as_deref().zip(self.leader.as_ref()) {
@@ -360,7 +367,8 @@ impl Member {
                     self.hand_over(None, out);
                 }
             }
-            // Retention runs until the store is closed, and is not yet bound by the new master's log.
+            // Keep the hold on retention: it runs until the store is closed, and is not yet limited by the new master's
+            // log.
             _ if matches!(self.state, State::Reopening(_)) => {}
             _ => out.push(Command::HoldRetention { successor: None }),
         }

@@ -1,20 +1,21 @@
 //! Decides whether a broker is partitioned: it can neither serve nor relay requests, while other members may.
 
-/// How a member stands. Times are in ms.
+/// A broker's connectivity to its master and to the controllers. Times are in ms.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Reach {
-    /// `controllerHeartBeatTimeoutMills`.
+    /// The setting `controllerHeartBeatTimeoutMills`.
     pub timeout: u64,
-    /// For how long it has neither confirmed as the master nor heard the master.
+    /// For how long the broker has neither confirmed writes as the master nor received anything from the master.
     pub blocked: u64,
-    /// For how long it has not heard the controllers' leader.
+    /// For how long the broker has had no response from the leading controller.
     pub leaderless: u64,
-    /// The group has a master, and that is another member.
+    /// Whether another member is the group's master.
     pub has_other_master: bool,
 }
 
 impl Reach {
-    /// Both waits are longer than the elections that would help. Without controllers a group that works goes on.
+    /// Whether the broker is partitioned from its group. Both thresholds are longer than the elections that could end
+    /// the outage. A group that still replicates is not cut off, even without controllers.
     pub(crate) fn is_cut_off(self) -> bool {
         let Reach { timeout, blocked, leaderless, has_other_master } = self;
         blocked >= timeout && leaderless >= 2 * timeout || has_other_master && blocked >= 4 * timeout

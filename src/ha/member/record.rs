@@ -15,18 +15,18 @@ pub(crate) const FORMAT: u32 = 1;
 #[serde(rename_all = "camelCase")]
 pub(crate) struct MemberRecord {
     pub format: u32,
-    /// Drawn when the file is made.
+    /// The store's identity: a random number chosen when the file is created.
     pub store: u64,
     pub stage: Stage,
-    /// The group's id and the member's, once a start was committed.
+    /// The replica group's id, set together with the member's `id` once the controllers have admitted this store.
     pub group: Option<u64>,
     pub id: Option<u64>,
-    /// The group's version and members when they last changed. They matter if the controllers lose their files.
+    /// The group's version at the last change of `members`. Both are needed if the controllers lose their files.
     pub version: u64,
     pub members: BTreeSet<u64>,
-    /// Where the log began. If it begins later at a start, the disk has lost a segment.
+    /// The last known start of the log. If the log begins later when the broker starts, the disk has lost a segment.
     pub oldest: u64,
-    /// The last start that ended in a clean stop.
+    /// The broker's last clean shutdown, if any.
     pub clean: Option<CleanStop>,
 }
 
@@ -34,21 +34,21 @@ pub(crate) struct MemberRecord {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum Stage {
-    /// It ran without failover, and keeps that role until its group is adopted.
+    /// The store ran without failover, and keeps its role until the controllers take over its replica group.
     MovingIn,
-    /// The controllers decide its role.
+    /// The controllers decide the broker's role.
     #[default]
     Member,
-    /// Its group went back to promotion by hand, and it was the master then.
+    /// The replica group went back to manual promotion while this broker was the master.
     ReleasedMaster,
-    /// The same for a slave.
+    /// The replica group went back to manual promotion while this broker was a slave.
     ReleasedSlave,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CleanStop {
     pub start: u64,
-    /// Where the log ended.
+    /// The end of the log at the shutdown.
     pub end: u64,
 }
 
@@ -61,7 +61,7 @@ impl MemberRecord {
         matches!(self.stage, Stage::ReleasedMaster | Stage::ReleasedSlave)
     }
 
-    /// This record for member `id` of `group`, whose log begins at `log_min`.
+    /// Returns this record, updated for member `id` of `group`. `log_min` is the start of the member's log.
     pub(super) fn as_member_of(&self, group: &Group, id: u64, log_min: u64) -> MemberRecord {
         let mut record = self.clone();
         let members = group.members.keys().copied().collect();
@@ -86,13 +86,15 @@ pub(crate) struct Opening<'a> {
 }
 
 impl Opening<'_> {
-    /// A member's store must not run without failover: its group may have elected another master.
+    /// Whether the store belongs to a group with automatic failover although failover is disabled. Such a store must
+    /// not run, because its group may have elected another master.
     pub(crate) fn needs_failover(&self) -> bool {
         let is_member = self.record.is_some_and(|record| record.stage == Stage::Member && record.id.is_some());
         is_member && !self.settings.extra.enable_failover
     }
 
-    /// `None` for a store that has nothing to do with failover. `has_run`: a broker has served from it.
+    /// Returns the store's failover stage, or `None` if it has never used failover and does not enable it. `has_run`
+    /// says whether a broker has already served from the store.
     pub(crate) fn stage(&self, has_run: impl FnOnce() -> bool) -> Option<Stage> {
         match self.record {
             Some(record) => Some(record.stage),
@@ -102,15 +104,17 @@ impl Opening<'_> {
         }
     }
 
-    /// The id with which it opens as a slave, whatever its settings say. `was_promoted`: it has the record of a promotion.
+    /// Returns the slave id with which the broker must start regardless of its settings, if any. `was_promoted` says
+    /// whether the store has the record of a promotion.
     pub(crate) fn slave_id(&self, stage: Stage, was_promoted: bool) -> Option<u64> {
         let config = &self.settings.config;
         let id = self.record.and_then(|record| record.id);
         match stage {
             Stage::Member if self.settings.extra.enable_failover => Some(id.unwrap_or(config.broker_id.max(1))),
-            // Its settings may still be those of every member.
+            // A former slave may still have the settings that all failover members share, which would make it a master.
             Stage::ReleasedSlave if config.broker_role != BrokerRole::Slave && !was_promoted => id,
-            // The record of its promotion then makes it the master, unless another has taken over since.
+            // A former master starts as a slave. Its promotion record then makes it the master, unless another broker
+            // has taken over since.
             Stage::ReleasedMaster if was_promoted && config.broker_role != BrokerRole::SyncMaster => id,
             _ => None,
         }

@@ -10,48 +10,50 @@ use crate::store::epoch::Epochs;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Phase {
-    /// It waits until the controllers have committed its start.
+    /// The broker waits until the controllers have admitted it to its replica group.
     #[default]
     Joining,
-    /// It copies the master, or waits for one.
+    /// The broker replicates from the master, or waits for one to be elected.
     Slave,
-    /// It was elected, and takes the steps of a promotion.
+    /// The broker was elected, and is running the steps of its promotion.
     Promoting,
-    /// It takes sends.
+    /// The broker is the master, and accepts sends.
     Master,
-    /// It is the master, and lets what is under way finish before another member is elected.
+    /// The broker is the master, and lets requests in flight finish before another member is elected.
     HandingOver,
-    /// Its run is ending: it opens its store again, or stops.
+    /// The broker is closing its store, to reopen it or to stop.
     Reopening,
-    /// Its group is moving in or out, and it has the role that its settings give it.
+    /// The broker has the role that its settings give it, because its group is switching to or from automatic failover.
     Manual,
 }
 
-/// A broker's place in its group.
+/// A broker's failover state: its phase, its member id, and its view of the replica group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Standing {
-    /// The newest version that it has received.
+    /// The newest version of the replica group that the broker has received.
     pub group: Option<Arc<Group>>,
-    /// Its id in the group, once this start is committed.
+    /// The broker's member id, once the controllers have admitted this incarnation.
     pub id: Option<u64>,
-    /// The number of its start. Each run has its own.
+    /// The random number that identifies this incarnation of the broker. It changes each time the store is opened.
     pub start: u64,
-    /// What it does.
+    /// The broker's current role, or its step between roles.
     pub phase: Phase,
-    /// It can neither serve nor reach a master, while other members may. It sends its clients on.
+    /// Whether the broker can neither serve nor reach a master, while other members may. It then directs its clients
+    /// elsewhere.
     pub is_cut_off: bool,
 }
 
 impl Standing {
-    /// A run begins under a new start. The group stays, so that sessions know where to relay.
+    /// Resets the state for a new incarnation of the broker, numbered `start`. The group is kept, unless this broker
+    /// was its master, so that client sessions know where to relay requests.
     pub(crate) fn begin_run(&mut self, start: u64, is_member: bool) {
         let group = self.group.clone().filter(|_| !self.is_elected());
         let phase = if is_member { Phase::Joining } else { Phase::Manual };
         *self = Standing { group, start, phase, ..Standing::default() };
     }
 
-    /// The store is being closed, and no [`Member`](super::Member) decides any more.
+    /// Records that the store is being closed, so that no [`Member`](super::Member) sets the phase any more.
     pub(crate) fn end_run(&mut self) {
         self.phase = Phase::Reopening;
     }
@@ -61,7 +63,7 @@ impl Standing {
         self.group.as_ref().map_or(0, |group| group.epoch)
     }
 
-    /// Whether the group's master is this start of this broker.
+    /// Whether this incarnation of this broker is the group's master.
     pub fn is_elected(&self) -> bool {
         self.group.as_ref().and_then(|group| group.master_member()).is_some_and(|master| master.start == self.start)
     }
@@ -71,7 +73,7 @@ impl Standing {
         self.group.as_ref()?.master_member().filter(|master| master.start != self.start)
     }
 
-    /// Why `/readyz` fails for it, as far as its group is concerned.
+    /// Returns the failover-related reason why the broker's `/readyz` check fails, if there is one.
     #[cfg(feature = "operations")]
     pub(crate) fn why_not_ready(&self) -> Option<&'static str> {
         Some(match (self.phase, self.group.as_deref().zip(self.id)) {
@@ -89,19 +91,19 @@ impl Standing {
     }
 }
 
-/// A broker with failover as a whole, for checkers and metrics.
+/// A snapshot of a broker's failover state and log positions, for the simulator's checks and for metrics.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct FailoverStatus {
-    /// Its place in its group.
+    /// The broker's phase and its view of the replica group.
     pub standing: Standing,
-    /// At a master: its epoch, and the members whose reports it waits for, itself included.
+    /// At a master: its epoch, and the members that must acknowledge a write, including itself.
     pub counted: Option<(i32, BTreeSet<u64>)>,
-    /// Of its log.
+    /// The epoch history of the broker's log.
     pub epochs: Arc<Epochs>,
-    /// Where its log ends.
+    /// The end of the broker's log.
     pub end: u64,
-    /// Up to here consumers may read.
+    /// The confirmed position (high watermark). Consumers may read up to it.
     pub confirmed: u64,
 }
 

@@ -1,11 +1,11 @@
-//! A member's way into failover, and out of it.
+//! Tests how a broker switches to automatic failover, and back.
 
 use super::*;
 use crate::ha::group::ReplicaGroup;
 use crate::ha::member::record::Opening;
 use crate::proto::controller::RunningMaster;
 
-/// The log of this master ends at 800.
+/// Returns the controllers' response that a master without failover runs at `address`, with a log that ends at 800.
 fn master_runs_at(address: &str) -> Event {
     let running_master = Some(RunningMaster { address: address.to_owned(), end: 800, ..Default::default() });
     responded(HeartbeatAnswer { running_master, ..Default::default() })

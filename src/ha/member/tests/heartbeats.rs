@@ -1,4 +1,4 @@
-//! What a member tells the controllers.
+//! Tests the content of a member's heartbeats to the controllers.
 
 use super::*;
 
@@ -95,7 +95,8 @@ fn a_member_tells_controllers_that_have_lost_their_files_all_that_it_knows_of_it
     assert_eq!((id, group, past.expected), (Some(1), Some(7), [1, 2].into()));
     assert_eq!((past.version, past.epoch, past.state_version), (4, 6, 9));
 
-    // After a restart it knows the version that last changed the members, and the epoch of its log.
+    // After a restart, the member knows only the group version that last changed the membership, and the epoch of its
+    // log.
     let Application { id, group, past, .. } = Driver::opening(driver.member.record).application(facts);
     assert_eq!((id, group, past.expected), (Some(1), Some(7), [1, 2].into()));
     assert_eq!((past.version, past.epoch, past.state_version), (3, 5, 9));

@@ -1,4 +1,4 @@
-//! A [`Driver`] for one member, which the tests of each subject share.
+//! The [`Driver`] that all tests of [`Member`] share.
 
 mod adoption;
 mod heartbeats;
@@ -20,7 +20,7 @@ use crate::proto::PhysicalOffset;
 use crate::store::epoch::Epochs;
 
 const PHASES: [Phase; 7] = [Manual, Joining, Slave, Promoting, Master, HandingOver, Reopening];
-/// The member under test has id 1, store 100 and this start. Member 2 has store 200.
+/// The start (incarnation) number of the member under test, which has id 1 and store 100. Member 2 has store 200.
 const START: u64 = 11;
 
 fn group(version: u64, epoch: i32, master: Option<u64>) -> Group {
@@ -61,17 +61,17 @@ fn known_record() -> MemberRecord {
     record(Stage::Member).as_member_of(&group(1, 1, None), 1, 0)
 }
 
-/// A member whose saves end at once.
+/// Drives a [`Member`] in tests, and completes its saves immediately.
 struct Driver {
     member: Member,
-    /// What sessions see.
+    /// The last published state, which client sessions would see.
     published: Standing,
     now: Millis,
     can_save: bool,
 }
 
 impl Driver {
-    /// The store's log is from 0 to 500.
+    /// Creates a member that has just opened its store, whose log spans offsets 0 to 500.
     fn opening(record: MemberRecord) -> Driver {
         Driver::opening_with(record, |_| {})
     }
@@ -97,7 +97,8 @@ impl Driver {
         Driver { member: Member::new(start, Millis(0)), published: standing, now: Millis(5_000), can_save: true }
     }
 
-    /// As a slave it follows member 2 in epoch 1, at version 1. In later phases it is elected for epoch 2, at version 2.
+    /// Creates a member in `phase`. As a slave, it follows member 2 in epoch 1, at group version 1. In later phases, it
+    /// was elected for epoch 2, at version 2.
     fn in_phase(phase: Phase) -> Driver {
         let mut driver = Driver::opening(if phase == Manual { record(Stage::MovingIn) } else { known_record() });
         let mut path = vec![
@@ -133,7 +134,8 @@ impl Driver {
         out
     }
 
-    /// The names of the commands, without those that every change or tick has.
+    /// Handles `event`, and returns the names of the resulting commands, except the routine ones of every change or
+    /// tick.
     fn names(&mut self, event: Event) -> String {
         let name = |command: Command| format!("{command:?}").split([' ', '(']).next().unwrap().to_owned();
         let is_routine = |name: &String| ["Publish", "UpdateInSyncSet", "HoldRetention"].contains(&name.as_str());
@@ -153,7 +155,8 @@ impl Driver {
     }
 }
 
-/// `event` in every phase. A row has phases, the phase that follows, and the commands; in other phases nothing happens.
+/// Checks the effect of `event` in every phase. Each row lists phases, the expected next phase, and the expected
+/// commands. In phases without a row, nothing may happen.
 #[track_caller]
 fn in_each_phase(event: Event, rows: &[(&[Phase], Option<Phase>, &str)]) {
     for phase in PHASES {

@@ -169,7 +169,7 @@ fn the_controllers_refuse_a_start() {
     in_each_phase(Event::LeaderResponded { start: START - 1, answer: Box::new(answer) }, &[]);
 }
 
-/// The member's disk has been full for 3 s, and member 2 has room.
+/// Returns a member in `phase` whose disk has been full for 3 s, while member 2 has free space.
 fn with_full_disk(phase: Phase) -> Driver {
     let mut driver = Driver::in_phase(phase);
     driver.on(responded(HeartbeatAnswer { fitness: [(2, Fitness::Fit)].into(), ..Default::default() }));
@@ -199,7 +199,7 @@ fn retention_waits_for_a_successor_from_the_promotion_until_the_store_is_closed(
         let expected = match phase {
             Manual | Joining | Slave => Some(None),
             Promoting | Master | HandingOver => Some(Some(Fitness::Fit)),
-            // The last command stays in force.
+            // While the store reopens, no new `HoldRetention` is issued, so the last one stays in force.
             Reopening => None,
         };
         assert_eq!(told, expected, "{phase:?}");

@@ -35,24 +35,25 @@ fn a_clean_stop_counts_only_if_the_log_is_as_it_was_then() {
     }
 }
 
-/// The loss that the member tells a newly elected master of.
-fn told_loss(driver: &mut Driver, group: Group, log_min: u64) -> u64 {
+/// Returns the position before which the member reports its log as lost, when it connects to a newly elected master.
+fn reported_loss(driver: &mut Driver, group: Group, log_min: u64) -> u64 {
     match driver.on(Event::GroupChanged { group: Arc::new(group), log_min }).pop() {
         Some(Command::Follow { hello, .. }) => hello.lost_before,
         other => panic!("{other:?}"),
     }
 }
 
-/// The loss that the member tells of if it crashes now, and its log then begins at `log_min`.
+/// Returns the position before which the member would report its log as lost, if it crashed now and its log then began
+/// at `log_min`.
 fn loss_after_crash(driver: &Driver, log_min: u64) -> u64 {
     let mut next = Driver::opening_with(driver.member.record.clone(), |start| start.log_min = log_min);
-    told_loss(&mut next, group(9, 9, Some(2)), log_min)
+    reported_loss(&mut next, group(9, 9, Some(2)), log_min)
 }
 
 #[test]
 fn segments_that_retention_has_deleted_do_not_count_as_lost() {
     let mut driver = Driver::opening_with(record(Stage::Member), |start| start.log_min = 100);
-    assert_eq!(told_loss(&mut driver, group(1, 1, Some(2)), 100), 0, "deleted before the store first joined");
+    assert_eq!(reported_loss(&mut driver, group(1, 1, Some(2)), 100), 0, "deleted before the store first joined");
     assert_eq!([100, 200].map(|log_min| loss_after_crash(&driver, log_min)), [0, 200]);
     driver.heartbeat(Facts { log_min: 200, ..Facts::default() });
     assert_eq!([200, 300].map(|log_min| loss_after_crash(&driver, log_min)), [0, 300]);
@@ -62,10 +63,10 @@ fn segments_that_retention_has_deleted_do_not_count_as_lost() {
 fn a_store_that_has_lost_a_segment_tells_each_master_until_it_is_trusted_again() {
     let mut driver = Driver::opening_with(known_record(), |start| start.log_min = 100);
     let doubting = Group { doubted: [1].into(), ..group(2, 2, Some(2)) };
-    // The first version of a run may be older than any master's knowledge of the loss.
+    // The first group version after a restart may trust the member only because no master knows of the loss yet.
     for (group, expected) in [(group(1, 1, Some(2)), 100), (doubting, 100), (group(3, 3, Some(2)), 0)] {
         let version = group.version;
-        assert_eq!(told_loss(&mut driver, group, 100), expected, "version {version}");
+        assert_eq!(reported_loss(&mut driver, group, 100), expected, "version {version}");
         driver.heartbeat(Facts { log_min: 100, ..Facts::default() });
         assert_eq!(loss_after_crash(&driver, 100), expected, "version {version}");
     }
@@ -81,8 +82,8 @@ fn settings(has_flag: bool, role: BrokerRole) -> BrokerSettings {
 #[test]
 fn a_store_opens_in_the_stage_and_role_that_its_record_and_the_flag_give_it() {
     use Stage::{MovingIn, ReleasedMaster, ReleasedSlave};
-    // The record's stage, the flag, the role in the settings, and whether the store has run or was promoted.
-    // Then the stage, and the id as a slave that overrides the settings.
+    // Columns: the saved stage, whether failover is enabled, the role in the settings, and whether the store has run or
+    // was promoted. Then the expected stage, and the slave id that overrides the settings.
     for (saved, has_flag, role, has_past, expected) in [
         (None, false, AsyncMaster, true, None),
         (None, true, AsyncMaster, false, Some((Stage::Member, Some(1)))),
