@@ -11,7 +11,8 @@ use crate::proto::body::{MessageQueue, MessageRequestMode};
 /// The queue id that stands for all queues of a broker.
 const ALL_QUEUES: i32 = -1;
 
-/// The share of `client` in the sorted `queues`. `None` while this broker knows no member: the client keeps what it has.
+/// The queues, out of the sorted `queues`, that are assigned to `client`. Returns `None` while this broker knows no
+/// member of the group: the client then keeps its current assignment.
 pub(crate) fn share(
     queues: &[MessageQueue],
     (client, members): (&str, &BTreeSet<Arc<str>>),

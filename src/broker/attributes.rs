@@ -15,56 +15,46 @@ use crate::store::deduplication::WINDOW_MS_MAX;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum AttributeError {
-    /// Neither `+` nor `-` before the key.
+    /// The key has neither `+` nor `-` before it.
     #[error("add/alter attribute format is wrong: {key}")]
     Format {
-        /// The key as sent.
         key: String,
     },
     /// No such attribute.
     #[error("unsupported key: {key}")]
     Unsupported {
-        /// The key.
         key: String,
     },
-    /// The same key twice.
+    /// The request has the same key twice.
     #[error("key duplication: {key}")]
     Twice {
-        /// The key.
         key: String,
     },
-    /// The attribute is decided when the topic is made.
+    /// The attribute can only be set when the topic is created.
     #[error("attempt to update an unchangeable attribute. key: {key}")]
     Immutable {
-        /// The key.
         key: String,
     },
-    /// The value is none of the attribute's.
+    /// The value is not valid for the attribute.
     #[error("value is not in set or range. key: {key} value: {value}")]
     Value {
-        /// The key.
         key: String,
-        /// The value.
         value: String,
     },
-    /// A new topic has nothing to remove.
+    /// A request that creates a topic or group tries to remove an attribute.
     #[error("only add attribute is supported while creating topic. key: {key}")]
     RemoveOnCreate {
-        /// The key.
         key: String,
     },
-    /// There is nothing to remove.
+    /// The attribute to remove is not set.
     #[error("attempt to delete a nonexistent key: {key}")]
     Absent {
-        /// The key.
         key: String,
     },
     /// The broker would store the value without acting on it.
     #[error("{key}={value} is not supported: {why}")]
     Unserved {
-        /// The key.
         key: String,
-        /// The value.
         value: String,
         /// What the broker does instead.
         why: &'static str,
@@ -73,7 +63,7 @@ pub enum AttributeError {
 
 #[cfg(feature = "operations")]
 impl AttributeError {
-    /// For a person who has written the key and sees it: what is wrong, and what would be right.
+    /// An error text for a user who has typed the key: what is wrong, and what would be valid.
     pub(crate) fn explained(&self, known: &[Attribute]) -> String {
         match self {
             AttributeError::Unsupported { .. } => {
@@ -104,14 +94,14 @@ impl AttributeError {
     }
 }
 
-/// What an attribute may hold.
+/// The definition of a topic or group attribute: its key and its allowed values.
 #[derive(Clone, Copy, Debug)]
 pub struct Attribute {
-    /// Its key.
     pub key: &'static str,
-    /// May be changed after creation.
+    /// Whether the attribute may be changed after creation.
     pub changeable: bool,
-    /// Its values; none named: a whole number from 0, for `reserve.time` from -1, for `priority.factor` up to 100.
+    /// The allowed values. If empty, the format depends on the key: usually an integer from 0, for `reserve.time` from
+    /// -1, for `priority.factor` up to 100.
     pub values: &'static [&'static str],
 }
 
@@ -128,13 +118,13 @@ pub const TOPIC_ATTRIBUTES: [Attribute; 5] = [
     Attribute { key: DEDUPLICATION_WINDOW, changeable: true, values: &[] },
 ];
 
-/// Those, and that of a lite parent.
+/// [`TOPIC_ATTRIBUTES`], plus the expiration attribute of a lite topic's parent.
 pub(crate) const SETTABLE_TOPIC_ATTRIBUTES: [Attribute; 6] = {
     let [first, second, third, fourth, fifth] = TOPIC_ATTRIBUTES;
     [first, second, third, fourth, fifth, Attribute { key: lite::EXPIRATION, changeable: true, values: &[] }]
 };
 
-/// Those, and the ones that commands and brokers keep up to date.
+/// [`SETTABLE_TOPIC_ATTRIBUTES`], plus the attributes that commands and brokers maintain.
 pub(crate) const STORED_TOPIC_ATTRIBUTES: [Attribute; 9] = {
     let [first, second, third, fourth, fifth, sixth] = SETTABLE_TOPIC_ATTRIBUTES;
     let key_queues = Attribute { key: key_queues::ATTRIBUTE, changeable: true, values: &[] };
@@ -146,17 +136,18 @@ pub(crate) const STORED_TOPIC_ATTRIBUTES: [Attribute; 9] = {
 /// For how many hours a topic's messages are kept, if that is longer than `fileReservedTime`; -1 is the default.
 pub(crate) const RESERVE_TIME: &str = "reserve.time";
 
-/// For how many ms a topic's sends are known by their UNIQ_KEY; 0: not at all, whatever the broker's setting says. Ours:
-/// RocketMQ's brokers refuse it.
+/// The topic attribute that sets for how many ms repeated sends with the same UNIQ_KEY are de-duplicated. 0 turns that
+/// off, whatever the broker's setting is. RocketMQ's brokers refuse this attribute.
 pub const DEDUPLICATION_WINDOW: &str = "deduplication.window";
 
-/// In what percentage of a group's receives the queues of a PRIORITY topic are read from the highest down.
+/// The group attribute that sets the percentage of POP requests that read a PRIORITY topic's queues from the highest
+/// priority down.
 const PRIORITY_FACTOR: &str = "priority.factor";
 
 /// The attributes that any group can have.
 pub const GROUP_ATTRIBUTES: [Attribute; 1] = [Attribute { key: PRIORITY_FACTOR, changeable: true, values: &[] }];
 
-/// Those, where a group begins, and the ones of a lite group.
+/// [`GROUP_ATTRIBUTES`], plus the group's start position and the attributes of a lite group.
 pub(crate) const SETTABLE_GROUP_ATTRIBUTES: [Attribute; 9] = [
     GROUP_ATTRIBUTES[0],
     Attribute { key: start::ATTRIBUTE, changeable: true, values: &[] },
@@ -166,11 +157,11 @@ pub(crate) const SETTABLE_GROUP_ATTRIBUTES: [Attribute; 9] = [
     Attribute { key: lite::MODEL, changeable: true, values: &["Shared", lite::EXCLUSIVE] },
     Attribute { key: lite::RESET_AT_DISPLACEMENT, changeable: true, values: &["false", "true"] },
     Attribute { key: lite::RESET_AT_REMOVAL, changeable: true, values: &["false", "true"] },
-    // It sizes a queue that this broker does not have.
+    // Accepted but unused: this attribute sizes an event queue that metaq does not have.
     Attribute { key: "lite.sub.client.max.event.cnt", changeable: true, values: &[] },
 ];
 
-/// Why the broker does not act on this attribute value; `None` if it does, or if the value means nothing.
+/// Why the broker does not support this attribute value; `None` if it does, or if the value is simply invalid.
 fn why_unserved(key: &str, value: &str) -> Option<&'static str> {
     match (key, value) {
         ("cleanup.policy", "COMPACTION") => {
@@ -186,7 +177,7 @@ fn why_unserved(key: &str, value: &str) -> Option<&'static str> {
 
 const _: () = assert!(WINDOW_MS_MAX == 604_800_000, "the text above names the limit");
 
-/// The longest number with its sign. Only leading zeros could make one longer.
+/// The length of the longest `i64` with its sign. Only leading zeros could make one longer.
 const NUMBER_BYTES_MAX: usize = 20;
 
 impl Attribute {
@@ -219,7 +210,8 @@ impl Attribute {
     }
 }
 
-/// Why each of a topic's stored attributes would be refused in a request. Another broker or an older release stored them.
+/// Returns an error for each stored topic attribute that a request could not set. Such attributes were stored by
+/// another broker or an older release.
 pub(crate) fn unserved(stored: &BTreeMap<String, String>) -> impl Iterator<Item = AttributeError> + use<'_> {
     stored.iter().filter_map(|(key, value)| {
         match STORED_TOPIC_ATTRIBUTES.iter().find(|attribute| attribute.key == key) {
@@ -229,8 +221,8 @@ pub(crate) fn unserved(stored: &BTreeMap<String, String>) -> impl Iterator<Item 
     })
 }
 
-/// `current` with `changes` made; `current` is `None` for what is being created. A stored value that is not served may be
-/// repeated, because tools send all attributes with every update.
+/// Returns the attributes `current` with `changes` applied; `current` is `None` for a new topic or group. A request may
+/// repeat a stored value that is unsupported, because tools send all attributes with every update.
 pub fn alter(
     known: &[Attribute],
     current: Option<&BTreeMap<String, String>>,

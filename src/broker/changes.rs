@@ -3,21 +3,21 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
-/// Changes that are told one by one in a small table.
+/// The number of recent changes that a small table remembers.
 pub(super) const RECENT_CHANGES_MIN: usize = 128;
-/// The same in a large one, where they have to outlast a few requests of a thousand rows.
+/// The number of recent changes that a large table remembers: enough for a few batch requests of a thousand entries.
 const RECENT_CHANGES_MAX: usize = 4096;
 
 /// The names of the last entries that were changed or deleted.
 #[derive(Debug, Default)]
 pub(crate) struct Changes {
     count: u64,
-    /// Oldest first; the last one is number `count`.
+    /// The names of the changed entries, oldest first. The last is change number `count`.
     recent: VecDeque<Arc<str>>,
 }
 
 impl Changes {
-    /// Notes a change of a table that has so many `rows`.
+    /// Records a change of the entry `name`. `rows` is the table's size, which decides how many changes are kept.
     pub(super) fn add(&mut self, name: Arc<str>, rows: usize) {
         self.count += 1;
         self.recent.push_back(name);
@@ -31,7 +31,7 @@ impl Changes {
         self.count
     }
 
-    /// The names of all changes after number `seen`; `None` if that is too long ago.
+    /// The names of the entries changed after change number `seen`; `None` if those changes are not all remembered.
     pub(crate) fn since(&self, seen: u64) -> Option<BTreeSet<&Arc<str>>> {
         let missed = usize::try_from(self.count.checked_sub(seen)?).ok()?;
         (missed <= self.recent.len()).then(|| self.recent.iter().rev().take(missed).collect())

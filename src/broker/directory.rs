@@ -27,7 +27,7 @@ impl<V> Directory<V> {
         self.entries.read().unwrap_or_else(PoisonError::into_inner).get(name).cloned()
     }
 
-    /// Moves with every change.
+    /// A counter that increases with every change of the directory.
     pub fn version(&self) -> u64 {
         self.version.load(Ordering::Acquire)
     }
@@ -38,14 +38,14 @@ impl<V> Directory<V> {
         self.version.fetch_add(1, Ordering::Release);
     }
 
-    /// Takes an entry back.
+    /// Removes an entry.
     pub(super) fn withdraw(&self, name: &str) {
         self.entries.write().unwrap_or_else(PoisonError::into_inner).remove(name);
         self.version.fetch_add(1, Ordering::Release);
     }
 }
 
-/// The most entries a cache keeps; beyond it is emptied.
+/// The most entries that a cache keeps. A full cache is cleared.
 const CACHED_MAX: usize = 1024;
 
 /// One session's view of a directory.
@@ -53,7 +53,7 @@ const CACHED_MAX: usize = 1024;
 pub struct Cache<V> {
     version: u64,
     entries: HashMap<Arc<str>, Arc<V>>,
-    /// What was asked for last: mostly that is asked for again.
+    /// The entry of the last lookup, which the next lookup usually repeats.
     recent: Option<(Arc<str>, Arc<V>)>,
 }
 
@@ -64,13 +64,14 @@ impl<V> Default for Cache<V> {
 }
 
 impl<V> Cache<V> {
-    /// The entry of that name as the directory has it now. What is absent is looked up each time.
+    /// Returns the directory's current entry of that name. Misses are not cached.
     pub fn get(&mut self, directory: &Directory<V>, name: &str) -> Option<&Arc<V>> {
         let version = directory.version();
         if version != self.version || self.entries.len() >= CACHED_MAX {
             self.entries.clear();
             self.recent = None;
-            // Read before the lookups that follow: an entry published after this load makes the next call look again.
+            // The version was read before the lookups below, so an entry published in between invalidates the cache at
+            // the next call.
             self.version = version;
         }
         if self.recent.as_ref().is_none_or(|(recent, _)| **recent != *name) {
@@ -87,7 +88,7 @@ impl<V> Cache<V> {
         self.recent.as_ref().map(|(_, entry)| entry)
     }
 
-    /// Entries that it has memory for.
+    /// The number of entries for which the cache has allocated memory.
     pub(crate) fn capacity(&self) -> usize {
         self.entries.capacity()
     }

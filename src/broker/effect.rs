@@ -8,7 +8,7 @@ use crate::proto::QueueOffset;
 use super::transaction::{Decision, TransactionId};
 use super::ConnectionId;
 
-/// Something the rules cannot do themselves. Carry them out in order; none of them has an answer.
+/// An action that a state machine needs its caller to perform. Perform effects in order; none returns a result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Effect {
@@ -18,30 +18,27 @@ pub enum Effect {
     PersistGroups,
     /// Write `consumerOffset.json` now and not with the next regular save.
     PersistOffsets,
-    /// Write `queueLocks.json`, before a client is told of a lock that is new.
+    /// Write `queueLocks.json` before a newly granted lock is reported to its client.
     PersistLocks,
-    /// Register with all NameServers now: a snapshot taken when this is carried out is the newest.
+    /// Register with all NameServers now, with the topics as they are when this effect is performed.
     Register,
     /// Drop the queues of a deleted topic from the store.
     DropQueues {
-        /// The topic.
         topic: Arc<str>,
     },
     /// Drop all offsets of a deleted topic.
     ForgetTopicOffsets {
-        /// The topic.
         topic: Arc<str>,
     },
     /// Drop all offsets of a deleted group.
     ForgetGroupOffsets {
-        /// The group.
         group: Arc<str>,
     },
     /// Send NOTIFY_CONSUMER_IDS_CHANGED, one-way, to each connection.
     NotifyIdsChanged {
         /// The group whose members or topics changed.
         group: Arc<str>,
-        /// Its members, the one that caused it included.
+        /// The group's members, including the one that caused the change.
         connections: Vec<ConnectionId>,
     },
     /// Close a connection.
@@ -52,161 +49,134 @@ pub enum Effect {
     PersistModes,
 }
 
-/// Something an operator should know. The text says what happened, to whom, and with which numbers.
+/// An event that is logged for the operator. Its `Display` is the log text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Report {
-    /// A group member's commit came too late to count (OTH-7).
+    /// A group member's offset commit was stale and was ignored (OTH-7).
     LateCommit {
-        /// The group.
         group: Arc<str>,
-        /// The queue.
         queue: super::QueueKey,
-        /// The member.
         client: Arc<str>,
-        /// The offset it wanted.
+        /// The offset that the member tried to commit.
         wanted: i64,
-        /// The offset that stays.
+        /// The committed offset, which is unchanged.
         kept: i64,
     },
     /// Members of a group subscribe to different things (SUB-1).
     SubscriptionConflict(super::clients::Conflict),
     /// Two connections are members of a group under one client id.
     SameClientId {
-        /// The group.
         group: Arc<str>,
-        /// The id.
         client: Arc<str>,
-        /// Their addresses.
+        /// The addresses of the two connections.
         peers: [std::net::SocketAddr; 2],
     },
-    /// A member was not heard of for too long.
+    /// A client has sent no heartbeat for too long.
     ClientExpired {
-        /// The client.
         client: Arc<str>,
-        /// Milliseconds since its last heartbeat.
+        /// Milliseconds since the client's last heartbeat.
         idle_ms: u64,
     },
-    /// The saved progress of a delay level lay outside its queue (DLY-2).
+    /// The saved offset of a delay level was outside its queue (DLY-2).
     DelayProgressCorrected {
-        /// The level.
         level: i32,
-        /// The progress as saved.
         saved: QueueOffset,
-        /// The progress as it goes on.
+        /// The offset at which delivery continues.
         corrected: QueueOffset,
     },
     /// Entries of a delay level cannot be delivered any more.
     DelayedLost {
-        /// The level.
         level: i32,
-        /// The first of them.
+        /// The offset of the first lost entry.
         from: QueueOffset,
-        /// Behind the last of them.
+        /// The end of the lost range (exclusive).
         to: QueueOffset,
-        /// Why.
         why: &'static str,
     },
-    /// A message with a time of its own cannot be delivered any more.
+    /// A timed message cannot be delivered any more.
     TimedLost {
-        /// The record's number in the timer topic.
+        /// The record's offset in the timer topic.
         number: QueueOffset,
-        /// Why.
         why: &'static str,
     },
-    /// A consumer's offset lay outside its queue and was corrected (DSK-5).
+    /// A consumer pulled from an offset outside its queue, and the offset was corrected (DSK-5).
     OffsetMoved {
-        /// The group.
         group: Arc<str>,
-        /// The queue.
         queue: super::QueueKey,
-        /// The offset asked for.
+        /// The offset that the consumer requested.
         from: i64,
-        /// The offset it goes on at.
+        /// The offset at which the consumer continues.
         to: i64,
     },
-    /// A producer decides otherwise about a transaction than was decided before.
+    /// A producer tried to commit or roll back a transaction that had already been decided otherwise.
     LateEnd {
-        /// The transaction.
         id: TransactionId,
-        /// What it wants.
+        /// The decision in the producer's request.
         wanted: Decision,
-        /// What stands; `None`: it has ended, nobody remembers how.
+        /// The earlier decision, which remains in force; `None` if it is not remembered.
         stands: Option<Decision>,
     },
-    /// A transaction was given up: its message lies in `TRANS_CHECK_MAX_TIME_TOPIC`.
+    /// A transaction stayed undecided for too long, and its message was moved to `TRANS_CHECK_MAX_TIME_TOPIC`.
     TransactionGivenUp {
-        /// The transaction.
         id: TransactionId,
-        /// How often its producer was asked.
+        /// The number of back-checks that were sent.
         checks: u32,
     },
-    /// A producer is to be asked about transactions, and nobody of its group is there.
+    /// A back-check is due, but no producer of the group is connected.
     NobodyToAsk {
-        /// The group.
         group: Arc<str>,
     },
-    /// Half messages are gone before they were decided.
+    /// Half messages were lost before their transactions were decided.
     HalfMessagesLost {
-        /// The first of them.
+        /// The offset of the first lost half message.
         from: QueueOffset,
-        /// Behind the last of them.
+        /// The end of the lost range (exclusive).
         to: QueueOffset,
-        /// Why.
         why: &'static str,
     },
     /// Messages that POP consumers had not acknowledged have expired or are corrupt.
     OpenMessagesLost {
-        /// The group.
         group: Arc<str>,
-        /// The queue.
         queue: super::QueueKey,
-        /// How many.
         count: usize,
     },
-    /// A message of a POP consumer stays open because its dead letter cannot be made.
+    /// A POP message stays unacknowledged because it cannot be stored in the dead-letter queue.
     NoDeadLetter {
-        /// The group.
         group: Arc<str>,
-        /// Why.
         why: String,
     },
-    /// A POP consumer has asked for one response again and again.
+    /// A POP consumer keeps repeating the same request, so it probably cannot read the response.
     ResponseUnread {
-        /// The group.
         group: Arc<str>,
-        /// The queue of its first message.
+        /// The queue of the response's first message.
         queue: super::QueueKey,
-        /// That message's offset.
+        /// The offset of the response's first message.
         offset: u64,
     },
     /// Some members of a group pull a topic, and others receive it by POP.
     MixedMembers {
-        /// The group.
         group: Arc<str>,
-        /// The topic.
         topic: Arc<str>,
         /// The client id of a member that pulls.
         puller: Arc<str>,
     },
     /// A group that is not ordered begins to receive a FIFO topic.
     FifoTopicUnordered {
-        /// The group.
         group: Arc<str>,
-        /// The topic.
         topic: Arc<str>,
     },
-    /// A table is full, something was refused.
+    /// A request was refused because a table has reached its size limit.
     TableFull {
-        /// The setting that limits it.
+        /// The name of the setting that limits the table.
         setting: &'static str,
-        /// Its value.
+        /// The value of that setting.
         limit: usize,
     },
 }
 
 impl Report {
-    /// What it is about: lines about one thing are not written more often than is useful.
+    /// The kind of report and the group, client or level that it is about. Log lines are rate-limited by this key.
     pub fn subject(&self) -> (&'static str, Arc<str>) {
         match self {
             Report::LateCommit { group, .. } => ("late commit", Arc::clone(group)),

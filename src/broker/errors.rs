@@ -189,7 +189,7 @@ pub enum BrokerError {
     #[error("this slave has not synchronized with its master yet, retry later")]
     NotSyncedYet,
 
-    // Handing back.
+    // Sending messages back for a retry.
     #[error("look message by offset failed, {offset}")]
     NoRecord { offset: i64 },
     #[error("the topic[{topic}] is not writable")]
@@ -401,7 +401,7 @@ impl BrokerError {
         }
     }
 
-    /// The ext field `reason`, for the errors that a receiver tells from others of their code.
+    /// The ext field `reason`, for errors that a receiver must distinguish from others with the same response code.
     pub(crate) fn reason(&self) -> Option<Reason> {
         match self {
             BrokerError::LiteGroup { .. } => Some(Reason::WrongGroupKind),
@@ -411,7 +411,8 @@ impl BrokerError {
             BrokerError::Sql92Disabled => Some(Reason::SqlFilterDisabled),
             BrokerError::ProtectedKey => Some(Reason::ProtectedSetting),
             BrokerError::BucketBusy { .. } => Some(Reason::BucketBusy),
-            // The released message of the flusher returns only a text.
+            // The flusher's message type is released API and returns only a text, so the reason is derived from that
+            // text.
             BrokerError::NotApplied { what } => error_texts::reason_of_remark(code::SYSTEM_ERROR, what),
             _ => None,
         }

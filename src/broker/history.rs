@@ -1,4 +1,4 @@
-//! The index of the record of changes: which administrative changes are retained, and where each is in the log
+//! The index of the history of administrative changes: which changes are retained, and where each is in the commit log
 //! (INV-TEAM-3).
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,12 +10,13 @@ use crate::proto::PhysicalOffset;
 pub(crate) const CHANGES_MAX: usize = 10_000;
 const BYTES_MAX: u64 = 4 << 20;
 
-/// The bytes of one [`History`]. Writing it again must not fill a segment, or that would never end.
+/// The size limit of one [`History`]. Its records are appended again when retention deletes their segment. If that
+/// filled a segment, the rewriting would never end.
 pub(crate) fn bytes_max(segment_size: u64) -> usize {
     BYTES_MAX.min(segment_size / 4) as usize
 }
 
-/// Those of one queue.
+/// The retained administrative changes of one queue.
 #[derive(Default)]
 pub(crate) struct History {
     kept: BTreeMap<Key, Kept>,
@@ -24,7 +25,7 @@ pub(crate) struct History {
     pub has_dropped: bool,
 }
 
-/// Time and id.
+/// A change's time and id.
 type Key = (Millis, u64);
 
 struct Kept {
@@ -34,14 +35,15 @@ struct Kept {
 }
 
 impl History {
-    /// A copy takes the place of its original.
+    /// Adds a change that is stored at `position`. A rewritten copy of a change replaces its original.
     pub(crate) fn add(&mut self, change: RecordedChange, position: PhysicalOffset, bytes: usize) {
         self.by_user.entry(change.user.clone()).or_default().insert((change.time, change.id));
         let original = self.kept.insert((change.time, change.id), Kept { position, bytes, change });
         self.bytes = self.bytes + bytes - original.map_or(0, |original| original.bytes);
     }
 
-    /// Drops what is older than `since`. While there is too much, the user with the most changes loses its oldest.
+    /// Drops the changes older than `since`. Then, while a size limit is exceeded, drops the oldest change of the user
+    /// who has the most.
     pub(crate) fn trim(&mut self, since: Millis, bytes_max: usize) {
         while let Some(oldest) = self.kept.keys().next().copied().filter(|(time, _)| *time < since) {
             self.remove(oldest);
@@ -59,12 +61,12 @@ impl History {
         self.by_user.retain(|_, keys| !(keys.remove(&key) && keys.is_empty()));
     }
 
-    /// Oldest first.
+    /// The retained changes, oldest first.
     pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = &RecordedChange> {
         self.kept.values().map(|kept| &kept.change)
     }
 
-    /// Those that a log which begins at `min` has lost.
+    /// The changes whose records lie below the log position `min`.
     pub(crate) fn below(&self, min: PhysicalOffset) -> impl Iterator<Item = &RecordedChange> {
         self.kept.values().filter(move |kept| kept.position < min).map(|kept| &kept.change)
     }

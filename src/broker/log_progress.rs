@@ -9,18 +9,18 @@ use crate::proto::body::{ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWra
 use crate::proto::message::system::TRANS_CONSUMER_GROUP;
 use crate::proto::PhysicalOffset;
 
-/// How far a master was with what waits in its log.
+/// A master's progress in delivering delayed messages and resolving transactions.
 #[derive(Debug, Default)]
 pub struct LogProgress {
-    /// Where its log ended afterwards.
+    /// The end of the master's log after this progress was made.
     pub end: PhysicalOffset,
-    /// Of the delay levels, if it has changed.
+    /// The offsets of the delay levels, if they have changed.
     pub delays: Option<DelayOffsetSerializeWrapper>,
-    /// Of the half and op queues, if offsets have changed.
+    /// The offsets in the half and op queues, if consumer offsets have changed.
     pub transactions: Option<ConsumerOffsetSerializeWrapper>,
 }
 
-/// Takes the progress of transactions out of a table of offsets, in which it stands as that of a group.
+/// Removes and returns the progress of transactions, which the offset table stores as the offsets of a system group.
 pub fn take_transactions(offsets: &mut ConsumerOffsetSerializeWrapper) -> ConsumerOffsetSerializeWrapper {
     let is_theirs = |key: &String| {
         ConsumerOffsetSerializeWrapper::split_key(key).is_some_and(|(_, group)| group == TRANS_CONSUMER_GROUP)
@@ -30,7 +30,8 @@ pub fn take_transactions(offsets: &mut ConsumerOffsetSerializeWrapper) -> Consum
     ConsumerOffsetSerializeWrapper { offset_table, ..ConsumerOffsetSerializeWrapper::default() }
 }
 
-/// Progress that waits for the log: the oldest, so that a slave that is always behind gets on all the same, and the newest.
+/// A master's progress reports that wait until the slave has replicated the log that they cover. Besides the newest,
+/// the oldest is kept, so that a slave that always lags still advances.
 #[derive(Debug, Default)]
 pub struct HeldProgress {
     oldest: Option<LogProgress>,
@@ -38,7 +39,7 @@ pub struct HeldProgress {
 }
 
 impl HeldProgress {
-    /// Adds what the master has told last.
+    /// Adds the master's latest progress report.
     pub fn hold(&mut self, told: LogProgress) {
         let place = if self.oldest.is_none() { &mut self.oldest } else { &mut self.newest };
         let before = place.take().unwrap_or_default();
@@ -47,14 +48,14 @@ impl HeldProgress {
         *place = Some(LogProgress { end: told.end, delays, transactions });
     }
 
-    /// The next progress that a log bears out which is safe up to `safe`.
+    /// Takes the next progress report that the log up to position `safe` covers.
     pub fn release(&mut self, safe: PhysicalOffset) -> Option<LogProgress> {
         let released = self.oldest.take_if(|oldest| oldest.end <= safe)?;
         self.oldest = self.newest.take();
         Some(released)
     }
 
-    /// Whether nothing waits.
+    /// Whether no progress report is waiting.
     pub fn is_empty(&self) -> bool {
         self.oldest.is_none()
     }

@@ -1,9 +1,9 @@
-//! How a slave keeps its master's topics, groups, consumer offsets and delay progress.
+//! How a slave replicates its master's topics, groups, consumer offsets and delay progress.
 //!
-//! RocketMQ's slaves copy all tables once a minute. Here a slave asks its master to be told of changes
-//! (WAIT_METADATA_CHANGE) and fetches what has changed with RocketMQ's own requests: topics and groups at once, what moves
-//! with every message at most once in [`PROGRESS_EVERY_MS`]. An Apache master does not know that request, and its slave
-//! copies all tables every [`ASK_EVERY_MS`].
+//! RocketMQ's slaves copy all tables once a minute. Here a slave long-polls its master for changes
+//! (WAIT_METADATA_CHANGE), and fetches what has changed with RocketMQ's own requests: topics and groups at once,
+//! offsets at most once in [`PROGRESS_EVERY_MS`]. An Apache master does not know that request, so its slave copies all
+//! tables every [`ASK_EVERY_MS`].
 //!
 //! A slave does not lose data merely because its master has: see [`take_over`] for topics and groups, and
 //! [`OffsetTable::follow`](super::offsets::OffsetTable::follow) for offsets.
@@ -15,28 +15,31 @@ use crate::proto::body::DataVersion;
 
 /// How often the slave of an Apache master copies everything, in ms.
 pub const ASK_EVERY_MS: u64 = 10_000;
-/// How often a master tells of moved offsets at most, in ms.
+/// The shortest interval at which a master reports changed offsets to a slave, in ms.
 pub const PROGRESS_EVERY_MS: i64 = 1_000;
-/// How long a master holds the question for changes, in ms.
+/// How long a master holds a slave's long poll for changes (WAIT_METADATA_CHANGE), in ms.
 pub const HOLD_MS: i64 = 20_000;
-/// After a failure a slave tries again after this, in ms.
+/// A slave's delay before it retries a failed synchronization, in ms.
 pub const RETRY_MS: u64 = 1_000;
-/// A field in the master's response to the question for changes: it has consume modes, which come with the groups.
+/// A field of the response to WAIT_METADATA_CHANGE: the master has pull or POP modes, which the slave fetches with the
+/// groups.
 pub(crate) const HAS_MODES: &str = "hasModes";
-/// Another field there: the offsets that were reset or lowered at the master, as JSON. Absent if the slave has heard of all.
+/// A field of the response to WAIT_METADATA_CHANGE: the offsets that were reset or lowered at the master, as JSON.
+/// Absent if the slave knows them all.
 pub(crate) const REWINDS: &str = "rewinds";
-/// Large tables take their time: a slave rests so many times as long as it took to copy what changed.
+/// After copying changes, a slave pauses for this many times as long as the copy took, to limit the load of large
+/// tables.
 const REST_FACTOR: u64 = 10;
-/// The longest of these rests, in ms.
+/// The longest pause of a slave between two copies, in ms.
 const REST_MS_MAX: u64 = 60_000;
-/// How often a resting slave asks for its replica group, in ms. If it is promoted, it needs the master's current quorum.
+/// How often a slave fetches its replica group's state while it pauses between copies, in ms. If it is promoted, it
+/// needs the master's current quorum.
 pub(crate) const GROUP_EVERY_MS: u64 = 500;
 
-/// How far a master's tables are: each number grows with each change and means something as long as the process runs
-/// that counts.
+/// The change counters of a master's tables. They are comparable only within one process of the master.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Marks {
-    /// The process.
+    /// The id of the master's process, which differs after a restart.
     pub incarnation: u64,
     /// Changes of topics.
     pub topics: u64,
@@ -49,7 +52,7 @@ pub struct Marks {
 }
 
 impl Marks {
-    /// What to copy for who has the tables as of `seen`.
+    /// The tables that a slave has to copy if it last synchronized at `seen`.
     pub fn since(&self, seen: Option<&Marks>) -> Tables {
         let Some(seen) = seen.filter(|seen| seen.incarnation == self.incarnation) else { return Tables::ALL };
         Tables {
@@ -61,12 +64,10 @@ impl Marks {
     }
 }
 
-/// Some of the tables.
+/// A selection of the replicated tables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tables {
-    /// Topics.
     pub topics: bool,
-    /// Groups.
     pub groups: bool,
     /// Consumer offsets.
     pub offsets: bool,
@@ -75,38 +76,37 @@ pub struct Tables {
 }
 
 impl Tables {
-    /// All of them.
     pub const ALL: Tables = Tables { topics: true, groups: true, offsets: true, delays: true };
 
-    /// Whether there is anything among them that an operator changed, rather than a message.
+    /// Whether topics or groups are selected: the tables that operators change.
     pub fn any_settings(&self) -> bool {
         self.topics || self.groups
     }
 
-    /// Whether there is anything among them that moves with messages.
+    /// Whether consumer offsets or delay progress are selected: the tables that change with message traffic.
     pub fn any_progress(&self) -> bool {
         self.offsets || self.delays
     }
 }
 
-/// Whether a master answers now who waits for changes since `asked`.
+/// Whether a master responds now to a slave's long poll for changes, which has waited for `waited_ms`.
 pub fn tells_now(changed: Tables, waited_ms: i64) -> bool {
     changed.any_settings() || changed.any_progress() && waited_ms >= PROGRESS_EVERY_MS || waited_ms >= HOLD_MS
 }
 
-/// How long a slave rests after it has copied something in `took_ms`.
+/// How long a slave pauses after a copy that took `took_ms`.
 pub fn rest_ms(took_ms: u64) -> u64 {
     took_ms.saturating_mul(REST_FACTOR).min(REST_MS_MAX)
 }
 
-/// What of a master's table a slave changes in its own.
+/// The changes that a slave applies to its table after comparing it with the master's.
 #[derive(Debug, PartialEq, Eq)]
 pub struct TakeOver<V> {
     /// New and changed entries.
     pub put: Vec<Arc<V>>,
-    /// Entries that are gone.
+    /// The names of the entries to remove.
     pub remove: Vec<Arc<str>>,
-    /// The slave's table is now the master's, version and all.
+    /// Whether the master's table is at least as new as the slave's, so that the slave adopts its data version too.
     pub whole: bool,
 }
 
@@ -115,9 +115,9 @@ pub type Table<V> = BTreeMap<Arc<str>, Arc<V>>;
 
 /// Compares a master's table with the slave's own.
 ///
-/// `before` is the table that the same process of the master had when it was asked last: what differs from it, the master
-/// has changed. Without it the two versions decide. A master whose table is older than the slave's has lost something, say
-/// all of it with its disk: it adds what the slave does not have, and takes nothing away (OTH-2).
+/// `before` is the table that the same master process had at the last synchronization, so any difference from it is a
+/// change by the master. Without it, the data versions decide. A master whose table is older than the slave's has lost
+/// data, for example with its disk: the slave then adds the entries that it lacks, and removes none (OTH-2).
 pub fn take_over<V: PartialEq>(
     (own, own_version): (&Table<V>, &DataVersion),
     before: Option<&Table<V>>,

@@ -46,14 +46,11 @@ pub use pop::PopSnapshot;
 /// One queue of one topic on this broker.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct QueueKey {
-    /// The topic.
     pub topic: Arc<str>,
-    /// The queue's number in the topic.
     pub queue_id: i32,
 }
 
 impl QueueKey {
-    /// The queue `queue_id` of `topic`.
     pub fn new(topic: impl Into<Arc<str>>, queue_id: i32) -> QueueKey {
         QueueKey { topic: topic.into(), queue_id }
     }

@@ -6,21 +6,22 @@ use super::{BrokerError, Effect};
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{MessageRequestMode, SetMessageRequestModeRequestBody};
 
-/// So many modes of one topic fit one frame, also with the longest names. A slave copies them topic by topic.
+/// The most modes in the table. That many of one topic fit a frame even with the longest names, and a slave copies them
+/// topic by topic.
 const MODES_MAX: usize = 16_384;
 
 /// How one group consumes one topic.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Mode {
     pub request: MessageRequestMode,
-    /// With POP, a member also reads the queues of so many other members. 0 or less: all queues.
+    /// With POP, the number of other members whose queues a member also reads. 0 or less means all queues.
     pub shared_with: i32,
 }
 
-/// The modes that requests have set.
+/// The pull or POP modes that SET_MESSAGE_REQUEST_MODE has set.
 #[derive(Debug, Default)]
 pub(crate) struct ModeTable {
-    /// By topic and group.
+    /// The modes by topic and group.
     modes: BTreeMap<(String, String), Mode>,
     changes: u64,
     saved: u64,
@@ -65,7 +66,8 @@ impl ModeTable {
         }
     }
 
-    /// Takes a master's modes. A master that has lost a group takes none of that group's modes away.
+    /// At a slave, replaces the modes with the master's, but keeps those of groups that the master has lost
+    /// (`is_lost`).
     pub(crate) fn follow(&mut self, master: RequestModes, is_lost: impl Fn(&str) -> bool, out: &mut Vec<Effect>) {
         let kept = self.modes.iter().filter(|((_, group), _)| is_lost(group)).map(|(key, mode)| (key.clone(), *mode));
         let modes = kept.chain(entries(master)).collect();
@@ -80,7 +82,7 @@ impl ModeTable {
         out.push(Effect::PersistModes);
     }
 
-    /// How often the modes were changed so far.
+    /// The number of changes to the table so far.
     pub(crate) fn changes(&self) -> u64 {
         self.changes
     }
@@ -99,7 +101,7 @@ impl ModeTable {
         all
     }
 
-    /// What to save and the number of its last change, unless the file has it already.
+    /// The contents to save, and the number of the last change that they include; `None` if the file is up to date.
     pub(crate) fn unsaved(&self) -> Option<(RequestModes, u64)> {
         (self.saved < self.changes).then(|| (self.snapshot(), self.changes))
     }

@@ -1,21 +1,22 @@
-//! Remembers when load balancers have asked for `/masterz`. No tool can make a balancer try a slave, so its checks are
-//! the only evidence of a link that no client uses yet.
+//! Records when load balancers have requested `/masterz`. No tool can make a balancer connect to a slave, so these
+//! health checks are the only evidence that the balancer can reach it.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::env::Millis;
 use crate::proto::body::peers::{BalancerCheck, Checker};
 
-/// So many checks tell a balancer from a person, and show its pace.
+/// The number of health checks kept per checker: enough to distinguish a load balancer from a person, and to show its
+/// interval.
 const SERIES: usize = 4;
-/// Beyond it, the checker that has been silent for longest is forgotten.
+/// The most checkers that are tracked. Beyond this, the one that has been silent for longest is forgotten.
 #[cfg(feature = "operations")]
 const CHECKERS_MAX: usize = 64;
 
-/// Times are monotonic.
+/// The recent health checks of each load balancer. Times are monotonic.
 pub(crate) struct BalancerChecks {
     since: Millis,
-    /// The last arrivals, the newest first.
+    /// The arrival times of each checker's last health checks, newest first.
     arrivals: BTreeMap<Checker, VecDeque<Millis>>,
 }
 

@@ -17,19 +17,21 @@ use crate::proto::message::system::is_system_topic;
 
 /// The key of GET_BROKER_RUNTIME_INFO for [`of_users`].
 pub(crate) const USERS: &str = "usersDigest";
-/// The key for [`of_groups`].
+/// The key of GET_BROKER_RUNTIME_INFO for [`of_groups`].
 pub(crate) const GROUPS: &str = "groupsDigest";
-/// The key for [`of_topics`].
+/// The key of GET_BROKER_RUNTIME_INFO for [`of_topics`].
 pub(crate) const TOPICS: &str = "topicsDigest";
-/// The key for [`of_secrets`].
+/// The key of GET_BROKER_RUNTIME_INFO for [`of_secrets`].
 pub(crate) const SECRETS: &str = "secretsDigests";
 
-/// Covers what the lists of users and policies show, and so no secret: a digest of one would confirm a guess.
+/// A digest of the users and their ACL policies. Secrets are left out, because their digest would confirm a guessed
+/// secret.
 pub(crate) fn of_users(table: &Table) -> String {
     digest(table.users.values().map(|user| (user.info(), user.acl(""))))
 }
 
-/// One digest under each inner secret, separated by `,`. Brokers have the same secrets if they have one digest in common.
+/// HMACs of all users' secrets, one keyed with each of the cluster's inner credentials, separated by `,`. Two brokers
+/// have the same user secrets if they have one HMAC in common.
 pub(crate) fn of_secrets(table: &Table, inner: &[Arc<Credentials>]) -> String {
     let keyed = inner.iter().map(|credentials| {
         let mut context =
@@ -47,7 +49,8 @@ pub(crate) fn of_groups(declared: &BTreeMap<Arc<str>, Arc<GroupView>>) -> String
     digest(declared.values().map(|group| group.config()))
 }
 
-/// Covers what health compares of the users' topics. `own` are the names of the broker, its cluster and its trace topic.
+/// A digest of the settings that `metaq cluster health` compares, over the user topics only. `own` holds the names of
+/// the broker, its cluster and its trace topic; topics of those names are left out.
 pub(crate) fn of_topics<'a>(topics: impl Iterator<Item = &'a TopicConfig>, own: [&str; 3]) -> String {
     let is_compared = |name: &str| {
         let is_own = own.contains(&name.strip_suffix(REPLY_SUFFIX).unwrap_or(name));

@@ -1,23 +1,23 @@
 //! The progress of the delay levels and of the timer, for the broker's reports.
 
-/// How far the delivery of one delay level is.
+/// The delivery progress of one delay level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DelayProgress {
-    /// The level, from 1 on.
+    /// The delay level, starting at 1.
     pub level: i32,
-    /// The next entry to deliver.
+    /// The offset of the next entry to deliver.
     pub delivered: u64,
-    /// Behind the last entry.
+    /// The end offset of the level's queue (exclusive).
     pub max: u64,
 }
 
-/// How far the timer is.
+/// The progress of the timer, which delivers timed messages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TimerFacts {
-    /// Seconds that it is late with what waits.
+    /// How many seconds the delivery of due messages is behind.
     pub seconds_behind: i64,
-    /// Messages with a time that it has not taken in.
+    /// Timed messages that are stored, but not yet loaded into the timer.
     pub not_taken_in: u64,
-    /// Messages that it is delivering.
+    /// Timed messages whose delivery is in progress.
     pub under_way: u64,
 }

@@ -2,26 +2,30 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Followed by a number: why writes are refused, or what cannot be saved.
+/// The prefix of numbered keys whose values say why writes are refused, or what cannot be saved.
 pub(crate) const ERROR_PREFIX: &str = "healthError_";
-/// Followed by a number: a restriction that an operator has set, or that concerns only some sends.
+/// The prefix of numbered keys whose values describe a restriction that an operator has set, or that affects only some
+/// sends.
 pub(crate) const WARNING_PREFIX: &str = "healthWarning_";
-/// `true` at a master that takes no messages because another one was promoted, or because it lost a part of its log.
+/// The value is `true` at a master that refuses writes because another broker was promoted, or because it lost a part
+/// of its log.
 pub(crate) const FENCED: &str = "fenced";
 /// At a master: the ids of the slaves that it remembers, separated by commas.
 pub(crate) const KNOWN_SLAVES: &str = "haKnownSlaves";
-/// With `diskSpaceEnoughBytes`: the free bytes of the log's disk as a multiple of it. From 1 on, no disk ratio applies.
+/// With `diskSpaceEnoughBytes`: the free bytes of the log's disk divided by that setting. At 1 or more, the disk usage
+/// thresholds do not apply.
 pub(crate) const FREE_OF_ENOUGH: &str = "commitLogDiskFreeOfEnough";
 
-/// With a bucket: the bytes there. At a master that writes to it also how many ms ago a backup last held everything.
+/// With object storage: the bytes in the bucket. A master that uploads also reports `TIER_BACKUP_AGE`: how many ms ago
+/// the backup was last complete.
 pub(crate) const TIER_BYTES: &str = "tierBytes";
 pub(crate) const TIER_BACKUP_AGE: &str = "tierBackupAgeMillis";
 
-/// The first topics that are paused, separated by commas.
+/// The first few topics that are paused, separated by commas.
 pub(crate) const PAUSED_TOPICS: &str = "pausedTopics";
-/// The first topics that have more write queues than key queues here.
+/// The first few topics that have more write queues here than key queues (the queues to which ordering keys map).
 pub(crate) const TOPICS_WITH_UNUSED_QUEUES: &str = "topicsWithUnusedQueues";
-/// The first topics that have more write queues than read queues here.
+/// The first few topics that have more write queues than read queues here.
 pub(crate) const TOPICS_WITH_UNREAD_QUEUES: &str = "topicsWithUnreadQueues";
 
 /// The port at which this broker serves gRPC clients, if it does.
@@ -30,12 +34,12 @@ pub(crate) const GRPC_PORT: &str = "grpcPort";
 /// The broker's wall-clock time, in ms.
 pub(crate) const CLOCK: &str = "clockMillis";
 
-/// For a clock that is `skew_ms` ahead of another, whose name follows.
+/// Formats a clock skew as `3 s ahead of` or `3 s behind`. The caller appends the name of the other clock.
 pub(crate) fn skew_text(skew_ms: i64) -> String {
     format!("{} s {}", skew_ms.unsigned_abs() / 1_000, if skew_ms > 0 { "ahead of" } else { "behind" })
 }
 
-/// What a broker knows to be wrong with itself.
+/// The problems that a broker reports about itself.
 #[derive(Debug, Default)]
 pub(crate) struct Health {
     pub errors: Vec<String>,

@@ -9,7 +9,7 @@ use crate::env::Millis;
 use crate::proto::body::reports::{MinuteSample, MINUTE_MS};
 
 const MINUTES: usize = 60;
-/// The names in one table. A further one has no samples until another has left.
+/// The most group or topic names sampled per metric. A further name gets no samples until another one is dropped.
 const ROWS_MAX: usize = 20_000;
 
 /// Values by the name of a group or a topic.
@@ -18,7 +18,7 @@ pub(crate) type Values = BTreeMap<Arc<str>, u64>;
 /// What a master measures once a minute. A name that is missing counts as 0.
 #[derive(Debug, Default)]
 pub(crate) struct Reading {
-    /// By group.
+    /// The lag of each consumer group.
     pub lags: Values,
     /// Messages stored in the last minute, by topic.
     pub messages_in: Values,
@@ -29,7 +29,7 @@ pub(crate) struct Reading {
 /// The samples of the last 60 minutes.
 #[derive(Debug, Default)]
 pub(crate) struct LastHour {
-    /// When each slot of the rings was written.
+    /// When each per-minute slot of the ring buffers was written.
     times: BTreeMap<usize, Millis>,
     lags: Rings,
     messages_in: Rings,
@@ -42,7 +42,7 @@ impl LastHour {
         self.times.get(&slot_of(wall)).is_none_or(|at| minute_of(*at) != minute_of(wall))
     }
 
-    /// Replaces the sample of an hour ago.
+    /// Stores this minute's sample, replacing the one from an hour ago.
     pub(crate) fn on_reading(&mut self, wall: Millis, reading: Reading) {
         let slot = slot_of(wall);
         self.times.insert(slot, wall);
@@ -101,7 +101,7 @@ fn slot_of(wall: Millis) -> usize {
     minute_of(wall).rem_euclid(MINUTES as i64) as usize
 }
 
-/// One ring for each name that has a value above 0. A value stops at `u32::MAX`.
+/// A ring buffer of per-minute values for each name that has a value above 0. Values saturate at `u32::MAX`.
 #[derive(Debug, Default)]
 struct Rings(BTreeMap<Arc<str>, Box<[u32; MINUTES]>>);
 

@@ -10,13 +10,15 @@ use crate::proto::body::DataVersion;
 use crate::proto::message::system;
 use crate::proto::QueueOffset;
 
-/// A key of the runtime information, only at metaq: when the last timed message is due.
+/// A metaq-only key of GET_BROKER_RUNTIME_INFO: when the last timed message is due.
 pub(crate) const TIMER_LAST_DUE: &str = "timerLastDueTimestamp";
 /// Bytes of a checkpoint: seven numbers, big-endian.
 const CHECKPOINT_SIZE: usize = 56;
 
-/// The body of 60. | read up to (ms) | timer log flushed | timer topic taken in | the same at the master | data version:
-/// state version, timestamp, counter |. Our timer log is not RocketMQ's, so nothing of one is said to be flushed.
+/// The response body of GET_TIMER_CHECK_POINT. Its seven numbers are: the time up to which messages were delivered
+/// (ms), the flushed position of the timer log, the next offset to load from the timer topic, that offset at the
+/// master, and the data version (state version, timestamp, counter). The flushed position is always 0, because our
+/// timer log is not RocketMQ's.
 pub fn checkpoint_body(read_ms: i64, next: QueueOffset, version: &DataVersion) -> Vec<u8> {
     let next = next.0 as i64;
     let numbers = [read_ms, 0, next, next, version.state_version, version.timestamp, version.counter];
@@ -25,8 +27,9 @@ pub fn checkpoint_body(read_ms: i64, next: QueueOffset, version: &DataVersion) -
     body
 }
 
-/// The body of 61: messages that wait, under the name of the timer topic. RocketMQ counts them for each topic that they
-/// are for, in a file beside its timer log; ours says how many wait, and a start knows that without reading each record.
+/// The response body of GET_TIMER_METRICS: the number of waiting timed messages, all under the name of the timer topic.
+/// RocketMQ counts them per destination topic, in a file beside its timer log. We keep only the total, which is known
+/// at startup without reading every record.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct TimerMetrics {
@@ -42,7 +45,7 @@ struct Metric {
 }
 
 impl TimerMetrics {
-    /// `pending` messages wait at this time.
+    /// Reports `pending` waiting messages as of `wall`.
     pub fn new(pending: u64, wall: Millis) -> TimerMetrics {
         let metric = Metric { count: pending, time_stamp: wall.0 };
         TimerMetrics {

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use crate::env::Millis;
 use crate::proto::filter::{ExpressionType, SubscriptionData};
 
-/// Subscriptions by group and topic, each forgotten some time after the last pull that brought it. For admin questions
-/// only: a pull that brings its subscription needs no table.
+/// The subscriptions that arrived with pulls, by group and topic. Each expires some time after its last pull. Only
+/// admin queries use this table: such a pull is filtered by the subscription that it carries.
 #[derive(Debug)]
 pub struct PullSubscriptions {
     groups: BTreeMap<Arc<str>, Topics>,
@@ -24,8 +24,8 @@ impl PullSubscriptions {
         PullSubscriptions { groups: BTreeMap::new(), count: 0, expiry_ms, limit }
     }
 
-    /// A pull brought this expression, which is known to parse. Nothing is allocated while it stays the same. Of a full
-    /// table new ones are left out.
+    /// Records the subscription of a pull; its expression is known to parse. Nothing is allocated if it is unchanged. A
+    /// full table ignores new entries.
     pub fn note(
         &mut self,
         group: &str,
@@ -49,7 +49,7 @@ impl PullSubscriptions {
         }
     }
 
-    /// The subscription a group's pulls brought for a topic.
+    /// The subscription that a group's pulls carried for a topic.
     pub fn get(&self, group: &str, topic: &str) -> Option<&SubscriptionData> {
         self.groups.get(group)?.get(topic).map(|(subscription, _)| subscription)
     }

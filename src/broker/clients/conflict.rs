@@ -12,15 +12,14 @@ const SHOWN_CHARS_MAX: usize = 256;
 /// Two members of a group and what they subscribe to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Conflict {
-    /// The group.
     pub group: Arc<str>,
-    /// A member.
+    /// The client id of one member.
     pub first: Arc<str>,
-    /// What it subscribes to.
+    /// The subscriptions of `first`, as text.
     pub first_subscribes: Arc<str>,
-    /// Another one.
+    /// The client id of a member that subscribes differently.
     pub second: Arc<str>,
-    /// What that one subscribes to.
+    /// The subscriptions of `second`, as text.
     pub second_subscribes: Arc<str>,
 }
 
@@ -45,14 +44,14 @@ fn shortened(subscriptions: &str) -> String {
     }
 }
 
-/// One conflict for each way of subscribing that differs from the first member's.
+/// Returns one conflict for each distinct set of subscriptions that differs from the first member's.
 pub(super) fn find<'a>(group: &Arc<str>, members: impl Iterator<Item = &'a Member>) -> Vec<Conflict> {
-    // Such as a gRPC consumer whose settings went to another broker.
+    // Skip members without known subscriptions, such as a gRPC consumer that sent its settings to another broker.
     let mut members = members.filter(|member| !member.signature.is_empty());
     let Some(first) = members.next() else { return Vec::new() };
     let mut conflicts: Vec<Conflict> = Vec::new();
     for member in members {
-        // A client that comes back over a new connection is not at odds with itself.
+        // A client that has reconnected does not conflict with its own old connection.
         let known = member.signature == first.signature
             || member.client == first.client
             || conflicts.iter().any(|conflict| conflict.second_subscribes == member.signature);

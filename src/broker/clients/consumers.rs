@@ -26,18 +26,18 @@ use super::{Connection, Expired, EXPIRY_MS};
 /// The most subscriptions of one member that are kept.
 pub const SUBSCRIPTIONS_MAX: usize = 4096;
 
-/// A subscription and what its messages are chosen by.
+/// A subscription with its compiled filter.
 #[derive(Debug)]
 pub struct Subscribed {
-    /// As it came.
+    /// The subscription from the client's heartbeat.
     pub data: SubscriptionData,
-    /// Compiled once, when it came.
+    /// The filter, compiled once when the subscription arrived.
     pub filter: Result<Arc<Filter>, FilterError>,
 }
 
 impl Subscribed {
     fn new(mut data: SubscriptionData) -> Subscribed {
-        // An expression of separators only stays as it came; no client sends one.
+        // An expression that consists only of separators is left as it is; no client sends one.
         let filter = match data.normalize() {
             Ok(()) => Filter::of(&data).map(Arc::new),
             Err(error) => Err(error.into()),
@@ -64,77 +64,70 @@ impl Subscribed {
 /// One member of a consumer group.
 #[derive(Clone, Debug)]
 pub struct Member {
-    /// Its client id.
+    /// The client id.
     pub client: Arc<str>,
-    /// Its connection.
     pub connection: Connection,
-    /// Its last heartbeat.
+    /// The time of the member's last heartbeat.
     pub last_seen: Millis,
-    /// Its first one.
+    /// The time of the member's first heartbeat.
     pub(crate) joined: Millis,
-    /// It is a gRPC client, here or at the broker that forwards its calls.
+    /// Whether the member is a gRPC client, connected here or to a broker that forwards its calls.
     pub(crate) is_grpc: bool,
-    /// See [`ConsumerGroups::note_secondary`].
+    /// Whether a slave relays this connection, so that it duplicates the client's direct one. See
+    /// [`ConsumerGroups::note_secondary`].
     pub(crate) is_secondary: bool,
     consume_type: ConsumeType,
     broadcasts: bool,
-    /// How it was last seen to read each of its topics.
+    /// For each topic, whether the member was last seen to pull or to use POP.
     ways: BTreeMap<String, Way>,
     subscriptions: BTreeMap<String, Arc<Subscribed>>,
     fingerprint: i32,
-    /// What it subscribes to, as text, the same for the same subscriptions.
+    /// The member's subscriptions as canonical text, for comparing members.
     pub(super) signature: Arc<str>,
 }
 
 /// One consumer group's part of a heartbeat.
 #[derive(Clone, Copy, Debug)]
 pub struct Registration<'a> {
-    /// The connection.
     pub connection: Connection,
-    /// The client id.
     pub client: &'a str,
-    /// The group's part.
+    /// The heartbeat's data for this group.
     pub data: &'a ConsumerData,
-    /// Heartbeat v2: a number that stands for all subscriptions; 0 is a heartbeat v1.
+    /// Heartbeat v2: a hash of all the client's subscriptions. 0 means heartbeat v1.
     pub fingerprint: i32,
     /// Heartbeat v2: the subscriptions are left out because they did not change.
     pub without_subscriptions: bool,
-    /// Whether members are told of each other.
+    /// Whether the members get NOTIFY_CONSUMER_IDS_CHANGED when the group changes.
     pub notify: bool,
 }
 
-/// What a group's members agree on, for GET_CONSUMER_CONNECTION_LIST.
+/// A consumer group's members and settings, for GET_CONSUMER_CONNECTION_LIST.
 #[derive(Debug)]
 pub struct GroupInfo<'a> {
-    /// Pushed, pulled or popped.
+    /// Whether the group uses push, pull or POP consumers.
     pub consume_type: ConsumeType,
-    /// Clustering or broadcasting.
     pub message_model: MessageModel,
-    /// Where to begin.
+    /// Where the group starts in a queue without a committed offset.
     pub consume_from_where: ConsumeFromWhere,
-    /// The members.
     pub members: Vec<&'a Member>,
-    /// The union of their subscriptions, by topic.
+    /// The union of the members' subscriptions, one per topic.
     pub subscriptions: Vec<&'a SubscriptionData>,
     /// Members that subscribe to different things.
     pub conflicts: &'a [Conflict],
 }
 
-/// What the registry knows about a pull without a subscription of its own.
+/// The result of looking up the subscription for a pull that carries none.
 #[derive(Debug)]
 pub enum Subscription<'a> {
     /// The group has no members.
     GroupUnknown,
     /// Nobody in the group subscribed to the topic.
     TopicUnknown {
-        /// The group is a broadcasting one.
         broadcasting: bool,
     },
     /// The puller's own subscription; the group's newest if the puller is no member.
     Found {
-        /// The group is a broadcasting one.
         broadcasting: bool,
-        /// The subscription.
         subscribed: &'a Subscribed,
     },
 }
@@ -144,7 +137,7 @@ pub enum Subscription<'a> {
 pub struct ConsumerGroups {
     groups: BTreeMap<Arc<str>, Group>,
     connections: BTreeMap<ConnectionId, BTreeSet<Arc<str>>>,
-    /// See [`ConsumerGroups::note_secondary`].
+    /// The connections that slaves relay. See [`ConsumerGroups::note_secondary`].
     secondary: BTreeSet<ConnectionId>,
     count: usize,
     limit: usize,
@@ -160,7 +153,7 @@ struct Group {
     notify: bool,
     union: BTreeMap<String, Arc<Subscribed>>,
     conflicts: Vec<Conflict>,
-    /// The log has said that its members consume in different ways.
+    /// Whether a warning was logged that some members pull while others use POP.
     is_mix_reported: bool,
     /// The connections of the last few members that have left, the newest first.
     departed: Vec<ConnectionId>,
@@ -178,14 +171,14 @@ impl ConsumerGroups {
         }
     }
 
-    /// Marks a connection that a slave relays, before its heartbeat. Clients send heartbeats to every address of a route, so
-    /// it stands for no further process.
+    /// Marks a connection as relayed by a slave. Call it before the connection's heartbeat. Clients send heartbeats to
+    /// every address of a route, so such a connection is not an additional consumer process.
     pub(crate) fn note_secondary(&mut self, connection: ConnectionId) {
         self.secondary.insert(connection);
     }
 
-    /// A member's heartbeat. Members are told if one came or the set of topics changed. True: a heartbeat v2 has to
-    /// come in full next time, because what it left out is not known here.
+    /// Applies a member's heartbeat, and notifies the group if the member is new or the set of topics changed. Returns
+    /// true if the next heartbeat v2 must be a full one, because this one left out subscriptions that are unknown here.
     pub fn register(&mut self, registration: &Registration<'_>, now: Millis, out: &mut Vec<Effect>) -> bool {
         let Registration { connection, client, data, fingerprint, notify, .. } = *registration;
         let name = match self.groups.get_key_value(data.group_name.as_str()) {
@@ -257,7 +250,7 @@ impl ConsumerGroups {
         needs_full
     }
 
-    /// A member leaves its group and the others are told. Returns its client id.
+    /// Removes a member from its group and notifies the others. Returns its client id.
     pub fn unregister(&mut self, group: &str, connection: ConnectionId, out: &mut Vec<Effect>) -> Option<Arc<str>> {
         self.leave(group, &[connection], out).pop().map(|member| member.client)
     }
@@ -291,7 +284,7 @@ impl ConsumerGroups {
         expired.collect()
     }
 
-    /// Members leave together, and those who stay are told once.
+    /// Removes several members at once, and notifies the remaining ones once. Returns the removed members.
     fn leave(&mut self, group: &str, connections: &[ConnectionId], out: &mut Vec<Effect>) -> Vec<Member> {
         let Some((name, _)) = self.groups.get_key_value(group) else { return Vec::new() };
         let name = name.clone();
@@ -326,7 +319,7 @@ impl ConsumerGroups {
         self.connections.contains_key(&connection)
     }
 
-    /// What a pull over this connection is filtered by.
+    /// The subscription that filters a pull over this connection.
     pub fn subscription(&self, group: &str, connection: ConnectionId, topic: &str) -> Subscription<'_> {
         let Some(group) = self.groups.get(group) else { return Subscription::GroupUnknown };
         let broadcasting = group.message_model == MessageModel::Broadcasting;
@@ -346,7 +339,8 @@ impl ConsumerGroups {
         self.groups.get(group)?.members.get(&connection)
     }
 
-    /// The connection of a member, the newest with subscriptions if it has several, and a direct one before a relayed one.
+    /// Finds a member by client id. If the client has several connections, prefers one with subscriptions, then a
+    /// direct one to one that a slave relays, then the newest.
     pub fn connection_of(&self, group: &str, client: &str) -> Option<&Member> {
         let own = self.groups.get(group)?.members.values().filter(|member| &*member.client == client);
         own.max_by_key(|member| (!member.subscriptions.is_empty(), !member.is_secondary))
@@ -358,7 +352,7 @@ impl ConsumerGroups {
         members.map(|member| member.client.clone()).collect()
     }
 
-    /// What is known of a group with members.
+    /// The members and settings of a group; `None` if it has no members.
     pub fn info(&self, group: &str) -> Option<GroupInfo<'_>> {
         let group = self.groups.get(group)?;
         // One stray broadcasting member must not hide the lag of the others.
@@ -373,7 +367,8 @@ impl ConsumerGroups {
         })
     }
 
-    /// The addresses of each client id that several connections use. All of them take the same queues.
+    /// The client ids that several consumer processes share, each with their addresses. Such processes all consume the
+    /// same queues.
     pub(crate) fn twins(&self, group: &str, now: Millis) -> BTreeMap<String, Vec<String>> {
         let members =
             self.groups.get(group).filter(|group| group.shares_queues()).into_iter().flat_map(|it| it.members.values());
@@ -395,7 +390,8 @@ impl ConsumerGroups {
         self.groups.get(group).is_some_and(|group| group.consume_from_where == ConsumeFromWhere::ConsumeFromTimestamp)
     }
 
-    /// Where a remoting member that subscribes to the topic wants to begin. A gRPC client's endpoint begins its group.
+    /// The start position that a remoting member subscribed to the topic asks for. gRPC members are left out: the gRPC
+    /// endpoint sets their group's start position.
     pub(crate) fn wish(&self, group: &str, topic: &str) -> Option<Wish> {
         let group = self.groups.get(group)?;
         group.members.values().filter(|member| !member.is_grpc).find_map(|member| {
@@ -424,33 +420,32 @@ impl ConsumerGroups {
         self.groups.values().flat_map(|group| &group.conflicts)
     }
 
-    /// Registrations.
+    /// The number of members over all groups.
     pub fn len(&self) -> usize {
         self.count
     }
 
-    /// Whether there is none.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
 }
 
 impl Member {
-    /// Whether it stands for a process that takes queues. A connection that a client has given up without closing it has
-    /// missed a heartbeat.
+    /// Whether this member is a live consumer process that takes queues in a rebalance. A missed heartbeat reveals a
+    /// connection that its client abandoned without closing it.
     fn pulls(&self, now: Millis) -> bool {
         const HEARTBEAT_MS: u64 = 35_000;
         !self.is_secondary && !self.subscriptions.is_empty() && now.since(self.last_seen) <= HEARTBEAT_MS
     }
 
-    /// `TOPIC EXPRESSION` for each topic that its application has chosen.
+    /// The text `TOPIC EXPRESSION` for each subscribed topic other than a retry topic.
     pub(crate) fn subscribes_to(&self) -> Vec<String> {
         let own = self.subscriptions.iter().filter(|(topic, _)| !names::is_retry_topic(topic));
         own.map(|(topic, subscribed)| format!("{topic} {}", subscribed.data.sub_string)).collect()
     }
 
-    /// Replaces the subscriptions with those of a full heartbeat. The latest heartbeat on a connection counts whatever its
-    /// versions are, because they come from the client's clock. True if anything changed.
+    /// Replaces the subscriptions with those of a full heartbeat. The latest heartbeat on a connection wins whatever
+    /// its versions are, because they come from the client's clock. Returns true if anything changed.
     fn subscribe(&mut self, data: &ConsumerData) -> bool {
         let mut wanted: BTreeMap<&str, &SubscriptionData> = BTreeMap::new();
         for subscription in data.subscription_data_set.iter().take(SUBSCRIPTIONS_MAX) {
@@ -482,8 +477,8 @@ impl Group {
         self.message_model == MessageModel::Clustering && self.consume_type != ConsumeType::ConsumePop
     }
 
-    /// Takes the subscriptions of a new member into the union without looking at all members, so that N joins do not cost
-    /// N². `false` if it subscribes differently from the first member, or is the first: then nothing is done.
+    /// Adds a new member's subscriptions to the group's union without visiting all members, so that N joins do not cost
+    /// N². Does nothing and returns `false` if it is the first member, or subscribes differently from the first.
     fn absorb(&mut self, newcomer: ConnectionId) -> bool {
         let (Some(member), Some((id, first))) = (self.members.get(&newcomer), self.members.first_key_value()) else {
             return false;
@@ -499,14 +494,15 @@ impl Group {
         true
     }
 
-    /// Whether the union and the conflicts stay as they are without a member that has left.
+    /// Whether the union of subscriptions and the conflicts stay the same after the member `left` has left.
     fn is_unaffected_by(&self, left: &Member) -> bool {
         let is_in_union = |(topic, own)| self.union.get::<String>(topic).is_some_and(|newest| Arc::ptr_eq(newest, own));
         let is_alike = self.members.values().next().is_some_and(|first| first.signature == left.signature);
         self.conflicts.is_empty() && is_alike && !left.subscriptions.iter().any(is_in_union)
     }
 
-    /// Brings the union and the conflicts up to date. True if the set of topics changed.
+    /// Recomputes the union of the members' subscriptions, and their conflicts. Returns true if the set of topics
+    /// changed.
     fn recompute(&mut self, name: &Arc<str>, out: &mut Vec<Effect>) -> bool {
         let mut union: BTreeMap<String, Arc<Subscribed>> = BTreeMap::new();
         for (topic, subscribed) in self.members.values().flat_map(|member| &member.subscriptions) {
@@ -533,7 +529,8 @@ impl Group {
     }
 }
 
-/// Subscriptions as text: topics in order, tags in order. The retry topic is not the application's choice.
+/// Formats subscriptions as canonical text, with topics and tags sorted. Retry topics are left out, because the
+/// application does not choose them.
 fn signature<'a>(subscriptions: impl Iterator<Item = &'a SubscriptionData>) -> Arc<str> {
     let mut text = String::new();
     for data in subscriptions.filter(|data| !names::is_retry_topic(&data.topic)) {

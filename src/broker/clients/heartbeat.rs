@@ -18,17 +18,14 @@ pub const UNIT_SUBSCRIPTION: i32 = 2;
 /// The tables that a heartbeat touches.
 #[derive(Debug)]
 pub struct HeartbeatTables<'a> {
-    /// The broker's topics.
     pub topics: &'a mut TopicTable,
-    /// The broker's groups.
     pub groups: &'a mut GroupTable,
-    /// The clients.
     pub clients: &'a mut Clients,
-    /// Leave out consumers that pull on their own account (`rejectPullConsumerEnable`).
+    /// Ignore the heartbeats of pull consumers (`rejectPullConsumerEnable`).
     pub reject_pull_consumers: bool,
 }
 
-/// The ext fields of the answer. Its code is always SUCCESS.
+/// The ext fields of the response to a heartbeat. The response code is always SUCCESS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HeartbeatReply {
     /// `IS_SUB_CHANGE`: a client that speaks heartbeat v2 shall send all subscriptions next time.
@@ -86,7 +83,8 @@ fn ensure_retry_topic(
     out: &mut Vec<Effect>,
 ) {
     let name: Arc<str> = names::retry_topic(&consumer.group_name).into();
-    // A short heartbeat says nothing about order; only a full one changes the mark.
+    // A heartbeat without subscriptions cannot show whether the topics are ordered, so it must not change the retry
+    // topic's `order` flag.
     if consumer.subscription_data_set.is_empty() && topics.get(&name).is_some() {
         return;
     }

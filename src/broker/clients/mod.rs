@@ -25,13 +25,12 @@ pub use heartbeat::{on_heartbeat, HeartbeatReply, HeartbeatTables, UNIT_SUBSCRIP
 pub use notices::{Notices, TELL_EVERY_MS};
 pub use producers::{Producer, ProducerGroups};
 
-/// A client that was not heard of for this long is gone.
+/// A client expires after this long without a heartbeat.
 pub const EXPIRY_MS: u64 = 120_000;
 
 /// A connection and what its requests say about the client behind it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Connection {
-    /// The connection.
     pub id: ConnectionId,
     /// The client's address.
     pub peer: SocketAddr,
@@ -48,12 +47,12 @@ pub struct Clients {
     pub consumers: ConsumerGroups,
     /// Producer groups with members.
     pub producers: ProducerGroups,
-    /// Subscriptions that only pulls told of.
+    /// Subscriptions that are known only from pull requests.
     pub pull_subscriptions: PullSubscriptions,
 }
 
 impl Clients {
-    /// Nobody yet, and no more than `clients_max` registrations of each kind ever.
+    /// Creates an empty registry with room for `clients_max` registrations of each kind.
     pub fn new(clients_max: usize, subscription_expiry_ms: u64) -> Clients {
         Clients {
             consumers: ConsumerGroups::new(clients_max),
@@ -62,8 +61,8 @@ impl Clients {
         }
     }
 
-    /// UNREGISTER_CLIENT. Empty names count as absent. Returns the client id that left the consumer group: its queue
-    /// locks are to be given back.
+    /// Handles UNREGISTER_CLIENT; an empty group name is ignored. Returns the client id that left the consumer group,
+    /// whose queue locks the caller must release.
     pub fn unregister(
         &mut self,
         connection: ConnectionId,
@@ -80,14 +79,14 @@ impl Clients {
         self.consumers.unregister(consumer_group, connection, out)
     }
 
-    /// A connection ended, in whatever way: everyone behind it has left.
+    /// Unregisters all producers and consumers of a closed connection.
     pub fn on_connection_closed(&mut self, connection: ConnectionId, out: &mut Vec<Effect>) {
         self.producers.on_connection_closed(connection);
         self.consumers.on_connection_closed(connection, out);
     }
 
-    /// Every 10 s: removes who was not heard of for [`EXPIRY_MS`], tells the others, and closes connections behind which
-    /// nobody is left. (RocketMQ leaves it to the closed connection to tell the others.)
+    /// Call it every 10 s. Removes clients without a heartbeat for [`EXPIRY_MS`], notifies their groups, and closes
+    /// connections that have no registration left. (RocketMQ notifies the groups only when the connection has closed.)
     pub fn on_scan(&mut self, now: Millis, out: &mut Vec<Effect>) {
         let mut expired = self.producers.expire(now);
         expired.extend(self.consumers.expire(now, out));

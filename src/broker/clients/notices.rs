@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use crate::broker::ConnectionId;
 
-/// How often collected changes are told, in ms (`realTimeNotifyConsumerChange=false`).
+/// The interval in ms at which collected group changes are sent, with `realTimeNotifyConsumerChange=false`.
 pub const TELL_EVERY_MS: u64 = 15_000;
 
-/// Notices that a group gets at once within one second. Each change is told to all members, so without a bound N joins
-/// cost N² / 2 notices.
+/// The most notices that one group gets immediately within a second. Every change is sent to all members, so without a
+/// limit N joins cost N² / 2 notices.
 const PER_SECOND_MAX: usize = 256;
 
-/// Changes of groups that their members have not been told of.
+/// The group changes whose NOTIFY_CONSUMER_IDS_CHANGED has not been sent yet.
 #[derive(Debug, Default)]
 pub struct Notices {
     collected: BTreeMap<Arc<str>, Vec<ConnectionId>>,
@@ -23,9 +23,9 @@ pub struct Notices {
 }
 
 impl Notices {
-    /// A group changed; `members` is everybody in it. Returns who is to be told now. Without `at_once` that is nobody until
-    /// [`Notices::on_tick`]. With it that is everybody, unless the group has had too many notices in this second: then
-    /// [`Notices::on_second`] tells all its changes in one notice a member.
+    /// Records a change of a group with these `members`, and returns the connections to notify now. Without `at_once`,
+    /// all wait for [`Notices::on_tick`]. With it, all are returned, unless the group has had too many notices in this
+    /// second: then [`Notices::on_second`] covers all its changes with one notice per member.
     pub fn on_changed(&mut self, group: &Arc<str>, members: Vec<ConnectionId>, at_once: bool) -> Vec<ConnectionId> {
         // This notice covers the earlier changes too.
         self.collected.remove(group);

@@ -11,11 +11,10 @@ use super::{Connection, Expired, EXPIRY_MS};
 /// One member of a producer group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Producer {
-    /// Its client id.
+    /// The client id.
     pub client: Arc<str>,
-    /// Its connection.
     pub connection: Connection,
-    /// Its last heartbeat.
+    /// The time of the producer's last heartbeat.
     pub last_seen: Millis,
 }
 
@@ -25,7 +24,7 @@ pub struct ProducerGroups {
     groups: BTreeMap<Arc<str>, BTreeMap<ConnectionId, Producer>>,
     /// The client behind each connection, and the groups it is in.
     connections: BTreeMap<ConnectionId, (Arc<str>, BTreeSet<Arc<str>>)>,
-    /// In the order of their registration. A client has several if slaves relay for it.
+    /// Each client's connections in the order of their registration. A client has several if slaves relay its requests.
     clients: BTreeMap<Arc<str>, Vec<ConnectionId>>,
     count: usize,
     limit: usize,
@@ -42,7 +41,7 @@ impl ProducerGroups {
         }
     }
 
-    /// A heartbeat of a member. False: there is no room for another one.
+    /// Applies a producer's heartbeat. Returns false if the producer is new and the table is full.
     pub fn register(&mut self, group: &str, client: &str, connection: Connection, now: Millis) -> bool {
         let id = connection.id;
         if let Some(known) = self.groups.get_mut(group).and_then(|members| members.get_mut(&id)) {
@@ -66,7 +65,6 @@ impl ProducerGroups {
         true
     }
 
-    /// A member leaves its group.
     pub fn unregister(&mut self, group: &str, connection: ConnectionId) {
         let Some(members) = self.groups.get_mut(group) else { return };
         if members.remove(&connection).is_none() {
@@ -123,7 +121,7 @@ impl ProducerGroups {
         self.groups.iter().map(|(group, members)| (group, members.values()))
     }
 
-    /// Any member of a group, to be asked about a transaction.
+    /// Picks a random member of a group for a back-check.
     pub fn pick(&self, group: &str, random: u64) -> Option<&Producer> {
         let members = self.groups.get(group)?;
         members.values().nth((random % members.len().max(1) as u64) as usize)
@@ -134,12 +132,11 @@ impl ProducerGroups {
         self.clients.get(client)?.last().copied()
     }
 
-    /// Registrations.
+    /// The number of members over all groups.
     pub fn len(&self) -> usize {
         self.count
     }
 
-    /// Whether there is none.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }

@@ -140,7 +140,7 @@ fn each_client_id_is_listed_once() {
     assert_eq!(broker.clients.consumers.connection_of("g", "b").map(|member| member.connection.id.0), Some(3));
 }
 
-/// SUB-1: two members with different topics, both missed messages and nothing told.
+/// SUB-1: in RocketMQ, two members with different topics both missed messages, without any warning.
 #[test]
 fn sub_1_a_conflict_is_reported_at_the_first_heartbeat_and_once() {
     let mut broker = broker();
@@ -181,8 +181,8 @@ fn a_subscription_is_replaced_by_the_latest_heartbeat_and_dropped_when_no_longer
     assert_eq!(broker.expression(9, "t").as_deref(), Some("C"), "who is no member gets the group's");
 }
 
-/// SUB-4: two heartbeats with different subscriptions at once locked each other out. Here they are two calls; in both
-/// orders the same is left.
+/// SUB-4: in RocketMQ, two concurrent heartbeats with different subscriptions deadlocked. Here they are two calls, and
+/// either order gives the same result.
 #[test]
 fn sub_4_heartbeats_in_any_order_leave_the_same() {
     let beats = [(1, consumer("a", &[("t", "A", 1)])), (2, consumer("b", &[("t", "B", 2), ("u", "*", 1)]))];
@@ -301,7 +301,7 @@ fn subscriptions_of_pulls_are_forgotten() {
 }
 
 proptest::proptest! {
-    /// RES-1 and SUB-4 at once: after any history the tables agree with each other, and only members are told.
+    /// RES-1 and SUB-4: after any sequence of events the tables are consistent, and only members are notified.
     #[test]
     fn the_tables_agree_after_any_history(
         steps in proptest::collection::vec((0u8..6, 0u64..4, 0usize..3, 0i64..50_000), 1..60),
@@ -364,7 +364,7 @@ fn dp_4_a_connection_that_a_slave_relays_is_no_further_process() {
     }
     assert!(broker.clients.consumers.twins("g", Millis(0)).is_empty());
 
-    // It pulls, and then receives over its direct connection.
+    // The client pulls, and then uses POP over its direct connection.
     broker.clients.consumers.note_pull("g", "a", "T");
     broker.clients.consumers.note_receive("g", ConnectionId(2), "T", Millis(0));
     assert!(broker.clients.consumers.mixed_members("g").is_empty());

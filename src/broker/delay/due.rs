@@ -8,14 +8,13 @@ use crate::env::Millis;
 use crate::proto::message::{encode, hash, properties, system, DelayLevels, RecordView};
 use crate::proto::QueueOffset;
 
-/// Where a due message goes. Everything else is copied from the stored record as it is: body, flags, born data,
-/// reconsume times and the whole text of properties, `DELAY`, `REAL_TOPIC` and `REAL_QID` included; it is put past the
+/// The destination of a due message. Everything else is copied unchanged from the stored record: body, flags, born time
+/// and host, reconsume times and all properties, including `DELAY`, `REAL_TOPIC` and `REAL_QID`. The copy bypasses the
 /// checks of a send, so it is not delayed again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DueMessage<'a> {
     /// The real topic.
     pub topic: Cow<'a, str>,
-    /// The queue of that topic.
     pub queue_id: i32,
     /// The tag code for its consume-queue entry.
     pub tags_code: i64,
@@ -24,34 +23,34 @@ pub struct DueMessage<'a> {
 /// Why a record cannot be delivered, now or ever.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DueError {
-    /// The record at the entry's position is another one: the log was cut and written again.
+    /// The queue entry points to a different record, because the log was truncated and rewritten.
     #[error("its queue entry points to another record")]
     OtherRecord,
-    /// It does not say where to.
+    /// The record has no valid `REAL_TOPIC` and `REAL_QID`.
     #[error("its record has no destination topic and queue")]
     NoDestination,
-    /// A half message: its transaction decides about it, not time.
+    /// The destination is the half message topic. Only its transaction can release a half message.
     #[error("its destination does not accept delayed messages")]
     HalfMessage,
-    /// It does not say when.
+    /// The record has no delivery time.
     #[error("its record has no delivery time")]
     NoTime,
-    /// Retention has taken the record.
+    /// Retention has deleted the record.
     #[error("its record was deleted by retention")]
     Gone,
     /// The record's checksum is wrong.
     #[error("its record is corrupt")]
     Damaged,
-    /// The copy would not be a record.
+    /// The copy cannot be encoded as a valid record.
     #[error("its record cannot be copied")]
     NoCopy,
-    /// The copy does not fit the store as it is set up now.
+    /// The copy is too large for the store's current settings.
     #[error("its record is too large for this store")]
     TooLarge,
-    /// The topic that it was sent to was deleted since.
+    /// The destination topic was deleted after the send.
     #[error("its topic was deleted")]
     TopicDeleted,
-    /// Its producer took it back.
+    /// The producer recalled the message.
     #[error("it was recalled")]
     Recalled,
 }
@@ -74,7 +73,7 @@ impl DueError {
     }
 }
 
-/// Where the record of entry `offset` of `level` goes.
+/// Returns the destination of a delayed record, after checking that it belongs to entry `offset` of `level`.
 pub fn due_message<'a>(record: &RecordView<'a>, level: i32, offset: QueueOffset) -> Result<DueMessage<'a>, DueError> {
     let entry_of_level = record.topic_bytes() == system::SCHEDULE_TOPIC.as_bytes()
         && record.queue_id() == DelayLevels::queue_id(level)
@@ -85,8 +84,8 @@ pub fn due_message<'a>(record: &RecordView<'a>, level: i32, offset: QueueOffset)
     real_destination(&record.properties())
 }
 
-/// Properties that a delayed message loses, or gets anew, when it moves to the timer. With `DELAY`, an Apache broker that
-/// took the folder over would delay it a second time.
+/// Properties that are removed or replaced when a delayed message moves to the timer topic. If `DELAY` stayed, an
+/// Apache broker that took over the store would delay the message a second time.
 pub(crate) const REPLACED_FOR_TIMER: [&str; 5] = [
     properties::DELAY,
     properties::TIMER_OUT_MS,
@@ -103,10 +102,10 @@ pub(crate) fn to_timer<'a>(message: &DueMessage<'a>, deliver_at: Millis, added: 
     DueMessage { topic: Cow::Borrowed(system::TIMER_TOPIC), queue_id: TIMER_QUEUE as i32, tags_code: message.tags_code }
 }
 
-/// Where a record with these properties goes once it has waited.
+/// Returns the destination of a delayed or timed record, from its properties `text`.
 ///
 /// # Errors
-/// Why it cannot go there.
+/// The properties name no valid destination, or the half message topic.
 pub fn real_destination<'a>(text: &Cow<'a, str>) -> Result<DueMessage<'a>, DueError> {
     let topic = find(text, properties::REAL_TOPIC).ok_or(DueError::NoDestination)?;
     let queue_id: i32 = properties::find_number(text, properties::REAL_QUEUE_ID).ok_or(DueError::NoDestination)?;

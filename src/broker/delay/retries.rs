@@ -1,12 +1,14 @@
 //! Counts the retries that wait in the delay levels, by group.
 //!
-//! It is filled from the log when a report asks, so it costs consumers nothing, and is right after a restart or an election.
+//! The counts are read from the log when a report needs them, so they cost consumers nothing and are correct after a
+//! restart or an election.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Runs of one group's retries that are kept, over all levels. Later records wait until earlier ones are delivered.
+/// The most runs (consecutive retries of one group) that are tracked over all delay levels. Later records are counted
+/// only after earlier ones are delivered.
 const RUNS_MAX: usize = 250_000;
 
 #[derive(Debug, Default)]
@@ -18,16 +20,17 @@ pub(crate) struct WaitingRetries {
 
 #[derive(Debug, Default)]
 struct Level {
-    /// The first offset that was not looked at.
+    /// The first offset that has not been scanned.
     next: u64,
     runs: VecDeque<(Range<u64>, Arc<str>)>,
 }
 
 impl WaitingRetries {
-    /// Forgets what is not among the `waiting` offsets of a level, and returns those that have yet to be looked at.
+    /// Drops the counts for offsets outside a level's `waiting` range, and returns the offsets that still have to be
+    /// scanned.
     pub(crate) fn unread(&mut self, level: i32, waiting: Range<u64>) -> Range<u64> {
         let level = self.levels.entry(level).or_default();
-        // The log was cut back, so its offsets will name other records.
+        // If the log was truncated, its offsets will be reused for other records, so drop everything.
         let gone_below = if waiting.end < level.next { u64::MAX } else { waiting.start };
         while let Some((run, group)) = level.runs.front_mut().filter(|(run, _)| run.start < gone_below) {
             let gone = run.end.min(gone_below) - run.start;
@@ -48,7 +51,7 @@ impl WaitingRetries {
         self.runs >= RUNS_MAX
     }
 
-    /// The record at `offset` is a retry of this group, or none.
+    /// Records that the message at `offset` is a retry of `group`. `None` means that it is not a retry.
     pub(crate) fn note(&mut self, level: i32, offset: u64, group: Option<&str>) {
         let level = self.levels.entry(level).or_default();
         level.next = offset + 1;

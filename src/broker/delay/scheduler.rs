@@ -21,54 +21,53 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 /// The most entries of one level handed out at a time.
 pub const BATCH_MAX: usize = 256;
 
-/// How often a level looks for new entries.
+/// How often a delay level's queue is polled for new entries.
 const POLL_MS: i64 = 100;
 /// The longest a level sleeps: the wall clock may be corrected forwards meanwhile.
 const SLEEP_MS_MAX: i64 = 1000;
-/// Pauses after failed deliveries double from the first to the last of these.
+/// The backoff after failed deliveries doubles from this value up to `PAUSE_MS_MAX`.
 const PAUSE_MS_MIN: i64 = 100;
 const PAUSE_MS_MAX: i64 = 10_000;
 
-/// The timer delivers in whole seconds. Messages behind one that moved there wait this much longer, so as not to overtake it.
+/// The timer delivers in whole seconds. Messages that follow one that was moved to the timer wait up to this much
+/// longer, so as not to overtake it.
 const BEHIND_TIMER_MS: i64 = 2000;
 
 /// Both clocks at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Now {
-    /// Wall-clock time: entries hold it.
+    /// Wall-clock time, which is compared with the entries' due times.
     pub wall: Millis,
-    /// Monotonic time: pauses are measured by it.
+    /// Monotonic time, for backoff and polling.
     pub monotonic: Millis,
 }
 
 /// One entry of a level's queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DelayEntry {
-    /// Its number in the queue.
+    /// The entry's offset in the queue.
     pub offset: QueueOffset,
-    /// When its message is due.
+    /// When the message is due.
     pub deliver_at: Millis,
-    /// Where its record lies.
+    /// The record's position in the commit log.
     pub position: PhysicalOffset,
     /// The record's size in bytes.
     pub size: u32,
 }
 
-/// What a level's queue holds.
+/// The range of offsets in a delay level's queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QueueRange {
-    /// The first entry still there.
+    /// The first offset that has not been deleted.
     pub min: QueueOffset,
-    /// Behind the last entry.
+    /// The end offset (exclusive).
     pub max: QueueOffset,
 }
 
 /// An entry to deliver now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Due {
-    /// The level.
     pub level: i32,
-    /// The entry.
     pub entry: DelayEntry,
 }
 
@@ -76,12 +75,12 @@ pub struct Due {
 #[derive(Debug)]
 pub struct DelayScheduler {
     pub(super) levels: Vec<Level>,
-    /// Saved progress of levels the table does not have now; kept for the day it has them again.
+    /// The saved offsets of levels that are not configured at present, kept in case they are configured again.
     pub(super) unknown: BTreeMap<i32, QueueOffset>,
     pub(super) version: DataVersion,
     pub(super) version_step: u64,
     pub(super) updates: u64,
-    /// Updates in all; those above are since the last step of the version.
+    /// The total number of progress updates. `updates` counts only those since the data version last advanced.
     pub(super) moves: u64,
     pub(super) dirty: bool,
 }
@@ -89,13 +88,13 @@ pub struct DelayScheduler {
 #[derive(Debug, Default)]
 pub(super) struct Level {
     delay_ms: i64,
-    /// Everything below is done with.
+    /// All entries below this offset are delivered or undeliverable.
     pub(super) progress: QueueOffset,
-    /// Done at or above `progress`.
+    /// The finished entries at or above `progress`.
     done: BTreeSet<QueueOffset>,
     in_flight: BTreeSet<QueueOffset>,
     failures: u32,
-    /// One of the entries handed out last has failed already.
+    /// Whether a delivery of the current batch has already failed.
     failed: bool,
     not_before: Millis,
     guard: Option<Guard>,
@@ -104,7 +103,8 @@ pub(super) struct Level {
     pub(super) ever_used: bool,
 }
 
-/// Entries below `up_to` were there at some moment; their delay is over at `due`, whatever the wall clock says.
+/// A monotonic deadline for use after the wall clock was set back. Entries below `up_to` were already stored when it
+/// was set, so their delay is over at `due`.
 #[derive(Clone, Copy, Debug)]
 struct Guard {
     up_to: QueueOffset,
@@ -112,8 +112,8 @@ struct Guard {
 }
 
 impl DelayScheduler {
-    /// Starts at `saved`, the progress per level as the file had it, corrected to what the queues hold (DLY-2): beyond
-    /// a queue's end is its end, below its beginning is its beginning. `ranges` tells what a level's queue holds.
+    /// Starts at `saved`, the per-level offsets from the file, clamped to each queue's range (DLY-2). `ranges` returns
+    /// the range of a level's queue.
     pub fn new(
         table: &DelayLevels,
         version_step: u64,
@@ -121,7 +121,8 @@ impl DelayScheduler {
         ranges: impl Fn(i32) -> Option<QueueRange>,
         out: &mut Vec<Effect>,
     ) -> DelayScheduler {
-        // A table that was made shorter leaves queues behind, and what waits there keeps the time that it was given.
+        // If `messageDelayLevel` was shortened, the queues of the removed levels may still hold messages. They keep
+        // their due times.
         let mut beyond = (table.max() + 1..=LEVELS_MAX as i32).rev();
         let level_max =
             beyond.find(|level| ranges(*level).is_some_and(|range| range.min < range.max)).unwrap_or(table.max());
@@ -164,23 +165,23 @@ impl DelayScheduler {
         self.levels.len() as i32
     }
 
-    /// Whether to read a level's queue now, and from where: up to [`BATCH_MAX`] entries, for
-    /// [`DelayScheduler::on_entries`].
+    /// Returns the offset from which a level's queue should be read now, if it should. Pass up to [`BATCH_MAX`] entries
+    /// to [`DelayScheduler::on_entries`].
     pub fn wants(&self, level: i32, now: Now) -> Option<QueueOffset> {
         let level = self.level(level)?;
         let ready = level.in_flight.is_empty() && now.monotonic >= level.not_before;
         ready.then_some(level.progress)
     }
 
-    /// The monotonic time at which a level wants to be asked next; `None` while it waits for outcomes. Whoever knows
-    /// that nothing has come into its queue since need not ask.
+    /// The monotonic time at which a level should be polled next; `None` while its deliveries are in flight. The caller
+    /// may skip the poll if it knows that the queue has no new entries.
     pub fn wake_of(&self, level: i32) -> Option<Millis> {
         self.level(level).filter(|level| level.in_flight.is_empty()).map(|level| level.not_before)
     }
 
-    /// Entries read from a level's queue, in order, from the offset it wanted. Those due are appended to `due`; each of
-    /// them wants one outcome: [`DelayScheduler::on_delivered`], [`DelayScheduler::on_failed`] or
-    /// [`DelayScheduler::on_undeliverable`].
+    /// Takes the entries read from a level's queue, in order, from the offset that [`DelayScheduler::wants`] returned.
+    /// Appends the due ones to `due`. Each needs exactly one result: [`DelayScheduler::on_delivered`],
+    /// [`DelayScheduler::on_failed`] or [`DelayScheduler::on_undeliverable`].
     pub fn on_entries(
         &mut self,
         number: i32,
@@ -201,7 +202,7 @@ impl DelayScheduler {
             self.moves += 1;
             self.dirty = true;
         }
-        // A full batch has more behind it.
+        // After a full batch, more entries are probably waiting, so poll again at once.
         let pause_ms = if entries.len() < BATCH_MAX { POLL_MS } else { 0 };
         level.not_before = now.monotonic.plus(pause_ms);
         for entry in entries.iter().take(BATCH_MAX) {
@@ -222,9 +223,9 @@ impl DelayScheduler {
         }
     }
 
-    /// Follows [`DelayScheduler::on_entries`] with the same entries. If none of them was due, appends to `moving` those
-    /// whose records lie below `wanted`: they move to the timer so that retention can delete their segment. Each wants an
-    /// outcome like a due one.
+    /// Call it after [`DelayScheduler::on_entries`] with the same entries. If none of them was due, appends to `moving`
+    /// those whose records are below the log position `wanted`: they move to the timer so that retention can delete
+    /// their segment. Each needs a result, like a due entry.
     pub(crate) fn take_wanted(
         &mut self,
         number: i32,
@@ -246,12 +247,13 @@ impl DelayScheduler {
         }
     }
 
-    /// Each level with the offset below which it is done.
+    /// Each level with the offset below which all its entries are finished.
     pub(crate) fn progress(&self) -> impl Iterator<Item = (i32, QueueOffset)> + use<'_> {
         (1..).zip(self.levels.iter().map(|level| level.progress))
     }
 
-    /// The message of an entry is stored under its real topic, synced and replicated or not: it must not be put again.
+    /// Records that an entry's message is stored in its real topic. It must not be stored again, even if it is not yet
+    /// fsynced or replicated.
     pub fn on_delivered(&mut self, number: i32, offset: QueueOffset) {
         let Some(level) = index(number).and_then(|index| self.levels.get_mut(index)) else { return };
         if !level.in_flight.remove(&offset) {
@@ -271,28 +273,28 @@ impl DelayScheduler {
         if !level.in_flight.remove(&offset) {
             return;
         }
-        // What failed together has one pause.
+        // All failures of one batch share one backoff.
         if !std::mem::replace(&mut level.failed, true) {
             level.pause(now);
         }
     }
 
-    /// A level's queue could not be read now: as with a delivery that failed, it is asked again after a pause.
+    /// Records that a level's queue could not be read. The read is retried with the same backoff as a failed delivery.
     pub fn on_unreadable(&mut self, number: i32, now: Now) {
         if let Some(level) = index(number).and_then(|index| self.levels.get_mut(index)) {
             level.pause(now);
         }
     }
 
-    /// The message of an entry can never be delivered: its record is gone, or is not a delayed message. It is left
-    /// behind with a report.
+    /// Skips and reports an entry that can never be delivered, for example because its record is gone or is not a
+    /// delayed message.
     pub fn on_undeliverable(&mut self, number: i32, offset: QueueOffset, why: &'static str, out: &mut Vec<Effect>) {
         let to = QueueOffset(offset.0 + 1);
         out.push(Effect::Report(Report::DelayedLost { level: number, from: offset, to, why }));
         self.on_delivered(number, offset);
     }
 
-    /// Messages of a level that wait, given what its queue holds.
+    /// The number of messages waiting in a level whose queue has this `range`.
     pub fn waiting(&self, number: i32, range: QueueRange) -> u64 {
         self.level(number).map_or(0, |level| range.max.0.saturating_sub(level.progress.0))
     }
@@ -303,7 +305,8 @@ impl DelayScheduler {
 }
 
 impl Level {
-    /// The queue's head can be deleted, and its tail cut by a role change, while we run.
+    /// Clamps the progress to the queue's range. At run time, retention can delete the queue's head, and a role change
+    /// can truncate its tail.
     fn correct(&mut self, number: i32, range: QueueRange, out: &mut Vec<Effect>) {
         let QueueRange { min, max } = range;
         if self.progress < min {
@@ -320,21 +323,21 @@ impl Level {
         self.advance();
     }
 
-    /// Begins a pause, twice as long as the last one if nothing was delivered since.
+    /// Starts a backoff, twice as long as the last one if nothing was delivered since.
     fn pause(&mut self, now: Now) {
         let pause_ms = (PAUSE_MS_MIN << self.failures.min(16)).min(PAUSE_MS_MAX);
         self.failures = self.failures.saturating_add(1);
         self.not_before = self.not_before.max(now.monotonic.plus(pause_ms));
     }
 
-    /// Moves progress over what is done.
+    /// Advances `progress` past the finished entries.
     fn advance(&mut self) {
         while self.done.remove(&self.progress) {
             self.progress = QueueOffset(self.progress.0 + 1);
         }
     }
 
-    /// A queue file that is missing leaves a hole: the entries read begin behind it.
+    /// Skips and reports the gap that a missing consume queue file leaves before the first of `entries`.
     fn skip_hole(&mut self, number: i32, entries: &[DelayEntry], out: &mut Vec<Effect>) {
         let Some(first) = entries.first().filter(|first| first.offset > self.progress) else { return };
         let why = "a consume queue file is missing";

@@ -8,14 +8,14 @@ use crate::proto::QueueOffset;
 
 use super::DelayScheduler;
 
-/// The saved progress of a file, for [`DelayScheduler::new`]. Negative offsets count as 0.
+/// Converts the contents of `delayOffset.json` for [`DelayScheduler::new`]. Negative offsets become 0.
 pub fn saved_progress(wrapper: Wrapper) -> (DataVersion, BTreeMap<i32, QueueOffset>) {
     let progress = wrapper.offset_table.into_iter().map(|(level, offset)| (level, QueueOffset(offset.max(0) as u64)));
     (wrapper.data_version.unwrap_or_default(), progress.collect())
 }
 
 impl DelayScheduler {
-    /// Progress and version of one moment: levels that ever held a message.
+    /// The data version, and the offset of each level that has ever held a message.
     pub fn snapshot(&mut self, wall: Millis) -> Wrapper {
         for _ in 0..self.updates / self.version_step {
             self.version.next(wall);
@@ -28,8 +28,8 @@ impl DelayScheduler {
         Wrapper { data_version: Some(self.version), offset_table }
     }
 
-    /// Takes over the progress of a slave's master: forwards only, for what was delivered once stays delivered. `true` if
-    /// a level moved.
+    /// At a slave, copies the master's progress. Offsets only move forwards, because a delivery cannot be undone.
+    /// Returns `true` if an offset moved.
     pub fn follow(&mut self, master: Wrapper) -> bool {
         let (version, progress) = saved_progress(master);
         let before = self.changes();
@@ -50,7 +50,7 @@ impl DelayScheduler {
         self.changes() != before
     }
 
-    /// How often the progress of a level moved so far.
+    /// The number of progress updates so far, over all levels.
     pub fn changes(&self) -> u64 {
         self.moves
     }
@@ -60,7 +60,7 @@ impl DelayScheduler {
         self.dirty
     }
 
-    /// Whether the progress changed since it was last asked; the one who asks writes the file.
+    /// Returns and clears the flag that the progress has changed. If it was set, the caller must write the file.
     pub fn take_dirty(&mut self) -> bool {
         std::mem::take(&mut self.dirty)
     }
@@ -84,7 +84,7 @@ mod tests {
         assert_eq!(slave.snapshot(Millis(1)).offset_table, told(7).offset_table);
     }
 
-    /// DLY-11: what one process saved is where the next one goes on, also for levels it does not have.
+    /// DLY-11: a broker resumes from the saved offsets, and keeps those of levels that it does not have.
     #[test]
     fn dly_11_the_file_of_an_apache_broker_is_read_and_kept() {
         let bytes = include_bytes!("../../../tests/vectors/store/captured/config/delayOffset.json");

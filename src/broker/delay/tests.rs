@@ -26,7 +26,7 @@ fn range(min: u64, max: u64) -> QueueRange {
     QueueRange { min: QueueOffset(min), max: QueueOffset(max) }
 }
 
-/// Level 3 (10 s) with `saved` progress in a queue that holds `held`.
+/// A scheduler whose level 3 (10 s) has the `saved` offset, in a queue with the range `held`.
 fn level_3(saved: u64, held: QueueRange) -> (DelayScheduler, Vec<Effect>) {
     level_3_of(&DelayLevels::default(), saved, held)
 }
@@ -74,7 +74,7 @@ fn dly_1_a_failed_delivery_is_tried_again_and_nothing_else_is() {
     assert_eq!(scheduler.waiting(3, range(0, 3)), 0);
 }
 
-/// DLY-2: saved progress beyond the end of the queue: messages of that level never came.
+/// DLY-2: in RocketMQ, a saved offset beyond the end of a level's queue stopped all deliveries of that level.
 #[test]
 fn dly_2_progress_beyond_the_queue_is_corrected() {
     let (mut scheduler, out) = level_3(77, range(0, 74));
@@ -229,7 +229,7 @@ proptest::proptest! {
                     stored_at.push(monotonic);
                     stored.push(entry(stored.len() as u64, (wall + DELAY).max(last)));
                 }
-                // Backwards only: a clock set forwards makes messages due, that is what a wall clock is for.
+                // Jump backwards only: a clock that is set forwards rightly makes messages due.
                 2 => wall -= jumps.next().map_or(0, i64::abs),
                 _ => {}
             }

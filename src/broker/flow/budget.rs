@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::sync::{AtomicUsize, Ordering};
 
-/// Bytes that may be in flight. Cheap to clone; all clones share one account.
+/// A limit on the bytes in flight. Clones are cheap and share one counter.
 #[derive(Clone, Debug)]
 pub struct ByteBudget {
     shared: Arc<Shared>,
@@ -18,7 +18,6 @@ struct Shared {
 }
 
 impl ByteBudget {
-    /// A budget of `limit` bytes.
     pub fn new(limit: usize) -> ByteBudget {
         ByteBudget { shared: Arc::new(Shared { used: AtomicUsize::new(0), limit, refused: AtomicUsize::new(0) }) }
     }
@@ -33,8 +32,8 @@ impl ByteBudget {
         self.shared.refused.load(Ordering::Relaxed)
     }
 
-    /// Takes `bytes`. A request larger than the whole budget goes through alone, so that a small budget slows large
-    /// messages down and does not lock them out.
+    /// Reserves `bytes`, or returns false if they do not fit. A request larger than the whole budget is admitted when
+    /// nothing else is in flight, so a small budget slows large messages down but does not block them.
     pub(super) fn take(&self, bytes: usize) -> bool {
         let fits = |used: usize| (used == 0 || used.saturating_add(bytes) <= self.shared.limit).then(|| used + bytes);
         let taken = self.shared.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fits).is_ok();

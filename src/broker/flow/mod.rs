@@ -17,7 +17,7 @@ pub struct SessionFlow {
     broker: ByteBudget,
 }
 
-/// Bytes in flight; dropping it gives them back.
+/// A reservation of bytes in flight, released on drop.
 #[derive(Debug)]
 #[must_use = "dropping the permit gives its bytes back"]
 pub struct Permit {
@@ -60,14 +60,15 @@ impl SessionFlow {
 }
 
 impl Permit {
-    /// Makes it one for `bytes` more: a batch of requests has one permit. On an error it is as before.
+    /// Reserves `bytes` more, so that a batch of requests can share one permit. On an error the permit is unchanged.
     pub fn grow(&mut self, bytes: usize) -> Result<(), BrokerError> {
         self.flow.take(bytes)?;
         self.bytes += bytes;
         Ok(())
     }
 
-    /// Counts `bytes` more that are in memory already, also beyond the budgets: the next requests are refused for them.
+    /// Adds `bytes` that are already in memory, even beyond the budgets. Later requests are refused while a budget is
+    /// exceeded.
     pub fn overdraw(&mut self, bytes: usize) {
         for budget in [&self.flow.session, &self.flow.broker] {
             budget.overdraw(bytes);
@@ -75,7 +76,7 @@ impl Permit {
         self.bytes += bytes;
     }
 
-    /// Gives `bytes` of it back.
+    /// Releases `bytes` of the permit.
     pub fn shrink(&mut self, bytes: usize) {
         let bytes = bytes.min(self.bytes);
         self.bytes -= bytes;

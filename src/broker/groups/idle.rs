@@ -11,12 +11,13 @@ use crate::broker::Effect;
 use crate::env::Millis;
 use crate::proto::message::system::is_system_group;
 
-/// A group is stored as idle after this time. A long poll is shorter.
+/// A group is stored as idle after this long without use. A long poll is shorter.
 const IDLE_AFTER_MS: u64 = 60_000;
-/// Threads share the time of the last use, so they write it no more often than this.
+/// The time of a group's last use is shared between threads, so it is written at most this often.
 const PRECISION_MS: u64 = 1_000;
 
-/// When this master last saw a group in use, by the wall clock; 0 if it has not looked yet. It is no part of a view's value.
+/// The wall-clock time at which this master last saw a group in use; 0 before the first scan. Equality comparisons
+/// ignore it.
 #[derive(Debug, Default)]
 pub(super) struct LastUse(AtomicI64);
 
@@ -43,7 +44,8 @@ impl PartialEq for LastUse {
 }
 
 impl GroupView {
-    /// A consumer uses the group. `true` if it is stored as idle, which [`GroupTable::end_idleness`] has to end.
+    /// Records that a consumer uses the group. Returns `true` if the group is stored as idle: the caller must then have
+    /// [`GroupTable::end_idleness`] called.
     #[inline]
     pub(crate) fn note_use(&self, wall: Millis) -> bool {
         if self.last_use.get().is_none_or(|last| wall.0.abs_diff(last.0) >= PRECISION_MS) {
@@ -52,7 +54,7 @@ impl GroupView {
         self.history.idle_since.is_some()
     }
 
-    /// The time since its last use. Connected members count as a use at each scan.
+    /// The time since the group was last used. A group with connected members is marked as used at each scan.
     pub(crate) fn idle_ms(&self, wall: Millis) -> u64 {
         self.history.idle_since.or(self.last_use.get()).map_or(0, |since| wall.since(since))
     }
@@ -63,10 +65,10 @@ impl GroupTable {
         self.change_history(group, out, |history| history.idle_since = None);
     }
 
-    /// To be called every few seconds.
+    /// Marks unused groups as idle, and groups with members as used. Call it every few seconds.
     pub(crate) fn find_idle(&mut self, wall: Millis, has_members: impl Fn(&str) -> bool, out: &mut Vec<Effect>) {
         if !self.role.takes_writes() {
-            // Consumers use the master, so what this broker has seen goes out of date.
+            // Consumers use the master, so this broker's times of last use would go stale. Clear them.
             return self.groups.values().for_each(|group| group.last_use.set(Millis(0)));
         }
         let mut changes = Vec::new();

@@ -8,20 +8,20 @@ use crate::broker::Effect;
 use crate::proto::body::group_history::{GroupEntry, StoredGroups};
 
 impl GroupTable {
-    /// For a slave that has the first `seen` of the recent changes; `None` if that is too long ago, or too much.
+    /// The changes after change number `seen`, for a slave; `None` if they are not all remembered, or too many.
     pub(crate) fn delta(&self, seen: u64) -> Option<Delta<GroupEntry>> {
         let change = |name: &Arc<str>| (Arc::clone(name), self.groups.get(name).map(|group| group.entry()));
         Delta::of(self.version, self.recent.since(seen)?.into_iter().map(change))
     }
 
-    /// What makes this table equal to the master's, whatever their versions are.
+    /// The changes that make this table equal to the master's, whatever their versions are.
     pub(crate) fn delta_to(&self, master: StoredGroups) -> Delta<GroupEntry> {
         let gone = self.groups.keys().filter(|name| !master.subscription_group_table.contains_key(&***name));
         let removed = gone.map(|name| name.to_string()).collect();
         Delta { version: master.data_version, put: master.into_entries().collect(), removed }
     }
 
-    /// Takes changes of the elected master.
+    /// Applies changes from the elected master.
     pub(crate) fn mirror(&mut self, Delta { version, put, removed }: Delta<GroupEntry>, out: &mut Vec<Effect>) {
         let before = (self.recent.count(), std::mem::replace(&mut self.version, version));
         for entry in put {

@@ -27,56 +27,54 @@ use super::{BrokerError, Effect};
 pub struct GroupView {
     name: Arc<str>,
     config: SubscriptionGroupConfig,
-    /// Topics the group may not read.
+    /// The group's denied permission bits, by topic.
     forbidden: BTreeMap<String, i32>,
     history: GroupHistory,
-    /// One of its starts has outlasted a topic.
+    /// Whether the group's history has a start position in a topic that was deleted since.
     has_deleted_topic: bool,
     last_use: LastUse,
 }
 
 impl GroupView {
-    /// The group's name.
     pub fn name(&self) -> &Arc<str> {
         &self.name
     }
 
-    /// The whole configuration.
     pub fn config(&self) -> &SubscriptionGroupConfig {
         &self.config
     }
 
-    /// It may consume at all.
+    /// Whether the group may consume at all.
     pub fn consume_enabled(&self) -> bool {
         self.config.consume_enable
     }
 
-    /// It may consume as a broadcasting group.
+    /// Whether the group may consume in broadcasting mode.
     pub fn broadcast_enabled(&self) -> bool {
         self.config.consume_broadcast_enable
     }
 
-    /// Its members are told of each other.
+    /// Whether the members get NOTIFY_CONSUMER_IDS_CHANGED when the group changes.
     pub fn notifies(&self) -> bool {
         self.config.notify_consumer_ids_changed_enable
     }
 
-    /// Queues of its retry topic; 0 or less: it keeps no retries.
+    /// The number of queues of the group's retry topic. With 0 or less, the group has no retries.
     pub fn retry_queues(&self) -> i32 {
         self.config.retry_queue_nums
     }
 
-    /// How often a message may be consumed again.
+    /// The most retries of a message before it is dead-lettered.
     pub fn retry_max_times(&self) -> i32 {
         self.config.retry_max_times
     }
 
-    /// In what percentage of receives a topic's queues are read by priority: its `priority.factor`.
+    /// The group's `priority.factor`: the percentage of POP requests that read a topic's queues in priority order.
     pub(crate) fn priority_factor(&self) -> u64 {
         self.config.attributes.get("priority.factor").and_then(|factor| factor.parse().ok()).unwrap_or(100)
     }
 
-    /// The broker id its members should pull from.
+    /// The broker id that the group's members should pull from.
     pub fn broker_id(&self) -> i64 {
         self.config.broker_id
     }
@@ -86,7 +84,7 @@ impl GroupView {
         self.config.which_broker_when_consume_slowly
     }
 
-    /// Its entry of `forbiddenTable`.
+    /// The group's entry in `forbiddenTable`: the denied permission bits, by topic.
     pub(crate) fn forbidden(&self) -> &BTreeMap<String, i32> {
         &self.forbidden
     }
@@ -95,45 +93,45 @@ impl GroupView {
         GroupEntry { config: self.config.clone(), forbidden: self.forbidden.clone(), history: self.history.clone() }
     }
 
-    /// It may not read that topic.
+    /// Whether the group is forbidden to read `topic`.
     pub fn is_read_forbidden(&self, topic: &str) -> bool {
         self.forbidden.get(topic).is_some_and(|bits| bits & permission::READ != 0)
     }
 }
 
-/// What the broker's settings say about groups.
+/// The broker's settings for consumer groups.
 #[derive(Clone, Copy, Debug)]
 pub struct GroupRules {
-    /// Create groups on the first heartbeat, pull or hand-back.
+    /// Create a group at its first heartbeat, pull or send-back.
     pub auto_create: bool,
-    /// The most groups.
+    /// The maximum number of groups.
     pub groups_max: usize,
 }
 
-/// The groups. `wall` is the time that goes into the data version.
+/// The broker's consumer groups. In its methods, `wall` is the timestamp for the data version.
 #[derive(Debug)]
 pub struct GroupTable {
     rules: GroupRules,
     groups: BTreeMap<Arc<str>, Arc<GroupView>>,
-    /// The starts of all groups.
+    /// The number of start positions over all groups. A start position records when a group began to consume a topic.
     start_count: usize,
     version: DataVersion,
     directory: Arc<Directory<GroupView>>,
     changes: u64,
-    /// One entry for each group that an operation touched.
+    /// The names of the recently changed groups, for incremental saves and replication.
     recent: Changes,
-    /// On a slave: the master's groups when it was asked last.
+    /// On a slave: the master's groups at the last synchronization.
     followed: Option<Table<GroupView>>,
     role: Role,
 }
 
 impl GroupTable {
-    /// The groups of the file, and those every broker has.
+    /// Builds the table from `subscriptionGroup.json`, and adds any missing built-in groups.
     pub fn new(rules: GroupRules, loaded: SubscriptionGroupWrapper, wall: Millis, out: &mut Vec<Effect>) -> GroupTable {
         GroupTable::load(rules, loaded.into(), wall, out)
     }
 
-    /// The same with their histories.
+    /// Like [`GroupTable::new`], but also loads each group's history: its start positions and idle time.
     pub(crate) fn load(rules: GroupRules, loaded: StoredGroups, wall: Millis, out: &mut Vec<Effect>) -> GroupTable {
         let mut table = GroupTable {
             rules,
@@ -160,12 +158,12 @@ impl GroupTable {
         table
     }
 
-    /// The same table of a broker with a role.
+    /// Sets the broker's role: master or slave.
     pub fn with_role(self, role: Role) -> GroupTable {
         GroupTable { role, ..self }
     }
 
-    /// The table is that of a slave that becomes the master; see [`DataVersion::promote`].
+    /// Marks the data version when this slave becomes the master; see [`DataVersion::promote`].
     pub fn promote(&mut self) {
         self.version.promote();
     }
@@ -175,27 +173,26 @@ impl GroupTable {
         self.version.state_version = state_version;
     }
 
-    /// For sessions: each change is published there.
+    /// The directory in which sessions look up groups. Every change is published there.
     pub fn directory(&self) -> &Arc<Directory<GroupView>> {
         &self.directory
     }
 
-    /// Takes other settings.
+    /// Applies changed broker settings.
     pub fn set_rules(&mut self, rules: GroupRules) {
         self.rules = rules;
     }
 
-    /// The group of that name.
     pub fn get(&self, group: &str) -> Option<&Arc<GroupView>> {
         self.groups.get(group)
     }
 
-    /// All groups by name.
+    /// All groups, ordered by name.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<GroupView>> {
         self.groups.values()
     }
 
-    /// The group of that name; one that is not there is made, if the settings and its name allow it.
+    /// Returns the group, creating it if it is missing and the settings and its name allow that.
     pub fn find_or_create(&mut self, group: &str, wall: Millis, out: &mut Vec<Effect>) -> Option<Arc<GroupView>> {
         if let Some(found) = self.groups.get(group) {
             return Some(found.clone());
@@ -209,9 +206,9 @@ impl GroupTable {
         Some(created)
     }
 
-    /// UPDATE_AND_CREATE_SUBSCRIPTIONGROUP and its list form: all take effect or none does. The attributes of each are
-    /// changes, `+key` or `-key`. (RocketMQ 5.3.2 stores any name; one that cannot be told from a key of
-    /// `consumerOffset.json` is refused here, as RocketMQ's later versions do.)
+    /// Handles UPDATE_AND_CREATE_SUBSCRIPTIONGROUP and its list form: all updates take effect or none does. Each
+    /// config's attributes are changes, `+key` or `-key`. (RocketMQ 5.3.2 stores any name. A name that would be
+    /// ambiguous in a key of `consumerOffset.json` is refused here, as in RocketMQ's later versions.)
     pub fn update(
         &mut self,
         asked: Vec<SubscriptionGroupConfig>,
@@ -221,7 +218,8 @@ impl GroupTable {
         self.update_within(size::SETTINGS_BYTES_MAX, asked, wall, out)
     }
 
-    /// The same for settings that another master has. An earlier release may have stored them, so they can have any size.
+    /// Like [`GroupTable::update`] for settings copied from another master, but without the size limit: an earlier
+    /// release may have stored larger ones.
     pub(crate) fn copy(
         &mut self,
         theirs: SubscriptionGroupConfig,
@@ -276,7 +274,8 @@ impl GroupTable {
         Ok(())
     }
 
-    /// DELETE_SUBSCRIPTIONGROUP, with the group's offsets if asked for. A group that is not there is deleted already.
+    /// Handles DELETE_SUBSCRIPTIONGROUP, and with `clean_offsets` deletes the group's offsets too. A missing group is
+    /// not an error.
     pub fn delete(&mut self, group: &str, clean_offsets: bool, wall: Millis, out: &mut Vec<Effect>) {
         if self.groups.contains_key(group) {
             self.withdraw(group);
@@ -287,7 +286,8 @@ impl GroupTable {
         }
     }
 
-    /// UPDATE_AND_GET_GROUP_FORBIDDEN: sets, if asked, and tells whether the group may read the topic.
+    /// Handles UPDATE_AND_GET_GROUP_FORBIDDEN: sets whether the group may read the topic if `readable` is given, and
+    /// returns the resulting value.
     pub fn set_readable(
         &mut self,
         group: &str,
@@ -318,7 +318,7 @@ impl GroupTable {
         Ok(wanted)
     }
 
-    /// How often the groups were changed so far.
+    /// The number of changes to the table so far.
     pub fn changes(&self) -> u64 {
         self.changes
     }
@@ -335,13 +335,13 @@ impl GroupTable {
         self.version
     }
 
-    /// Takes over the groups of a slave's master; `anew` if another process tells than the last time, see
-    /// [`metadata_sync`](super::metadata_sync). Returns the groups that are gone.
+    /// At a slave, merges in the master's groups, and returns the names of those removed. `anew` means that the master
+    /// is a different process than at the last call; see [`metadata_sync`](super::metadata_sync).
     pub fn follow(&mut self, master: SubscriptionGroupWrapper, anew: bool, out: &mut Vec<Effect>) -> Vec<Arc<str>> {
         self.follow_stored(master.into(), anew, out)
     }
 
-    /// The same with their histories.
+    /// Like [`GroupTable::follow`], including each group's history: its start positions and idle time.
     pub(crate) fn follow_stored(&mut self, master: StoredGroups, anew: bool, out: &mut Vec<Effect>) -> Vec<Arc<str>> {
         let data_version = master.data_version;
         let new = Table::from_iter(master.into_entries().map(view).map(|view| (view.name.clone(), Arc::new(view))));
@@ -363,28 +363,30 @@ impl GroupTable {
         taken.remove
     }
 
-    /// Table and version of one moment: for GET_ALL_SUBSCRIPTIONGROUP_CONFIG.
+    /// The table with its data version, for GET_ALL_SUBSCRIPTIONGROUP_CONFIG.
     pub fn snapshot(&self) -> SubscriptionGroupWrapper {
         self.stored().without_history()
     }
 
-    /// The same with the histories: for `subscriptionGroup.json`.
+    /// The table with its data version and the groups' histories, for `subscriptionGroup.json`.
     pub(crate) fn stored(&self) -> StoredGroups {
         self.stored_of(self.groups.values())
     }
 
-    /// A part of the snapshot, with the key it ends with unless it is the last one; see [`pages`](crate::proto::pages).
+    /// One page of the snapshot, and the key to continue after, unless it is the last page; see
+    /// [`pages`](crate::proto::pages).
     pub fn page(&self, after: Option<&str>, bytes: usize) -> (SubscriptionGroupWrapper, Option<String>) {
         let (page, next) = self.stored_page(after, bytes);
         (page.without_history(), next)
     }
 
-    /// The same with the histories.
+    /// Like [`GroupTable::page`], including the groups' histories.
     pub(crate) fn stored_page(&self, after: Option<&str>, bytes: usize) -> (StoredGroups, Option<String>) {
         self.page_from(&self.groups, after, bytes)
     }
 
-    /// The groups that a first heartbeat would not create as they are, so that each broker has to be told of them.
+    /// The groups that auto-creation would not produce with their present settings, so that they have to be created
+    /// explicitly at each broker.
     pub(crate) fn declared(&self) -> Table<GroupView> {
         let is_automatic =
             |group: &GroupView| self.rules.auto_create && group.config == SubscriptionGroupConfig::new(&*group.name);
@@ -410,7 +412,8 @@ impl GroupTable {
         stored
     }
 
-    /// The version stays, since it is that of the settings.
+    /// At a master, changes a group's history (its start positions and idle time). The data version stays, because it
+    /// covers only the settings.
     fn change_history(&mut self, group: &str, out: &mut Vec<Effect>, change: impl FnOnce(&mut GroupHistory)) {
         let Some(old) = self.groups.get(group).filter(|_| self.role.takes_writes()) else { return };
         let mut entry = old.entry();
@@ -422,7 +425,7 @@ impl GroupTable {
         }
     }
 
-    /// The group keeps its history.
+    /// Stores a group's settings and forbidden topics, keeping its history.
     fn put(&mut self, config: SubscriptionGroupConfig, forbidden: BTreeMap<String, i32>) -> Arc<GroupView> {
         let history = self.groups.get(config.group_name.as_str()).map(|old| old.history.clone()).unwrap_or_default();
         self.put_entry(GroupEntry { config, forbidden, history })
@@ -450,7 +453,7 @@ impl GroupTable {
 
     fn changed(&mut self, wall: Millis, out: &mut Vec<Effect>) {
         self.changes += 1;
-        // A slave's version is its master's: what it makes for itself does not count.
+        // A slave's data version is copied from its master, so local changes do not advance it.
         if self.role.takes_writes() {
             self.version.next(wall);
         }

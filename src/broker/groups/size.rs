@@ -1,4 +1,4 @@
-//! Bounds a group's row, so that it fits the frame in which a slave or another master copies it.
+//! Limits the size of a group's table entry, so that it fits the frame in which a slave or another master copies it.
 
 use super::GroupView;
 use crate::broker::BrokerError;
@@ -8,11 +8,11 @@ use crate::proto::remoting::frame::MAX_FRAME_LEN;
 
 /// The most bytes of a group's settings in JSON. The defaults take about 400.
 pub(super) const SETTINGS_BYTES_MAX: usize = 32 << 10;
-/// The most topics that a group may not read, and the most in which it has a start.
+/// The most topics that are forbidden to one group, and the most topics for which it stores a start position.
 pub(super) const TOPICS_MAX: usize = 16_384;
 
-/// Settings that an earlier release has stored may be above `limit`. They can still be changed, and may grow only to
-/// the next multiple of it.
+/// Refuses settings that take more than `limit` bytes in JSON. Larger ones that an earlier release has stored can still
+/// be changed, but may grow only to the next multiple of `limit`.
 pub(super) fn check_settings(
     new: &SubscriptionGroupConfig,
     stored: Option<&SubscriptionGroupConfig>,
@@ -27,7 +27,7 @@ pub(super) fn check_settings(
 }
 
 impl GroupView {
-    /// The bytes of its entries in a page, without the first of their three keys.
+    /// The group's size in a page of the table. Its name is a key in three maps; the pager counts the first.
     pub(super) fn row_bytes(&self) -> usize {
         2 * self.name.len() + json_len(&(&self.config, &self.forbidden, &self.history))
     }

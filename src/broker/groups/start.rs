@@ -1,7 +1,9 @@
-//! When a consumer group begins in a topic (INV-OFF-3), and what is left of that after the topic's deletion (INV-OFF-5).
+//! A consumer group's *start* in a topic: the time from which it must get every message (INV-OFF-3). Also what happens
+//! to a start when the topic is deleted (INV-OFF-5).
 //!
-//! The table keeps one [`GroupStart`] for each group and topic. Offsets follow from it, so it is all that has to be saved
-//! before a subscription is acknowledged. Of two masters' starts the earlier one counts.
+//! The table keeps one [`GroupStart`] for each group and topic. The first offsets are derived from it, so only the
+//! start has to be saved before a subscription is acknowledged. If two masters have different starts, the earlier one
+//! wins.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -18,26 +20,26 @@ use crate::proto::body::{ConsumeFromWhere, ConsumeType, MessageModel, Subscripti
 
 /// The group attribute that holds a [`StartPolicy`].
 pub(crate) const ATTRIBUTE: &str = "start";
-/// A start at this time is owed every message.
+/// The start time of a group that must get every stored message.
 pub(crate) const BEFORE_ALL: Millis = Millis(0);
-/// A master hears of a subscription within this time, once it serves. It also bounds the old messages that a clock which is
-/// behind can bring.
+/// How far back a client's subscription time is trusted. A running master learns of a subscription within this time.
+/// The limit also bounds the old messages that a client with a slow clock gets.
 const LOOK_BACK_MS: i64 = 120_000;
-/// In 2001. A version below this is a counter, not a time.
+/// A time in 2001. A subscription version below this is a counter, not a timestamp.
 const TIME_MIN_MS: i64 = 1_000_000_000_000;
 const NANOS_IN_MS: i64 = 1_000_000;
-/// How long a start outlasts its topic.
+/// How long a group's start position is kept after its topic was deleted.
 const DELETION_KEPT_MS: u64 = 86_400_000;
 /// A group that was used within this time may have members that are only reconnecting.
 const RUNNING_MS: u64 = 120_000;
 
-/// Where an operator has said that a group begins in each topic.
+/// The operator's choice of where a group begins to consume each topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum StartPolicy {
     Begin,
-    /// At its subscription, also in a young queue.
+    /// Begin at the time of the subscription, even in a queue whose first message is recent.
     End,
-    /// With the first message that was stored then or later.
+    /// Begin with the first message that was stored at this time or later.
     Time(Millis),
 }
 
@@ -63,7 +65,8 @@ impl std::fmt::Display for StartPolicy {
     }
 }
 
-/// Refuses a policy that would have no effect. A group is owed all that follows its subscription.
+/// Refuses a `start` attribute that would have no effect: on a lite group, or in the future. A group always gets all
+/// messages stored after its subscription.
 pub(super) fn check_policy(group: &SubscriptionGroupConfig, wall: Millis) -> Result<(), BrokerError> {
     let what = match group.attributes.get(ATTRIBUTE).map(|policy| policy.parse()) {
         Some(_) if LiteGroup::of(group).is_some() => {
@@ -75,10 +78,10 @@ pub(super) fn check_policy(group: &SubscriptionGroupConfig, wall: Millis) -> Res
     Err(BrokerError::GroupConfig { what: what.to_owned() })
 }
 
-/// Where a member wants to begin, as far as its heartbeat tells.
+/// Where a member wants to begin consuming, as far as its heartbeat shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Wish {
-    /// At its subscription. Clients use that time as the subscription's `version`.
+    /// Begin at the time of the subscription, which clients send as its `version`.
     Last {
         version: i64,
     },
@@ -90,26 +93,28 @@ impl Wish {
     pub(crate) fn of(model: MessageModel, kind: ConsumeType, from: ConsumeFromWhere, version: i64) -> Wish {
         match (model, kind, from) {
             (MessageModel::Broadcasting, ..) => Wish::Broadcasts,
-            // Java's pull consumers report the last offset whatever their policy is.
+            // Java's pull consumers report CONSUME_FROM_LAST_OFFSET whatever their policy is.
             (_, ConsumeType::ConsumeActively, _) => Wish::Unknown,
             (.., ConsumeFromWhere::ConsumeFromLastOffset) => Wish::Last { version },
-            // Go's client 2.0.0 reports the first offset whatever its policy is.
+            // Go's client 2.0.0 reports CONSUME_FROM_FIRST_OFFSET whatever its policy is.
             _ => Wish::Unknown,
         }
     }
 }
 
-/// What a master knows when a group begins in a topic.
+/// The master's state at the moment when a group first subscribes to a topic.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Moment {
     pub wall: Millis,
     /// The end of the confirmed log.
     pub log_end: u64,
-    /// The group has an offset above 0 but no start, as from a tool or an earlier release. So it began at some earlier time.
+    /// The group has an offset above 0 but no recorded start position, as after a tool or an earlier release set the
+    /// offset. It therefore began at an unknown earlier time.
     pub has_offsets: bool,
 }
 
-/// The start of a group whose first member has this wish. The operator's policy overrides it.
+/// Computes a group's start position in a topic from its first member's request, `wish`. The operator's `policy`
+/// overrides that.
 pub(crate) fn new_start(policy: Option<StartPolicy>, wish: Wish, moment: Moment) -> GroupStart {
     let Moment { wall, log_end, has_offsets } = moment;
     let at = |time, readers| GroupStart { time, log_end, with_young: false, readers, deletion: None };
@@ -126,7 +131,8 @@ pub(crate) fn new_start(policy: Option<StartPolicy>, wish: Wish, moment: Moment)
     }
 }
 
-/// Go's versions count nanoseconds, the others milliseconds.
+/// Derives a subscription's time from its version, at most `LOOK_BACK_MS` ago. Go's versions are nanoseconds, the other
+/// clients' milliseconds.
 fn subscribed_at(version: i64, wall: Millis) -> Millis {
     let ms = if version >= TIME_MIN_MS * NANOS_IN_MS { version / NANOS_IN_MS } else { version };
     match (TIME_MIN_MS..wall.0).contains(&ms) {
@@ -135,8 +141,9 @@ fn subscribed_at(version: i64, wall: Millis) -> Millis {
     }
 }
 
-/// What to add to another master's times. Its clock showed `theirs` while this one was within `during`. Where that leaves a doubt,
-/// the result is the earlier one, unless the clocks may agree.
+/// The ms to add to another master's timestamps to convert them to this clock. Its clock showed `theirs` at some moment
+/// within `during`. Returns 0 if the clocks may agree, and otherwise the smallest possible shift, so that no time
+/// becomes too late.
 pub(crate) fn clock_shift(theirs: Millis, during: RangeInclusive<Millis>) -> i64 {
     if during.contains(&theirs) {
         0
@@ -145,12 +152,13 @@ pub(crate) fn clock_shift(theirs: Millis, during: RangeInclusive<Millis>) -> i64
     }
 }
 
-/// Another master's start by this master's clock.
+/// Converts another master's start position to this master's clock.
 pub(crate) fn shifted(start: GroupStart, shift_ms: i64) -> GroupStart {
     GroupStart { time: if start.time > BEFORE_ALL { start.time.plus(shift_ms) } else { BEFORE_ALL }, ..start }
 }
 
-/// Whether a further member leaves a start as it is. Only one that the broker can serve better than the others changes it.
+/// Whether a group's existing start position `own` is kept when a further member brings `new`. It is replaced only if
+/// the broker has more control over where the new member begins.
 pub(crate) fn stands(own: &GroupStart, new: &GroupStart) -> bool {
     let rank = |start: &GroupStart| match start.readers {
         Readers::Broadcasting => 0,
@@ -160,7 +168,8 @@ pub(crate) fn stands(own: &GroupStart, new: &GroupStart) -> bool {
     rank(own) >= rank(new)
 }
 
-/// One start with the earlier of the two times. Broadcasting members are owed nothing as a group.
+/// Merges two start positions of a group, keeping the earlier time. The start of a broadcasting member yields to any
+/// other, because such members share no offsets.
 pub(crate) fn merged(own: Option<GroupStart>, new: GroupStart) -> GroupStart {
     let Some(own) = own else { return new };
     match (own.readers, new.readers) {
@@ -184,7 +193,8 @@ impl GroupView {
         self.history.starts.iter().map(|(topic, start)| (topic.as_str(), start))
     }
 
-    /// Its start in a topic, if members may hold offsets from a deleted topic of that name.
+    /// The group's start position in a topic, but only if members may still hold offsets from a deleted topic of that
+    /// name.
     #[inline]
     pub(crate) fn outlived(&self, topic: &str) -> Option<GroupStart> {
         self.has_deleted_topic.then(|| self.start_in(topic))?.filter(|it| it.deletion.is_some_and(|it| it.is_outlived))
@@ -192,8 +202,8 @@ impl GroupView {
 }
 
 impl GroupTable {
-    /// [Merges](merged) starts into those of a group. The table takes no further one once it has `limit`, or the group
-    /// has [`TOPICS_MAX`].
+    /// [Merges](merged) start positions, by topic, into those of a group. No new one is added once the table has
+    /// `limit` of them, or the group has [`TOPICS_MAX`].
     pub(crate) fn begin(&mut self, group: &str, starts: &[(&str, GroupStart)], limit: usize, out: &mut Vec<Effect>) {
         let mut room = limit.saturating_sub(self.start_count);
         self.change_history(group, out, |history| {
@@ -207,12 +217,13 @@ impl GroupTable {
         });
     }
 
-    /// The group is new to the topic again.
+    /// Removes a group's start position in a topic, so that its next subscription is treated as the first.
     pub(crate) fn forget_start(&mut self, group: &str, topic: &str, out: &mut Vec<Effect>) {
         self.change_history(group, out, |history| _ = history.starts.remove(topic));
     }
 
-    /// The groups that have begun in these topics are owed all of the next topics of the same names.
+    /// Marks the groups' start positions in these deleted topics. If such a topic is created again, the groups get all
+    /// its messages.
     pub(crate) fn on_topics_deleted(&mut self, topics: &BTreeSet<&str>, wall: Millis, out: &mut Vec<Effect>) {
         let has_begun = |group: &&Arc<GroupView>| group.starts().any(|(topic, _)| topics.contains(topic));
         for group in Vec::from_iter(self.groups.values().filter(has_begun).cloned()) {
@@ -224,7 +235,8 @@ impl GroupTable {
         }
     }
 
-    /// A day after a topic's deletion, a start goes, unless its group has offsets in a new topic of that name.
+    /// Removes a start position one day after its topic was deleted, unless the group has offsets in a new topic of
+    /// that name.
     pub(crate) fn expire_starts(
         &mut self,
         wall: Millis,

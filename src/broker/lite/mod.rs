@@ -15,35 +15,38 @@ use super::BrokerError;
 use crate::proto::body::topic::ATTRIBUTE_MESSAGE_TYPE;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 
-/// Of a parent: for how many minutes after its last message a name stays. -1 and 0 are for ever.
+/// The parent topic's attribute for how many minutes a lite topic lives after its last message. -1 and 0 mean for ever.
 pub(crate) const EXPIRATION: &str = "lite.topic.expiration";
 pub(crate) const EXPIRATION_MINUTES_MAX: i64 = 43_200;
-/// Of a group: the parent whose names it consumes.
+/// The group attribute that names the parent topic whose lite topics the group consumes.
 pub(crate) const BIND_TOPIC: &str = "lite.bind.topic";
-/// Of a group, with any value: it gets all names.
+/// The group attribute that, with any value, subscribes the group to all lite topics of its parent.
 pub(crate) const WILDCARD: &str = "lite.sub.wildcard";
-/// Of a group: the names that one client may subscribe to.
+/// The group attribute that limits how many lite topics one client may subscribe to.
 pub(crate) const CLIENT_QUOTA: &str = "lite.sub.client.quota";
 const DEFAULT_QUOTA: usize = 2_000;
-/// Of a group: with [`EXCLUSIVE`], a name's new subscriber displaces the old one.
+/// The group attribute for the subscription model. With [`EXCLUSIVE`], a lite topic's new subscriber displaces the old
+/// one.
 pub(crate) const MODEL: &str = "lite.sub.model";
 pub(crate) const EXCLUSIVE: &str = "Exclusive";
-/// Of a group, if `true`: it goes back to a name's first message at a displacement.
+/// If this group attribute is `true`, the group rewinds to a lite topic's first message when a new subscriber displaces
+/// the old one.
 pub(crate) const RESET_AT_DISPLACEMENT: &str = "lite.sub.reset.offset.exclusive";
-/// The same, when a member removes the name from its set.
+/// If this group attribute is `true`, the group rewinds to a lite topic's first message when a member unsubscribes from
+/// it.
 pub(crate) const RESET_AT_REMOVAL: &str = "lite.sub.reset.offset.unsubscribe";
 
 pub(crate) fn is_lite_parent(topic: &TopicConfig) -> bool {
     topic.attributes.get(ATTRIBUTE_MESSAGE_TYPE).is_some_and(|kind| kind == "LITE")
 }
 
-/// How long a name of this parent stays after its last message, `at_least_ms` or more; `None` for ever.
+/// How long a lite topic of this parent lives after its last message, but at least `at_least_ms`; `None` for ever.
 pub(crate) fn idle_ms_max(parent: &TopicConfig, at_least_ms: u64) -> Option<u64> {
     let minutes: u64 = parent.attributes.get(EXPIRATION)?.parse().ok().filter(|minutes| *minutes > 0)?;
     Some(minutes.saturating_mul(60_000).max(at_least_ms))
 }
 
-/// What the attributes of a lite group say.
+/// The parsed attributes of a lite group: a consumer group that consumes the lite topics of one parent topic.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LiteGroup<'a> {
     pub parent: &'a str,
@@ -55,7 +58,7 @@ pub(crate) struct LiteGroup<'a> {
 }
 
 impl<'a> LiteGroup<'a> {
-    /// `None` for an ordinary group.
+    /// Parses a group's attributes; `None` if it is not a lite group.
     #[inline]
     pub(crate) fn of(group: &'a SubscriptionGroupConfig) -> Option<LiteGroup<'a>> {
         let attributes = &group.attributes;
@@ -70,7 +73,7 @@ impl<'a> LiteGroup<'a> {
         })
     }
 
-    /// For a lite consumer of `topic`.
+    /// Parses a group's attributes, and fails unless it is a lite group that is bound to the parent `topic`.
     pub(crate) fn bound_to(group: &'a SubscriptionGroupConfig, topic: &str) -> Result<LiteGroup<'a>, BrokerError> {
         let name = &group.group_name;
         let why = "is not a lite group; give it the attribute lite.bind.topic, as `metaq group create --lite TOPIC --replace` does";
@@ -93,7 +96,7 @@ pub(crate) fn check_attributes(group: &SubscriptionGroupConfig) -> Result<(), Br
     }
 }
 
-/// For what only an ordinary group can do. `why` goes on "group G …".
+/// Fails for a lite group, in operations that only ordinary groups support. `why` completes the error text "group G …".
 #[inline]
 pub(crate) fn refuse_lite_group(group: &SubscriptionGroupConfig, why: &'static str) -> Result<(), BrokerError> {
     match LiteGroup::of(group) {
@@ -102,5 +105,5 @@ pub(crate) fn refuse_lite_group(group: &SubscriptionGroupConfig, why: &'static s
     }
 }
 
-/// Why an ordinary consumer is refused.
+/// The error text for an ordinary consumer that uses a lite group.
 pub(crate) const NEEDS_LITE_CONSUMER: &str = "is a lite group, which needs a lite consumer";

@@ -1,5 +1,5 @@
-//! One reader's lite topics, and which of them may have messages, now or at a later time. A false positive costs only a
-//! scan.
+//! The lite topics that one consumer subscribes to, and which of them are *ready*: they may have messages, now or at a
+//! later time. A false positive costs only a scan.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -7,17 +7,17 @@ use std::sync::Arc;
 use crate::env::Millis;
 use crate::maps::{NameMap, PackedMap};
 
-/// A queue does not shrink below this.
+/// The ready queue's capacity does not shrink below this.
 const QUEUE_CAPACITY_MIN: usize = 64;
 
 #[derive(Debug, Default)]
 pub(super) struct Ready {
     is_wildcard: bool,
-    /// A member's set. A wildcard group has only the names that are queued or timed.
+    /// The subscribed lite topics. For a wildcard group, only those that are in `queue` or `timers`.
     names: NameMap<State>,
-    /// In the order of their turns; each name at most once.
+    /// The lite topics that may have messages, in the order in which they are scanned; each at most once.
     queue: VecDeque<Arc<str>>,
-    /// When names join the queue, in monotonic time; each name at most once.
+    /// The monotonic times at which lite topics join `queue`; each lite topic at most once.
     timers: PackedMap<(Millis, Arc<str>), ()>,
 }
 
@@ -25,7 +25,7 @@ pub(super) struct Ready {
 struct State {
     is_queued: bool,
     is_timed: bool,
-    /// Only if `is_timed`. An `Option` would take 8 bytes more.
+    /// When the lite topic joins the ready queue. Valid only if `is_timed`: an `Option` would take 8 bytes more.
     timer: Millis,
 }
 
@@ -38,7 +38,7 @@ impl Ready {
         self.is_wildcard || self.names.get(name).is_some()
     }
 
-    /// The size of its set. A wildcard group has no set.
+    /// The number of subscribed lite topics; 0 for a wildcard group.
     pub(super) fn set_len(&self) -> usize {
         match self.is_wildcard {
             true => 0,
@@ -50,7 +50,7 @@ impl Ready {
         self.names.names().take(self.set_len())
     }
 
-    /// Adds a name that the set lacks. It is ready at once.
+    /// Subscribes to a new lite topic, and queues it for a scan at once.
     pub(super) fn add(&mut self, name: Arc<str>) {
         let known = self.names.insert(Arc::clone(&name), State { is_queued: true, ..State::default() });
         debug_assert!(known.is_none(), "a name was added to a set twice");
@@ -72,7 +72,7 @@ impl Ready {
         }
     }
 
-    /// `false` if it was there, or is not wanted.
+    /// Queues a lite topic for a scan. Returns `false` if it is already queued, or not subscribed.
     pub(super) fn push(&mut self, name: &Arc<str>) -> bool {
         let is_new = self.mark_queued(name);
         if is_new {
@@ -81,15 +81,15 @@ impl Ready {
         is_new
     }
 
-    /// For a name that was taken and has not had its turn.
+    /// Puts a lite topic that was taken but not scanned back at the front of the queue.
     pub(super) fn push_front(&mut self, name: Arc<str>) {
         if self.mark_queued(&name) {
             self.queue.push_front(name);
         }
     }
 
-    /// Of two times for a name the earlier counts: the scans that gave them may have ended in any order. `true` if the
-    /// name is wanted, and no other timer comes sooner.
+    /// Schedules a lite topic to join the queue at `at`. Of two times for it the earlier wins, because the scans that
+    /// computed them may have ended in any order. Returns `true` if this is now the earliest of all timers.
     pub(super) fn push_at(&mut self, name: Arc<str>, at: Millis) -> bool {
         let is_first = self.next_timer().is_none_or(|next| at < next);
         let Some(state) = self.state(&name).filter(|state| !state.is_timed || at < state.timer) else { return false };
@@ -122,7 +122,7 @@ impl Ready {
         taken
     }
 
-    /// How many names are ready.
+    /// The number of lite topics that are queued for a scan.
     pub(super) fn len(&self) -> usize {
         self.queue.len()
     }
@@ -135,7 +135,7 @@ impl Ready {
         self.timers.iter().next().map(|(timer, ())| timer)
     }
 
-    /// `None` if the name is not wanted.
+    /// The state of a lite topic; `None` if it is not subscribed.
     fn state(&mut self, name: &Arc<str>) -> Option<&mut State> {
         if self.is_wildcard && self.names.get(name).is_none() {
             self.names.insert(Arc::clone(name), State::default());
@@ -143,7 +143,7 @@ impl Ready {
         self.names.get_mut(name)
     }
 
-    /// `true` if the caller has to put it into the queue.
+    /// Marks a subscribed lite topic as queued. Returns `true` if the caller has to add it to the queue.
     fn mark_queued(&mut self, name: &Arc<str>) -> bool {
         self.state(name).is_some_and(|state| !std::mem::replace(&mut state.is_queued, true))
     }

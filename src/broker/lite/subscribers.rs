@@ -17,12 +17,12 @@ enum Members {
 }
 
 impl Subscribers {
-    /// In ascending order.
+    /// The subscribers of the lite topic `name`, in ascending order.
     pub(super) fn of(&self, name: &str) -> impl Iterator<Item = Holder> + '_ {
         self.0.get(name).into_iter().flat_map(Members::iter)
     }
 
-    /// [`Subscribers::of`], which also keeps `name` in place of the copy that came with the subscription.
+    /// Like [`Subscribers::of`], but also replaces the stored key with `name`, so that both share one allocation.
     pub(super) fn of_shared(&mut self, name: &Arc<str>) -> impl Iterator<Item = Holder> + '_ {
         self.0.get_mut(name).into_iter().flat_map(|members| Members::iter(members))
     }

@@ -1,6 +1,6 @@
 //! Each consumer's subscribed lite topics, and which of them may have messages. This is kept only in memory.
 //!
-//! A method that may have made a lite topic ready says whom to wake.
+//! A method that may have made messages available returns which long-polling requests to wake.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,15 +14,16 @@ use crate::broker::pop::Holder;
 use crate::broker::BrokerError;
 use crate::env::{ConnectionId, Millis};
 
-/// A set ends so long after its client's last subscription or receive.
+/// A client's subscriptions expire this long after its last subscription or receive request.
 pub(super) const SILENCE_MS_MAX: u64 = 180_000;
-/// SDKs enforce the quota themselves, and their concurrent calls can pass it.
+/// How many subscriptions above the quota are tolerated. SDKs enforce the quota themselves, and their concurrent calls
+/// can exceed it.
 const BEYOND_QUOTA: usize = 300;
 
 pub(crate) type Names = BTreeSet<Arc<str>>;
 type SetDigest = [u8; 20];
 
-/// Who receives: one member of a group, or all members of a wildcard group as one.
+/// A consumer of lite topics: one member of a group, or all members of a wildcard group together (`member` is `None`).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Reader {
     pub parent: Arc<str>,
@@ -30,7 +31,7 @@ pub(crate) struct Reader {
     pub member: Option<Holder>,
 }
 
-/// What a client does with its set.
+/// How a request changes a client's set of subscribed lite topics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
     Add,
@@ -42,44 +43,46 @@ pub(crate) enum Action {
 pub(crate) struct Terms {
     /// The group's `lite.sub.client.quota`.
     pub quota: usize,
-    /// `maxLiteSubscriptionCount`. A member without names counts as one.
+    /// `maxLiteSubscriptionCount`, the broker's limit on subscriptions. A member without any counts as one.
     pub all: usize,
-    /// A name has one subscriber.
+    /// Whether each lite topic has at most one subscriber in the group.
     pub is_exclusive: bool,
 }
 
-/// Where a member hears that it has lost a name: the connection of its last subscription.
+/// Where to notify a member that another has taken over one of its lite topics: the connection of its last subscription
+/// request.
 #[derive(Clone, Debug)]
 pub(crate) struct Contact {
     pub client_id: Arc<str>,
     pub connection: ConnectionId,
 }
 
-/// What a change of a set has done.
+/// The result of changing a member's subscriptions.
 #[derive(Debug, Default)]
 pub(crate) struct Changed {
     pub had_set: bool,
-    /// The names that the member has given up.
+    /// The lite topics that the member has unsubscribed from.
     pub removed: Names,
-    /// Those that it has taken from another.
+    /// The lite topics that the member has taken over from other members.
     pub taken: Names,
-    /// Who is to be told that a name is another's.
+    /// Each lite topic that a member has lost to another one, with the member to notify.
     pub notices: Vec<(Arc<str>, Contact)>,
 }
 
 #[derive(Debug)]
 struct Member {
-    /// A wildcard group has none.
+    /// Where to send the member's notifications; `None` for a wildcard group.
     contact: Option<Contact>,
-    /// [`Reader::line`], which each message needs.
+    /// The cached [`Reader::line`]: the key of the member's long-polling requests, which every new message needs.
     line: Arc<str>,
     ready: Ready,
-    /// Of its set, unless that has changed since it was last sent whole. Clients repeat their sets every 30 s, and the
-    /// digest spares a cache miss for each name.
+    /// The digest of the subscribed set, unless that has changed since the client last sent it whole. Clients repeat
+    /// their sets every 30 s, and comparing digests avoids a cache miss for each name.
     digest: Option<SetDigest>,
-    /// Monotonic.
+    /// The monotonic time of the member's last request.
     seen: Millis,
-    /// Of a wildcard group: it has yet to look at the incarnations from this id on.
+    /// For a wildcard group: the id from which its first scan of all existing lite topics continues. `None` once that
+    /// is complete.
     unvisited: Option<u64>,
 }
 
@@ -91,13 +94,13 @@ struct Group {
 
 #[derive(Debug, Default)]
 pub(crate) struct Subscriptions {
-    /// By parent and group.
+    /// The lite groups, by parent topic and group name.
     groups: BTreeMap<Arc<str>, BTreeMap<Arc<str>, Group>>,
     count: usize,
 }
 
 impl Reader {
-    /// Names the line in which its receives wait. No group has such a name.
+    /// The key under which this consumer's long-polling requests wait. It cannot collide with a group's name.
     pub(crate) fn line(&self) -> Arc<str> {
         format!("{} {:?}", self.group, self.member).into()
     }
@@ -120,7 +123,7 @@ impl Member {
         self.ready.set_len().max(1)
     }
 
-    /// What to add to its set and what to remove, so that it has just `wanted`, which is sorted.
+    /// The lite topics to add and to remove so that the member subscribes to exactly the given ones, which are sorted.
     fn difference<'a>(&self, wanted: &[&'a Arc<str>]) -> (Vec<&'a Arc<str>>, Names) {
         let added = Vec::from_iter(wanted.iter().copied().filter(|name| !self.ready.wants(name)));
         let surplus = self.ready.set_len() + added.len() - wanted.len();
@@ -134,12 +137,12 @@ impl Group {
         self.by_name.of(name).map(Some).chain(self.members.contains_key(&None).then_some(None))
     }
 
-    /// The other members that have subscribed to a name.
+    /// The members other than `of` that subscribe to the lite topic `name`.
     fn rivals<'a>(&'a self, of: &'a Reader, name: &str) -> impl Iterator<Item = Holder> + 'a {
         self.by_name.of(name).filter(|member| Some(*member) != of.member)
     }
 
-    /// Takes `names` from all other members. Returns how many fewer subscriptions those count as.
+    /// Unsubscribes all other members from `names`. Returns by how much the broker's count of subscriptions drops.
     fn displace(&mut self, by: &Reader, names: &Names, changed: &mut Changed) -> usize {
         let mut lost = BTreeMap::<_, Names>::new();
         for name in names {
@@ -164,10 +167,10 @@ impl Group {
 }
 
 impl Subscriptions {
-    /// Changes a member's set. After an error all sets are as they were.
+    /// Changes a member's set of subscribed lite topics. After an error all sets are unchanged.
     ///
-    /// In an exclusive group only an addition displaces. A member that has not heard of its displacement still names the name in
-    /// its whole set, and is told again.
+    /// In an exclusive group, only [`Action::Add`] displaces another member. A member that missed the notice of its
+    /// displacement still lists the lite topic when it sends its whole set, and is notified again.
     pub(crate) fn change(
         &mut self,
         (reader, contact): (&Reader, Contact),
@@ -228,7 +231,8 @@ impl Subscriptions {
         names.iter().filter(|name| group.rivals(reader, name).next().is_some()).cloned().collect()
     }
 
-    /// A receive begins. `false` for a member without a set. A wildcard group needs none, and begins to visit all incarnations.
+    /// Records a receive request. Returns `false` for a member that has not subscribed. A wildcard group needs no
+    /// subscription: its first request starts a scan of all existing lite topics.
     pub(crate) fn on_receive(&mut self, reader: &Reader, now: Millis) -> bool {
         if reader.member.is_none() && self.member(reader).is_none() {
             let groups = self.groups.entry(Arc::clone(&reader.parent)).or_default();
@@ -238,7 +242,8 @@ impl Subscriptions {
         self.member_mut(reader).map(|member| member.seen = now).is_some()
     }
 
-    /// A name has something new for `only` that group, or for all. Returns the [lines](Reader::line) to wake.
+    /// Records that the lite topic `name` may have messages for the group `only`, or for all groups. Returns the
+    /// [keys](Reader::line) of the long-polling requests to wake.
     pub(crate) fn on_change(
         &mut self,
         parent: &Arc<str>,
@@ -258,12 +263,14 @@ impl Subscriptions {
         woken
     }
 
-    /// Where a wildcard group's visit of all incarnations goes on, if fewer than `enough` names are ready.
+    /// The id at which a wildcard group's first scan of all lite topics continues, if fewer than `enough` are queued
+    /// for reading.
     pub(crate) fn unvisited(&self, reader: &Reader, enough: usize) -> Option<u64> {
         self.member(reader).filter(|member| member.ready.len() < enough)?.unvisited
     }
 
-    /// The visit has found these names, and goes on at `next`.
+    /// Queues the lite topics that a wildcard group's first scan has found. The scan continues at the id `next`, if
+    /// any.
     pub(crate) fn on_visited<'a>(
         &mut self,
         reader: &Reader,
@@ -276,12 +283,14 @@ impl Subscriptions {
         }
     }
 
-    /// The names whose turn it is. The caller looks at each, or [puts it back](Subscriptions::put_back).
+    /// Takes up to `count` lite topics that may have messages. The caller scans each, or [puts it
+    /// back](Subscriptions::put_back).
     pub(crate) fn take(&mut self, reader: &Reader, count: usize, now: Millis) -> Vec<Arc<str>> {
         self.member_mut(reader).map(|member| member.ready.take(count, now)).unwrap_or_default()
     }
 
-    /// `unseen` names keep their turns, and `later` ones get another at their times. `true` if waiting receives should look.
+    /// Returns lite topics to the ready queue: `unseen` ones, which were not scanned, to its front, and `later` ones at
+    /// their times. Returns `true` if long-polling requests should be woken.
     pub(crate) fn put_back(&mut self, reader: &Reader, unseen: Vec<Arc<str>>, later: Vec<(Arc<str>, Millis)>) -> bool {
         let Some(member) = self.member_mut(reader) else { return false };
         let mut wakes = !unseen.is_empty();
@@ -294,7 +303,7 @@ impl Subscriptions {
         wakes
     }
 
-    /// Whether a receive would have anything to look at.
+    /// Whether any of the reader's lite topics may have messages now.
     pub(crate) fn has_ready(&self, reader: &Reader, now: Millis) -> bool {
         self.member(reader).is_some_and(|member| {
             member.ready.len() > 0
@@ -307,17 +316,17 @@ impl Subscriptions {
         self.member(reader)?.ready.next_timer()
     }
 
-    /// Whether the reader may get messages of this name (INV-LITE-3).
+    /// Whether the reader may get messages of the lite topic `name` (INV-LITE-3).
     pub(crate) fn wants(&self, reader: &Reader, name: &str) -> bool {
         self.member(reader).is_some_and(|member| member.ready.wants(name))
     }
 
-    /// Whether any member of the group has subscribed to the name; `None` if it has no members.
+    /// Whether any member of the group subscribes to the lite topic `name`; `None` if the group has no members.
     pub(crate) fn is_subscribed(&self, parent: &str, group: &str, name: &Arc<str>) -> Option<bool> {
         Some(self.group(parent, group)?.subscribers(name).next().is_some())
     }
 
-    /// The client ids of the members that have subscribed to the name.
+    /// The client ids of the members that subscribe to the lite topic `name`.
     pub(crate) fn subscribers<'a>(
         &'a self,
         parent: &str,
@@ -375,7 +384,7 @@ fn digest_of(names: &[&Arc<str>]) -> SetDigest {
     let mut digest = Sha1::new();
     for name in names {
         digest.update(name.as_bytes());
-        // No UTF-8 text has this byte.
+        // This byte separates the names, because it never occurs in UTF-8.
         digest.update([0xff]);
     }
     digest.finalize().into()

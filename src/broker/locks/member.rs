@@ -14,16 +14,17 @@ use crate::proto::pages::{json_len, Paged};
 /// An elected master grants and renews locks for this long after it sent a probe that was confirmed.
 pub(crate) const MASTER_LEASE_MS: i64 = 3_000;
 
-/// The old master may renew a lock until its lease ends, and the client trusts that renewal.
+/// The lease of a lock that a newly elected master inherits. The old master may renew the lock until its own lease
+/// ends, and the client trusts that renewal.
 const INHERITED_MS: i64 = LEASE_WITHOUT_CONNECTION_MS + MASTER_LEASE_MS;
 
 const NEVER: Millis = Millis(i64::MAX);
 
-/// About how long a lock is in JSON, without its names.
+/// The approximate JSON size of a lock, without its names.
 const LOCK_BYTES: usize = 24;
 
 impl QueueLocks {
-    /// This broker is a slave with failover: only [`QueueLocks::mirror`] ends a lock.
+    /// Switches to being a slave with failover: locks stop expiring, and only [`QueueLocks::mirror`] ends one.
     pub(crate) fn follow_elected(&mut self) {
         self.follows = true;
         self.confirmed = Some(0);
@@ -31,14 +32,15 @@ impl QueueLocks {
         self.groups.values_mut().flat_map(|locks| locks.values_mut()).for_each(|lock| lock.lease_ms = i64::MAX);
     }
 
-    /// This broker follows a master whose locks it does not copy, and may be elected when its group moves to failover.
+    /// Marks the lock holders as unknown. This broker follows a master whose locks it does not copy, and may be elected
+    /// if its replica group switches to failover.
     pub(crate) fn on_holders_unknown(&mut self, out: &mut Vec<Effect>) {
         self.unknown_until = Some(NEVER);
         self.changes += 1;
         out.push(Effect::PersistLocks);
     }
 
-    /// Takes the master's locks in place of its own.
+    /// Replaces this slave's locks with the master's.
     pub(crate) fn mirror(&mut self, master: SavedLocks, now: Millis, out: &mut Vec<Effect>) {
         let QueueLocks { groups, count, unknown_until, .. } = QueueLocks::load(master, false, self.limit, now);
         self.groups = groups;
@@ -49,11 +51,13 @@ impl QueueLocks {
         out.push(Effect::PersistLocks);
     }
 
-    /// The old master can begin no lease after `now`.
+    /// Takes over the copied locks after an election, each with a new lease. The old master cannot begin a master lease
+    /// after `now`.
     pub(super) fn on_elected(&mut self, now: Millis) {
         self.follows = false;
         self.unknown_until = self.unknown_until.map(|_| now.plus(UNKNOWN_MS));
-        // A grant that was never acknowledged may have reached only this broker, so a first renewal waits for the set.
+        // A grant that was never acknowledged may have reached only this broker, so each lock's first renewal waits for
+        // the in-sync set.
         self.changes += 1;
         for lock in self.groups.values_mut().flat_map(|locks| locks.values_mut()) {
             crate::sometimes!("an elected master took over a held lock");
@@ -63,22 +67,22 @@ impl QueueLocks {
         }
     }
 
-    /// Counts the changes of who holds what.
+    /// The number of changes of lock holders so far.
     pub(crate) fn changes(&self) -> u64 {
         self.changes
     }
 
-    /// So many changes are on this broker's disk.
+    /// The number of changes that are saved on this broker's disk.
     pub(crate) fn saved_changes(&self) -> u64 {
         self.saved
     }
 
-    /// The whole in-sync set has saved the first so many changes.
+    /// Records that the whole in-sync set has saved the first `changes` changes.
     pub(crate) fn on_confirmed(&mut self, changes: u64) {
         self.confirmed = self.confirmed.map(|before| before.max(changes));
     }
 
-    /// About `bytes` of the live locks behind the key `after`; see [`pages`](crate::proto::pages).
+    /// A page of about `bytes` of the live locks after the key `after`; see [`pages`](crate::proto::pages).
     pub(crate) fn page(&self, after: Option<&str>, bytes: usize, now: Millis) -> (SavedLocks, Option<String>) {
         let after = after.and_then(|key| from_slice::<(String, String, i32)>(key.as_bytes()).ok());
         let after = after.map(|(group, topic, id)| (Arc::<str>::from(group), QueueKey::new(topic, id)));

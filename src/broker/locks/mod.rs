@@ -31,19 +31,19 @@ pub use saved::SavedLocks;
 /// A lock not renewed for this long is free (`rocketmq.broker.rebalance.lockMaxLiveTime`).
 pub const LEASE_MS: i64 = 60_000;
 
-/// The lease of a client whose connection broke, with the broker's process for example. The client may be alive and
-/// working, and trusts its lock for 30 s after it got the answer, which it waits for 1 s at most; so the queue is free after
-/// this, and not at once (REB-2).
+/// The lease of a lock whose connection is lost, for example in a broker restart. The client may still be consuming: it
+/// trusts its lock for 30 s after the response, which it awaits for 1 s at most. So the queue is freed after this time,
+/// not at once (REB-2).
 pub const LEASE_WITHOUT_CONNECTION_MS: i64 = 31_000;
 
-/// A SYNC_MASTER gives out and renews locks for this long after it last heard enough of its slaves, or at a NameServer's word
-/// that it still is the master: the others of its name leave it when one of them is promoted.
+/// A SYNC_MASTER grants and renews locks for this long after its last contact with enough slaves, or when a NameServer
+/// confirms that it is still the master. Its slaves disconnect from it when one of them is promoted.
 pub const HEARD_WITHIN_MS: u64 = 10_000;
 
-/// How long somebody may trust a lock that was granted elsewhere, by a master that is cut off.
+/// How long a client may trust a lock that an old, partitioned master has granted.
 const UNKNOWN_MS: i64 = LEASE_WITHOUT_CONNECTION_MS + HEARD_WITHIN_MS as i64;
 
-/// No connection is newer: their ids grow.
+/// A connection id that compares as newer than all real ones, since ids increase.
 const NEWEST: ConnectionId = ConnectionId(u64::MAX);
 
 /// The locks of all groups. `now` is monotonic time.
@@ -52,15 +52,15 @@ pub struct QueueLocks {
     groups: BTreeMap<Arc<str>, BTreeMap<QueueKey, Lock>>,
     count: usize,
     limit: usize,
-    /// Until then somebody may trust a lock that nobody here knows of.
+    /// Until this time, a client may hold a lock that this broker does not know of, so none is granted.
     unknown_until: Option<Millis>,
-    /// Counts changes of who holds what.
+    /// The number of changes of lock holders so far.
     changes: u64,
     /// All changes up to this one are in the file.
     saved: u64,
     /// With failover: the whole in-sync set has saved the changes up to this one.
     confirmed: Option<u64>,
-    /// They are the locks of an elected master that this broker copies.
+    /// Whether this table is a slave's copy of an elected master's locks.
     follows: bool,
     canaries: Canaries,
 }
@@ -68,11 +68,11 @@ pub struct QueueLocks {
 #[derive(Debug)]
 struct Lock {
     client: Arc<str>,
-    /// Over which it was granted last; none in this incarnation of the broker.
+    /// The connection of the last grant or renewal; `None` if the lock was loaded or copied.
     connection: Option<ConnectionId>,
-    /// The newest connection over which this client was granted it.
+    /// The newest connection over which this client was granted the lock.
     newest: Option<ConnectionId>,
-    /// Last granted at.
+    /// The time of the last grant or renewal.
     granted: Millis,
     lease_ms: i64,
     /// The change that made this client the holder.
@@ -84,34 +84,35 @@ impl Lock {
         now.since(self.granted) <= self.lease_ms as u64
     }
 
-    /// Its client gives it back over `connection`; true if that ends it. A request can be stuck in an old connection until
-    /// the client has locked again over a new one and trusts that lock. Then the lock lasts as long as that trust.
+    /// Handles the holder's release over `connection`, and returns true if that ends the lock. A release can be delayed
+    /// in an old connection until the client has locked again over a new one. Then the lock stays for as long as the
+    /// client trusts it.
     fn give_back(&mut self, connection: ConnectionId) -> bool {
         self.lease_ms = self.lease_ms.min(LEASE_WITHOUT_CONNECTION_MS);
         self.newest <= Some(connection)
     }
 }
 
-/// What a client has locked.
+/// The result of a lock request.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Held {
-    /// Those of the queues asked for.
+    /// The requested queues that the client now holds.
     pub queues: Vec<QueueKey>,
-    /// The client may be told of them once this change is saved: [`QueueLocks::is_saved`].
+    /// The response must wait until this change number is saved: [`QueueLocks::is_saved`].
     pub change: u64,
 }
 
-/// Who holds a queue.
+/// The holder of a queue lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Holder {
-    /// The client.
+    /// The client id.
     pub client: Arc<str>,
-    /// Over which its lock was granted last, if that was in this incarnation of the broker.
+    /// The connection of the last grant or renewal; `None` if that was before this broker's start or election.
     pub connection: Option<ConnectionId>,
 }
 
 impl QueueLocks {
-    /// No locks yet. Beyond `limit` (`locksMax`) none is granted.
+    /// Creates an empty table that grants at most `limit` locks (`locksMax`).
     pub fn new(limit: usize) -> QueueLocks {
         QueueLocks {
             groups: BTreeMap::new(),
@@ -126,13 +127,13 @@ impl QueueLocks {
         }
     }
 
-    /// The same table with planted bugs.
+    /// Enables planted bugs, with which the simulator tests its own checks.
     pub fn with_canaries(self, canaries: Canaries) -> QueueLocks {
         let unknown_until = self.unknown_until.filter(|_| !canaries.has(Canary::LocksNotSaved));
         QueueLocks { canaries, unknown_until, ..self }
     }
 
-    /// Whether a consumer may still trust what an earlier master has granted it.
+    /// Whether a consumer may still trust a lock from an earlier master that this broker does not know of.
     pub(crate) fn has_unknown_holders(&self, now: Millis) -> bool {
         self.unknown_until.is_some_and(|until| now < until)
     }
@@ -184,7 +185,8 @@ impl QueueLocks {
                         "INV-ORD-1: a lock is granted that another member may still trust"
                     );
                     crate::sometimes!(other.client != client, "a lock that ran out went to another client");
-                    // One that ran out may have left the file already.
+                    // A live lock's renewal needs no save. An expired lock does, because it may already be gone from
+                    // the file.
                     if other.client == client && other.is_live(now) {
                         lock.change = other.change;
                         lock.newest = lock.newest.max(other.newest);
@@ -213,12 +215,13 @@ impl QueueLocks {
         held
     }
 
-    /// Gives back those of `queues` that `client` holds.
+    /// Releases those of `queues` that `client` holds.
     pub fn unlock_batch(&mut self, group: &str, client: &str, queues: &[QueueKey]) {
         self.unlock_over(NEWEST, group, client, queues);
     }
 
-    /// The same for a request that came over `connection`.
+    /// Like [`QueueLocks::unlock_batch`], for a request over `connection`. A lock that was also granted over a newer
+    /// connection is only shortened.
     pub(crate) fn unlock_over(&mut self, connection: ConnectionId, group: &str, client: &str, queues: &[QueueKey]) {
         let Some(locks) = self.groups.get_mut(group).filter(|_| !self.follows) else { return };
         for queue in queues {
@@ -237,19 +240,20 @@ impl QueueLocks {
         }
     }
 
-    /// A client left the group in an orderly way: it has stopped working, its locks are free.
+    /// Releases all locks of a client that has unregistered from the group, and so has stopped consuming.
     pub fn on_unregistered(&mut self, group: &str, client: &str) {
         self.on_unregistered_over(NEWEST, group, client);
     }
 
-    /// The same for a request that came over `connection`.
+    /// Like [`QueueLocks::on_unregistered`], for a request over `connection`. A lock that was also granted over a newer
+    /// connection is only shortened.
     pub(crate) fn on_unregistered_over(&mut self, connection: ConnectionId, group: &str, client: &str) {
         if !self.follows {
             self.retain(Some(group), |lock| &*lock.client != client || !lock.give_back(connection));
         }
     }
 
-    /// A connection ended without a word: the locks granted over it end as soon as the client itself distrusts them.
+    /// Shortens the leases granted over a closed connection to the time for which their client still trusts them.
     pub fn on_connection_closed(&mut self, connection: ConnectionId) {
         for lock in self.groups.values_mut().flat_map(BTreeMap::values_mut) {
             if lock.connection == Some(connection) {
@@ -262,8 +266,8 @@ impl QueueLocks {
         }
     }
 
-    /// This broker takes the place of another one, whose locks it does not know: nobody is given a queue until all that
-    /// were granted there have run out. With failover it knows them, and keeps each for its holder.
+    /// Handles this broker's promotion to master. Without failover it does not know the old master's locks, and grants
+    /// none until they have all expired. With failover it has copied them, and keeps each for its holder.
     pub fn on_promoted(&mut self, now: Millis) {
         if self.confirmed.is_some() {
             return self.on_elected(now);
@@ -276,19 +280,19 @@ impl QueueLocks {
         }
     }
 
-    /// The client that holds a queue for its group: only its commits count.
+    /// The client that holds a queue's lock for its group. Only that client may commit offsets in the queue.
     pub fn holder(&self, group: &str, queue: &QueueKey, now: Millis) -> Option<Holder> {
         let lock = self.groups.get(group)?.get(queue)?;
         lock.is_live(now).then(|| Holder { client: Arc::clone(&lock.client), connection: lock.connection })
     }
 
-    /// Whether the group holds any queue: then it consumes in order, and what it sends to its retry topic is meant for
-    /// the dead letters.
+    /// Whether the group holds any queue lock. If so, it consumes in order, and the messages that it sends to its retry
+    /// topic are meant for the dead-letter queue.
     pub fn holds_any(&self, group: &str, now: Millis) -> bool {
         self.groups.get(group).is_some_and(|locks| locks.values().any(|lock| lock.is_live(now)))
     }
 
-    /// Forgets what has run out. Locks end by themselves; this frees their memory.
+    /// Frees the memory of expired locks. They end at their time even without this call.
     pub fn on_tick(&mut self, now: Millis) {
         if self.unknown_until.take_if(|until| now > *until).is_some() {
             self.changes += 1;
@@ -298,12 +302,11 @@ impl QueueLocks {
         }
     }
 
-    /// Locks held, expired ones not yet forgotten included.
+    /// The number of locks, including expired ones that have not been removed yet.
     pub fn len(&self) -> usize {
         self.count
     }
 
-    /// Whether there is none.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }

@@ -10,7 +10,8 @@ use crate::broker::QueueKey;
 use crate::env::{Canary, Millis};
 use crate::proto::body::config_files::ConfigFile;
 
-/// Who holds which queue. How long is not in it: every holder is given the time that a client can trust a lock.
+/// The holders of the queue locks. Lease times are not saved: on loading, each holder gets the full time for which a
+/// client can trust a lock.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SavedLocks {
@@ -20,7 +21,7 @@ pub struct SavedLocks {
     pub groups: BTreeMap<String, BTreeMap<String, BTreeMap<String, Vec<i32>>>>,
 }
 
-/// A broker without the file knows nothing.
+/// The state of a broker without the file: the holders are unknown.
 impl Default for SavedLocks {
     fn default() -> Self {
         SavedLocks { incomplete: true, groups: BTreeMap::new() }
@@ -32,8 +33,8 @@ impl ConfigFile for SavedLocks {
 }
 
 impl QueueLocks {
-    /// The table of a broker that starts now: every client in the file holds what it held. Those of an `incomplete` one
-    /// may be others, unless the broker `is_new` and never granted any.
+    /// Restores the table at startup: every client in the file keeps its locks. If the file is `incomplete`, there may
+    /// be other holders, so no lock is granted for a while, unless the broker `is_new` and has never granted one.
     pub fn load(saved: SavedLocks, is_new: bool, limit: usize, now: Millis) -> QueueLocks {
         let mut locks = QueueLocks::new(limit);
         for (group, clients) in saved.groups {
@@ -58,19 +59,19 @@ impl QueueLocks {
         locks.groups.retain(|_, queues| !queues.is_empty());
         locks.count = locks.groups.values().map(BTreeMap::len).sum();
         if saved.incomplete {
-            // The next start finds a file that names everybody.
+            // Force a save, so that a later start finds a complete file.
             locks.changes = 1;
             locks.unknown_until = (!is_new).then(|| now.plus(UNKNOWN_MS));
         }
         locks
     }
 
-    /// Whether the clients may be told of locks that a change gave them.
+    /// Whether change number `change` is durable, so that the locks it granted may be reported to their client.
     pub fn is_saved(&self, change: u64) -> bool {
         change <= self.saved.min(self.confirmed.unwrap_or(u64::MAX)) || self.canaries.has(Canary::LocksNotSaved)
     }
 
-    /// What is to be saved, and the change up to which it is complete; `None` if that is in the file already.
+    /// The contents to save, and the number of the last change that they include; `None` if the file is up to date.
     pub fn unsaved(&self, now: Millis) -> Option<(SavedLocks, u64)> {
         if self.saved == self.changes || self.canaries.has(Canary::LocksNotSaved) {
             return None;
@@ -87,7 +88,7 @@ impl QueueLocks {
         Some((saved, self.changes))
     }
 
-    /// The file holds all changes up to this one.
+    /// Records that the file holds all changes up to number `change`.
     pub fn on_saved(&mut self, change: u64) {
         self.saved = self.saved.max(change);
     }

@@ -93,7 +93,7 @@ fn a_client_that_says_goodbye_frees_its_queues_at_once() {
     assert!(locks.holds_any("h", Millis(1)));
 }
 
-/// REB-2: a broker that restarted gave a queue to another one while its holder still worked on it.
+/// REB-2: a restarted RocketMQ broker gave a queue to another consumer while its holder was still consuming it.
 #[test]
 fn reb_2_a_restart_takes_no_lock_away() {
     let mut locks = QueueLocks::new(100);
@@ -137,7 +137,7 @@ fn a_client_is_told_of_a_lock_once_it_is_saved() {
     assert!(locks.unsaved(Millis(200_000)).unwrap().0.groups.is_empty());
 }
 
-/// A promoted slave does not know the old master's locks, and neither does who starts with a folder without the file.
+/// A promoted slave does not know the lock holders, and neither does a broker whose store lacks `queueLocks.json`.
 #[test]
 fn while_holders_are_unknown_nobody_is_given_a_lock() {
     let mut promoted = QueueLocks::new(100);

@@ -1,7 +1,7 @@
 //! Filter modules: an operator's WebAssembly that chooses messages at the broker (docs/filter-modules.md).
 //!
-//! A module imports nothing, so it sees no clock, file or socket, and its work is counted in fuel instead of time: the
-//! same message gets the same answer everywhere, also in a simulation.
+//! A module imports nothing, so it sees no clock, file or socket, and its work is limited by fuel instead of time. So
+//! the same message gets the same result everywhere, also in a simulation.
 
 #[cfg_attr(not(feature = "filter-modules"), path = "no_sandbox.rs")]
 mod sandbox;
@@ -16,39 +16,40 @@ use super::BrokerError;
 use crate::proto::filter::{Filter, FilterError};
 use crate::proto::message::record::RecordView;
 
-/// Modules of one broker, at most.
+/// The most filter modules that a broker loads.
 pub const MODULES_MAX: usize = 32;
-/// Bytes of a module's file, at most.
+/// The maximum size of a module's file.
 pub const MODULE_BYTES_MAX: usize = 1 << 20;
-/// Fuel for one message; a unit is about one instruction. A pull looks at no further message once it has used as much.
+/// The fuel that a module may use on one message; a unit is about one instruction. A pull stops filtering further
+/// messages once it has used this much in total.
 pub const FUEL: u64 = 1_000_000;
 
-/// Why a module is not taken.
+/// Why a filter module cannot be loaded.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ModuleError {
-    /// There is no interpreter in this program.
+    /// This build has no WebAssembly interpreter.
     #[error("this metaq was built without filter modules; build it with `--features filter-modules`")]
     NotBuiltIn,
-    /// No subscription could name it.
+    /// The name is empty or has characters that a subscription cannot use.
     #[error("a module name may contain only letters, digits, `-` and `_`")]
     Name,
-    /// Above [`MODULES_MAX`].
+    /// The broker already has [`MODULES_MAX`] modules.
     #[error("a broker loads at most {MODULES_MAX} filter modules")]
     TooMany,
-    /// Above [`MODULE_BYTES_MAX`].
+    /// The file is larger than [`MODULE_BYTES_MAX`].
     #[error("a filter module may have at most {MODULE_BYTES_MAX} bytes")]
     TooLarge,
-    /// No WebAssembly, or not what a filter has to be.
+    /// The file is not valid WebAssembly, or does not implement the filter interface.
     #[error("{0}")]
     Invalid(String),
 }
 
-/// What a module said of a message.
+/// A filter module's result for one message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Decision {
-    /// Whether the consumer gets it.
+    /// Whether the message is delivered to the consumer.
     pub wanted: bool,
-    /// What deciding has cost, [`FUEL`] at most.
+    /// The fuel (about one unit per instruction) that the module used, [`FUEL`] at most.
     pub fuel: u64,
 }
 
@@ -62,7 +63,7 @@ impl Modules {
     /// Validates and compiles a module.
     ///
     /// # Errors
-    /// If it is none, or a limit is reached.
+    /// If the name or the module is invalid, or a limit is reached.
     pub fn add(&mut self, name: &str, wasm: &[u8]) -> Result<(), ModuleError> {
         if name.is_empty() || !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte)) {
             return Err(ModuleError::Name);
@@ -81,7 +82,7 @@ impl Modules {
     /// The module that a filter calls; `None` for tags and SQL92.
     ///
     /// # Errors
-    /// SUBSCRIPTION_PARSE_FAILED if it names one that is not here.
+    /// SUBSCRIPTION_PARSE_FAILED if the filter names a module that is not loaded.
     pub fn of(&self, filter: &Filter) -> Result<Option<&Module>, BrokerError> {
         let Filter::Module(call) = filter else { return Ok(None) };
         let missing = || BrokerError::Expression(FilterError::NoModule { name: call.name.chars().take(64).collect() });
@@ -89,7 +90,7 @@ impl Modules {
     }
 }
 
-/// One module. All subscriptions share its one instance, so memory does not grow with them.
+/// A loaded filter module. All subscriptions share one instance of it, so memory does not grow with their number.
 pub struct Module {
     name: Box<str>,
     running: Mutex<Running>,
@@ -101,15 +102,15 @@ struct Running {
 }
 
 impl Module {
-    /// Asks the module about a message. One that it fails on is wanted: its consumer can still leave it out, while a
-    /// message that is withheld is lost to the group.
+    /// Runs the module on a message. If the module fails, the message is delivered: the consumer can still skip it,
+    /// whereas a withheld message is lost to the group.
     pub fn decide(&self, argument: &str, record: &RecordView<'_>) -> Decision {
         let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
         let parts = [argument.as_bytes(), record.properties_bytes(), record.body()];
         running.sandbox.decide(parts, record.sys_flag()).unwrap_or_else(|reason| {
             crate::sometimes!("a filter module failed on a message");
             running.failures += 1;
-            // Ever more rarely: whoever can send messages cannot fill the log.
+            // Log ever more rarely, so that a producer cannot flood the log with messages that make the module fail.
             if running.failures.is_power_of_two() {
                 let module = &*self.name;
                 let failures = running.failures;

@@ -6,16 +6,18 @@ use wasmi::{
 
 use super::{Decision, ModuleError, FUEL};
 
-/// Linear memory of a module: the largest usual message, and the stack that compilers give a module.
+/// The limit on a module's linear memory: room for the largest usual message, and for the stack that compilers give a
+/// module.
 const MEMORY_BYTES_MAX: usize = 8 << 20;
-/// Entries of its table of functions.
+/// The most entries in a module's function table.
 const TABLE_ELEMENTS_MAX: usize = 10_000;
-/// Bytes that are copied into a module for a unit of fuel.
+/// Copying this many bytes into a module costs one unit of fuel.
 const BYTES_PER_FUEL: u64 = 16;
 
 pub(super) struct Sandbox {
     module: Module,
-    /// `None` after a failure, which may have left its memory in any state: the next message gets a new one.
+    /// The running instance. A failure may leave its memory in any state, so it is dropped, and the next message gets a
+    /// new one.
     instance: Option<Box<Instance>>,
 }
 
@@ -29,11 +31,12 @@ struct Instance {
 impl Sandbox {
     pub(super) fn new(wasm: &[u8]) -> Result<Sandbox, ModuleError> {
         let mut config = Config::default();
-        // Compiled lazily, the first message would pay for it with its fuel.
+        // Compile eagerly: lazy compilation would be charged to the first message's fuel.
         config.consume_fuel(true).compilation_mode(CompilationMode::Eager).ignore_custom_sections(true);
         let invalid = |error: Error| ModuleError::Invalid(error.to_string());
         let engine = Engine::new(&config);
-        // The translator validates as it goes, and panics at instructions behind a function's end before that is noticed.
+        // Validate first: wasmi's translator panics on instructions after a function's end before its own validation
+        // notices them.
         let module = Module::validate(&engine, wasm).and_then(|()| Module::new(&engine, wasm)).map_err(invalid)?;
         if let Some(import) = module.imports().next() {
             let from = import.module();
@@ -46,7 +49,7 @@ impl Sandbox {
         Ok(Sandbox { module, instance: Some(instance) })
     }
 
-    /// `parts` are argument, properties and body.
+    /// Runs the module on one message. `parts` are the subscription's argument, the message's properties and its body.
     pub(super) fn decide(&mut self, parts: [&[u8]; 3], sys_flag: i32) -> Result<Decision, Error> {
         let mut instance = self.instance.take().map_or_else(|| Instance::new(&self.module), Ok)?;
         let decision = instance.decide(parts, sys_flag)?;

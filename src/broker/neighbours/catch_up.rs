@@ -1,8 +1,8 @@
 //! How a master applies the changes that its replica group has missed (INV-CL-1).
 //!
 //! The controllers keep a *pending change* for each topic, consumer group or user concerned. It has up to two steps: a
-//! deletion, and a copy from a *holder*, which is a replica group that has the change. No command writes to a row while it
-//! has a pending change here, so a copy overwrites nothing newer.
+//! deletion, and a copy from a *holder*, which is a replica group that has the change. No command writes to a topic,
+//! group or user while it has a pending change here, so a copy overwrites nothing newer.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,24 +12,26 @@ use crate::proto::marks::{PendingChange, Row, Served};
 use crate::proto::roster::Listed;
 use crate::proto::{key_pause, key_queues};
 
-/// A master's progress on its pending changes.
+/// A master's progress on its pending changes: the changes of topics, groups and users that its replica group has
+/// missed.
 #[derive(Default)]
 pub(crate) struct CatchUp {
-    /// Steps that are done and that the pending changes still ask for. None is repeated: the controllers may have
-    /// cleared its pending change without a response, and a command may have changed the row since.
+    /// The finished steps that the controllers still list as pending. None is repeated: the controllers may have
+    /// cleared it without their response arriving, and a command may have changed the entry since.
     done: BTreeSet<Served>,
-    /// The topics that a pending change has yet to create.
+    /// The topics whose creation this replica group has missed and not yet applied.
     coming_topics: BTreeSet<String>,
 }
 
-/// The steps of one round, in the order in which to take them.
+/// The missed changes to apply in one round: first the deletions, then the copies from other replica groups.
 pub(crate) struct Steps {
     pub deletions: Vec<PendingChange>,
     pub copies: Vec<PendingChange>,
 }
 
 impl CatchUp {
-    /// Chooses the steps that are not done yet, and forgets those that the controllers have cleared.
+    /// Takes the controllers' list of missed changes, and returns the steps that are not done yet. Forgets finished
+    /// steps that have left the list.
     pub(crate) fn on_round(&mut self, pending_changes: Vec<PendingChange>) -> Steps {
         let asked = BTreeSet::from_iter(pending_changes.iter().map(Served::next_step_of));
         self.done.retain(|step| asked.contains(step));
@@ -55,7 +57,8 @@ impl CatchUp {
         }
     }
 
-    /// Whether the topic is yet to be created. The copy of a consumer group with a mode for it is not done until then.
+    /// Whether the topic's missed creation is still to be applied. Until then, copying a consumer group with a pull or
+    /// POP mode for it cannot finish.
     pub(crate) fn awaits_topic(&self, topic: &str) -> bool {
         self.coming_topics.contains(topic)
     }
@@ -64,20 +67,22 @@ impl CatchUp {
         self.done.contains(&Served::next_step_of(pending))
     }
 
-    /// The steps to report to the controllers.
+    /// The finished steps, to report to the controllers.
     pub(crate) fn done(&self) -> Vec<Served> {
         self.done.iter().cloned().collect()
     }
 }
 
-/// Whether the replica group `name` has the row's newest value. A holder may have missed a later change itself.
+/// Whether the missed change `pending` can be copied from the replica group `name`: it must have that change, and must
+/// not have missed a later one itself.
 pub(crate) fn can_copy_from(pending: &PendingChange, name: &str, neighbour: &Listed) -> bool {
     pending.holders.contains(name) && !neighbour.lacks(&pending.row)
 }
 
-/// The update that makes the topic `own` like a holder's, or `None` if the missed command would have left it alone.
+/// The update that makes the local topic `own` like `theirs`, from a replica group that has the missed change. `None`
+/// if the missed command would have left the topic alone.
 ///
-/// Queues that hold messages stay readable, and the key queues of `broker_name` stay writable.
+/// Queues that hold messages stay readable, and the queues of `broker_name` to which ordering keys map stay writable.
 pub(crate) fn topic_update(
     pending: &PendingChange,
     own: Option<&TopicConfig>,
@@ -102,11 +107,13 @@ pub(crate) fn topic_update(
     })
 }
 
-/// The `+key` and `-key` entries of a topic's update. An existing topic keeps its creator and its own record of a pause.
+/// The `+key` and `-key` entries that turn the attributes of `own` into those of `theirs`. An existing topic keeps its
+/// creator and its own record of a pause.
 fn attribute_changes(own: Option<&TopicConfig>, theirs: &TopicConfig) -> BTreeMap<String, String> {
     let mut wanted = theirs.attributes.clone();
     if let Some(own) = own {
-        // A holder stores no key queues while it takes itself for the topic's only broker.
+        // Keep the local list of queues for ordering keys if the other broker has none: it stores none while it
+        // believes that it is the topic's only broker.
         if let Some((key, list)) = own.attributes.get_key_value(key_queues::ATTRIBUTE) {
             wanted.entry(key.clone()).or_insert_with(|| list.clone());
         }
@@ -120,7 +127,8 @@ fn attribute_changes(own: Option<&TopicConfig>, theirs: &TopicConfig) -> BTreeMa
     changes
 }
 
-/// The update that makes the consumer group `own` like a holder's, or `None` if the group is not to be created.
+/// The update that makes the local consumer group `own` like `theirs`, from a replica group that has the missed change.
+/// `None` if the group is not to be created.
 pub(crate) fn group_update(
     pending: &PendingChange,
     own: Option<&SubscriptionGroupConfig>,
@@ -130,7 +138,8 @@ pub(crate) fn group_update(
     (own.is_some() || pending.creates).then(|| SubscriptionGroupConfig { attributes, ..theirs.clone() })
 }
 
-/// Whether a consumer group may read each topic that is forbidden to it here or at the holder. The holder's value counts.
+/// For each topic that is forbidden to a consumer group here or at the broker being copied from: whether the group may
+/// read it. The other broker's value wins.
 pub(crate) fn read_permissions(
     own_forbidden: Option<&BTreeMap<String, i32>>,
     their_forbidden: Option<&BTreeMap<String, i32>>,

@@ -16,7 +16,8 @@ pub(crate) fn has_stale_users(neighbour: &Listed) -> bool {
     neighbour.pending_changes().iter().any(|pending| pending.row.is_about_users())
 }
 
-/// Whether another replica group's table holds the cluster's users. A provisional table holds only those of its settings.
+/// Whether another replica group's table holds the cluster's users, and not just provisional ones from that broker's
+/// own settings.
 pub(crate) fn has_cluster_users(table: &Table) -> bool {
     !table.is_provisional && !table.users.is_empty()
 }

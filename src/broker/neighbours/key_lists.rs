@@ -1,4 +1,5 @@
-//! Which key queues an ordered topic gets if no command has listed them.
+//! Chooses an ordered topic's *key queues* (the stored list of queues to which its ordering keys map) if no command has
+//! set them.
 //!
 //! Such a topic comes from an older release or from Apache's tool. Its list is its route with all replica groups up, so
 //! no key moves to another queue.
@@ -20,39 +21,42 @@ use crate::proto::key_queues::{self, KeyQueues};
 use crate::proto::message::names::is_retry_topic;
 use crate::proto::roster::Roster;
 
-/// A route counts once two scans in a row find it unchanged: tools create a topic at one broker after the other.
+/// The interval between scans of the routes. A route is trusted once two scans in a row find it unchanged, because
+/// tools create a topic at one broker after the other.
 const SCAN_INTERVAL_MS: i64 = 10_000;
-/// How long a topic that is only here, and gets no sends, stays without a list.
+/// How long an ordered topic that exists only in this replica group, and gets no sends, stays without a stored list of
+/// queues for its keys.
 const IDLE_MS: i64 = 300_000;
 /// How many routes one scan looks up.
 const TOPICS_MAX: usize = 200;
 
-/// Scans the routes of the ordered topics that lack a list of key queues.
+/// Scans the routes of the ordered topics that lack a stored list of the queues to which their keys map.
 #[derive(Default)]
 pub(crate) struct KeyLists {
     next_scan: Millis,
-    /// The ordered topics without a list.
+    /// The ordered topics without a stored list of queues for their keys.
     unlisted: BTreeMap<Arc<str>, Unlisted>,
     /// The topic table's change count when `unlisted` was last updated.
     seen_changes: Option<u64>,
     /// The position in `unlisted` of the next topic to scan.
     cursor: usize,
-    /// The lists that the previous scan found, for this one to confirm.
+    /// The queue lists, by topic, that the previous scan found and that this scan has to confirm.
     previous: BTreeMap<Arc<str>, KeyQueues>,
-    /// The lists that this scan has found, for the next one to confirm.
+    /// The queue lists, by topic, that this scan has found and that the next scan has to confirm.
     current: BTreeMap<Arc<str>, KeyQueues>,
 }
 
 #[derive(Clone, Copy)]
 struct Unlisted {
-    /// When the topic was first seen without a list.
+    /// When the topic was first seen without a list of queues for its keys.
     since: Millis,
-    /// When it may next be checked for being only here.
+    /// The earliest time of the next check whether only this replica group has the topic.
     next_check: Millis,
 }
 
 impl KeyLists {
-    /// The topics that get their list now, if no other replica group has them. It follows [`KeyLists::on_round`].
+    /// The ordered topics whose list of key queues is to be stored now, provided that no other replica group has the
+    /// topic. Call it after [`KeyLists::on_round`].
     pub(crate) fn due_if_alone(&mut self, now: Millis, has_sends: impl Fn(&str) -> bool) -> Vec<Arc<str>> {
         let mut due = Vec::from_iter(self.unlisted.iter_mut());
         due.retain(|(topic, it)| it.next_check <= now && (it.since.plus(IDLE_MS) <= now || has_sends(topic)));
@@ -73,7 +77,8 @@ impl KeyLists {
         !self.unlisted.is_empty()
     }
 
-    /// The topics of this scan: those with a list to confirm, or else the next ones in turn.
+    /// The topics whose routes this scan looks up: those with a result of the previous scan to confirm, or else the
+    /// next ones in turn.
     pub(crate) fn next_topics(&mut self) -> Vec<Arc<str>> {
         if !self.previous.is_empty() {
             return self.previous.keys().cloned().collect();
@@ -83,7 +88,8 @@ impl KeyLists {
         self.unlisted.keys().skip(first).take(TOPICS_MAX).cloned().collect()
     }
 
-    /// Returns the list of a topic at several replica groups, if the previous scan found the same.
+    /// Takes the route of a topic that several replica groups have. Returns the list of queues for its keys, if the
+    /// previous scan found the same.
     pub(crate) fn on_route(&mut self, topic: &Arc<str>, route: &TopicRouteData) -> Option<KeyQueues> {
         let list = list_of(route).filter(|list| list.len() > 1 || route.broker_datas.len() > 1)?;
         if self.previous.get(topic) == Some(&list) {
@@ -110,20 +116,22 @@ impl KeyLists {
     }
 }
 
-/// The queues that keys use by this route; `None` while one of its brokers has no master, or none takes sends.
+/// The queues to which ordering keys map under this route; `None` while one of its brokers has no master, or none
+/// accepts sends.
 pub(crate) fn list_of(route: &TopicRouteData) -> Option<KeyQueues> {
     let list = key_queues::in_route(route);
     let has_all_masters = route.broker_datas.iter().all(|broker| broker.broker_addrs.contains_key(&0));
     (has_all_masters && key_queues::is_valid(&key_queues::print(&list))).then_some(list)
 }
 
-/// Whether the topic is ordered, and has no list of key queues.
+/// Whether the topic is ordered, but has no stored list of the queues to which its keys map.
 pub(crate) fn lacks_list(topic: &TopicConfig) -> bool {
     let is_ordered = key_queues::has_ordered_type(topic) || topic.order && !is_retry_topic(&topic.topic_name);
     is_ordered && !topic.attributes.contains_key(key_queues::ATTRIBUTE)
 }
 
-/// Whether routes can become lists now: each other replica group has a master and no pending change.
+/// Whether routes are complete enough to derive key queues from: every other replica group has a master and has missed
+/// no change.
 pub(crate) fn are_routes_complete(others: &Roster) -> bool {
     others.values().all(|it| it.routed_master().is_some() && it.pending_changes().is_empty())
 }

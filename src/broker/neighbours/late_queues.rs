@@ -4,8 +4,9 @@
 //! creates: the groups that consume the topic at other brokers get the offset 0 here.
 //!
 //! While a replica group does not respond, the unseeded topics are saved in the offset table, where the next master finds
-//! them. That entry may come too late. So a master's first pass also seeds all *young* queues: those whose first message is
-//! so recent that any group would start there anyway. In the other queues it applies the starts that it has missed.
+//! them. That entry may be saved too late. So a master's first pass also seeds all *young* queues: those whose first
+//! message is so recent that any group would start there anyway. In the other queues it applies the groups' start
+//! positions that it has missed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -20,13 +21,15 @@ use crate::proto::roster::Listed;
 /// The pause before a replica group that did not respond is asked again.
 const RETRY_MS: i64 = 5_000;
 
-/// The state of one *pass*, which is complete once every other replica group has named its consumer groups.
+/// The state of one *pass* of giving consumer groups their first offsets in new queues. A pass is complete once every
+/// other replica group has listed its consumer groups.
 #[derive(Default)]
 pub(crate) struct LateQueues {
     has_completed_first_pass: bool,
-    /// The log's end when this master began. A queue that was young then stays so while a replica group does not respond.
+    /// The log's end when this broker became master. Whether a queue's first message is recent is judged against it, so
+    /// the result does not change while a replica group does not respond.
     first_end: Option<u64>,
-    /// The new topics that this pass seeds.
+    /// The new topics in which this pass gives consumer groups the offset 0.
     topics: BTreeSet<Arc<str>>,
     /// The topic table's change count when `topics` was last compared with it.
     seen_changes: Option<u64>,
@@ -35,28 +38,30 @@ pub(crate) struct LateQueues {
     retry_at: Millis,
 }
 
-/// Why a round asks the other replica groups.
+/// Why the other replica groups have to be queried for their consumer groups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reason {
-    /// The set of unseeded topics has changed. If the round fails, the set has to be saved for the next master.
+    /// The set of new topics that still need first offsets has changed. If the round fails, the set has to be saved for
+    /// the next master.
     NewTopics,
-    /// The pass is not complete.
+    /// Some replica group has not responded yet.
     Incomplete,
 }
 
-/// Which queues of a topic a pass seeds.
+/// The queues of a topic in which consumer groups without an offset get the offset 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Queues {
     All,
-    /// The queues that were young when the commit log ended at `log_end`.
+    /// The queues whose first message was still recent when the commit log ended at `log_end`.
     Young {
         log_end: u64,
     },
 }
 
 impl LateQueues {
-    /// Takes the topic table's unseeded topics and its change count, and the log's end when this master began.
-    /// `None` if this round has nothing to ask.
+    /// Decides whether to query the other replica groups now, and why. `unseeded` are the new topics that still need
+    /// first offsets, `table_changes` is the topic table's change count, and `log_end` is the log's end when this
+    /// broker became master.
     pub(crate) fn on_round(
         &mut self,
         unseeded: &BTreeSet<Arc<str>>,
@@ -80,12 +85,12 @@ impl LateQueues {
         }
     }
 
-    /// The consumer groups of the replica group `name` have their offsets here.
+    /// Records that the consumer groups of the replica group `name` have been given their offsets here.
     pub(crate) fn on_responded(&mut self, name: String) {
         self.responded.insert(name);
     }
 
-    /// At least one replica group is still missing from this pass.
+    /// Schedules a retry, because at least one replica group has not responded.
     pub(crate) fn on_failure(&mut self, now: Millis) {
         self.retry_at = now.plus(RETRY_MS);
     }
@@ -102,12 +107,13 @@ impl LateQueues {
         self.responded.contains(name)
     }
 
-    /// The new topics that this pass seeds.
+    /// The new topics in which this pass gives consumer groups the offset 0.
     pub(crate) fn topics(&self) -> &BTreeSet<Arc<str>> {
         &self.topics
     }
 
-    /// `None` if this pass leaves the topic alone.
+    /// The queues of `topic` in which this pass gives consumer groups the offset 0; `None` if it leaves the topic
+    /// alone.
     pub(crate) fn queues_to_seed(&self, topic: &str) -> Option<Queues> {
         match self.topics.contains(topic) {
             true => Some(Queues::All),
@@ -116,7 +122,8 @@ impl LateQueues {
     }
 }
 
-/// The pairs of topic and consumer group in a neighbour's offset table, except those whose deletion it has missed.
+/// The pairs of topic and consumer group in another replica group's offset table, except those whose deletion it has
+/// missed.
 pub(crate) fn consumers(neighbour: &Listed, table: &ConsumerOffsetSerializeWrapper) -> Vec<(String, String)> {
     let is_deleted =
         |row: Row| neighbour.pending_changes().iter().any(|pending| pending.row == row && pending.deletion.is_some());

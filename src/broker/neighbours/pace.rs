@@ -1,4 +1,4 @@
-//! When the next round begins, and when a failed round is logged.
+//! Paces a master's rounds of synchronization with the other replica groups, and decides when a failed round is logged.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Gives a consumer group its first offset in a queue, and keeps members from beginning behind it (INV-OFF-3, INV-OFF-5).
+//! Gives a consumer group its first offset in a queue, and keeps members from starting at a later one (INV-OFF-3,
+//! INV-OFF-5).
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -8,34 +9,35 @@ use super::{OffsetTable, Who};
 use crate::broker::{Effect, QueueKey};
 use crate::env::{Canary, Millis};
 
-/// Messages that were passed over are reported for a day.
+/// Messages that a group skipped at its start are reported for a day.
 const PASSED_KEPT_MS: u64 = 86_400_000;
 
-/// A member was told of no offset, and chooses one itself.
+/// Marks that a member's offset query returned "not found", so that the member chooses its start offset itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Choice {
-    /// The first message that its group is owed.
+    /// The offset of the first message that the group must get.
     pub owed_from: i64,
     pub remedy: Remedy,
 }
 
-/// What happens if a member chooses a later offset than its group is owed.
+/// The broker's reaction if a member chooses a start offset that skips messages which its group must get.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Remedy {
-    /// The group commits, so it is reset.
+    /// Reset the group's offset. This is for groups that commit their offsets to the broker.
     Reset,
-    /// The group has never committed, but an earlier member's pulls show what it has read. The member is moved there. No offset
-    /// is stored, since nobody might ever move it.
+    /// Move the member to where an earlier member last pulled. This is for groups that have never committed. No offset
+    /// is stored, because nobody might ever advance it.
     Move,
-    /// The group may keep its offsets elsewhere, and have read those messages. They are only counted.
+    /// Only count the skipped messages. The group may keep its offsets elsewhere, and may have read them.
     Count,
 }
 
-/// By group and topic: the messages that were passed over, and when the last were. It has no more entries than the table.
+/// By group and topic: the number of messages skipped at the group's start, and the time of the last skip. It has no
+/// more entries than the offset table.
 pub(super) type Passed = BTreeMap<(Arc<str>, Arc<str>), (i64, Millis)>;
 
 impl OffsetTable {
-    /// The group begins at `offset`, unless it has an offset in this queue.
+    /// Sets the group's first offset in a queue, unless it already has one.
     pub(crate) fn begin_at(&mut self, group: &str, queue: &QueueKey, offset: i64, out: &mut Vec<Effect>) {
         if !self.may_begin(group, queue) {
             return;
@@ -51,8 +53,8 @@ impl OffsetTable {
         self.count < self.limit / 2 && self.committed_offset(group, &queue.topic, queue.queue_id).is_none()
     }
 
-    /// The group begins at 0, and its members may hold offsets from a deleted queue of this name. Those can lie within the new
-    /// queue. A reset moves each member, and refuses its commits until it has moved.
+    /// Resets a group to 0 in a queue of a re-created topic. Members may still hold offsets from the deleted queue,
+    /// which can lie within the new one. The reset moves each member, and refuses its commits until it has moved.
     pub(crate) fn begin_anew(&mut self, group: &str, queue: &QueueKey, out: &mut Vec<Effect>) {
         let has_offset = self.committed_offset(group, &queue.topic, queue.queue_id).is_some();
         if !has_offset && !self.canaries.has(Canary::StaleOffsetCounts) {
@@ -61,7 +63,8 @@ impl OffsetTable {
         }
     }
 
-    /// The group began earlier than this master knew, so it is `owed` the messages before its first offset.
+    /// Handles the news that a group started earlier than this master knew, so that it must also get the offsets in
+    /// `owed`. Resets the group if it has not consumed yet, and otherwise counts those messages as skipped.
     pub(crate) fn begin_earlier(&mut self, group: &str, queue: &QueueKey, owed: Range<i64>, now: Millis) {
         let key = (&*queue.topic, queue.queue_id);
         match self.get(group, key).filter(|position| position.committed() > Some(owed.start) && !owed.is_empty()) {
@@ -71,7 +74,8 @@ impl OffsetTable {
         }
     }
 
-    /// `member` was told of no offset. It `joined` its group at that monotonic time.
+    /// Records that `member`'s offset query returned "not found", so that its first pull or commit is checked. `joined`
+    /// is the monotonic time at which it joined its group.
     pub(crate) fn leave_choice(
         &mut self,
         group: &str,
@@ -83,7 +87,7 @@ impl OffsetTable {
         let key = (&*queue.topic, queue.queue_id);
         let read = self.get(group, key).and_then(|position| position.pulled().zip(position.activity()));
         let choice = match (choice, read) {
-            // Some applications ask before each pull.
+            // This member is already reading the queue: some applications query the offset before each pull.
             (_, Some((_, activity))) if activity.is_of(member, joined) => None,
             (Some(Choice { remedy: Remedy::Reset, .. }), _) | (_, None) => choice,
             (_, Some((owed_from, _))) => Some(Choice { owed_from, remedy: Remedy::Move }),
@@ -95,7 +99,8 @@ impl OffsetTable {
         }
     }
 
-    /// Precedes a pull at `offset`, or its commit. A member's first one shows what it has chosen. `Some`: move the member there.
+    /// Call it before a pull at `offset`, or a commit. A member's first one shows which start offset it has chosen.
+    /// Returns the offset to move the member to, if it must be moved.
     #[inline]
     pub(super) fn check_choice(
         &mut self,
@@ -124,7 +129,8 @@ impl OffsetTable {
         self.passed.insert((group.into(), topic.into()), (before.saturating_add(messages), now));
     }
 
-    /// By topic: the messages that were stored after the group began, and that it has lately passed over without a reset.
+    /// By topic: the number of messages that were stored after the group's start, and that it has skipped in the last
+    /// day without a reset.
     pub(crate) fn passed_over(&self, group: &str, now: Millis) -> BTreeMap<String, i64> {
         let of_group = self.passed.range((Arc::from(group), Arc::from(""))..).take_while(|((of, _), _)| **of == *group);
         let recent = of_group.filter(|(_, (_, last))| now.since(*last) < PASSED_KEPT_MS);

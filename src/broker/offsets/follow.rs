@@ -19,33 +19,33 @@ use super::{Effect, Lowered, OffsetTable, Position};
 /// How long an offset that is higher than the master's stays at least, in ms.
 pub const KEEP_MS: i64 = 60_000;
 
-/// About how many bytes of rewound offsets a master tells at most.
+/// The approximate size limit of the reset or lowered offsets that a master reports in one response.
 const REWINDS_BYTES_MAX: usize = 1 << 20;
 
-/// Who tells a slave its offsets, compared with the last time.
+/// Which master a slave gets offsets from, compared with the last synchronization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Teller {
-    /// The same process.
+    /// The same master process.
     Same,
     /// The same master after a restart, in which it may have lost its latest offsets.
     Restarted,
-    /// A promoted one, or the first since this slave began. Its offsets count: what is higher here may be from before a reset,
-    /// or name messages that a promotion has left behind, and would have a group skip others.
+    /// A newly promoted master, or the first one since this slave started. Its offsets win: a higher local offset may
+    /// be from before a reset, or refer to messages lost in a promotion, and would make a group skip messages.
     Unknown,
 }
 
-/// What a slave's table knows of its master.
+/// The state of a slave's replication of its master's offsets.
 #[derive(Debug, Default)]
 pub(super) struct Following {
-    /// The master tells its offsets at present.
+    /// Whether the master's offsets are currently arriving.
     hears: bool,
-    /// It ever did, in this incarnation of the slave's process.
+    /// Whether the master's offsets have arrived at least once since this slave started.
     heard: bool,
 }
 
 impl OffsetTable {
-    /// Takes over the offsets of a slave's master, but for the progress of transactions, which waits for the log
-    /// ([`log_progress`](crate::broker::log_progress)). `now` is monotonic time.
+    /// At a slave, merges in the master's offsets. The progress of transactions is applied separately, because it waits
+    /// for the log ([`log_progress`](crate::broker::log_progress)). `now` is monotonic time.
     pub fn follow(&mut self, master: Wrapper, teller: Teller, now: Millis, out: &mut Vec<Effect>) {
         let until = now.plus(KEEP_MS);
         let was_away = !std::mem::replace(&mut self.following.hears, true);
@@ -56,10 +56,10 @@ impl OffsetTable {
                     let keeps = match teller {
                         Teller::Same => false,
                         Teller::Restarted => true,
-                        // It may have lost its disk.
+                        // Keep offsets that the new master lacks entirely: it may have lost its disk.
                         Teller::Unknown => !master.offset_table.contains_key(&Wrapper::key(topic, group)),
                     };
-                    // The progress of transactions is true of one log only.
+                    // The progress of transactions is valid for one log only, so it is never kept against the master's.
                     let keeps = keeps && **group != *TRANS_CONSUMER_GROUP;
                     for position in queues.values_mut() {
                         if !position.take_doubt() && keeps {
@@ -77,13 +77,15 @@ impl OffsetTable {
         }
     }
 
-    /// At a master: the offsets that were reset or lowered since its start, if any was after so many [changes](Self::changes).
+    /// At a master: all offsets that were reset or lowered since its start, provided that one was after
+    /// [change](Self::changes) number `changes`.
     pub(crate) fn rewinds_after(&self, changes: u64) -> Option<Wrapper> {
         let is_new = self.last_rewind > changes && !self.canaries.has(Canary::RewindUndone);
         is_new.then(|| self.collect(self.behind(None), REWINDS_BYTES_MAX, Position::is_rewound).0)
     }
 
-    /// At a slave: its master's [rewinds](Self::rewinds_after) replace the copies that it keeps.
+    /// At a slave: applies the master's [reset or lowered offsets](Self::rewinds_after), replacing higher copies that
+    /// it kept over the master's restart.
     pub(crate) fn follow_rewinds(&mut self, rewinds: &Wrapper, now: Millis) {
         let mut changed = false;
         for (key, offsets) in &rewinds.offset_table {
@@ -101,7 +103,7 @@ impl OffsetTable {
         }
     }
 
-    /// With failover: takes the master's offsets in place of its own, but for the progress of transactions.
+    /// With failover: replaces this slave's offsets with the master's, except for the progress of transactions.
     pub(crate) fn mirror(&mut self, master: &Wrapper, now: Millis, out: &mut Vec<Effect>) {
         self.following = Following { hears: true, heard: true };
         let before = self.count;
@@ -123,7 +125,7 @@ impl OffsetTable {
         self.take_offsets(master, true, now, out);
     }
 
-    /// Takes over some offsets of a slave's master, and leaves all others.
+    /// At a slave, merges in a part of the master's offsets, and leaves all others unchanged.
     pub fn follow_some(&mut self, master: &Wrapper, now: Millis, out: &mut Vec<Effect>) {
         self.take_offsets(master, false, now, out);
     }
@@ -137,7 +139,8 @@ impl OffsetTable {
                     let target = master.reset_table.get(key).and_then(|queues| queues.get(queue_id));
                     let kept = position.committed().filter(|_| position.is_kept(now));
                     let was_reset = position.follow_reset(target.copied());
-                    // An elected master tells its offsets only once after each change.
+                    // An elected master sends its offsets only once after each change, so apply them even if a reset
+                    // has just ended.
                     let follows = !was_reset || is_exact && target.is_none();
                     changed |= was_reset | (follows && position.follow(*offset, now));
                     debug_invariant!(
@@ -152,7 +155,7 @@ impl OffsetTable {
         }
     }
 
-    /// A slave becomes the master: offsets above the end of their queue, which `end_of` tells, come down to it; see
+    /// When a slave becomes the master, lowers each offset above its queue's end (`end_of`) to that end; see
     /// [`lower_to_ends`](super::lower_to_ends).
     pub fn lower_to_ends(&mut self, end_of: impl Fn(&str, i32) -> i64) -> Vec<Lowered> {
         let mut lowered = Vec::new();
@@ -174,8 +177,8 @@ impl OffsetTable {
         lowered
     }
 
-    /// The master is away: what groups commit here from now on is kept until it comes back, and so is what is kept now: it
-    /// may not have had the time to hear of it. But nothing above the end of a queue, which `end_of` tells.
+    /// Records that the master is unreachable. Offsets committed here from now on are kept until it returns, and so are
+    /// those kept already, which it may not have fetched yet. An offset above its queue's end (`end_of`) is not kept.
     pub fn master_is_away(&mut self, now: Millis, end_of: impl Fn(&str, i32) -> i64) {
         let was_here = std::mem::replace(&mut self.following.hears, false);
         for (topic, queues) in self.groups.values_mut().flatten() {
@@ -188,8 +191,9 @@ impl OffsetTable {
         }
     }
 
-    /// A master that begins to tell has once deleted these topics. Offsets in them may be of the old topics of these names,
-    /// and go; the master tells its own again. What groups have committed here stays.
+    /// Drops the copied offsets in topics that the master has `deleted` at some time, when replication from it begins.
+    /// They may belong to the old topics of these names, and the master sends its current ones again. Offsets committed
+    /// at this slave stay.
     pub fn forget_told(&mut self, deleted: impl Fn(&str) -> bool, now: Millis) {
         self.groups.retain(|_, topics| {
             topics.retain(|topic, queues| !deleted(topic) || queues.values().any(|position| position.is_kept(now)));
@@ -198,12 +202,13 @@ impl OffsetTable {
         self.recount();
     }
 
-    /// Whether a slave can tell that a group has no offset: not before its master has told it any, or a file.
+    /// Whether a missing offset really means that the group is new. A slave cannot know that until it has offsets from
+    /// its master or from its file.
     pub fn knows_who_is_new(&self) -> bool {
         self.role.takes_writes() || self.following.heard || self.count > 0
     }
 
-    /// Until when a commit of now is kept against the master's; `None` on a master.
+    /// Until when a slave keeps an offset committed now, even if the master's is lower; `None` on a master.
     pub(super) fn keeps_until(&self, now: Millis) -> Option<Millis> {
         match (self.role.takes_writes(), self.following.hears) {
             (true, _) => None,
@@ -212,8 +217,8 @@ impl OffsetTable {
         }
     }
 
-    /// A page of the committed offsets that groups left here while the master was away, and that it does not have: a master
-    /// that comes back asks for them before it serves. See [`OffsetTable::page`].
+    /// A page of the offsets that groups committed at this slave while the master was down, and that the master lacks.
+    /// A returning master fetches them before it serves. See [`OffsetTable::page`].
     pub fn kept(&self, after: Option<&str>, bytes: usize, now: Millis) -> (Wrapper, Option<String>) {
         let with_copies = self.canaries.has(Canary::RewindUndone);
         let is_wanted = |position: &Position| position.is_kept(now) && (with_copies || !position.is_kept_copy(now));
@@ -222,8 +227,8 @@ impl OffsetTable {
         (page, next)
     }
 
-    /// A master that comes back takes what groups have committed at a slave meanwhile: forwards only, and never above the
-    /// end of a queue, which `end_of` tells. Returns how many offsets moved.
+    /// At a returning master, applies the offsets that groups committed at a slave meanwhile: forwards only, and never
+    /// above a queue's end (`end_of`). Returns how many offsets moved.
     pub fn catch_up(&mut self, kept: &Wrapper, end_of: impl Fn(&str, i32) -> i64, out: &mut Vec<Effect>) -> usize {
         let mut moved = 0;
         for (key, queues) in &kept.offset_table {
@@ -231,7 +236,7 @@ impl OffsetTable {
             for (queue_id, offset) in queues.iter().filter(|_| group != TRANS_CONSUMER_GROUP) {
                 let offset = (*offset).min(end_of(topic, *queue_id));
                 let Some(position) = self.position(group, (topic, *queue_id), out) else { continue };
-                // What was committed at a slave is from before a reset that the group has not taken up.
+                // While a reset is pending, a commit at the slave is older than that reset, so ignore it.
                 if position.pending_reset().is_none() && position.committed().is_none_or(|own| own < offset) {
                     position.follow(offset, Millis(i64::MAX));
                     moved += 1;
@@ -244,7 +249,8 @@ impl OffsetTable {
         moved
     }
 
-    /// Offsets of deleted groups are gone at the master, and go here too.
+    /// Drops the offsets that the master lacks, such as those of deleted groups, unless they are kept here. Returns
+    /// whether any were dropped.
     fn forget_missing(&mut self, master: &Wrapper, now: Millis) -> bool {
         let before = self.count;
         self.groups.retain(|group, topics| {
@@ -303,7 +309,7 @@ mod tests {
         assert_eq!((at(&slave, "g"), at(&slave, "h")), (Some(2), None), "a reset, and a deleted group");
     }
 
-    /// The consumers went on here while the master was away; it comes back with what it knew.
+    /// Consumers committed at the slave while the master was down, and the master returns with older offsets.
     #[test]
     fn what_groups_committed_here_stays_until_the_master_knows() {
         let mut slave = slave(&[("g", 100)]);
@@ -322,7 +328,7 @@ mod tests {
         assert_eq!(at(&slave, "g"), Some(150), "the master had it, and was reset");
     }
 
-    /// It was back for a moment only, and nobody told it.
+    /// The master returned only briefly, and did not fetch the slave's offsets.
     #[test]
     fn what_is_kept_is_kept_over_the_next_absence() {
         let mut slave = slave(&[("g", 100)]);
@@ -342,7 +348,8 @@ mod tests {
         assert!(slave.kept(None, 1_000, hour.plus(KEEP_MS)).0.offset_table.is_empty());
     }
 
-    /// The master comes back without its last messages, or another one comes, and new ones take their places.
+    /// The master returns without its last messages, or another broker becomes master, and new messages reuse their
+    /// offsets.
     #[test]
     fn nothing_is_kept_above_the_end_of_the_queue_here() {
         for teller in [Restarted, Unknown] {
@@ -415,7 +422,7 @@ mod tests {
         commit(&mut master, "here", 0, NOW);
         master.reset("reset", ("t", 0), 1, &mut Vec::new());
         commit(&mut slave, "here", 10, NOW);
-        // The group has taken its reset up before the slave hears of it.
+        // The group has completed its reset before the slave learns of it.
         follow(&mut slave, &[("lowered", 0), ("reset", 1), ("lost", 8), ("here", 0)], Restarted, NOW);
         slave.follow_rewinds(&master.rewinds_after(0).unwrap(), NOW);
         assert_eq!(groups.map(|group| at(&slave, group)), [0, 1, 9, 10].map(Some));

@@ -1,7 +1,7 @@
 //! When a queue switches from POP to pulling, lets the pulling member skip the messages that are already acknowledged
 //! (INV-OFF-4).
 //!
-//! Receivers acknowledge in any order, which one offset cannot express. This is kept in memory only.
+//! POP consumers acknowledge in any order, which one offset cannot express. This state is kept in memory only.
 
 use std::ops::Range;
 
@@ -9,12 +9,12 @@ use std::ops::Range;
 pub(crate) struct HandOver {
     /// The messages in this range are acknowledged, except for `open`.
     pub received: Range<i64>,
-    /// In ascending order.
+    /// The unacknowledged offsets, in ascending order.
     pub open: Vec<i64>,
 }
 
 impl HandOver {
-    /// The first run of consecutive offsets that the group is owed, at `from` or later.
+    /// The first run of consecutive unacknowledged offsets at or after `from`.
     pub(super) fn owed_from(&self, from: i64) -> Range<i64> {
         if !self.received.contains(&from) {
             return from..i64::MAX;

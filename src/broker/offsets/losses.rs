@@ -8,13 +8,14 @@ use crate::env::Millis;
 
 /// A loss is reported for a day.
 const KEPT_MS: u64 = 86_400_000;
-/// Groups that a warning names.
+/// The most groups that a warning lists by name.
 const NAMED_MAX: usize = 3;
 
-/// It has no more entries than the table of offsets, and one for each lite group and incarnation. Times are monotonic.
+/// The counts of messages that retention deleted unread. It has no more entries than the offset table, plus one for
+/// each lite group and lite topic. Times are monotonic.
 #[derive(Debug, Default)]
 pub(crate) struct Losses {
-    /// By group and topic.
+    /// The losses by group and topic.
     all: BTreeMap<(Arc<str>, Arc<str>), Loss>,
 }
 
@@ -25,16 +26,17 @@ struct Loss {
     counted_to: BTreeMap<Sequence, i64>,
 }
 
-/// What offsets count in.
+/// A sequence of messages with its own offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Sequence {
     Queue(i32),
-    /// One incarnation of a lite topic.
+    /// One incarnation of a lite topic: from its first message until it expires or is deleted.
     Incarnation(u64),
 }
 
 impl Losses {
-    /// A sequence begins at `unread.end`, and the group is at `unread.start`. Returns how many of these were not counted yet.
+    /// Records that a group is at offset `unread.start`, while the oldest remaining message is at `unread.end`. Returns
+    /// how many of the lost messages were not counted before.
     pub(crate) fn add(
         &mut self,
         of: (Arc<str>, Arc<str>),
@@ -47,7 +49,7 @@ impl Losses {
         let new = (unread.end - unread.start.max(*counted_to)).max(0);
         *counted_to = match sequence {
             Sequence::Queue(_) => unread.end,
-            // A receive may come upon a part of what has been counted.
+            // A receive request may report a part of a range that was already counted, so never move back.
             Sequence::Incarnation(_) => unread.end.max(*counted_to),
         };
         if new > 0 {
@@ -57,7 +59,7 @@ impl Losses {
         new
     }
 
-    /// The offset behind the last message that a group is known to have lost in an incarnation.
+    /// The offset after the last message that a group is known to have lost in one incarnation of a lite topic.
     pub(crate) fn lost_below(&self, of: &(Arc<str>, Arc<str>), incarnation: u64) -> u64 {
         self.all
             .get(of)
@@ -65,7 +67,7 @@ impl Losses {
             .map_or(0, |end| *end as u64)
     }
 
-    /// Forgets incarnations that have ended. Their messages stay in the count.
+    /// Forgets lite topic incarnations that have ended. Their lost messages stay in the count.
     pub(crate) fn end_incarnations(&mut self, of: &(Arc<str>, Arc<str>), incarnations: impl Iterator<Item = u64>) {
         if let Some(loss) = self.all.get_mut(of) {
             incarnations.for_each(|incarnation| _ = loss.counted_to.remove(&Sequence::Incarnation(incarnation)));

@@ -40,7 +40,8 @@ pub use snapshot::{lower_to_ends, Lowered};
 /// The offsets of all groups. `now` is monotonic time.
 #[derive(Debug)]
 pub struct OffsetTable {
-    /// Group, topic, queue. Positions of broadcasting groups stand under the group's name with `@broadcast`.
+    /// The positions by group, topic and queue. Those of a broadcasting group are stored under its name plus
+    /// `@broadcast`.
     groups: BTreeMap<Arc<str>, Topics>,
     count: usize,
     limit: usize,
@@ -52,9 +53,10 @@ pub struct OffsetTable {
     changes: u64,
     /// The value of `changes` after the last reset, or the last commit that lowered an offset.
     last_rewind: u64,
-    /// A queue has gone from POP to pulling. Until then, pulls do not look for a [`HandOver`].
+    /// Whether any queue has switched from POP to pulling. Until then, pulls skip the lookup of a [`HandOver`].
     has_handed_over: bool,
-    /// A member has had a [`Choice`]. Until then, pulls and commits do not look for one.
+    /// Whether any member was left to choose its own start offset. Until then, pulls and commits skip the lookup of a
+    /// [`Choice`].
     has_left_choices: bool,
     passed: Passed,
     role: Role,
@@ -63,12 +65,12 @@ pub struct OffsetTable {
 
 type Topics = BTreeMap<Arc<str>, BTreeMap<i32, Position>>;
 
-/// What the store knows about a queue whose offset is asked for.
+/// The store's state of a queue, as needed for QUERY_CONSUMER_OFFSET.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QueueFacts {
     /// The topic has a configuration.
     pub topic_exists: bool,
-    /// The first offset still there.
+    /// The first offset that has not been deleted.
     pub min: i64,
     /// The next offset to be written.
     pub max: i64,
@@ -76,20 +78,17 @@ pub struct QueueFacts {
     pub first_is_recent: bool,
 }
 
-/// A pull, as far as offsets are concerned.
+/// The parts of a pull request that affect the offset table.
 #[derive(Clone, Copy, Debug)]
 pub struct PullStep<'a> {
-    /// The group.
     pub group: &'a str,
-    /// The topic.
     pub topic: &'a Arc<str>,
-    /// The queue.
     pub queue_id: i32,
-    /// The first offset wanted.
+    /// The offset at which the pull starts reading.
     pub from: i64,
-    /// The offset to commit, if the pull brings one and is carried out for the first time.
+    /// The offset to commit, if the pull carries one and is being executed for the first time.
     pub commit: Option<i64>,
-    /// Who pulls.
+    /// The sender of the pull.
     pub by: Who<'a>,
     /// The client that holds the queue's lock.
     pub holder: Option<&'a str>,
@@ -118,7 +117,7 @@ impl OffsetTable {
         }
     }
 
-    /// The same table with planted bugs.
+    /// Enables planted bugs, with which the simulator tests its own checks.
     pub fn with_canaries(mut self, canaries: Canaries) -> OffsetTable {
         if canaries.has(Canary::ResetsForgotten) {
             let topics = self.groups.values_mut().flat_map(BTreeMap::values_mut);
@@ -129,17 +128,17 @@ impl OffsetTable {
         OffsetTable { canaries, ..self }
     }
 
-    /// The same table of a broker with a role.
+    /// Sets the broker's role: master or slave.
     pub fn with_role(self, role: Role) -> OffsetTable {
         OffsetTable { role, ..self }
     }
 
-    /// How often an offset was moved so far.
+    /// The number of offset changes so far.
     pub fn changes(&self) -> u64 {
         self.changes
     }
 
-    /// UPDATE_CONSUMER_OFFSET, checked by [`check_commit`]; −1 reads back as "none".
+    /// Handles UPDATE_CONSUMER_OFFSET, after [`check_commit`] has accepted it. An offset of −1 reads back as "none".
     pub fn commit(
         &mut self,
         group: &str,
@@ -164,8 +163,8 @@ impl OffsetTable {
         commit
     }
 
-    /// A pull begins. `Some`: the group was reset; answer PULL_OFFSET_MOVED with that offset. Otherwise the offset the
-    /// pull brought is committed and the puller is the queue's owner from now on.
+    /// Records the start of a pull. `Some(offset)` means that the group was reset: respond with PULL_OFFSET_MOVED and
+    /// that offset. Otherwise the pull's commit is applied, and the pulling member becomes the queue's owner.
     pub fn pull(&mut self, step: PullStep<'_>, now: Millis, out: &mut Vec<Effect>) -> Option<i64> {
         let PullStep { group, topic, queue_id, holder, .. } = step;
         if let Some(owed_from) = self.check_choice(group, (topic, queue_id), step.by, step.from, now) {
@@ -195,9 +194,10 @@ impl OffsetTable {
 
     /// QUERY_CONSUMER_OFFSET. `None` is QUERY_NOT_FOUND, on which clients apply their start policy.
     ///
-    /// A queue that a group never committed in begins at 0 while it is young, and, unlike RocketMQ's, also while it is
-    /// empty (a message between this answer and the client's next question was skipped: OFF-8). A retry queue always
-    /// begins at its first message: whatever lies in it failed once and waits (RTY-7).
+    /// A group that has never committed in a queue begins at 0 while the queue's first message is recent. Unlike in
+    /// RocketMQ, it also does while the queue is empty: there, a message sent between this response and the client's
+    /// next request was skipped (OFF-8). A retry queue always begins at its first message, because all of its messages
+    /// await a retry (RTY-7).
     pub fn query(&self, group: &str, queue: (&str, i32), zero_if_none: bool, facts: QueueFacts) -> Option<i64> {
         let told = if self.canaries.has(Canary::PullsForCommits) { Position::pulled } else { Position::committed };
         if let Some(offset) = self.get(group, queue).and_then(told) {
@@ -216,7 +216,7 @@ impl OffsetTable {
         young.then_some(0)
     }
 
-    /// Moves a group to `target`, defended against commits until the group took it up.
+    /// Resets a group's offset to `target`. Commits from before the reset are ignored until the group has moved there.
     pub fn reset(&mut self, group: &str, queue: (&str, i32), target: i64, out: &mut Vec<Effect>) {
         if let Some(position) = self.position(group, queue, out) {
             position.reset(target);
@@ -224,7 +224,7 @@ impl OffsetTable {
         }
     }
 
-    /// The group consumes this queue by POP, and everything below `offset` is done.
+    /// Sets the offset of a queue that the group consumes by POP: all messages below `offset` are finished.
     pub(crate) fn follow_ledger(&mut self, group: &str, queue: &QueueKey, offset: i64, out: &mut Vec<Effect>) {
         let Some(position) = self.position(group, (&queue.topic, queue.queue_id), out) else { return };
         if std::mem::replace(position, Position::at(offset)).saved() != position.saved() {
@@ -232,8 +232,8 @@ impl OffsetTable {
         }
     }
 
-    /// The groups that consume a topic begin at the start of its new queues, however late they first look at them.
-    /// `groups` are those that may have no offset here yet.
+    /// Gives the groups that consume a topic the offset 0 in its `added` queues, however late they first read them.
+    /// `groups` names further consuming groups, which may have no offset here yet.
     pub(crate) fn on_queues_added(
         &mut self,
         topic: &Arc<str>,
@@ -254,13 +254,13 @@ impl OffsetTable {
         }
     }
 
-    /// Whether the group has only the offsets that it began with in a topic.
+    /// Whether the group still has only its initial offsets in a topic.
     pub(crate) fn is_untouched(&self, group: &str, topic: &str) -> bool {
         let queues = self.groups.get(group).and_then(|topics| topics.get(topic));
         queues.is_some_and(|queues| queues.values().all(Position::is_untouched))
     }
 
-    /// The group has consumed this queue by POP, and `member` pulls it from now on.
+    /// Switches a queue from POP to pulling by `member`. `hand_over` lists the messages that are already acknowledged.
     pub(crate) fn hand_over(
         &mut self,
         (group, member): (&str, &Arc<str>),
@@ -276,18 +276,19 @@ impl OffsetTable {
         }
     }
 
-    /// The queue goes back to receivers.
+    /// Takes the record of already acknowledged messages, when a queue switches from pulling back to POP.
     pub(crate) fn take_hand_over(&mut self, group: &str, queue: &QueueKey) -> Option<HandOver> {
         self.get_mut(group, (&queue.topic, queue.queue_id))?.take_hand_over()
     }
 
-    /// The offsets that a member's pull at `from` may read, if receivers of its group have acknowledged some.
+    /// The range of offsets that a pull at `from` may read, if POP consumers of the group have already acknowledged
+    /// some.
     #[inline]
     pub(crate) fn owed_from(&self, group: &str, queue: &QueueKey, from: i64) -> Option<Range<i64>> {
         self.has_handed_over.then(|| self.get(group, (&queue.topic, queue.queue_id))?.owed_from(from))?
     }
 
-    /// Whether a reset of this queue still defends itself.
+    /// Whether a recent reset of this queue is still protected against older commits.
     pub fn is_resetting(&self, group: &str, queue: (&str, i32)) -> bool {
         self.get(group, queue).is_some_and(Position::is_resetting)
     }
@@ -326,9 +327,9 @@ impl OffsetTable {
             .map(|g| g.0)
     }
 
-    /// CLONE_GROUP_OFFSET: `destination` gets the offsets of `source` in `topics`, in all of source's topics if none is
-    /// named. (RocketMQ copies nothing then.) As after a reset, members of `destination` that run go there, and what they still
-    /// commit does not count. Returns how many queues were copied.
+    /// Handles CLONE_GROUP_OFFSET: `destination` gets the offsets of `source` in `topics`, or in all its topics if none
+    /// is named. (RocketMQ copies nothing then.) As after a reset, running members of `destination` are moved there,
+    /// and their older commits are ignored. Returns how many queues were copied.
     pub fn clone_group(&mut self, source: &str, destination: &str, topics: &[&str], out: &mut Vec<Effect>) -> usize {
         let Some(from) = self.groups.get(source) else { return 0 };
         let wanted = |topic: &str| topics.is_empty() || topics.contains(&topic);
@@ -347,12 +348,12 @@ impl OffsetTable {
         copied.len()
     }
 
-    /// A topic is deleted: nothing of it stays, so a new one of that name begins anew (OFF-4).
+    /// Removes all offsets of a deleted topic, so that a new topic of that name starts afresh (OFF-4).
     pub fn remove_topic(&mut self, topic: &str) {
         self.remove_topics(&BTreeSet::from([topic]));
     }
 
-    /// The same for several, in one pass over the table.
+    /// Removes all offsets of several deleted topics, in one pass over the table.
     pub(crate) fn remove_topics(&mut self, deleted: &BTreeSet<&str>) {
         self.groups.retain(|_, topics| {
             topics.retain(|topic, _| !deleted.contains(&**topic));
@@ -361,7 +362,7 @@ impl OffsetTable {
         self.recount();
     }
 
-    /// A group has left a topic.
+    /// Removes one group's offsets in one topic.
     pub(crate) fn remove_topic_of(&mut self, group: &str, topic: &str) {
         if self.groups.get_mut(group).is_some_and(|topics| topics.remove(topic).is_some() && topics.is_empty()) {
             self.groups.remove(group);
@@ -369,12 +370,12 @@ impl OffsetTable {
         self.recount();
     }
 
-    /// A group is deleted with its offsets.
+    /// Removes all offsets of a deleted group.
     pub fn remove_group(&mut self, group: &str) {
         self.remove_groups(&BTreeSet::from([group]));
     }
 
-    /// The same for several.
+    /// Removes all offsets of several deleted groups.
     pub(crate) fn remove_groups(&mut self, deleted: &BTreeSet<&str>) {
         for group in deleted {
             self.groups.remove(*group);
@@ -388,22 +389,21 @@ impl OffsetTable {
         self.groups.keys().filter(|group| !group.contains('@'))
     }
 
-    /// Whether the table changed since it was last asked; the one who asks writes the file.
+    /// Returns and clears the flag that the table has changed. If it was set, the caller must write the file.
     pub fn take_dirty(&mut self) -> bool {
         std::mem::take(&mut self.dirty)
     }
 
-    /// The file was not written after all: it is to be tried again.
+    /// Marks the table as unsaved again after a failed write.
     pub fn mark_dirty(&mut self) {
         self.dirty = true;
     }
 
-    /// Queues with a position.
+    /// The number of pairs of group and queue in the table.
     pub fn len(&self) -> usize {
         self.count
     }
 
-    /// Whether there is none.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
@@ -435,7 +435,8 @@ impl OffsetTable {
         self.get_mut(group, (topic, queue_id))
     }
 
-    /// Clients commit every few seconds, and with every pull, also where they stand still.
+    /// Handles a commit's result. The table becomes dirty only if the offset moved: clients commit every few seconds
+    /// and with every pull, even without progress.
     fn committed(
         &mut self,
         commit: Commit,
@@ -480,15 +481,16 @@ impl OffsetTable {
     }
 }
 
-/// A pull that commits nothing leaves a position too, which monitoring must not show.
+/// Whether any of the queues has a committed offset. A pull without a commit creates a position too, which monitoring
+/// must not show.
 fn has_commit(queues: &BTreeMap<i32, Position>) -> bool {
     queues.values().any(|position| position.committed().is_some())
 }
 
-/// Whether a group may commit an offset: group and topic have to be known (a commit creates neither), and the queue has
-/// to be one of the topic's or hold messages, as one does that the topic has no longer. RocketMQ takes any queue number
-/// and any offset. One above `max`, the end of what the queue holds, would have the group miss the messages between: a
-/// client has one after a crash lost messages, until its next pull moves it.
+/// Validates a commit. The group and the topic must exist (a commit creates neither). The queue must belong to the
+/// topic or hold messages, as a removed queue can. The offset must not exceed `max`, the queue's end, or the group
+/// would skip the messages in between; a client has such an offset after a crash lost messages, until its next pull
+/// corrects it. RocketMQ accepts any queue id and any offset.
 pub fn check_commit(
     (group, group_known): (&str, bool),
     (topic, view): (&str, Option<&TopicView>),

@@ -4,17 +4,17 @@ use std::sync::Arc;
 
 use crate::env::Millis;
 
-/// A rate covers one to two of these.
+/// The sampling window of consume rates. A rate covers one to two windows.
 pub(crate) const PACE_WINDOW_MS: u64 = 30_000;
-/// Clients commit this often, so work of that age may not show yet.
+/// The commit interval of clients. Progress more recent than this may not be committed yet.
 const COMMIT_MS: i64 = 5_000;
 const SPAN_MIN_MS: u64 = 2_000;
-/// A long poll lasts 30 s at most.
+/// A member that owns a queue pulls at least this often, because a long poll lasts 30 s at most.
 const PULL_EVERY_MS: u64 = 35_000;
 /// A member that has neither pulled nor committed for so long has given the queue up.
 const OWNER_MS: u64 = 60_000;
 
-/// The movement of a count of consumed messages. `now` is monotonic time.
+/// Tracks a count of consumed messages over time, to compute a rate. `now` is monotonic time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pace {
     done: i64,
@@ -38,7 +38,8 @@ impl Pace {
         if done < self.done {
             self.samples = [(now, done); 2];
         } else if now.since(self.moved_at) > 2 * PACE_WINDOW_MS {
-            // A slow member comes to each of its queues only now and then.
+            // After a long gap, spread the progress over one window: a slow member reaches each of its queues only now
+            // and then.
             self.samples = [(now.plus(-(PACE_WINDOW_MS as i64)), self.done), (now, done)];
         } else if now.since(self.samples[1].0) >= PACE_WINDOW_MS {
             self.samples = [self.samples[1], (now, done)];
@@ -55,12 +56,12 @@ impl Pace {
         now.since(self.moved_at)
     }
 
-    /// Since its last step forward; `None` before the first.
+    /// The time since the count last advanced; `None` if it never has, or last moved back.
     pub(crate) fn idle_ms(&self, now: Millis) -> Option<i64> {
         self.has_advanced.then(|| self.still_ms(now) as i64)
     }
 
-    /// `None` while it has been watched too briefly.
+    /// Messages consumed per second; `None` while the samples cover too short a time.
     pub(crate) fn per_second(&self, now: Millis) -> Option<f64> {
         if self.still_ms(now) > 2 * PACE_WINDOW_MS {
             return Some(0.0);
@@ -71,7 +72,8 @@ impl Pace {
     }
 }
 
-/// The member that pulls a queue. One that its flow control keeps from pulling still commits.
+/// The member that pulls a queue, and its rate. Commits count as activity too, because a member that its flow control
+/// stops from pulling still commits.
 #[derive(Debug)]
 pub(crate) struct Activity {
     member: Arc<str>,

@@ -50,12 +50,12 @@ const CLASSES: [(&str, u64); 13] = [
     ("10s~", u64::MAX),
 ];
 
-/// Samples that are kept. They are 10 s apart, so the oldest is 60 to 70 s old.
+/// The number of histogram snapshots that are kept. They are 10 s apart, so the oldest is 60 to 70 s old.
 const SAMPLES: usize = 7;
 
 type Counts = [u64; BOUNDS_US.len()];
 
-/// The longest of some durations.
+/// The maximum of all recorded durations.
 #[derive(Debug, Default)]
 pub(crate) struct Longest(AtomicU64);
 
@@ -81,7 +81,7 @@ pub(crate) struct Histogram {
 }
 
 impl Histogram {
-    /// Records `requests` that each took this long.
+    /// Records `requests` requests, each with the latency `took`.
     pub(crate) fn record(&self, took: Duration, requests: usize) {
         let micros = took.as_micros() as u64;
         let bucket = BOUNDS_US[..BOUNDS_US.len() - 1].partition_point(|bound| *bound <= micros);
@@ -90,7 +90,7 @@ impl Histogram {
         self.longest.record(took);
     }
 
-    /// All that was recorded, in microseconds.
+    /// The histogram of all recorded latencies, in microseconds.
     pub(crate) fn distribution(&self) -> Distribution {
         let buckets = BOUNDS_US.into_iter().zip(self.counts()).collect();
         Distribution { buckets, sum: self.sum_us.load(Ordering::Relaxed) }
@@ -112,7 +112,7 @@ impl Default for History {
 }
 
 impl History {
-    /// Due every 10 s.
+    /// Takes a snapshot of the histogram. Call it every 10 s.
     pub(super) fn on_tick(&mut self, histogram: &Histogram) {
         if self.0.len() == SAMPLES {
             self.0.pop_front();
@@ -120,7 +120,7 @@ impl History {
         self.0.push_back(histogram.counts());
     }
 
-    /// What was recorded since the oldest sample.
+    /// The latencies recorded since the oldest snapshot.
     pub(super) fn recent(&self, histogram: &Histogram) -> Latencies {
         let now = histogram.counts();
         let before = self.0[0];
@@ -151,7 +151,7 @@ impl Latencies {
         0.0
     }
 
-    /// `[<=0ms]:12 [0~10ms]:3 …`, as rocketmq-exporter parses it.
+    /// Formats the latencies as `[<=0ms]:12 [0~10ms]:3 …`, which rocketmq-exporter parses.
     pub(crate) fn distribution(&self) -> String {
         let mut buckets = self.counts.into_iter().zip(BOUNDS_US).peekable();
         let class = |(name, bound_ms): (&str, u64)| {

@@ -29,45 +29,43 @@ use latency::{History, Latencies};
 use rates::Rate;
 use series::{Series, MINUTE_STEP_MS};
 
-/// Milliseconds of a day.
 const DAY_MS: i64 = 86_400_000;
 
-/// What is counted of one topic.
 #[derive(Debug, Default)]
 pub struct TopicCounters {
     /// Messages stored (`TOPIC_PUT_NUMS`).
     pub puts: Counter,
-    /// Bytes of their records (`TOPIC_PUT_SIZE`).
+    /// Bytes stored (`TOPIC_PUT_SIZE`).
     pub put_bytes: Counter,
 }
 
-/// What is counted of one group in one topic.
+/// The counters of one consumer group in one topic.
 #[derive(Debug, Default)]
 pub struct GroupCounters {
     /// Messages read (`GROUP_GET_NUMS`).
     pub gets: Counter,
-    /// Bytes of their records (`GROUP_GET_SIZE`).
+    /// Bytes read (`GROUP_GET_SIZE`).
     pub get_bytes: Counter,
-    /// Milliseconds of the reads (`GROUP_GET_LATENCY`).
+    /// Total time of the reads in milliseconds (`GROUP_GET_LATENCY`).
     pub get_latency: Counter,
-    /// Messages handed back (`SNDBCK_PUT_NUMS`).
+    /// Messages that consumers sent back for a retry (`SNDBCK_PUT_NUMS`).
     pub send_backs: Counter,
 }
 
-/// What is counted of the whole broker.
+/// The counters of the whole broker.
 #[derive(Debug, Default)]
 pub struct BrokerCounters {
     /// Messages stored (`BROKER_PUT_NUMS`).
     pub puts: Counter,
     /// Messages read (`BROKER_GET_NUMS`).
     pub gets: Counter,
-    /// Pulls that found something.
+    /// Pulls that returned messages.
     pub found: Counter,
-    /// Pulls that found nothing.
+    /// Pulls that returned no message.
     pub missed: Counter,
     /// Messages that could not be stored.
     pub failed_puts: Counter,
-    /// Messages that the timer took in.
+    /// Timed messages that were loaded into the timer.
     pub timed_in: Counter,
     /// Messages that the timer delivered.
     pub timed_out: Counter,
@@ -78,37 +76,36 @@ pub struct BrokerCounters {
 pub struct BrokerRates {
     /// Messages stored.
     pub puts: Rates,
-    /// Pulls that found something.
+    /// Pulls that returned messages.
     pub found: Rates,
-    /// Pulls that found nothing.
+    /// Pulls that returned no message.
     pub missed: Rates,
     /// Messages read.
     pub transferred: Rates,
-    /// Messages that the timer took in.
+    /// Timed messages that were loaded into the timer.
     pub timed_in: Rates,
     /// Messages that the timer delivered.
     pub timed_out: Rates,
 }
 
-/// Totals at the last midnights and now.
+/// A running total's value at the last two midnights and now.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DayTotals {
-    /// At the beginning of yesterday.
+    /// The total at the beginning of yesterday.
     pub yesterday_morning: u64,
-    /// At the beginning of today.
+    /// The total at the beginning of today.
     pub today_morning: u64,
-    /// Now.
+    /// The current total.
     pub now: u64,
 }
 
 /// All statistics of a broker. `now` is monotonic time.
 #[derive(Debug)]
 pub struct Statistics {
-    /// Of the whole broker.
     pub broker: BrokerCounters,
     /// From a send's hand-over to the log writer until its response, including the waits for fsync and slaves.
     pub(crate) put_latency: Histogram,
-    /// The reads of pulls that found messages.
+    /// The read latency of pulls that returned messages.
     pub(crate) get_latency: Histogram,
     pub(crate) requests: Requests,
     pub(crate) sizes: Sizes,
@@ -116,7 +113,7 @@ pub struct Statistics {
     pub(crate) commits: Counter,
     /// Transactions that were rolled back.
     pub(crate) rollbacks: Counter,
-    /// `msgTraceTopicName`: a system topic under any name.
+    /// The value of `msgTraceTopicName`. This topic is treated as a system topic, whatever its name.
     trace_topic: String,
     tables: Mutex<Tables>,
 }
@@ -150,14 +147,14 @@ struct TrackedGroup {
     counters: Arc<GroupCounters>,
     series: [Series; 4],
     dead_letters: u64,
-    /// The part of its reads that POP delivered again.
+    /// The part of the group's reads that were POP redeliveries.
     retried: Volume,
     is_system: bool,
 }
 
 impl Statistics {
-    /// Nothing counted yet. At most `limit` topics and `limit` pairs of topic and group are kept apart; of others only
-    /// the broker's own counters know.
+    /// Creates empty statistics that track at most `limit` topics and `limit` pairs of topic and group. Traffic of
+    /// further ones appears only in the broker-wide counters.
     pub fn new(now: Millis, limit: usize) -> Statistics {
         let broker = BrokerCounters::default();
         let series = [&broker.puts, &broker.gets].map(|counter| Series::new(now, counter));
@@ -188,7 +185,7 @@ impl Statistics {
         }
     }
 
-    /// The same for a broker whose traces go to this topic.
+    /// Sets the name of the trace topic, which is treated as a system topic.
     pub(crate) fn with_trace_topic(self, topic: &str) -> Statistics {
         Statistics { trace_topic: topic.to_owned(), ..self }
     }
@@ -197,7 +194,7 @@ impl Statistics {
         system::is_system_topic(topic) || topic == self.trace_topic
     }
 
-    /// The counters of a topic, to be kept by whoever counts.
+    /// Returns the counters of a topic, creating them if needed. The caller caches and updates them.
     pub fn topic(&self, topic: &str) -> Arc<TopicCounters> {
         let mut tables = self.tables();
         let now = tables.now;
@@ -216,7 +213,7 @@ impl Statistics {
         counters
     }
 
-    /// The counters of a group in a topic, to be kept by whoever counts.
+    /// Returns the counters of a group in a topic, creating them if needed. The caller caches and updates them.
     pub fn group(&self, topic: &str, group: &str) -> Arc<GroupCounters> {
         let mut tables = self.tables();
         let now = tables.now;
@@ -242,7 +239,7 @@ impl Statistics {
         counters
     }
 
-    /// A topic is deleted: it is forgotten. Whoever still counts in its counters counts for nobody.
+    /// Drops the statistics of a deleted topic. Updates to counters that a caller still holds are ignored.
     pub fn forget_topic(&self, topic: &str) {
         self.forget_topics(&BTreeSet::from([topic]));
     }
@@ -253,7 +250,7 @@ impl Statistics {
         tables.groups.retain(|(of, _), _| !deleted.contains(&**of));
     }
 
-    /// A group is deleted: it is forgotten.
+    /// Drops the statistics of a deleted group.
     pub fn forget_group(&self, group: &str) {
         self.forget_groups(&BTreeSet::from([group]));
     }
@@ -268,14 +265,16 @@ impl Statistics {
         });
     }
 
-    /// Samples; due every second. `day` is the number of the local day: at its change the day's totals begin anew.
+    /// Samples the counters. Call it every second. `day` is the number of the local day: when it changes, the daily
+    /// totals roll over.
     pub fn on_tick(&self, now: Millis, day: i64) {
         if self.sample_broker(now, day).is_some() {
             self.sample_rows(now);
         }
     }
 
-    /// The first part of [`Statistics::on_tick`]. If [`Statistics::sample_rows`] is due too, it returns how many there are.
+    /// Samples the broker-wide counters: the first part of [`Statistics::on_tick`]. If [`Statistics::sample_rows`] is
+    /// due too, returns the number of tracked topics and pairs of topic and group.
     pub(crate) fn sample_broker(&self, now: Millis, day: i64) -> Option<usize> {
         let broker = &self.broker;
         let mut tables = self.tables();
@@ -325,7 +324,8 @@ impl Statistics {
         tables.topics.len() + tables.groups.len()
     }
 
-    /// Messages stored, and messages read, in the last minute by topic. System topics and the reads of tools do not count.
+    /// Messages stored, and messages read, in the last minute by topic. System topics and reads by admin tools are left
+    /// out.
     pub(crate) fn last_minute(&self) -> (Values, Values) {
         let in_a_minute = |series: &Series| (series.rate() * 60.0).round() as u64;
         let mut stored = Values::new();
@@ -350,7 +350,7 @@ impl Statistics {
         (stored, read)
     }
 
-    /// Visits all rows of a table, and frees the lock after every few.
+    /// Visits all entries of a table, releasing the lock after every few.
     fn in_steps<K: Ord + Clone, V>(
         &self,
         table: impl Fn(&mut Tables) -> &mut BTreeMap<K, V>,
@@ -370,8 +370,8 @@ impl Statistics {
         }
     }
 
-    /// The statistics of that name and key (VIEW_BROKER_STATS_DATA): the key of a topic is its name, of a group
-    /// `topic@group`, of the broker its cluster's name.
+    /// The statistics for VIEW_BROKER_STATS_DATA. `key` is the topic's name for a topic's statistics, `topic@group` for
+    /// a group's, and the cluster's name for the broker's.
     pub fn view(&self, name: &str, key: &str, cluster: &str) -> Option<BrokerStatsData> {
         let tables = self.tables();
         let topic = |index: usize| {
@@ -413,7 +413,6 @@ impl Statistics {
         self.tables().groups.get(&(topic.into(), group.into())).map_or(0.0, |tracked| tracked.series[0].rate())
     }
 
-    /// The broker's rates.
     pub fn rates(&self) -> BrokerRates {
         let [puts, found, missed, transferred, timed_in, timed_out] = self.tables().rates.each_ref().map(Rate::rates);
         BrokerRates { puts, found, missed, transferred, timed_in, timed_out }
@@ -444,7 +443,8 @@ pub fn local_day(wall: Millis, utc_offset_seconds: i32) -> i64 {
 }
 
 impl Tables {
-    /// Messages stored and read since the start. Subtracting here spares sends and pulls a second counter.
+    /// Messages stored and read since the start, without system topics. Subtracting here spares sends and pulls a
+    /// second counter.
     fn without_system_topics(&self, broker: &BrokerCounters) -> [u64; 2] {
         let puts = self.topics.values().filter(|topic| topic.is_system).map(|topic| topic.counters.puts.sum());
         let gets = self.groups.values().filter(|group| group.is_system).map(|group| group.counters.gets.sum());

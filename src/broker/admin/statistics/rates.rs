@@ -10,14 +10,14 @@ const STEP_MS: u64 = 1_000;
 /// The spans of the three rates in milliseconds.
 const SPANS_MS: [u64; 3] = [10_000, 60_000, 600_000];
 
-/// Values of a growing number over the last ten minutes.
+/// Samples of a monotonic counter over the last ten minutes.
 #[derive(Debug, Default)]
 pub(super) struct Rate {
     samples: VecDeque<(Millis, u64)>,
 }
 
 impl Rate {
-    /// The number has this value now. Values that come faster than once a second are left out.
+    /// Records the counter's current value. At most one sample per second is kept.
     pub fn note(&mut self, now: Millis, value: u64) {
         if self.samples.back().is_some_and(|(at, _)| now.since(*at) < STEP_MS) {
             return;
@@ -29,14 +29,14 @@ impl Rate {
         }
     }
 
-    /// The three rates, for as far as the samples reach.
+    /// The rates per second over the last 10 s, 60 s and 600 s, or over as much of each span as has samples.
     pub fn rates(&self) -> Rates {
         Rates(SPANS_MS.map(|span| self.over(span)))
     }
 
     fn over(&self, span_ms: u64) -> f64 {
         let Some((end, last)) = self.samples.back() else { return 0.0 };
-        // Samples are in order: the first one inside the span, and the one before it if that is just outside.
+        // Samples are sorted by time. Find the first one inside the span.
         let begin = self.samples.partition_point(|(at, _)| end.since(*at) > span_ms);
         let Some((start, first)) = self.samples.get(begin) else { return 0.0 };
         match end.since(*start) {
@@ -46,7 +46,7 @@ impl Rate {
     }
 }
 
-/// Three rates per second; as text joined by blanks, as RocketMQ's tools read them.
+/// Rates per second over 10 s, 60 s and 600 s. They are displayed separated by spaces, as RocketMQ's tools expect.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Rates(pub [f64; 3]);
 

@@ -3,7 +3,7 @@
 use super::Histogram;
 use crate::proto::remoting::request;
 
-/// The requests that are measured. A gRPC call counts as the request that stands for it.
+/// The request codes whose latency is measured. A gRPC call is recorded under the equivalent remoting code.
 const CODES: [i32; 5] = [
     request::SEND_MESSAGE_V2,
     request::POP_MESSAGE,
@@ -23,12 +23,12 @@ pub(crate) enum Protocol {
 pub(crate) struct Requests([[Histogram; CODES.len()]; 2]);
 
 impl Requests {
-    /// Of all kinds of sends.
+    /// The latency histogram shared by all kinds of send requests.
     pub(crate) fn sends(&self, protocol: Protocol) -> &Histogram {
         &self.0[protocol as usize][0]
     }
 
-    /// `None` unless it is a request of POP consumers.
+    /// The latency histogram of a POP consumer's request; `None` for any other `code`.
     pub(crate) fn of_pop(&self, protocol: Protocol, code: i32) -> Option<&Histogram> {
         self.all(protocol).skip(1).find(|(measured, _)| *measured == code).map(|(_, latency)| latency)
     }

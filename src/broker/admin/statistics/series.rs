@@ -12,7 +12,7 @@ pub(super) const MINUTE_STEP_MS: i64 = 10_000;
 const HOUR_STEP_MS: i64 = 600_000;
 const DAY_STEP_MS: i64 = 3_600_000;
 
-/// Counts calls and adds up what they bring. Cheap to count in; shared by whoever counts.
+/// A lock-free counter of events and of the sum of their amounts.
 #[derive(Debug, Default)]
 pub struct Counter {
     calls: AtomicU64,
@@ -20,18 +20,18 @@ pub struct Counter {
 }
 
 impl Counter {
-    /// One call that brought `amount`.
+    /// Counts one event and adds `amount` to the sum.
     pub fn add(&self, amount: u64) {
         self.calls.fetch_add(1, Ordering::Relaxed);
         self.sum.fetch_add(amount, Ordering::Relaxed);
     }
 
-    /// What all calls brought.
+    /// The sum of all amounts added.
     pub fn sum(&self) -> u64 {
         self.sum.load(Ordering::Relaxed)
     }
 
-    /// Number of calls.
+    /// The number of calls of [`Counter::add`].
     pub fn calls(&self) -> u64 {
         self.calls.load(Ordering::Relaxed)
     }
@@ -45,7 +45,7 @@ struct Sample {
     sum: u64,
 }
 
-/// Samples of one length of time. Only changes are kept, so an idle counter costs one sample however long it is kept.
+/// A counter's samples over one sliding window. Only changes are kept, so an idle counter costs one sample.
 #[derive(Debug)]
 struct Window {
     step_ms: i64,
@@ -83,8 +83,8 @@ impl Window {
         item(last.sum - first.sum, last.calls - first.calls, end.since(begin))
     }
 
-    /// The same for a window that ends `now`, between two samples. Of the oldest step, the share that has left the window is
-    /// taken off.
+    /// Sum, rate and average for a window that ends `now`, between two samples. The share of the oldest step that has
+    /// left the window is subtracted.
     fn item_until(&self, now: Sample) -> BrokerStatsItem {
         let begin = now.at.plus(-self.step_ms * self.steps);
         let Some(first) = self.samples.front() else { return BrokerStatsItem::default() };
@@ -127,7 +127,8 @@ impl Series {
         self.day.note(now);
     }
 
-    /// The hour and the day end now, so they include what was counted since their last sample.
+    /// The statistics of the last minute, hour and day. The hour and the day end at `now`, so they include what was
+    /// counted since their last sample.
     pub fn data(&self, now: Millis, counter: &Counter) -> BrokerStatsData {
         let now = sample(now, counter);
         let stats_day = self.day.item_until(now);
@@ -135,7 +136,7 @@ impl Series {
         BrokerStatsData { stats_day, stats_hour, stats_minute: self.minute.item() }
     }
 
-    /// Per second in the last minute.
+    /// The rate per second over the last minute.
     pub fn rate(&self) -> f64 {
         self.minute.item().tps
     }
@@ -154,7 +155,7 @@ fn sample(at: Millis, counter: &Counter) -> Sample {
 mod tests {
     use super::*;
 
-    /// Counts `per_step` in one call before each of `steps` ticks, 10 s apart.
+    /// Runs `steps` ticks, 10 s apart, and adds `per_step` to the counter before each.
     fn run(series: &mut Series, counter: &Counter, now: &mut i64, steps: i64, per_step: u64) {
         for _ in 0..steps {
             if per_step > 0 {

@@ -12,7 +12,7 @@ const SIZE_BOUNDS: [u64; 7] = [1 << 10, 4 << 10, 512 << 10, 1 << 20, 2 << 20, 4 
 
 /// A histogram's contents.
 pub(crate) struct Distribution {
-    /// Each bucket's upper bound and own count. The last bound is `u64::MAX`.
+    /// Each bucket's upper bound and count (not cumulative). The last bound is `u64::MAX`.
     pub buckets: Vec<(u64, u64)>,
     pub sum: u64,
 }
@@ -60,11 +60,11 @@ pub(crate) struct Volume {
     pub bytes: u64,
 }
 
-/// What one group did in one topic.
+/// The delivery totals of one consumer group in one topic.
 pub(crate) struct GroupTotals {
     pub topic: Arc<str>,
     pub group: Arc<str>,
-    /// What it got for the first time.
+    /// First deliveries, without retries.
     pub first: Volume,
     pub retried: Volume,
     pub dead_letters: u64,
@@ -72,7 +72,7 @@ pub(crate) struct GroupTotals {
 }
 
 impl TrackedGroup {
-    /// A pulling consumer sends a failed message back. With POP, it shows when the message is delivered again.
+    /// The number of failed deliveries: send-backs by pulling consumers, plus POP redeliveries.
     fn failures(&self) -> u64 {
         self.counters.send_backs.sum() + self.retried.messages
     }
@@ -86,10 +86,10 @@ impl Statistics {
         }
     }
 
-    /// Counts what a receive delivers. `retried` is a part of `all`.
+    /// Counts the messages that a POP request delivers. `retried` is the part of `all` that is redelivered.
     pub(crate) fn count_received(&self, topic: &str, group: &str, all: Volume, retried: Volume) {
         let counters = self.group(topic, group);
-        // Under the lock, so that no scrape takes a retry for a first delivery.
+        // Update both under the lock, so that a metrics scrape never counts a retry as a first delivery.
         let mut tables = (retried.messages > 0).then(|| self.tables());
         counters.gets.add(all.messages);
         counters.get_bytes.add(all.bytes);
@@ -100,12 +100,12 @@ impl Statistics {
         }
     }
 
-    /// The deliveries of a topic's messages that have failed in a group.
+    /// The number of failed deliveries of a topic's messages to a group.
     pub(crate) fn failures(&self, topic: &str, group: &str) -> u64 {
         self.tables().groups.get(&(topic.into(), group.into())).map_or(0, TrackedGroup::failures)
     }
 
-    /// The messages of a topic that a group has got.
+    /// The number of a topic's messages that were delivered to a group.
     pub(crate) fn delivered(&self, topic: &str, group: &str) -> u64 {
         self.tables().groups.get(&(topic.into(), group.into())).map_or(0, |tracked| tracked.counters.gets.sum())
     }

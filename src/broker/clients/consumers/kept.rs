@@ -1,6 +1,7 @@
 //! With failover: subscriptions that outlast their connections, and that slaves copy.
 //!
-//! A client that reconnects pulls before its next heartbeat. These give the filters of such pulls. They are in memory only.
+//! A client that reconnects pulls before its next heartbeat, and these subscriptions filter such pulls. They are in
+//! memory only.
 
 use std::collections::BTreeMap;
 
@@ -12,19 +13,19 @@ use crate::env::Millis;
 use crate::proto::filter::ExpressionType;
 use crate::proto::remoting::Language;
 
-/// Further subscriptions are not kept, and their pulls wait for a heartbeat.
+/// The size limit of the table. Further subscriptions are not kept, and their pulls wait for a heartbeat.
 const BYTES_MAX: usize = 1 << 20;
-/// What an entry takes in JSON besides its texts.
+/// The JSON size of an entry without its strings.
 const ENTRY_BYTES: usize = 80;
 
-/// What all members of a group want of one topic.
+/// The subscription that all members of a group share for one topic.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct CopiedSubscription {
     group: String,
     topic: String,
     pub kind: ExpressionType,
     pub expression: String,
-    /// The newest among the members.
+    /// The newest subscription version among the members.
     pub version: i64,
 }
 
@@ -41,12 +42,13 @@ impl CopiedSubscription {
 
 #[derive(Debug, Default)]
 pub(crate) struct KeptSubscriptions {
-    /// By group and topic, each with the time of its last heartbeat.
+    /// The subscriptions by group and topic, each with the time of its last heartbeat.
     all: BTreeMap<(String, String), (CopiedSubscription, Millis)>,
     bytes: usize,
     /// The sum of the entries' checksums.
     digest: u32,
-    /// At a slave: when it last heard its master, which has the heartbeats.
+    /// At a slave: when the master last confirmed this table. Only the master gets the heartbeats, so expiry is
+    /// measured from this time.
     confirmed_at: Millis,
 }
 
@@ -55,7 +57,7 @@ impl KeptSubscriptions {
         self.all.get(&(group.to_owned(), topic.to_owned())).map(|(kept, _)| kept)
     }
 
-    /// Equal tables have equal digests.
+    /// A checksum of the table, for comparing a slave's copy with the master's.
     pub(crate) fn digest(&self) -> u32 {
         self.digest
     }
@@ -64,7 +66,7 @@ impl KeptSubscriptions {
         self.all.values().map(|(kept, _)| kept.clone()).collect()
     }
 
-    /// Takes over the master's table, or with `None` its word that there is no news.
+    /// Replaces the table with the master's. `None` means that the master confirmed the table as unchanged.
     pub(crate) fn mirror(&mut self, table: Option<Vec<CopiedSubscription>>, now: Millis) {
         if let Some(table) = table {
             *self = KeptSubscriptions::default();

@@ -1,6 +1,7 @@
 //! Which members of a group pull, and which receive by POP.
 //!
-//! A heartbeat tells only in part: Java's push consumer sends the same one in either mode, and its mode can change.
+//! Heartbeats are not enough to know: Java's push consumer sends the same heartbeat in either mode, and its mode can
+//! change.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,9 +12,9 @@ use crate::env::Millis;
 use crate::proto::body::ConsumeType;
 use crate::proto::message::names;
 
-/// A member that has not received for so long may have gone back to pulling. A poll lasts 30 s at most.
+/// A member that has sent no POP request for this long may have gone back to pulling. A long poll lasts 30 s at most.
 const RECEIVING_MS: u64 = 60_000;
-/// Departed members that a group remembers.
+/// The number of departed members that a group remembers.
 const DEPARTED_MAX: usize = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +23,7 @@ pub(super) enum Way {
     Received { at: Millis },
 }
 
-/// The client ids of a group's members that read one topic.
+/// The client ids of a group's members that read one topic, split into those that pull and those that use POP.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct MixedMembers {
     pub topic: Arc<str>,
@@ -57,7 +58,8 @@ impl Group {
         }
     }
 
-    /// A member that was not seen to read counts as pulling, unless one of its kind receives.
+    /// Splits a topic's subscribers into pulling and POP members. A member that has not read yet is assumed to pull,
+    /// unless another member that could pull is using POP.
     fn readers(&self, topic: &str) -> MixedMembers {
         let subscribed =
             self.members.values().filter(|member| !member.broadcasts && member.subscriptions.contains_key(topic));
@@ -69,14 +71,16 @@ impl Group {
         MixedMembers { topic: topic.into(), pulling, receiving }
     }
 
-    /// The member that keeps receives away from a queue, whose last puller was `owner`.
+    /// The pulling member, if any, because of which POP requests must skip a queue. `owner` is the client that last
+    /// pulled the queue.
     fn puller(&self, topic: &str, owner: Option<&Arc<str>>) -> Option<Arc<str>> {
         let own = self.members.values().filter(|member| Some(&member.client) == owner);
         let owner = own.max_by_key(|member| !member.is_secondary);
         if let Some(owner) = owner.filter(|member| !member.broadcasts && !member.receives(topic)) {
             return Some(Arc::clone(&owner.client));
         }
-        // The pullers take a queue without an owner at their next rebalance, unless they count a receiver among themselves.
+        // Pulling members take an unowned queue at their next rebalance, unless that rebalance also assigns queues to a
+        // member that uses POP.
         let is_shared = self.members.values().any(|member| member.can_pull() && member.receives(topic));
         self.readers(topic).pulling.pop().filter(|_| !is_shared)
     }
@@ -99,7 +103,8 @@ impl ConsumerGroups {
         }
     }
 
-    /// `false` for a broadcasting member, whose pulls are no progress of the group.
+    /// Records that a member pulls a topic. Returns `false` for a broadcasting member, whose pulls are not the group's
+    /// progress.
     pub(crate) fn note_pull(&mut self, group: &str, client: &str, topic: &str) -> bool {
         let members = self.groups.get_mut(group).into_iter().flat_map(|group| group.members.values_mut());
         let own = members.filter(|member| *member.client == *client);
@@ -108,7 +113,8 @@ impl ConsumerGroups {
         !member.broadcasts
     }
 
-    /// Whether a receive has to leave a queue to the pulling members. The first time in a group, that is reported.
+    /// Whether a POP request must leave a queue to the group's pulling members. Logs a warning the first time in each
+    /// group.
     pub(crate) fn is_left_to_pullers(
         &mut self,
         name: &str,
@@ -147,12 +153,12 @@ impl ConsumerGroups {
         self.groups.get(group).is_some_and(|group| !group.readers(topic).receiving.is_empty())
     }
 
-    /// Whether this connection's member has left a topic to receivers.
+    /// Whether this connection's member has recently left the group, and POP members read the topic.
     pub(crate) fn has_left_to_receivers(&self, group: &str, connection: ConnectionId, topic: &str) -> bool {
         self.groups.get(group).is_some_and(|it| it.departed.contains(&connection)) && self.has_receiver(group, topic)
     }
 
-    /// The topics that some members pull and others receive.
+    /// The topics that some members pull and others consume by POP.
     pub(crate) fn mixed_members(&self, group: &str) -> Vec<MixedMembers> {
         let Some(group) = self.groups.get(group) else { return Vec::new() };
         let readers =
