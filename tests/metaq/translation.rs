@@ -8,12 +8,13 @@ const README: &str = include_str!("../../README.md");
 const MIGRATE: &str = include_str!("../../docs/migrate.md");
 
 /// Each Chinese heading, with the page and the heading of its original.
-const ORIGINALS: [(&str, &str, &str); 10] = [
+const ORIGINALS: [(&str, &str, &str); 11] = [
     ("metaq", README, "metaq"),
-    ("快速开始", README, "The first five minutes"),
-    ("高可用部署", README, "Survive the loss of a machine"),
-    ("与 Apache RocketMQ 的对比", README, "Compared with Apache RocketMQ"),
+    ("快速开始", README, "Run it"),
+    ("高可用部署", README, "Three machines"),
     ("性能", README, "Speed"),
+    ("限制", README, "Limits"),
+    ("重放故障", README, "Replay a failure"),
     ("文档", README, "Manual"),
     ("从 RocketMQ 迁移", MIGRATE, "From Apache RocketMQ to metaq, and back"),
     ("迁移前的检查", MIGRATE, "Before you begin"),
