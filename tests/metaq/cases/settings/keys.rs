@@ -168,8 +168,8 @@ async fn opn_4_bind_address_narrows_a_wildcard_and_loses_to_a_flag_with_a_warnin
 
 #[test]
 fn opn_5_every_default_is_apaches_or_documented() {
-    let page = include_str!("../../../../docs/configuration.md");
-    let (_, differences) = page.split_once("### Defaults that differ").unwrap();
+    let page = include_str!("../../../../docs/reference/apache-keys.md");
+    let (_, differences) = page.split_once("## Defaults that differ").unwrap();
     // These depend on the machine or on `-c`.
     let computed = ["brokerName", "brokerIP1", "brokerConfigPath", "configStorePath"];
     for (server, all) in [("broker", BROKER), ("nameserver", NAMESRV)] {
