@@ -18,28 +18,30 @@ use crate::env::Canary;
 use crate::proto::PhysicalOffset;
 use crate::store::{StoreError, Wait};
 
-/// How long a change of users waits for the slaves. Apache's tools wait 5 s for the response.
+/// How long a change of ACL users waits for the slaves to copy it. Apache's tools wait 5 s for the response.
 const COPY_LIMIT: Duration = Duration::from_secs(2);
 
-/// What a request was let in with.
+/// The authorization of a request: its caller and the rights that it needs. It is kept so that the request can be
+/// checked again later.
 #[derive(Clone)]
 pub(crate) struct Ticket {
     pub caller: Caller,
     pub code: i32,
     pub needs: Vec<Need<'static>>,
-    /// The rules that it passed.
+    /// The version of the access rules against which the request was last checked.
     pub seen: Snapshot,
 }
 
-/// Why a ticket does not hold.
+/// Why a request that passed the first authorization check fails a later one.
 pub(crate) enum Invalid {
     Denied(Denied),
-    /// The message that it names cannot be read.
+    /// The stored message that the request refers to cannot be read.
     Message(BrokerError),
 }
 
 impl Ticket {
-    /// Checks the needs that name a stored message against that message's own topic.
+    /// For a request that refers to stored messages by log position, checks the caller's rights on each message's
+    /// topic.
     pub(crate) async fn check_messages(&self, node: &Node, log: &Log, lane: &Lane) -> Result<(), Invalid> {
         if self.caller.is_super()
             || !self.seen.rules.authorizes(self.code)
@@ -60,7 +62,7 @@ impl Ticket {
         Ok(())
     }
 
-    /// Checks it again if the rules have changed.
+    /// Authorizes the request again if the access rules have changed.
     pub(crate) fn renew(&mut self, access: &AccessControl) -> Result<(), Denied> {
         if !access.refresh(&mut self.seen) {
             return Ok(());
@@ -70,7 +72,7 @@ impl Ticket {
         self.needs.iter().try_for_each(|need| rules.permit(&self.caller, self.code, need))
     }
 
-    /// Completes when a change of the rules ends it.
+    /// Completes when a change of the access rules revokes the request's authorization.
     pub(crate) async fn revoked(&mut self, access: &AccessControl) -> Denied {
         loop {
             access.changed(&self.seen).await;
@@ -97,7 +99,7 @@ async fn listed_record(log: &Log, lane: &Lane, offset: i64) -> Result<Vec<u8>, B
     record.map_err(|error| if matches!(error, StoreError::NoRecord { .. }) { missing } else { store_failure(&error) })
 }
 
-/// The users of another broker of this cluster, from the master that the NameServers name.
+/// Fetches the ACL users of another broker of this cluster, from the master that the NameServers list for `name`.
 pub(crate) async fn users_of_broker(node: &Node, routes: &Routes, name: &str) -> Result<Table, ChangeError> {
     let failed =
         |why: &dyn std::fmt::Display| ChangeError::Failed(format!("cannot copy the users of {}: {why}", shown(name)));
@@ -107,7 +109,7 @@ pub(crate) async fn users_of_broker(node: &Node, routes: &Routes, name: &str) ->
     if !node.access.has_members() {
         return Err(failed(&"both brokers need the same inner credentials"));
     }
-    // Every broker has a topic of its cluster's name.
+    // Every broker has a topic named after its cluster, so that topic's route lists all brokers.
     let route = routes.of(node, &node.settings().config.broker_cluster_name).await.map_err(|error| failed(&error))?;
     let master =
         route.broker_datas.iter().find(|broker| broker.broker_name == name).and_then(|it| it.broker_addrs.get(&0));
@@ -115,8 +117,11 @@ pub(crate) async fn users_of_broker(node: &Node, routes: &Routes, name: &str) ->
     users::fetch_from(node, master).await.map_err(|error| failed(&format!("{error:#}")))
 }
 
-/// Saves a change of users or policies, puts it in force, and waits for the slaves. Returns the ids of those that lack it.
-/// With failover it fails unless the whole in-sync set has it. Without inner credentials no slave copies, so none is awaited.
+/// Saves and applies a change of ACL users or policies, and waits for the slaves to copy it. Returns the ids of the
+/// slaves that lack it.
+///
+/// With failover, it fails unless the whole in-sync set has the change. Without credentials for requests between
+/// servers, no slave copies users, so none is awaited.
 pub(crate) async fn change_users(
     node: &Node,
     replication: &Replication,
@@ -128,7 +133,8 @@ pub(crate) async fn change_users(
     }
     let changed = access.change(change).await;
     if node.member().is_some() && access.has_members() && !node.env.canary(Canary::TablesNotAwaited) {
-        // Also after a refusal: "the user exists" must not rest on a change that can still be lost.
+        // Wait for replication even after a refusal: "the user exists" must not depend on a change that can still be
+        // lost.
         stamp(replication).await.map_err(|error| ChangeError::NotConfirmed(error.to_string()))?;
         return changed.map(|()| members_outside_the_set(node));
     }
@@ -151,7 +157,7 @@ pub(crate) async fn change_users(
     Ok(lacking())
 }
 
-/// With failover, the members that no change waits for.
+/// With failover, returns the ids of the members outside the in-sync set, for which no change waits.
 fn members_outside_the_set(node: &Node) -> Vec<u64> {
     let Some(group) = node.member().and_then(|member| member.group()) else { return Vec::new() };
     group.members.keys().copied().filter(|id| !group.set.contains(id)).collect()

@@ -10,7 +10,8 @@ use crate::proto::allocation::readable_queues;
 use crate::proto::body::{MessageModel, MessageQueueAssignment, MessageRequestMode, QueryAssignmentRequestBody};
 use crate::proto::message::names;
 
-/// Sets how a group consumes a topic, and creates the group if the settings allow it. That is saved when this returns.
+/// Sets whether a group consumes a topic by pull or by POP, and creates the group if the settings allow it. The change
+/// is saved when this returns.
 pub(crate) async fn set_mode(
     node: &Node,
     tables: &Tables,
@@ -28,7 +29,8 @@ pub(crate) async fn set_mode(
         }
     }
     {
-        // Held until the mode is set, so that it cannot outlive a deletion.
+        // Hold both table locks until the mode is set, so that the mode cannot outlive a deletion of the topic or
+        // group.
         let topics = tables.topics();
         let groups = tables.groups();
         if topics.get(topic).is_none() {
@@ -42,16 +44,16 @@ pub(crate) async fn set_mode(
     Ok(tables.apply(vec![Effect::PersistModes]).await?)
 }
 
-/// A member's queues. `None` tells it to keep those that it has.
+/// Returns the queues assigned to a consumer (QUERY_ASSIGNMENT). `None` makes the consumer keep its current queues.
 ///
-/// A passing lack of a route is no error: after one, some Java clients never ask a broker again.
+/// A temporarily missing route is not an error, because after an error some Java clients never query a broker again.
 pub(crate) async fn assign(
     node: &Node,
     tables: &Tables,
     routes: &Routes,
-    asked: &QueryAssignmentRequestBody,
+    body: &QueryAssignmentRequestBody,
 ) -> Result<Option<Vec<MessageQueueAssignment>>, BrokerError> {
-    let QueryAssignmentRequestBody { client_id, consumer_group: group, message_model, strategy_name, topic } = asked;
+    let QueryAssignmentRequestBody { client_id, consumer_group: group, message_model, strategy_name, topic } = body;
     let Ok(route) = routes.of(node, topic).await else { return Ok(None) };
     let queues = readable_queues(topic, &route);
     let extra = &node.settings().extra;

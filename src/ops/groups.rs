@@ -16,11 +16,14 @@ use crate::proto::body::{ConsumerData, HeartbeatData};
 use crate::proto::filter::SubscriptionData;
 use crate::proto::message::names::retry_topic;
 
-/// `locksMax` counts locks; this bounds what each of them takes, in memory and in its file.
+/// The longest topic, group or client name in a queue lock. `locksMax` limits the number of locks, and this limits the
+/// size of each, in memory and on disk.
 const LOCK_NAME_BYTES_MAX: usize = 512;
 
-/// Registers a client's producers and consumers; `None` if its connection has closed. A new group, its starts and its retry
-/// topic are saved when this returns, since the client goes on to ask for their route.
+/// Registers a client's producers and consumers. Returns `None` if the client's connection has closed.
+///
+/// A new group, its start positions and its retry topic are saved when this returns, because the client then queries
+/// their route.
 pub(crate) async fn heartbeat(
     starts @ Starts { node, tables, .. }: Starts<'_>,
     peers: &Peers,
@@ -33,7 +36,7 @@ pub(crate) async fn heartbeat(
         let mut topics = tables.topics();
         let mut groups = tables.groups();
         let mut clients = tables.clients();
-        // The connection may have closed while this request waited its turn: then nobody would take it out again.
+        // The connection may have closed while this request was queued. Nothing would then unregister the client again.
         if !peers.is_open(connection.id) {
             return Ok(None);
         }
@@ -53,7 +56,8 @@ pub(crate) async fn heartbeat(
             reject_pull_consumers: settings.config.reject_pull_consumer_enable,
         };
         let reply = on_heartbeat(&mut tables, connection, data, (node.now(), node.wall()), &mut effects);
-        // A gRPC client's endpoint begins its group. The versions in its heartbeats are those of its latest settings.
+        // Only remoting heartbeats record when a group first subscribed. For gRPC, the endpoint does that, because the
+        // subscription versions in a gRPC heartbeat are those of the client's latest settings.
         if matches!(protocol, Protocol::Remoting) {
             starts.on_heartbeat(&mut groups, data, &mut effects);
         }
@@ -74,8 +78,11 @@ pub(crate) async fn heartbeat(
     room.map(|()| Some(reply))
 }
 
-/// Precedes a heartbeat that a slave has relayed. With a service address, routes name no slaves, so that connection is the
-/// client's only one.
+/// Marks a connection that a slave relays as the client's secondary one. Call this before handling the relayed
+/// heartbeat.
+///
+/// With a service address (one address for the replica group), routes list no slaves. The relayed connection is then
+/// the client's only one, and is not marked.
 pub(crate) fn note_relayed(node: &Node, tables: &Tables, peers: &Peers, connection: ConnectionId) {
     if !node.settings().extra.service_address.is_empty() {
         return;
@@ -87,7 +94,8 @@ pub(crate) fn note_relayed(node: &Node, tables: &Tables, peers: &Peers, connecti
     }
 }
 
-/// Takes a client out of a producer group, a consumer group or both; an empty name is none. Its queue locks are released.
+/// Removes a client from a producer group, a consumer group or both, and releases its queue locks. An empty group name
+/// is ignored.
 pub(crate) async fn unregister(
     tables: &Tables,
     connection: ConnectionId,
@@ -124,7 +132,7 @@ pub(crate) fn members(tables: &Tables, group: &str) -> Result<BTreeSet<Arc<str>>
     }
 }
 
-/// Queues that one member of a group locks or unlocks.
+/// A consumer's request to lock or unlock queues for orderly consumption.
 pub(crate) struct Locks<'a> {
     pub group: &'a str,
     pub client: &'a str,
@@ -132,8 +140,8 @@ pub(crate) struct Locks<'a> {
     pub queues: Vec<QueueKey>,
 }
 
-/// Grants or renews locks, and returns the queues that the client holds. A new lock is saved when this returns. Only a master
-/// grants any.
+/// Grants or renews queue locks, and returns the queues that the client holds. A new lock is saved when this returns.
+/// Only a master grants locks.
 pub(crate) async fn lock(
     node: &Node,
     tables: &Tables,

@@ -9,15 +9,16 @@ use crate::proto::PhysicalOffset;
 use crate::store::index::KeyQuery;
 use crate::store::{QueryAnswer, StoreError, Wait};
 
-/// Records that a query for a unique key returns at most (`defaultQueryMaxNum`).
+/// The maximum number of records that a query by unique key returns (`defaultQueryMaxNum`).
 const UNIQUE_KEY_RECORDS_MAX: usize = 32;
 
-/// Appends the newest records that have this key and were stored within the query's times.
+/// Appends to `records` the newest records that have the query's key and were stored within its time range.
 pub(crate) fn by_key(log: &Log, query: &KeyQuery<'_>, records: &mut Vec<u8>) -> Result<QueryAnswer, BrokerError> {
     found(log.store.query_by_key_and_time(query, records))
 }
 
-/// The same for a UNIQ_KEY. The times count only roughly: clients take them from the id, which the producer's clock made (IDX-3).
+/// Appends to `records` the newest records with the query's UNIQ_KEY. The time range is applied only loosely, because
+/// clients derive it from the message id, which is based on the producer's clock (IDX-3).
 pub(crate) fn by_unique_key(
     log: &Log,
     query: &KeyQuery<'_>,
@@ -26,7 +27,8 @@ pub(crate) fn by_unique_key(
     found(log.store.query_by_key(&KeyQuery { max: UNIQUE_KEY_RECORDS_MAX, ..*query }, records))
 }
 
-/// For the remark of a query that found nothing, if the bucket has messages that it has not looked at.
+/// Returns a note for the remark of a key query that found nothing, if object storage has older messages that the key
+/// index does not cover.
 pub(crate) fn reach_of_keys(log: &Log) -> Option<String> {
     log.store
         .tier
@@ -40,7 +42,8 @@ fn found(answer: Result<QueryAnswer, StoreError>) -> Result<QueryAnswer, BrokerE
     (answer.records > 0).then_some(answer).ok_or(BrokerError::NoMessageByKey)
 }
 
-/// The record at a commit log offset. RocketMQ's error for a `missing` one differs by request.
+/// Reads the record at a commit log offset. If there is none, returns `missing`, because RocketMQ's error for that
+/// differs by request.
 pub(crate) async fn record_at(
     log: &Log,
     lane: &Lane,

@@ -8,7 +8,8 @@ use crate::broker::offsets::HandOver;
 use crate::broker::QueueKey;
 use crate::env::Canary;
 
-/// A member pulls a queue, or commits in it. The group's POP ledger there ends, and the member gets what was not acknowledged.
+/// Switches a queue from POP to pull consumption, when a member pulls it or commits in it. The group's POP state for
+/// the queue is dropped, and the member gets the unacknowledged messages.
 #[inline]
 pub(super) fn hand_over_to_puller(node: &Node, tables: &Tables, group: &str, queue: &QueueKey, member: &Arc<str>) {
     if tables.has_ledger(group, queue) && tables.is_master() {
@@ -23,11 +24,12 @@ fn hand_over(node: &Node, tables: &Tables, group: &str, queue: &QueueKey, member
         return;
     }
     let mut effects = Vec::new();
-    // It fails only at a broker that has no ledgers.
+    // The change can fail only at a broker that keeps no POP state, where there is nothing to hand over.
     let _ = tables.ledgers.change(|book| {
         let Some(ledger) = book.get(group, queue) else { return };
         let mut offsets = tables.offsets();
-        // A pull below the committed offset is a seek, unless receivers have moved that offset since the member asked for it.
+        // A pull below the committed offset is a seek, unless POP consumers have moved that offset since the member
+        // queried it.
         let committed = offsets.committed_offset(group, &queue.topic, queue.queue_id).filter(|_| !has_receiver);
         let hand_over = HandOver {
             received: committed.unwrap_or(0).min(ledger.oldest() as i64)..ledger.next() as i64,
@@ -40,7 +42,7 @@ fn hand_over(node: &Node, tables: &Tables, group: &str, queue: &QueueKey, member
     tables.submit(effects);
 }
 
-/// Whether receives have to leave this queue alone, because members of the group pull its topic.
+/// Whether POP receives must skip this queue, because other members of the group pull its topic.
 pub(super) fn is_pulled(node: &Node, tables: &Tables, group: &str, queue: &QueueKey) -> bool {
     let owner =
         tables.offsets().activity(group, &queue.topic, queue.queue_id).and_then(|it| it.owner(node.now()).cloned());

@@ -32,7 +32,7 @@ pub(crate) fn only_on_master(node: &Node, what: &'static str) -> Result<(), Brok
     }
 }
 
-/// Refuses a request that a full table has not taken whole, as its effects show.
+/// Returns an error if `effects` report that a table was full, so that the request was not applied completely.
 fn found_room(effects: &[Effect]) -> Result<(), BrokerError> {
     effects.iter().try_for_each(|effect| match *effect {
         Effect::Report(Report::TableFull { setting, limit }) => {

@@ -12,7 +12,7 @@ use crate::env::{ConnectionId, Millis};
 use crate::proto::QueueOffset;
 use crate::store::{Boundary, ConsumeQueue, Store};
 
-/// One group in one queue.
+/// Identifies a consumer group's offset in one queue.
 #[derive(Clone, Copy)]
 pub(crate) struct GroupQueue<'a> {
     pub group: &'a str,
@@ -20,7 +20,8 @@ pub(crate) struct GroupQueue<'a> {
     pub queue_id: i32,
 }
 
-/// Commits an offset for the client on `connection`, and says whether it counted. It is saved with the next periodic save.
+/// Commits a consumer offset for the client on `connection`, and returns whether it was applied. The offset is written
+/// to disk with the next periodic save.
 pub(crate) fn commit(
     node: &Node,
     log: &Log,
@@ -39,15 +40,16 @@ pub(crate) fn commit(
     let (client, holder) = tables.committer(group, &queue, connection);
     let view = tables.group_directory.get(group);
     view.iter().for_each(|view| tables.note_use(view));
-    // Java's last commit can come behind its unregistration. Unlike a tool's, it must not undo the acks of receivers.
-    let is_parting = client.is_none() && tables.clients().consumers.has_left_to_receivers(group, connection, topic);
+    // The Java client's last commit can arrive after it has unregistered. Unlike an admin tool's commit, it must not
+    // undo the acknowledgements of POP consumers.
+    let has_just_left = client.is_none() && tables.clients().consumers.has_left_to_receivers(group, connection, topic);
     match &client {
         Some(member) => hand_over_to_puller(node, tables, group, &queue, member),
-        None if !is_parting => tables.end_ledger(group, &queue),
+        None if !has_just_left => tables.end_ledger(group, &queue),
         None if tables.has_ledger(group, &queue) => {
             return Ok(Commit::Late { kept: tables.offsets().committed_offset(group, topic, queue_id).unwrap_or(0) });
         }
-        None => offset = tables.offsets().owed_from(group, &queue, offset).map_or(offset, |owed| owed.start),
+        None => offset = tables.offsets().owed_from(group, &queue, offset).map_or(offset, |unconsumed| unconsumed.start),
     }
     let is_tools_beginning = client.is_none() && holder.is_some() && offset == min(log, topic, queue_id).0 as i64;
     let mut effects = Vec::new();
@@ -56,8 +58,9 @@ pub(crate) fn commit(
         if view.is_some_and(|view| view.outlived(topic).is_some()) && tables.is_master() {
             offsets.begin_anew(group, &queue, &mut effects);
         }
-        // A first offset at the queue's beginning skips nothing and undoes nothing, so a lock does not fence it off. `broker replace`
-        // sets it, and an orderly consumer may be there sooner.
+        // Setting a group's first offset to the start of the queue skips nothing and undoes nothing, so another
+        // client's queue lock does not block it. `broker replace` sets such offsets, and an orderly consumer may
+        // already hold the lock.
         let is_seed =
             is_tools_beginning && offsets.committed_offset(group, topic, queue_id).is_none_or(|it| it == offset);
         let by = (client.as_ref().map_or(Who::Other, Who::Member), holder.as_deref().filter(|_| !is_seed));
@@ -74,7 +77,8 @@ pub(crate) fn commit(
     }
 }
 
-/// Why a commit without a queue or an offset is refused. An unknown group or topic is named first.
+/// Returns the error for a commit request that lacks the queue id or the offset. An unknown group or topic takes
+/// precedence.
 pub(crate) fn incomplete_commit(tables: &Tables, group: &str, topic: &str) -> BrokerError {
     let unknown = check(tables, group, topic, (0, Some(0)), 0).err();
     unknown.unwrap_or_else(|| BrokerError::CommitOffsetMissing { topic: topic.to_owned() })
@@ -86,20 +90,21 @@ fn check(tables: &Tables, group: &str, topic: &str, queue: (i32, Option<i64>), o
     check_commit((group, group_known), (topic, view.as_deref()), queue, offset)
 }
 
-/// The messages of a queue from the group's offset on, or all if it has none.
-pub(crate) fn owed(store: &Store, offsets: &OffsetTable, group: &str, queue: &ConsumeQueue) -> Range<u64> {
+/// Returns the offsets of a queue that the group has yet to consume: from its committed offset on, or all if it has
+/// none.
+pub(crate) fn unconsumed(store: &Store, offsets: &OffsetTable, group: &str, queue: &ConsumeQueue) -> Range<u64> {
     let committed = offsets.committed_offset(group, queue.topic(), queue.id() as i32).unwrap_or(0);
     (committed as u64).max(store.oldest(queue).0)..queue.max().0
 }
 
-/// The queues that a topic has lost before the group had finished them.
-pub(crate) fn owed_in_removed_queues(store: &Store, offsets: &OffsetTable, group: &str, topic: &TopicView) -> Vec<i32> {
-    let is_owed =
-        |id: i32| store.queue(topic.name(), id as u32).is_some_and(|it| !owed(store, offsets, group, &it).is_empty());
+/// Returns the ids of the queues that were removed from the topic before the group had consumed all their messages.
+pub(crate) fn unfinished_removed_queues(store: &Store, offsets: &OffsetTable, group: &str, topic: &TopicView) -> Vec<i32> {
+    let has_unconsumed =
+        |id: i32| store.queue(topic.name(), id as u32).is_some_and(|it| !unconsumed(store, offsets, group, &it).is_empty());
     offsets
         .offsets(group, topic.name())
         .map(|(id, _)| id)
-        .filter(|id| *id >= topic.read_queues() && is_owed(*id))
+        .filter(|id| *id >= topic.read_queues() && has_unconsumed(*id))
         .collect()
 }
 
@@ -108,12 +113,12 @@ pub(crate) fn max(log: &Log, topic: &str, queue_id: i32) -> QueueOffset {
     log.queue(topic, queue_id).map_or(QueueOffset(0), |queue| queue.max())
 }
 
-/// The offset of the oldest message.
+/// Returns the offset of the queue's oldest message, including messages in object storage.
 pub(crate) fn min(log: &Log, topic: &str, queue_id: i32) -> QueueOffset {
     log.queue(topic, queue_id).map_or(QueueOffset(0), |queue| log.store.oldest(&queue))
 }
 
-/// The offset of the message stored at `time`, or of its neighbour on the side of `boundary`.
+/// Returns the offset of the message stored at `time`, or of the nearest message on the side that `boundary` selects.
 pub(crate) async fn at_time(
     log: &Log,
     lane: &Lane,

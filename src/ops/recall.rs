@@ -1,4 +1,4 @@
-//! A producer recalls a message that still waits for its delivery time.
+//! Recalls (cancels) a timed message that is not due yet, at its producer's request.
 
 use std::net::SocketAddr;
 
@@ -13,10 +13,10 @@ use crate::env::{pause_point, Millis, Point};
 use crate::proto::message::{encode_record, hash, properties, system, NewRecord, RecallHandle};
 use crate::store::AppendBatch;
 
-/// Which message a producer recalls.
+/// A producer's request to recall a timed message.
 pub(crate) struct Recall<'a> {
     pub topic: &'a str,
-    /// From the response to the message's send.
+    /// The recall handle from the response to the message's send.
     pub handle: &'a str,
     pub producer_group: &'a str,
     pub peer: SocketAddr,
@@ -49,7 +49,8 @@ pub(crate) async fn recall(
     }
     let illegal = |what: &'static str| BrokerError::RecallIllegal { what };
     let handle = RecallHandle::decode(request.handle).ok_or_else(|| illegal("recall handle is invalid"))?;
-    // Both become properties of the marker. A separator would add others, and recovery takes zeros for a torn write.
+    // The producer group and the unique key become properties of the recall marker. A separator in them would inject
+    // other properties, and recovery would mistake zero bytes for a torn write.
     let is_unstorable = |text: &&str| text.contains('\0') || !text.is_empty() && !properties::is_writable(text);
     if [request.producer_group, &handle.unique_key].iter().any(is_unstorable) {
         return Err(illegal("recall failed, the producer group or the handle contains a control character"));
@@ -75,7 +76,7 @@ pub(crate) async fn recall(
     Ok(handle.unique_key)
 }
 
-/// The record that takes the message of `handle` back, as RocketMQ 5.3.2 writes it.
+/// Builds the recall marker: the timer record that cancels the message of `handle`, as RocketMQ 5.3.2 writes it.
 fn marker(
     node: &Node,
     log: &Log,

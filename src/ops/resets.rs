@@ -22,7 +22,7 @@ const NO_LITE_RESET: &str = "is a lite group, whose offsets cannot be reset or c
 /// Offsets by queue id.
 pub(crate) type QueueOffsets = BTreeMap<i32, i64>;
 
-/// Where a group is moved to.
+/// The position to which a consumer group's offsets are reset.
 #[derive(Clone, Copy)]
 pub(crate) enum Target {
     Offset(i64),
@@ -31,17 +31,17 @@ pub(crate) enum Target {
     Latest,
 }
 
-/// A reset of one group in one topic.
+/// A request to reset one consumer group's offsets in one topic.
 pub(crate) struct Reset<'a> {
     pub group: &'a str,
     pub topic: &'a str,
-    /// `None` for all queues.
+    /// The queue to reset; `None` for all queues.
     pub queue_id: Option<i32>,
     pub target: Target,
 }
 
-/// Moves the group in the broker's table, where its next pulls find that. All queues move or none does, and it is saved
-/// when this returns.
+/// Resets the group's offsets at the broker, so that its next pulls continue from there. Either all queues are reset or
+/// none is. The offsets are saved when this returns.
 pub(crate) async fn reset(
     node: &Node,
     log: &Arc<Log>,
@@ -51,12 +51,13 @@ pub(crate) async fn reset(
     request: &Reset<'_>,
 ) -> Result<QueueOffsets, BrokerError> {
     let topic = request.check(node, tables)?;
-    let removed = offsets::owed_in_removed_queues(&log.store, &tables.offsets(), request.group, &topic);
+    let removed = offsets::unfinished_removed_queues(&log.store, &tables.offsets(), request.group, &topic);
     let queue_ids =
         request.queues(topic.read_queues()).chain(removed.into_iter().filter(|_| request.queue_id.is_none()));
     let targets = request.targets(node, log, lane, queue_ids.collect()).await?;
     pause_point!(node.env, Reset);
-    // It may have waited for the disk, or for a slave.
+    // Check again: finding the targets may have waited for the disk or a slave, and the role, topic or group may have
+    // changed.
     request.check(node, tables)?;
     let mut effects = Vec::new();
     for (queue_id, target) in &targets {
@@ -70,7 +71,8 @@ pub(crate) async fn reset(
     Ok(targets)
 }
 
-/// Where the group's members should move, for a reset that they carry out themselves. Without `force` no queue moves forward.
+/// Returns the target offsets for a reset that the group's consumers carry out themselves. Without `force`, no offset
+/// moves forward.
 pub(crate) async fn member_targets(
     node: &Node,
     log: &Arc<Log>,
@@ -114,7 +116,8 @@ impl Reset<'_> {
         self.queue_id.map_or(0..count, |queue_id| queue_id..queue_id.saturating_add(1))
     }
 
-    /// Waits for the messages that are stored now, if it goes past them. After a power cut that can be a whole queue.
+    /// Computes the target offset in each queue. If a target lies beyond messages that are stored but not yet
+    /// confirmed, waits for their confirmation. After a power failure, a whole queue can be unconfirmed.
     async fn targets(
         &self,
         node: &Node,
@@ -123,7 +126,7 @@ impl Reset<'_> {
         queue_ids: Vec<i32>,
     ) -> Result<QueueOffsets, BrokerError> {
         let stored_ends = Vec::from_iter(queue_ids.into_iter().map(|id| (id, log.store.stored_end(self.topic, id))));
-        // The pauses take 2 s in all, since clients give up after 3.
+        // The retries take 2 s in total, because clients time out after 3 s.
         let mut retry = Retry::every(&node.env.clock, Duration::from_millis(50)).at_most(40);
         let mut targets = QueueOffsets::new();
         for (queue_id, stored_end) in stored_ends {
@@ -161,17 +164,17 @@ impl Reset<'_> {
     }
 }
 
-/// A copy of one group's offsets to another.
+/// A request to copy one consumer group's offsets to another group.
 pub(crate) struct CloneGroup<'a> {
     pub source: &'a str,
     pub destination: &'a str,
-    /// `None` for all topics.
+    /// The topic whose offsets are copied; `None` for all topics.
     pub topic: Option<&'a str>,
-    /// Also topics that the members of `source` do not subscribe to.
+    /// Whether to include topics that the members of `source` do not subscribe to.
     pub offline: bool,
 }
 
-/// Resets `destination` to the offsets of `source`, and saves that.
+/// Resets the group `destination` to the offsets of `source`, and saves the offsets.
 pub(crate) async fn clone_group(
     node: &Node,
     log: &Log,
@@ -209,7 +212,8 @@ pub(crate) async fn clone_group(
     ledgers.await
 }
 
-/// Where the group consumes by POP, its ledgers begin anew at once. The future completes when that is stored.
+/// Restarts the group's POP state at the target offsets, in the queues that it consumes by POP. The change applies at
+/// once, and the returned future completes when it is stored.
 fn reset_ledgers(
     tables: &Tables,
     group: &str,

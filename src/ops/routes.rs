@@ -11,26 +11,26 @@ use crate::proto::body::TopicRouteData;
 
 /// How long a route is served before the NameServers are asked again.
 const FRESH_MS: u64 = 2_000;
-/// The same while a master is being elected.
+/// How long a route that lacks a master is cached under failover, where an election may fill the gap soon.
 const MASTERLESS_FRESH_MS: u64 = 100;
-/// How many routes are kept. Beyond it, those that were asked for least recently go.
+/// The maximum number of cached routes. Beyond it, the least recently fetched ones are evicted.
 const ROUTES_MAX: usize = 10_000;
-/// A route that was in use this recently outweighs a NameServer that may have just started.
+/// A route that was fetched within this time is trusted more than a NameServer that may have just restarted.
 const RECENT_MS: u64 = 60_000;
 
 /// A cache of routes.
 #[derive(Default)]
 pub(crate) struct Routes {
     known: Mutex<BTreeMap<String, Known>>,
-    /// For each broker name, the topic whose route has named it last.
+    /// For each broker name, the topic whose route most recently listed it.
     topics: Mutex<BTreeMap<String, String>>,
 }
 
 struct Known {
-    /// Empty for a topic of this broker that no NameServer has told of.
+    /// The topic's route. It is empty for a topic of this broker that no NameServer has reported.
     route: Arc<TopicRouteData>,
     /// When the NameServers were last asked, with or without success.
-    asked: Millis,
+    queried_at: Millis,
 }
 
 fn fresh_ms(node: &Node, route: &TopicRouteData) -> u64 {
@@ -53,26 +53,27 @@ impl Routes {
         self.find(node, topic, |route| !route.broker_datas.is_empty()).await
     }
 
-    /// The same for a topic that this broker serves anyway. Without a route the result is empty, and that is cached too:
-    /// its sends must not each wait for silent NameServers.
+    /// Like [`Routes::of`], for a topic that this broker serves anyway. If there is no route, the result is empty and
+    /// is cached too, so that not every send waits for unreachable NameServers.
     pub(crate) async fn of_own(&self, node: &Node, topic: &str) -> Arc<TopicRouteData> {
         let found = self.find(node, topic, |_| true).await;
         found.unwrap_or_else(|_| self.keep(topic, TopicRouteData::default(), node.now()))
     }
 
-    /// The address of a broker name's master, if a route that was asked for has that name.
+    /// Returns the address of the master of `broker_name`, if a previously fetched route lists that name.
     pub(crate) async fn master_of(&self, node: &Node, broker_name: &str) -> Option<String> {
         self.brokers_of(node, broker_name).await?.remove(&0)
     }
 
-    /// The same for all its brokers, by their ids.
+    /// Returns the addresses of all brokers of `broker_name` by broker id, if a previously fetched route lists that
+    /// name.
     pub(crate) async fn brokers_of(&self, node: &Node, broker_name: &str) -> Option<BTreeMap<i64, String>> {
         let topic = lock(&self.topics).get(broker_name)?.clone();
         let route = self.of(node, &topic).await.ok()?;
         Some(route.broker_datas.iter().find(|broker| broker.broker_name == broker_name)?.broker_addrs.clone())
     }
 
-    /// Only a cached route that `is_usable` counts.
+    /// Returns the cached route of `topic` if it is fresh and passes `is_usable`. Otherwise queries the NameServers.
     async fn find(
         &self,
         node: &Node,
@@ -81,11 +82,11 @@ impl Routes {
     ) -> Result<Arc<TopicRouteData>, BrokerError> {
         let now = node.now();
         let (last, age_ms) = match lock(&self.known).get_mut(topic).filter(|known| is_usable(&known.route)) {
-            Some(known) if now.since(known.asked) < fresh_ms(node, &known.route) => {
+            Some(known) if now.since(known.queried_at) < fresh_ms(node, &known.route) => {
                 return Ok(Arc::clone(&known.route))
             }
-            // Other callers take the old route while this one asks.
-            Some(known) => (Some(Arc::clone(&known.route)), now.since(std::mem::replace(&mut known.asked, now))),
+            // Mark the old route as fresh, so that other callers use it while this one queries the NameServers.
+            Some(known) => (Some(Arc::clone(&known.route)), now.since(std::mem::replace(&mut known.queried_at, now))),
             None => (None, 0),
         };
         match route_lookup::ask_all(node, topic, last.as_deref().filter(|_| age_ms < RECENT_MS)).await {
@@ -98,17 +99,17 @@ impl Routes {
         }
     }
 
-    fn keep(&self, topic: &str, route: TopicRouteData, asked: Millis) -> Arc<TopicRouteData> {
+    fn keep(&self, topic: &str, route: TopicRouteData, queried_at: Millis) -> Arc<TopicRouteData> {
         let route = Arc::new(route);
         let mut known = lock(&self.known);
         let mut topics = lock(&self.topics);
         if known.len() >= ROUTES_MAX && !known.contains_key(topic) {
-            // Half of them at a time, so that a full cache is not searched for each new topic.
-            let mut times: Vec<Millis> = known.values().map(|known| known.asked).collect();
+            // Evict the older half at once, so that a full cache is not scanned for each new topic.
+            let mut times: Vec<Millis> = known.values().map(|known| known.queried_at).collect();
             let median = *times.select_nth_unstable(ROUTES_MAX / 2).1;
-            known.retain(|_, known| known.asked > median);
+            known.retain(|_, known| known.queried_at > median);
         }
-        known.insert(topic.to_owned(), Known { route: Arc::clone(&route), asked });
+        known.insert(topic.to_owned(), Known { route: Arc::clone(&route), queried_at });
         if topics.len() >= ROUTES_MAX {
             topics.clear();
         }

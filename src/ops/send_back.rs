@@ -24,7 +24,7 @@ pub(crate) async fn send_back(
         record_at(log, &lane.unmetered(), request.offset, BrokerError::NoRecord { offset: request.offset }).await;
     let mut effects = Vec::new();
     let copied = copy(node, log, tables, request, record, unit_mode, &mut effects);
-    // The group and its topics are saved whatever came of the rest, and before the copy can be met under their names.
+    // Save the group and its topics even if building the copy failed, and before the copy is stored under their names.
     tables.apply(effects).await?;
     let Some(batch) = copied? else { return Ok(()) };
     pause_point!(node.env, SendBack);
@@ -35,7 +35,7 @@ pub(crate) async fn send_back(
     stored.map(drop)
 }
 
-/// The copy to store; `None` if the group keeps no retries.
+/// Builds the retry or dead-letter copy of a message. Returns `None` if the group has no retry queues.
 fn copy(
     node: &Node,
     log: &Log,
@@ -48,7 +48,7 @@ fn copy(
     let settings = node.settings();
     let rules = &settings.send;
     let wall = node.wall();
-    // A slave refuses, and makes no group before.
+    // A slave refuses the request, and must not create the group first.
     let group = if rules.role.is_slave() { None } else { tables.groups().find_or_create(request.group, wall, effects) };
     let checked = precheck(rules, request, group.as_deref())?;
     let (Some(RetryQueues { count }), Some(group)) = (checked, group) else { return Ok(None) };
@@ -57,7 +57,7 @@ fn copy(
     let retry_topic = tables.topics().ensure(&retry_topic, count, false, sys_flag, wall, effects)?;
 
     let bytes = record?;
-    // A damaged body must not be copied under a checksum that fits.
+    // Verify the CRC, so that a corrupt body is not copied under a new, valid checksum.
     let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Verify) else {
         return Err(BrokerError::NoRecord { offset: request.offset });
     };

@@ -6,21 +6,21 @@ use crate::broker::transaction::{Decision, Place};
 use crate::broker::BrokerError;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
-/// What a producer says about a transaction.
+/// A producer's request to commit or roll back a transaction (END_TRANSACTION).
 pub(crate) struct End {
     pub producer_group: String,
     /// The transaction's id, if the producer names it.
     pub id: Option<String>,
-    /// The half message's offset in its queue, and in the commit log.
+    /// The half message's offset in its queue.
     pub queue_offset: i64,
     pub commit_log_offset: i64,
-    /// `None` if the producer does not know yet. It gets a back-check later.
+    /// Commit or rollback; `None` if the producer does not know yet. The producer then gets a back-check later.
     pub decision: Option<Decision>,
-    /// It responds to a back-check.
+    /// Whether the request is the producer's response to a back-check.
     pub from_check: bool,
 }
 
-/// Commits or rolls back. The first decision that is stored stands.
+/// Commits or rolls back a transaction. The first decision that is stored is final.
 pub(crate) async fn end(node: &Node, checker: &TransactionHandle, end: End) -> Result<(), BrokerError> {
     if node.role.is_slave() {
         return Err(BrokerError::TransactionOnSlave);
@@ -35,7 +35,8 @@ pub(crate) async fn end(node: &Node, checker: &TransactionHandle, end: End) -> R
     checker.request(TransactionRequest::End { half, group, id, decision, from_check }).await
 }
 
-/// Makes the given-up message at `position` a half message again, once.
+/// Resumes back-checks for a transaction that the broker gave up on, by making the message at `position` a half message
+/// again. Each such message can be resumed once.
 pub(crate) async fn resume(
     node: &Node,
     checker: &TransactionHandle,

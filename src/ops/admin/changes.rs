@@ -24,17 +24,19 @@ use crate::ops::only_on_master;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
 use crate::proto::message::names;
 
-/// How long a change of a topic waits for its key queues, or to learn of its consumer groups at other brokers. That goes on afterwards.
+/// How long a topic change waits for an exchange with the other replica groups, which fixes an ordered topic's queue
+/// list or finds a new topic's consumer groups. The exchange continues after the timeout.
 const ROUND_LIMIT: Duration = Duration::from_millis(500);
 
-/// Creates or changes topics: all of them or none. New ones count for `user`.
+/// Creates or updates topics, either all or none. New topics count towards the limit of `user`.
 pub(crate) async fn update_topics(
     node: &Node,
     tables: &Tables,
     user: Option<&User>,
     configs: Vec<TopicConfig>,
 ) -> Result<(), BrokerError> {
-    // The tool may go on to a further broker, so a topic that has just got its first keys needs its list now.
+    // An ordered topic that has just received its first messages needs its key-to-queue list stored now, because the
+    // tool may next add the topic to another broker.
     let awaits_list = |config: &TopicConfig| {
         tables.topic_directory.get(&config.topic_name).is_some_and(|stored| lacks_list(stored.config()))
             && node.statistics.has_puts(&config.topic_name)
@@ -61,7 +63,8 @@ pub(crate) async fn save_topics(
 ) -> Result<(), BrokerError> {
     only_on_master(node, "its topics are")?;
     let mut effects = Vec::new();
-    // A POP group reaches the offset table only once its records are safe, and again after a crash.
+    // Collect the POP groups of growing topics from the POP state. The offset table lists such a group only once its
+    // journal records are durable, also after a crash.
     let grows = |new: &&TopicConfig| {
         tables.topic_directory.get(&new.topic_name).is_some_and(|old| old.read_queues() < new.read_queue_nums)
     };
@@ -86,7 +89,7 @@ pub(crate) async fn save_topics(
         }
         effects.append(&mut of_topics);
     }
-    // Receives that wait do not know the new queues yet.
+    // Wake the long-polling POP receives, which do not know the new queues yet.
     poppers.values().flatten().for_each(|group| tables.ledgers.lines.wake(group));
     save(node, tables, effects, Effect::PersistTopics).await
 }
@@ -105,8 +108,10 @@ pub(crate) async fn delete_topics(node: &Node, tables: &Arc<Tables>, topics: &[&
     save(node, tables, effects, Effect::PersistTopics).await
 }
 
-/// With failover the queues go only once the whole in-sync set has saved that the topic is gone. Otherwise the next master
-/// could still have the topic, while this broker lacks its messages. A task does it, so that a cancelled request frees the name.
+/// With failover, deletes a topic's queues only once the whole in-sync set has saved the deletion. Otherwise the next
+/// master could still have the topic while this broker lacks its messages.
+///
+/// A separate task does the work, so that the topic's name is freed even if the request is cancelled.
 async fn delete_when_confirmed(env: Env, tables: Arc<Tables>, mut effects: Vec<Effect>) -> Result<(), BrokerError> {
     let destroys =
         |effect: &mut Effect| matches!(effect, Effect::DropQueues { .. } | Effect::ForgetTopicOffsets { .. });
@@ -132,10 +137,10 @@ async fn delete_when_confirmed(env: Env, tables: Arc<Tables>, mut effects: Vec<E
 
 /// Deletes the queues of topics that have no configuration.
 pub(crate) async fn delete_unused_queues(node: &Node, log: &Log, tables: &Tables) -> Result<(), BrokerError> {
-    // A slave may have messages of topics that it has not heard of yet.
+    // A slave may have messages of topics whose configuration it has not copied yet.
     only_on_master(node, "its topics are")?;
     if node.member().is_some() {
-        // A deletion that the in-sync set lacks can still be undone.
+        // Replicate the topic table first: a failover could still undo a topic deletion that the in-sync set lacks.
         tables.apply(vec![Effect::PersistTopics]).await?;
     }
     let stored = log.store.topics();
@@ -155,7 +160,7 @@ pub(crate) async fn update_groups(
     save(node, tables, effects, Effect::PersistGroups).await
 }
 
-/// Creates or changes a group as another master has it.
+/// Creates or updates a consumer group with the settings that another master has for it.
 pub(crate) async fn copy_group_settings(
     node: &Node,
     tables: &Tables,
@@ -181,10 +186,10 @@ pub(crate) async fn delete_groups(
     save(node, tables, effects, Effect::PersistGroups).await
 }
 
-/// Drops a group's start and its offsets in one topic.
+/// Deletes a group's offsets in one topic, and the record of when it first subscribed there.
 pub(crate) async fn forget_offsets(node: &Node, tables: &Tables, group: &str, topic: &str) -> Result<(), BrokerError> {
     only_on_master(node, "its offsets are")?;
-    // First, or a ledger would publish its offset again.
+    // Drop the POP state first, or it would write its offset to the table again.
     tables.end_ledgers(|ledger| &*ledger.group == group && &*ledger.queue.topic == topic).await?;
     let mut effects = vec![Effect::PersistOffsets];
     tables.groups().forget_start(group, topic, &mut effects);
@@ -204,7 +209,7 @@ pub(crate) async fn find_or_create_group(
     group.ok_or_else(|| BrokerError::GroupConfigMissing { group: name.to_owned() })
 }
 
-/// Whether a group may read a topic, after changing that to `readable` if it is given.
+/// Returns whether a group may read a topic, after setting that permission to `readable` if it is given.
 pub(crate) async fn set_readable(
     node: &Node,
     tables: &Tables,
@@ -225,16 +230,18 @@ pub(crate) async fn set_readable(
     Ok(is_readable)
 }
 
-/// After a change of settings, with failover: a master makes the promised ones its group's, and waits until the whole in-sync
-/// set has saved them, or a drain or its end (INV-FO-8).
+/// With failover, shares changed settings with the replica group. A master saves the settings that give guarantees to
+/// clients, such as the retention, for the whole group. It then waits until the in-sync set has saved them, and
+/// likewise for the start or end of a drain (INV-FO-8).
 pub(crate) async fn share_settings(node: &Node, replication: &Replication, update: &Update) -> Result<(), BrokerError> {
     let Some(failover) = &node.failover else { return Ok(()) };
-    // The id stays when a master is deposed, whose last changes must fail.
+    // Test the broker id, not the role: a deposed master keeps the id, and its last changes must fail.
     let has_led = node.role.broker_id() == MASTER_ID;
     let changed_keys = Vec::from_iter(update.changes.iter().map(|(key, _)| key.clone()));
     let saved = failover.group_settings.change(|values| {
         for (key, value) in &node.settings().stored_promises {
-            // A slave adds no key. It updates those that it has, because a master of an older release sends none.
+            // A slave adds no group setting. It updates those that it has, because a master of an older release sends
+            // none.
             if changed_keys.contains(key) && (has_led || values.contains_key(key)) {
                 values.insert(key.clone(), value.clone());
             }
@@ -253,7 +260,8 @@ pub(crate) async fn share_settings(node: &Node, replication: &Replication, updat
     stamp(replication).await.map_err(|error| BrokerError::NotApplied { what: error.to_string() })
 }
 
-/// A request that changes nothing may repeat one whose save has failed or is not over. So it saves `table` too.
+/// Applies `effects`, and always includes the effect `table`, which saves the table. A request that changes nothing may
+/// be a retry of one whose save has failed or is still running.
 async fn save(node: &Node, tables: &Tables, mut effects: Vec<Effect>, table: Effect) -> Result<(), BrokerError> {
     if node.env.canary(Canary::RepeatedChangeNotSaved) {
         return Ok(tables.apply(effects).await?);

@@ -8,7 +8,8 @@ use crate::env::Millis;
 use crate::proto::body::client::QuerySubscriptionResponseBody;
 use crate::proto::body::{Connection, ConsumerConnection, ProducerConnection, ProducerInfo, ProducerTableInfo};
 
-/// A connection that a slave relays is listed only if its client has no other.
+/// Lists a consumer group's connections and subscriptions. A connection that a slave relays is listed only if its
+/// client has no other.
 pub(crate) fn consumer_connections(group: &str, clients: &Clients) -> Result<ConsumerConnection, BrokerError> {
     let info = clients.consumers.info(group);
     let info = info.ok_or_else(|| BrokerError::ConsumerNotOnline { group: group.to_owned() })?;
@@ -34,7 +35,8 @@ pub(crate) fn producer_connections(group: &str, clients: &Clients) -> Result<Pro
     Ok(ProducerConnection { connection_set })
 }
 
-/// Clients are remembered by the monotonic `now`; tools want the time of the wall clock.
+/// Lists all connected producers. Their last-seen times are kept in monotonic time (`now`), and are converted to the
+/// wall clock (`wall`) for tools.
 pub(crate) fn all_producers(clients: &Clients, now: Millis, wall: Millis) -> ProducerTableInfo {
     let mut table = ProducerTableInfo::default();
     for (group, members) in clients.producers.iter() {
@@ -50,7 +52,8 @@ pub(crate) fn all_producers(clients: &Clients, now: Millis, wall: Millis) -> Pro
     table
 }
 
-/// What the group's members subscribe to, else what its pulls brought. Nothing is no error.
+/// Returns the group's subscription to `topic` from its heartbeats, or otherwise from its pull requests. A missing
+/// subscription is not an error.
 pub(crate) fn subscription(group: &str, topic: &str, clients: &Clients) -> QuerySubscriptionResponseBody {
     let info = clients.consumers.info(group);
     let registered = info.iter().flat_map(|info| &info.subscriptions).find(|data| data.topic == topic).copied();

@@ -9,11 +9,12 @@ use crate::config::broker::Update;
 use crate::config::retirement;
 use crate::env::Retry;
 
-/// How long the sends that are under way may take to be confirmed.
+/// How long to wait for the sends in flight to be confirmed when a master is closed.
 const SENDS_LIMIT: Duration = Duration::from_secs(5);
 
-/// After a change of settings that closes a master: waits until readers see the sends that it took before. The count that
-/// follows would miss a send that still waits for the disk or a slave.
+/// If `update` closes this master to sends, waits until the sends that it has already accepted are visible to
+/// consumers. Otherwise the count of unread messages that follows would miss a send that still waits for the disk or a
+/// slave.
 pub(crate) async fn await_sends(node: &Node, log: &Log, update: &Update) -> Result<(), BrokerError> {
     let closes = update.now.iter().any(|key| key == retirement::KEY) && retirement::is_closed(&node.settings());
     if !closes || !node.role.takes_writes() {

@@ -12,21 +12,23 @@ use crate::proto::message::{parse, properties, BodyCrc, Parsed};
 use crate::proto::QueueOffset;
 use crate::store::{ConsumeQueue, QueueEntry, Store};
 
-/// Of one queue's lag, so many messages are looked at: by their entries for tags, by their records for SQL92.
+/// The maximum number of messages per queue that are tested against a tag filter to estimate the lag. `RECORDS_MAX` is
+/// the same for SQL92 filters, which must read the records.
 const ENTRIES_MAX: u64 = 4096;
 const RECORDS_MAX: u64 = 128;
-/// The newest messages of a topic that are tried, and how many of their tags are named.
+/// How many of a topic's newest messages are tested to detect a filter that matches nothing.
 const NEWEST: u64 = 200;
 const TAGS_MAX: usize = 5;
 
-/// What all members of a group subscribe to in a topic.
+/// Returns the group's subscription to `topic`, or `None` if it has none or its members' subscriptions conflict.
 pub(super) fn subscription_of(clients: &Clients, group: &str, topic: &str) -> Option<SubscriptionData> {
     let info = clients.consumers.info(group).filter(|info| info.conflicts.is_empty())?;
     let own = info.subscriptions.into_iter().find(|data| data.topic == topic);
     own.or_else(|| clients.pull_subscriptions.get(group, topic)).cloned()
 }
 
-/// A filter that leaves messages out. That of a module is too costly for a report.
+/// A tag or SQL92 filter that excludes some messages from a group's lag. Filters that run a module are too costly for a
+/// report, and are ignored.
 #[derive(Debug)]
 pub(super) struct Selection {
     filter: Filter,
@@ -44,40 +46,42 @@ impl Selection {
         matches!(self.filter, Filter::Tags(_))
     }
 
-    /// A message that cannot be read counts as wanted.
-    fn wants(&self, store: &Store, entry: &QueueEntry) -> bool {
+    /// Whether the filter matches the message. A message that cannot be read is treated as matching.
+    fn accepts(&self, store: &Store, entry: &QueueEntry) -> bool {
         match &self.filter {
             Filter::Sql(sql) => properties_of(store, entry).is_none_or(|text| sql.matches(&text)),
             filter => filter.matches_code(entry.tags_code),
         }
     }
 
-    /// Takes the unwanted messages out of the lag, and moves `oldest` to the first wanted one.
+    /// Subtracts the messages that the filter excludes from the lag, and moves `progress.oldest` to the first matching
+    /// message.
     pub(super) fn apply(&self, progress: &mut QueueProgress, store: &Store, queue: &ConsumeQueue) {
-        // The open messages of a POP group are wanted.
+        // A POP group's delivered but unacknowledged messages have already matched, so start after them.
         let from = if progress.is_shared { progress.pulled.max(progress.begin) } else { progress.resumes_at() } as u64;
         let end = progress.end as u64;
         let looked_at =
             entries(store, queue, from..end.min(from + if self.is_of_tags() { ENTRIES_MAX } else { RECORDS_MAX }));
         let Some((last, _)) = looked_at.last() else { return };
-        let wanted = Vec::from_iter(looked_at.iter().filter(|(_, entry)| self.wants(store, entry)).map(|(at, _)| at.0));
+        let matching = Vec::from_iter(looked_at.iter().filter(|(_, entry)| self.accepts(store, entry)).map(|(at, _)| at.0));
         let waiting = end - from;
         let is_whole = last.0 + 1 == end;
-        let estimate = (wanted.len() as u64 * waiting).div_ceil(looked_at.len() as u64).max(1);
-        progress.left_out = (waiting - if is_whole { wanted.len() as u64 } else { estimate }) as i64;
+        let estimate = (matching.len() as u64 * waiting).div_ceil(looked_at.len() as u64).max(1);
+        progress.left_out = (waiting - if is_whole { matching.len() as u64 } else { estimate }) as i64;
         let pulled = (progress.pulled as u64).clamp(from, end);
         progress.is_in_flight_estimated = pulled > last.0 + 1;
-        let wanted_pulled = match progress.is_in_flight_estimated {
-            true => wanted.len() as u64 * (pulled - from) / looked_at.len() as u64,
-            false => wanted.iter().filter(|at| **at < pulled).count() as u64,
+        let matching_pulled = match progress.is_in_flight_estimated {
+            true => matching.len() as u64 * (pulled - from) / looked_at.len() as u64,
+            false => matching.iter().filter(|at| **at < pulled).count() as u64,
         };
-        progress.left_out_pulled = (pulled - from - wanted_pulled) as i64;
+        progress.left_out_pulled = (pulled - from - matching_pulled) as i64;
         if progress.oldest >= from as i64 {
-            progress.oldest = wanted.first().map_or(progress.pulled.max(last.0 as i64 + 1), |first| *first as i64);
+            progress.oldest = matching.first().map_or(progress.pulled.max(last.0 as i64 + 1), |first| *first as i64);
         }
     }
 
-    /// `None` if it wants one of the newest messages of these queues.
+    /// Describes the mismatch if the filter matches none of the newest messages in `queues`. Returns `None` if it
+    /// matches any.
     pub(super) fn unmatched(&self, store: &Store, queues: &[Arc<ConsumeQueue>]) -> Option<Unmatched> {
         let filled = Vec::from_iter(queues.iter().filter(|queue| queue.max() > queue.min()));
         let each = NEWEST.div_ceil(filled.len().max(1) as u64);
@@ -85,7 +89,7 @@ impl Selection {
             entries(store, queue, queue.max().0.saturating_sub(each).max(queue.min().0)..queue.max().0)
         };
         let tried = Vec::from_iter(filled.iter().flat_map(newest).map(|(_, entry)| entry));
-        if tried.iter().any(|entry| self.wants(store, entry)) {
+        if tried.iter().any(|entry| self.accepts(store, entry)) {
             return None;
         }
         let by_tag = BTreeMap::from_iter(tried.iter().map(|entry| (entry.tags_code, entry)));
@@ -101,7 +105,7 @@ impl Selection {
     }
 }
 
-/// As many as can be read from the local log.
+/// Reads the consume queue entries at `offsets`, as far as they are on the local disk and readable.
 pub(super) fn entries(store: &Store, queue: &ConsumeQueue, offsets: Range<u64>) -> Vec<(QueueOffset, QueueEntry)> {
     let mut entries = Vec::new();
     let mut from = offsets.start;

@@ -23,7 +23,7 @@ use crate::proto::body::{permission, MessageModel};
 use crate::proto::message::names;
 use crate::store::{Boundary, ConsumeQueue};
 
-/// The parts of a broker that report on groups. Their methods read the disk.
+/// The parts of a broker that reports on consumer groups need. The methods read the disk.
 #[derive(Clone, Copy)]
 pub(crate) struct GroupReporter<'a> {
     pub node: &'a Node,
@@ -33,7 +33,7 @@ pub(crate) struct GroupReporter<'a> {
     pub retries: &'a RetryCounter,
 }
 
-/// The client ids of a group's members, by the name under which each holds POP messages.
+/// The client ids of a group's members, by the identity under which each holds POP leases.
 pub(super) type Members = BTreeMap<Holder, Arc<str>>;
 
 impl GroupReporter<'_> {
@@ -57,7 +57,8 @@ impl GroupReporter<'_> {
         summary
     }
 
-    /// The part of a report that needs no disk.
+    /// Returns the part of a group's report that needs no disk reads: its configuration, topics and recent access
+    /// refusals.
     pub(crate) fn settings(&self, group: &str) -> GroupReport {
         let config = self.tables.group_directory.get(group).map(|view| view.config().clone());
         let known_topics = self.known_topics(group);
@@ -113,7 +114,7 @@ impl GroupReporter<'_> {
         self.topic(group, &progress, members).map(Some)
     }
 
-    /// Of each member, the newest acknowledgement in any queue.
+    /// Returns each member's most recent POP acknowledgement in any queue, by client id.
     fn finishing(&self, group: &str, topics: &[Progress], members: &Members) -> BTreeMap<String, Finishing> {
         let mut newest = BTreeMap::<String, Finishing>::new();
         self.tables.ledgers.read(|book| {
@@ -132,7 +133,8 @@ impl GroupReporter<'_> {
         newest
     }
 
-    /// By the movement of offsets, which also pass what a filter leaves out.
+    /// Returns the group's consumption rate in a topic, from the movement of its offsets. Offsets also pass
+    /// filtered-out messages, so with a filter the rate is capped at the delivery rate.
     fn finished_per_second(&self, group: &str, progress: &Progress) -> f64 {
         let now = self.node.now();
         if let Some(pace) = self.lite_pace(group) {
@@ -147,13 +149,14 @@ impl GroupReporter<'_> {
         progress.selection().map_or(passed, |_| passed.min(self.node.statistics.get_rate(progress.topic(), group)))
     }
 
-    /// A lite group has one pace for all queues of its parent.
+    /// Returns the consumption rate tracker of a lite group, which has a single one for all queues of its parent topic.
     fn lite_pace(&self, group: &str) -> Option<Pace> {
         self.lite_parent(group)?;
         self.tables.ledgers.read(|book| book.lite_pace(group)).flatten()
     }
 
-    /// Only a master follows a lite group.
+    /// Returns the parent topic of a lite group. Returns `None` at a slave, because only a master tracks a lite group's
+    /// progress.
     fn lite_parent(&self, group: &str) -> Option<String> {
         let view = self.tables.group_directory.get(group).filter(|_| self.tables.is_master())?;
         Some(LiteGroup::of(view.config())?.parent.to_owned())
@@ -251,7 +254,7 @@ impl GroupReporter<'_> {
         })
     }
 
-    /// The messages in the topic's write queues that are no read queues.
+    /// Counts the messages in the topic's write queues that are not read queues, so that no consumer gets them.
     fn unreachable(&self, topic: &TopicView) -> i64 {
         let ids = topic.read_queues().max(0)..topic.write_queues();
         let stored = ids.filter_map(|id| self.log.store.queue(topic.name(), id as u32));
@@ -297,7 +300,7 @@ impl GroupReporter<'_> {
         });
     }
 
-    /// The messages that a queue has got in the last `window_ms`, by the log.
+    /// Counts the messages stored in a queue in the last `window_ms`, by their store timestamps.
     fn arrivals(&self, queue: &ConsumeQueue, window_ms: i64) -> Result<u64, BrokerError> {
         let store = &self.log.store;
         let wall = self.node.wall();

@@ -7,7 +7,8 @@ use crate::broker::lite::LiteGroup;
 use crate::proto::body::reports::MinuteSample;
 use crate::proto::message::system::is_system_group;
 
-/// Over the groups and topics that the caller sees. The samples are not locked while its rights are checked.
+/// Sums the last hour's per-minute samples over the groups and topics that the caller may see. The samples are not
+/// locked while the caller's rights are checked.
 pub(crate) fn of_all(
     node: &Node,
     tables: &Tables,
@@ -21,7 +22,8 @@ pub(crate) fn of_all(
     tables.last_hour().samples(node.wall(), &groups, &topics)
 }
 
-/// A lite group has no samples, because its lag is not in the offsets of queues.
+/// Returns one group's per-minute samples of the last hour. A lite group has none, because its lag is not in the
+/// offsets of queues.
 pub(crate) fn of_group(node: &Node, tables: &Tables, group: &str) -> Vec<MinuteSample> {
     if tables.group_directory.get(group).is_some_and(|view| LiteGroup::of(view.config()).is_some()) {
         return Vec::new();

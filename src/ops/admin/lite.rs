@@ -12,35 +12,37 @@ use crate::proto::body::lite::{LiteGroupReport, LiteReport, LiteRow, ROWS_MAX};
 use crate::store::lite::IncarnationView;
 use crate::store::Store;
 
-/// Of one name in one group.
+/// The maximum number of subscribers that a report lists for one lite topic in one group.
 const SUBSCRIBERS_MAX: usize = 20;
 
-/// Counts of messages.
+/// The numbers of a group's undelivered (`unread`) and unacknowledged (`open`) messages in lite topics.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Backlog {
     pub unread: i64,
     pub open: i64,
-    /// The oldest of them was stored at this time or earlier.
+    /// The oldest message of the backlog was stored at this time or earlier.
     pub stored_by: Option<Millis>,
 }
 
-/// A group in one incarnation.
+/// A consumer group's progress in one incarnation (lifetime) of a lite topic.
 #[derive(Clone, Copy)]
-struct Standing {
+struct IncarnationProgress {
     backlog: Backlog,
     has_offset: bool,
-    /// A member has subscribed to the name or, while there are no members, the group has an offset.
+    /// Whether the group consumes the lite topic: it is a wildcard group, a member has subscribed, or it has no members
+    /// but an offset.
     consumes: bool,
 }
 
-/// What a report is about.
+/// The scope of a report on lite topics: a parent topic, and optionally one lite topic and one group.
 pub(crate) struct Question {
     pub parent: String,
     pub name: Option<String>,
     pub group: Option<String>,
 }
 
-/// By the parent's queue to which each name was last sent.
+/// Sums a group's backlog in the lite topics that it consumes, by the parent's queue to which each lite topic was last
+/// sent.
 pub(super) fn backlog_by_queue(
     tables: &Tables,
     store: &Store,
@@ -50,8 +52,8 @@ pub(super) fn backlog_by_queue(
     let mut sums = BTreeMap::<i32, Backlog>::new();
     store.lite.each_piece(|incarnations| {
         let incarnations = of_parent(incarnations, lite.parent);
-        for (incarnation, standing) in incarnations.iter().zip(standings(tables, &incarnations, group, lite)) {
-            let Standing { backlog, consumes: true, .. } = standing else { continue };
+        for (incarnation, progress) in incarnations.iter().zip(incarnation_progress(tables, &incarnations, group, lite)) {
+            let IncarnationProgress { backlog, consumes: true, .. } = progress else { continue };
             let sum = sums.entry(incarnation.last.queue_id).or_default();
             sum.unread += backlog.unread;
             sum.open += backlog.open;
@@ -61,8 +63,8 @@ pub(super) fn backlog_by_queue(
     sums
 }
 
-/// A lite group's unfinished messages in the names that it does not consume now. A name that only other groups have read or
-/// subscribed to is theirs.
+/// Counts a lite group's unconsumed messages in the lite topics that it does not subscribe to at present. Lite topics
+/// that only other groups have read or subscribed to are left out.
 pub(super) fn without_subscriber(tables: &Tables, store: &Store, group: &str, parent: &str) -> i64 {
     let views = groups_of(tables, parent);
     let groups = Vec::from_iter(views.iter().filter_map(|view| Some((&**view.name(), LiteGroup::of(view.config())?))));
@@ -71,16 +73,16 @@ pub(super) fn without_subscriber(tables: &Tables, store: &Store, group: &str, pa
     store.lite.each_piece(|incarnations| {
         let incarnations = of_parent(incarnations, parent);
         let mut unclaimed = Vec::new();
-        for (incarnation, standing) in incarnations.iter().zip(standings(tables, &incarnations, group, *lite)) {
-            match standing {
-                Standing { consumes: true, .. } => {}
-                Standing { has_offset: true, backlog, .. } => messages += backlog.unread + backlog.open,
-                Standing { backlog, .. } => unclaimed.push((*incarnation, backlog.unread)),
+        for (incarnation, progress) in incarnations.iter().zip(incarnation_progress(tables, &incarnations, group, *lite)) {
+            match progress {
+                IncarnationProgress { consumes: true, .. } => {}
+                IncarnationProgress { has_offset: true, backlog, .. } => messages += backlog.unread + backlog.open,
+                IncarnationProgress { backlog, .. } => unclaimed.push((*incarnation, backlog.unread)),
             }
         }
         for (other, lite) in groups.iter().filter(|(name, lite)| *name != group && !lite.is_wildcard) {
             let incarnations = Vec::from_iter(unclaimed.iter().map(|(incarnation, _)| *incarnation));
-            let mut theirs = standings(tables, &incarnations, other, *lite).into_iter();
+            let mut theirs = incarnation_progress(tables, &incarnations, other, *lite).into_iter();
             unclaimed.retain(|_| theirs.next().is_some_and(|it| !it.consumes && !it.has_offset));
         }
         messages += unclaimed.iter().map(|(_, unread)| unread).sum::<i64>();
@@ -92,16 +94,16 @@ fn of_parent<'a>(incarnations: &'a [IncarnationView], parent: &str) -> Vec<&'a I
     incarnations.iter().filter(|incarnation| *incarnation.parent == *parent).collect()
 }
 
-/// One for each incarnation.
-fn standings(tables: &Tables, incarnations: &[&IncarnationView], group: &str, lite: LiteGroup<'_>) -> Vec<Standing> {
+/// Returns the group's progress in each of the given lite topics, in the same order.
+fn incarnation_progress(tables: &Tables, incarnations: &[&IncarnationView], group: &str, lite: LiteGroup<'_>) -> Vec<IncarnationProgress> {
     let subscriptions = tables.ledgers.subscriptions();
     let subscribed = Vec::from_iter(
         incarnations.iter().map(|incarnation| subscriptions.is_subscribed(lite.parent, group, &incarnation.name)),
     );
     drop(subscriptions);
     let lost_below = tables.lost_below(group, lite.parent, incarnations);
-    let standings = tables.ledgers.read(|book| {
-        let standing = |((incarnation, is_subscribed), lost_below): ((&IncarnationView, Option<bool>), u64)| {
+    let incarnation_progress = tables.ledgers.read(|book| {
+        let progress = |((incarnation, is_subscribed), lost_below): ((&IncarnationView, Option<bool>), u64)| {
             let next = book.next_in(group, incarnation.id);
             let unread_from = next.unwrap_or(0).max(lost_below);
             let unread = incarnation.next.saturating_sub(unread_from) as i64;
@@ -109,21 +111,21 @@ fn standings(tables: &Tables, incarnations: &[&IncarnationView], group: &str, li
             let open = open.min(unread_from - lost_below) as i64;
             let backlog = Backlog { unread, open, stored_by: (unread + open > 0).then_some(incarnation.last.stored) };
             let has_offset = next.is_some();
-            Standing { backlog, has_offset, consumes: lite.is_wildcard || is_subscribed.unwrap_or(has_offset) }
+            IncarnationProgress { backlog, has_offset, consumes: lite.is_wildcard || is_subscribed.unwrap_or(has_offset) }
         };
-        incarnations.iter().copied().zip(subscribed).zip(lost_below).map(standing).collect()
+        incarnations.iter().copied().zip(subscribed).zip(lost_below).map(progress).collect()
     });
-    standings.unwrap_or_default()
+    incarnation_progress.unwrap_or_default()
 }
 
-/// It leaves out the groups that the caller may not see.
+/// Builds the report on a parent's lite topics and their groups. Leaves out the groups that the caller may not see.
 pub(crate) fn lite_report(
     tables: &Tables,
     store: &Store,
-    question: &Question,
+    query: &Question,
     may_see: impl Fn(&str) -> bool,
 ) -> Result<LiteReport, BrokerError> {
-    let parent = &*question.parent;
+    let parent = &*query.parent;
     if !tables.is_master() {
         return Err(BrokerError::PopOnSlave);
     }
@@ -134,16 +136,16 @@ pub(crate) fn lite_report(
         });
     }
     let mut views = groups_of(tables, parent);
-    views.retain(|view| question.group.as_ref().is_none_or(|only| **only == **view.name()));
+    views.retain(|view| query.group.as_ref().is_none_or(|only| **only == **view.name()));
     let groups = views.iter().filter_map(|view| Some((&**view.name(), LiteGroup::of(view.config())?)));
     let groups = Vec::from_iter(groups.filter(|(group, _)| may_see(group)));
 
     let sums = groups.iter().map(|(group, _)| LiteGroupReport { group: (*group).to_owned(), ..Default::default() });
     let mut report = LiteReport { groups: sums.collect(), ..LiteReport::default() };
     let mut add = |incarnations: &[IncarnationView]| {
-        add_incarnations(&mut report, tables, &of_parent(incarnations, parent), &groups, question)
+        add_incarnations(&mut report, tables, &of_parent(incarnations, parent), &groups, query)
     };
-    match &question.name {
+    match &query.name {
         Some(name) => add(store.lite.incarnation(parent, name).as_slice()),
         None => store.lite.each_piece(add),
     }
@@ -161,9 +163,9 @@ fn add_incarnations(
     tables: &Tables,
     incarnations: &[&IncarnationView],
     groups: &[(&str, LiteGroup<'_>)],
-    question: &Question,
+    query: &Question,
 ) {
-    let lists_all_groups = question.name.is_some() && !groups.is_empty();
+    let lists_all_groups = query.name.is_some() && !groups.is_empty();
     let row = |incarnation: &IncarnationView| LiteRow {
         name: incarnation.name.to_string(),
         end: incarnation.next,
@@ -172,8 +174,8 @@ fn add_incarnations(
     };
     let mut is_consumed = vec![false; incarnations.len()];
     for ((group, lite), sum) in groups.iter().zip(&mut report.groups) {
-        for (at, Standing { backlog, consumes, .. }) in
-            standings(tables, incarnations, group, *lite).into_iter().enumerate()
+        for (at, IncarnationProgress { backlog, consumes, .. }) in
+            incarnation_progress(tables, incarnations, group, *lite).into_iter().enumerate()
         {
             let open = backlog.open as u64;
             let lag = backlog.unread as u64 + open;

@@ -1,4 +1,4 @@
-//! Operations for tools: changes of topics and groups, and reports of what a broker has and how far its groups are.
+//! Operations for admin tools: changes of topics and groups, and reports on a broker's state and its groups' progress.
 //!
 //! A report that reads the store first takes what it needs out of the tables (`progress`, for one), so that no table's
 //! lock is held while a disk is read.

@@ -13,9 +13,9 @@ use crate::store::Store;
 
 use super::progress::{progress, Wanted};
 
-/// Per queue the smallest offset of all groups but those of `filter`, which has commas between them. Where
-/// `compare` itself is behind that, there is nothing to correct: the largest number. Offsets below a queue's beginning
-/// are of groups that went away and do not count.
+/// Returns, for each queue, the smallest offset of all groups except those in the comma-separated `filter`. Where the
+/// group `compare` is itself behind that offset, there is nothing to correct, and the result is `i64::MAX`. Offsets
+/// below a queue's start belong to abandoned groups, and are ignored.
 pub(crate) fn correction_offsets(
     topic: &str,
     compare: &str,
@@ -40,8 +40,8 @@ pub(crate) fn correction_offsets(
     QueryCorrectionOffsetBody { correction_offsets: smallest }
 }
 
-/// `destination` goes on where `source` is, in one topic or all of them. Unless `offline`, topics that the members
-/// of `source` do not subscribe to are left out. Answers the number of queues copied.
+/// Copies the offsets of the group `source` to the group `destination`, in one topic or in all. Unless `offline` is
+/// set, skips topics that the members of `source` do not subscribe to. Returns the number of queues copied.
 pub fn clone_offsets(
     source: &str,
     destination: &str,

@@ -24,23 +24,23 @@ use super::runtime::earliest_store_time;
 use super::unreadable;
 use crate::actors::state::Tables;
 use crate::broker::admin::statistics::Statistics;
-use crate::ops::offsets::{owed, owed_in_removed_queues};
+use crate::ops::offsets::{unconsumed, unfinished_removed_queues};
 use crate::ops::pop::retries::received_topics;
 use crate::proto::message::names;
 
-/// Which topics of a group are asked for.
+/// Selects the topics for which a consumer group's progress is requested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wanted<'a> {
-    /// All it has offsets of.
+    /// All topics in which the group has offsets.
     All,
-    /// One.
+    /// A single topic.
     Topic(&'a str),
-    /// Several, with semicolons between them.
+    /// Several topics, separated by semicolons.
     List(&'a str),
 }
 
 impl<'a> Wanted<'a> {
-    /// What the fields `topic` and `topicList` ask for; an empty one counts as absent.
+    /// Builds the selection from a request's fields `topic` and `topicList`. An empty field is treated as absent.
     pub fn of(topic: Option<&'a str>, list: Option<&'a str>) -> Wanted<'a> {
         match (topic, list) {
             (Some(topic), _) if !topic.trim().is_empty() => Wanted::Topic(topic),
@@ -60,22 +60,22 @@ impl<'a> Wanted<'a> {
     }
 }
 
-/// How far a group is in one topic.
+/// A consumer group's offsets in the queues of one topic.
 #[derive(Debug)]
 pub struct Progress {
     topic: Arc<TopicView>,
     group: Arc<str>,
-    /// By queue number: committed and pulled offset.
+    /// The committed and the pulled offset of each queue, indexed by queue id.
     queues: Vec<(i64, i64)>,
-    /// By queue number: the oldest offset that is not done, where the group consumes by POP.
+    /// The oldest unacknowledged offset, by queue id, in the queues that the group consumes by POP.
     oldest: BTreeMap<i32, i64>,
-    /// Queues that the topic has lost before the group had finished them.
+    /// The ids of the queues that were removed from the topic before the group had consumed all their messages.
     removed: Vec<i32>,
     selection: Option<Selection>,
 }
 
 impl Progress {
-    /// How far `group` is in `topic`, read queues first; nothing committed counts as 0.
+    /// Collects the offsets of `group` in all queues of `topic`. A queue without a committed offset has 0.
     pub fn of(topic: Arc<TopicView>, group: &str, offsets: &OffsetTable) -> Progress {
         let queue = |id: i32| {
             let committed = offsets.committed_offset(group, topic.name(), id).unwrap_or(0).max(0);
@@ -87,17 +87,19 @@ impl Progress {
         Progress { topic, group: group.into(), queues, oldest: BTreeMap::new(), removed: Vec::new(), selection: None }
     }
 
-    /// The topic.
+    /// Returns the topic's name.
     pub fn topic(&self) -> &Arc<str> {
         self.topic.name()
     }
 
-    /// The offsets in the first `count` queues, and in the removed ones.
+    /// Iterates over the committed and pulled offsets of the first `count` queues, and of removed queues that still
+    /// have unconsumed messages.
     fn rows(&self, count: i32) -> impl Iterator<Item = (i32, &(i64, i64))> {
         (0..).zip(&self.queues).filter(move |(id, _)| *id < count || self.removed.binary_search(id).is_ok())
     }
 
-    /// Where the group consumes by POP, its lag is what is unread plus what is open, wherever the open messages lie.
+    /// Takes the offsets from the POP state in the queues that the group consumes by POP. The lag there is the
+    /// undelivered plus the unacknowledged messages, wherever those are in the queue.
     pub(super) fn follow(&mut self, book: &Book) {
         for (id, offsets) in (0..).zip(&mut self.queues) {
             if let Some(ledger) = book.get(&self.group, &QueueKey::new(Arc::clone(self.topic.name()), id)) {
@@ -151,7 +153,7 @@ impl Progress {
 }
 
 impl QueueProgress {
-    /// Reads the ages of the waiting messages from the log.
+    /// Sets the ages of the oldest unconsumed and the oldest unpulled message, from their store times in the log.
     pub(super) fn note_ages(&mut self, store: &Store, queue: Option<&ConsumeQueue>, wall: Millis) {
         let age = |offset| stored_at(store, queue, offset).ok().flatten().map(|time| wall.since(time) as i64);
         self.oldest_ms = age(self.oldest);
@@ -162,18 +164,18 @@ impl QueueProgress {
 /// The messages of a topic that a group has not committed.
 #[derive(Default)]
 pub(crate) struct Lag {
-    /// Those that it has pulled.
+    /// The number of uncommitted messages that the group has already pulled.
     pub in_flight: u64,
-    /// The others.
+    /// The number of messages that the group has not pulled yet.
     pub ready: u64,
-    /// The age of the oldest one.
+    /// The age of the oldest uncommitted message.
     pub age_ms: u64,
-    /// The age of the oldest one that it has not pulled.
+    /// The age of the oldest message that the group has not pulled yet.
     pub ready_age_ms: u64,
 }
 
-/// How far a group is in the topics wanted. Topics that do not exist are left out, and so are those that the group's
-/// members, if it has any, do not subscribe to any more.
+/// Returns a group's offsets in the selected topics. Leaves out topics that do not exist and, if the group has members,
+/// topics that they do not subscribe to.
 pub fn progress(
     group: &str,
     wanted: Wanted<'_>,
@@ -192,7 +194,8 @@ pub fn progress(
     existing.map(|topic| Progress::of(topic, group, offsets)).collect()
 }
 
-/// [`progress`] by a broker's tables, with what the group is owed in removed queues and in any of its retry topics.
+/// Like [`progress`], from a broker's tables. Also includes the group's unconsumed messages in removed queues and in
+/// its retry topics.
 pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: Wanted<'_>) -> Vec<Progress> {
     let has_ledgers = tables.ledgers.has_any() && tables.is_master();
     let popped: Option<BTreeSet<_>> =
@@ -215,20 +218,21 @@ pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: W
     let subscriptions = Vec::from_iter(all.iter().map(|one| subscription_of(&clients, group, one.topic())));
     drop(clients);
     if wanted == Wanted::All {
-        // A ledger reaches the offset table only once its records are safe, and again after a crash.
+        // Add the topics that only the POP state knows. The offset table lists them only once the POP journal records
+        // are durable, also after a crash.
         let mut unpublished = popped.unwrap_or_default();
         offsets.topics_of(group).for_each(|topic| _ = unpublished.remove(topic));
         let topics = unpublished.iter().filter_map(|topic| tables.topic_directory.get(topic));
         all.extend(topics.map(|topic| Progress::of(topic, group, &offsets)));
         let received = offsets.topics_of(group).flat_map(|topic| received_topics(tables, group, topic));
         for name in received.map(|(_, name)| name).chain([names::retry_topic(group)]) {
-            let is_owed = store.queues_of(&name).iter().any(|queue| !owed(store, &offsets, group, queue).is_empty());
-            if is_owed && all.iter().all(|one| **one.topic() != name) {
+            let has_unconsumed = store.queues_of(&name).iter().any(|queue| !unconsumed(store, &offsets, group, queue).is_empty());
+            if has_unconsumed && all.iter().all(|one| **one.topic() != name) {
                 all.extend(tables.topic_directory.get(&name).map(|topic| Progress::of(topic, group, &offsets)));
             }
         }
     }
-    all.iter_mut().for_each(|one| one.removed = owed_in_removed_queues(store, &offsets, group, &one.topic));
+    all.iter_mut().for_each(|one| one.removed = unfinished_removed_queues(store, &offsets, group, &one.topic));
     drop(offsets);
     all.iter_mut()
         .zip(subscriptions)
@@ -242,14 +246,15 @@ pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: W
     all
 }
 
-/// A member that assigns queues to itself has no subscription in its heartbeat.
+/// Whether a connected member has recently pulled the topic. This finds consumers that assign queues to themselves,
+/// whose heartbeats have no subscription.
 fn is_pulled_by_member(group: &str, topic: &str, clients: &Clients, offsets: &OffsetTable, now: Millis) -> bool {
     let mut owners = offsets.offsets(group, topic).filter_map(|(id, _)| offsets.activity(group, topic, id)?.owner(now));
     owners.any(|owner| clients.consumers.connection_of(group, owner).is_some())
 }
 
-/// A lite group has no offsets in its parent's queues. It is shown as far behind each queue's end as it has messages to finish
-/// in the names that go there. Only a master knows that.
+/// Adds a lite group's progress in its parent topic. The group has no offsets in the parent's queues, so each queue's
+/// lag is the group's backlog in the lite topics sent to that queue. Only a master knows that backlog.
 fn follow_lite_group(tables: &Tables, store: &Store, group: &GroupView, wanted: Wanted<'_>, all: &mut Vec<Progress>) {
     let Some(lite) = LiteGroup::of(group.config()) else { return };
     let is_wanted = wanted == Wanted::All || all.iter().any(|one| **one.topic() == *lite.parent);
@@ -263,7 +268,8 @@ fn follow_lite_group(tables: &Tables, store: &Store, group: &GroupView, wanted: 
         let Backlog { unread, open, stored_by } = backlogs.get(&id).copied().unwrap_or_default();
         let end = store.stored_end(lite.parent, id);
         *offsets = ((end - unread - open).max(0), (end - unread).max(0));
-        // Both are at or behind the oldest message, so its age is a lower bound.
+        // Both estimates, by count and by time, are at or after the oldest unconsumed message, so the reported age is a
+        // lower bound.
         let queue = stored_by.zip(store.queue(lite.parent, id as u32));
         let by_time = queue.and_then(|(time, queue)| store.offset_by_time(&queue, time, Boundary::Lower).ok());
         progress.oldest.insert(id, by_time.map_or(offsets.0, |offset| offsets.0.min(offset.0 as i64)));
@@ -271,7 +277,7 @@ fn follow_lite_group(tables: &Tables, store: &Store, group: &GroupView, wanted: 
     all.push(progress);
 }
 
-/// The offsets and the lag of each read queue.
+/// Builds RocketMQ's `ConsumeStats`: the offsets and the lag of each read queue.
 pub(crate) fn consume_stats(
     broker: &str,
     store: &Store,
@@ -285,7 +291,8 @@ pub(crate) fn consume_stats(
     Ok(stats)
 }
 
-/// One entry per group, with one entry per topic; with `ordered_only` of ordered topics only.
+/// Builds RocketMQ's `ConsumeStatsList`, with one entry per group and, within it, one per topic. With `ordered_only`,
+/// includes only ordered topics.
 pub(crate) fn broker_consume_stats(
     broker: &str,
     address: &str,
@@ -331,8 +338,8 @@ fn add(
     Ok(())
 }
 
-/// Per write queue the times of its oldest and newest message and of the group's last one, and how long the group's
-/// next message has waited. What is not there has the time −1, as in RocketMQ.
+/// Returns, for each write queue, the store times of its oldest and newest message and of the group's last consumed
+/// one, and how long the group's next message has waited. A missing message has the time −1, as in RocketMQ.
 pub(crate) fn consume_time_span(
     broker: &str,
     store: &Store,
@@ -359,8 +366,8 @@ pub(crate) fn consume_time_span(
     Ok(body)
 }
 
-/// When the message `offset` of a queue was stored; nothing if it is not there. Reports never wait for the bucket, so a
-/// message there may be older.
+/// Returns when the message at `offset` was stored, or `None` if there is no such message. Reports never wait for
+/// object storage, so a message there may be older than the returned time.
 pub(super) fn stored_at(
     store: &Store,
     queue: Option<&ConsumeQueue>,

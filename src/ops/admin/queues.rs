@@ -10,25 +10,23 @@ use crate::store::{EntryForFilter, ReadLimits, Store};
 
 use super::unreadable;
 
-/// Most entries of one answer.
+/// The maximum number of consume queue entries in one response.
 pub const ENTRIES_MAX: i32 = 1024;
 
-/// What to look at.
+/// A request for a range of a consume queue's entries.
 #[derive(Clone, Copy, Debug)]
 pub struct EntryQuery<'a> {
-    /// The topic.
     pub topic: &'a str,
-    /// The queue.
     pub queue_id: i32,
-    /// The first entry.
+    /// The queue offset of the first entry to return.
     pub index: i64,
-    /// How many.
+    /// The number of entries to return.
     pub count: i32,
-    /// A group whose filter is tried on them.
+    /// A consumer group whose tag filter is tested against each entry.
     pub group: Option<&'a str>,
 }
 
-/// Entries of one queue, under the names that RocketMQ gives them.
+/// The response to QUERY_CONSUME_QUEUE, with RocketMQ's field names.
 #[derive(Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct QueueEntries {
@@ -48,13 +46,13 @@ struct EntryData {
     tags_code: i64,
 }
 
-/// The subscription of the group that is asked about, taken out of the table before the store is read.
+/// Returns a copy of the queried group's subscription, so that the client table is not locked while the store is read.
 pub fn asked_subscription(query: &EntryQuery<'_>, clients: &Clients) -> Option<SubscriptionData> {
     let info = clients.consumers.info(query.group?)?;
     info.subscriptions.into_iter().find(|data| data.topic == query.topic).cloned()
 }
 
-/// Entries, and which of them the group's tags choose.
+/// Reads the requested consume queue entries, and marks those that match the subscription's tags.
 pub(crate) fn entries(
     query: &EntryQuery<'_>,
     subscription: Option<SubscriptionData>,
@@ -79,7 +77,7 @@ pub(crate) fn entries(
     let mut next = QueueOffset(from);
     let mut nothing = Vec::new();
     while found.len() < count && next < max {
-        // A filter sees every entry; one that chooses none reads no record.
+        // Collect the entries through a read filter. It sees every entry and rejects it, so no record is read.
         let mut inspect = |entry: &EntryForFilter| {
             found.push(EntryData {
                 eval: chosen.as_ref().is_some_and(|filter| filter.matches(entry.tags_code)),

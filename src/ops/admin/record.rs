@@ -1,4 +1,5 @@
-//! Adds a request to the record of changes, by comparing the affected table rows before and after it (INV-TEAM-3).
+//! Adds an admin request to the broker's change history, by comparing the affected settings before and after it
+//! (INV-TEAM-3).
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -14,13 +15,14 @@ use crate::config::properties;
 use crate::env::{Canary, Secret};
 use crate::proto::body::changes::{self, RecordedChange, Values};
 
-/// How long a response waits for the record. The change is made by then, and the caller has to learn that in time.
+/// How long a response waits for its change history entry to be stored. The change is already made, and the caller must
+/// learn that before it times out.
 const RECORD_LIMIT: Duration = Duration::from_secs(1);
-/// Of a name or an error, which the caller can choose.
+/// The maximum recorded length of a name or an error, whose text the caller can influence.
 const TEXT_CHARS_MAX: usize = 300;
 const INTERRUPTED: &str = "the request was interrupted, and may take effect later";
 
-/// A row that a request may change.
+/// An object that an admin request may change, and whose values the change history compares.
 #[derive(Clone, Debug)]
 pub(crate) enum Subject {
     Topic(String),
@@ -34,22 +36,24 @@ pub(crate) enum Subject {
 #[derive(Default)]
 struct State {
     values: Values,
-    /// Only compared.
+    /// A user's secrets. They are only compared, and never recorded.
     secrets: Vec<Secret>,
 }
 
-/// A request under way. If it is dropped, it is recorded as interrupted.
+/// Captures the state before an admin request, to record the request in the change history. If dropped before
+/// [`Recording::finish`], the request is recorded as interrupted.
 pub(crate) struct Recording<'a> {
     node: &'a Node,
     log: &'a Log,
     tables: &'a Tables,
     caller: &'a Caller,
-    /// Its name.
+    /// The name of the request's code, such as `SEND_MESSAGE`.
     request: &'static str,
     pub command: Option<String>,
-    /// Where a reset has moved its group. Consumers may have gone on from there.
+    /// The offsets that a reset has set. They are recorded instead of the current offsets, because consumers may
+    /// already have moved on.
     pub targets: Option<Values>,
-    /// By topic: where a group that is moved stood in the queues in which it had no offset.
+    /// For an offset reset, by topic: the group's previous position in the queues in which it had no committed offset.
     pub unstored: BTreeMap<String, Vec<(i32, i64)>>,
     before: Vec<(Subject, State)>,
 }
@@ -75,7 +79,8 @@ impl<'a> Recording<'a> {
         }
     }
 
-    /// `false` if the record may lack it.
+    /// Stores the request's entries in the change history. Returns `false` if that failed or timed out, so that the
+    /// history may lack them.
     pub(crate) async fn finish(mut self, error: Option<&str>) -> bool {
         let stored = self.store(error);
         matches!(select(pin!(stored), self.node.env.clock.sleep(RECORD_LIMIT)).await, Either::Left((true, _)))
@@ -88,7 +93,8 @@ impl<'a> Recording<'a> {
         if self.request == "DELETE_TOPIC_IN_BROKER" && self.node.env.canary(Canary::ChangeNotRecorded) {
             changes.iter_mut().for_each(|change| change.name.clear());
         }
-        // An application that repeats a request without effect must not fill the record.
+        // Record a request without effect only for a super user, so that an application that repeats one cannot fill
+        // the history.
         changes.retain(|change| self.caller.is_super() || change.old != change.new);
         self.log.record_changes(changes, !self.caller.is_super())
     }
@@ -149,7 +155,7 @@ impl Drop for Recording<'_> {
     }
 }
 
-/// After a send to a topic that did not exist. Nobody waits for this record.
+/// Records in the change history that a send has created `topic`. The send does not wait for the entry to be stored.
 pub(crate) fn created_by_send(node: &Node, log: &Log, tables: &Tables, caller: &Caller, topic: &str) {
     if tables.topic_directory.get(topic).is_some() {
         let mut recording = Recording::begin((node, log, tables), caller, "SEND_MESSAGE", Vec::new());
@@ -184,7 +190,7 @@ impl Subject {
             Subject::User(name) => {
                 return node.access.table().users.get(name).map(|it| of_user(it)).unwrap_or_default()
             }
-            // Secrets are hidden there.
+            // `to_properties` hides the values of secret settings.
             Subject::Settings => Some(properties::parse(&node.settings().stored.to_properties()).into_iter().collect()),
         };
         State { values: values.unwrap_or_default(), secrets: Vec::new() }
@@ -200,7 +206,8 @@ fn of_user(user: &User) -> State {
     State { values, secrets: user.secrets().cloned().collect() }
 }
 
-/// The keys of its JSON but for its name. Those of an inner object are joined to that object's key.
+/// Flattens a row's JSON fields into key-value pairs, without the row's name. A nested object's keys become
+/// `outer.inner`.
 fn fields(row: &impl serde::Serialize) -> Values {
     let text = |value: Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let mut values = Values::new();

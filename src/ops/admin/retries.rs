@@ -10,18 +10,21 @@ use crate::proto::message::{names, parse, properties, system, BodyCrc, DelayLeve
 use crate::proto::QueueOffset;
 use crate::store::{Store, StoreError};
 
-/// Of the delay levels, one report reads no more. The next one goes on there.
+/// The maximum number of bytes that one report reads from the delay levels' queues. The next report continues where it
+/// stopped.
 const READ_BYTES_MAX: usize = 64 << 20;
-/// What a record costs besides its bytes.
+/// The overhead charged to the read budget for each record, in addition to its size.
 const RECORD_BYTES: usize = 256;
 const ENTRIES_AT_ONCE: usize = 1024;
 
-/// The count so far, and the epoch of the log that it was taken from.
+/// An incremental count of the retries that wait in the delay levels, with the epoch of the log in which they were
+/// counted.
 #[derive(Default)]
 pub(crate) struct RetryCounter(Mutex<(Option<i32>, WaitingRetries)>);
 
 impl RetryCounter {
-    /// By group, the retries in the delay levels and the POP messages that have failed. It reads the disk.
+    /// Returns each group's number of messages that wait for a retry: those in the delay levels, and failed POP
+    /// messages. Reads the disk.
     pub(crate) fn count(&self, node: &Node, log: &Log, tables: &Tables, only: Option<&str>) -> BTreeMap<Arc<str>, u64> {
         let levels = delayed::progress(node, log, tables);
         let epoch = node.member().map(|it| it.standing().epoch());
@@ -38,8 +41,8 @@ impl RetryCounter {
                     tracing::debug!(level, %error, "cannot count the retries of a delay level");
                 }
             }
-            let wanted = retries.counts().iter().filter(|(group, _)| only.is_none_or(|only| only == &***group));
-            wanted.map(|(group, count)| (Arc::clone(group), *count)).collect::<BTreeMap<_, _>>()
+            let selected = retries.counts().iter().filter(|(group, _)| only.is_none_or(|only| only == &***group));
+            selected.map(|(group, count)| (Arc::clone(group), *count)).collect::<BTreeMap<_, _>>()
         };
         if tables.ledgers.has_any() {
             tables.ledgers.read(|book| {

@@ -11,48 +11,48 @@ use crate::proto::message::record::{self, BodyCrc, Parsed};
 use crate::proto::PhysicalOffset;
 use crate::store::Store;
 
-/// How replication stands.
+/// A master's replication status.
 #[derive(Clone, Copy, Debug)]
 pub struct Copies<'a> {
-    /// Nodes that have to hold a message before it is answered with success, this one included.
+    /// The number of brokers, including this one, that must have a message before its send succeeds.
     pub needed: usize,
-    /// Nodes in sync, this one included.
+    /// The number of in-sync brokers, including this one.
     pub in_sync: usize,
-    /// Who copies this broker's log.
+    /// The slaves that replicate this broker's log.
     pub slaves: &'a [Copy],
 }
 
 /// A slave as its master sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Copy {
-    /// Its broker id, or its machine if it says none.
+    /// The slave's broker id, or its IP address if it sends no id.
     pub name: String,
-    /// Bytes of the log that it lacks, once it has said how far it is.
+    /// The number of bytes of the log that the slave lacks; `None` until its first report.
     pub behind: Option<u64>,
-    /// For how long it has lacked any, in milliseconds.
+    /// The time since the slave last had the whole log, in milliseconds.
     pub behind_ms: u64,
-    /// Whether it counts for what is replicated.
+    /// Whether the slave is in sync.
     pub in_sync: bool,
 }
 
-/// What the runtime information is made of beside the store and the statistics.
+/// The inputs of GET_BROKER_RUNTIME_INFO, apart from the store and the statistics.
 #[derive(Clone, Copy, Debug)]
 pub struct RuntimeFacts<'a> {
-    /// The settings.
+    /// The broker's settings.
     pub config: &'a BrokerConfig,
     /// When the broker started.
     pub started: Millis,
-    /// The wall clock's time.
+    /// The current wall-clock time.
     pub wall: Millis,
-    /// The partitions of the commit log and of the consume queues, if known.
+    /// The space on the disk partitions of the commit log and of the consume queues, if known.
     pub space: (Option<Space>, Option<Space>),
-    /// The delay levels that were ever used.
+    /// The delivery progress of each delay level that was ever used.
     pub delays: &'a [DelayProgress],
-    /// Pulls that wait for messages.
+    /// The number of pulls that are long polling.
     pub parked_pulls: usize,
-    /// How replication stands, at a master.
+    /// The replication status; `None` at a slave.
     pub copies: Option<Copies<'a>>,
-    /// How far the timer is.
+    /// The progress of timed message delivery.
     pub timer: TimerFacts,
 }
 
@@ -78,7 +78,7 @@ pub(crate) fn runtime_info(
     table.0
 }
 
-/// Names and texts being gathered.
+/// The keys and values of the runtime information, while it is being built.
 #[derive(Default)]
 struct Table(BTreeMap<String, String>);
 
@@ -102,7 +102,7 @@ impl Table {
         self.put("getFoundTps", rates.found);
         self.put("getMissTps", rates.missed);
         self.put("getTotalTps", total);
-        // Tools of both generations read one of the two spellings.
+        // Old and new tools read different spellings of this key, so set both.
         self.put("getTransferredTps", rates.transferred);
         self.put("getTransferedTps", rates.transferred);
     }
@@ -148,7 +148,7 @@ impl Table {
         self.put("dispatchBehindBytes", end.saturating_sub(dispatched));
         self.put("earliestMessageTimeStamp", earliest_store_time(store).map_or(-1, |time| time.0));
         self.put("pageCacheLockTimeMills", 0);
-        // What RocketMQ answers without its buffer pool.
+        // These are the values that RocketMQ reports when its transient store pool is off.
         self.put("remainTransientStoreBufferNumbs", i32::MAX);
         self.put("remainHowManyDataToCommit", bytes(0));
         self.put("remainHowManyDataToFlush", bytes(end.saturating_sub(flushed)));
@@ -160,7 +160,8 @@ impl Table {
         }
     }
 
-    /// Our own keys: RocketMQ tells of slaves only when asked with GET_BROKER_HA_STATUS (907).
+    /// Adds the replication status under metaq's own keys. RocketMQ reports its slaves only through
+    /// GET_BROKER_HA_STATUS (907).
     fn copies(&mut self, copies: Option<Copies<'_>>) {
         let Some(Copies { needed, in_sync, slaves }) = copies else { return };
         self.put("haNodesNeeded", needed);
@@ -207,7 +208,7 @@ pub(crate) fn earliest_store_time(store: &Store) -> Option<Millis> {
     }
 }
 
-/// `[ 0 days, 1 hours, 2 minutes, 3 seconds ]`
+/// Formats an uptime as RocketMQ does: `[ 0 days, 1 hours, 2 minutes, 3 seconds ]`.
 fn uptime(millis: u64) -> String {
     let seconds = millis / 1000;
     let days = seconds / 86_400;
@@ -216,13 +217,13 @@ fn uptime(millis: u64) -> String {
     format!("[ {days} days, {hours} hours, {minutes} minutes, {} seconds ]", seconds % 60)
 }
 
-/// The used part of a partition, 0 to 1.
+/// Formats the used fraction of a disk partition, from 0 to 1.
 fn ratio(space: Option<Space>) -> String {
     let used = |space: Space| (space.total.saturating_sub(space.available)) as f64 / space.total.max(1) as f64;
     format!("{:?}", space.map_or(0.0, used))
 }
 
-/// `100.0 GiB`
+/// Formats a byte count as RocketMQ does: `100.0 GiB`.
 fn bytes(count: u64) -> String {
     const UNITS: [&str; 6] = ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
     if count < 1024 {

@@ -19,7 +19,7 @@ use crate::ha::replicas::{SlaveId, SlaveView};
 use crate::ops::offsets;
 use crate::proto::message::system::{TIMER_TOPIC, TRANS_HALF_TOPIC};
 
-/// The parts of a broker that report on it.
+/// The parts of a broker that its status and health reports need.
 pub(crate) struct Status<'a> {
     pub node: &'a Node,
     pub log: &'a Log,
@@ -31,14 +31,15 @@ pub(crate) struct Status<'a> {
 }
 
 impl Status<'_> {
-    /// See [`runtime_info`].
+    /// Builds the table of GET_BROKER_RUNTIME_INFO. See [`runtime_info`].
     pub(crate) fn runtime_info(&self) -> BTreeMap<String, String> {
         let Status { node, log, tables, .. } = *self;
         let settings = node.settings();
         let space = |path: &std::path::Path| node.env.disk.space(path).ok();
         let status = self.replication.ha.status();
         let slaves: Vec<Copy> = status.slaves.into_iter().map(copy).collect();
-        // Sends wait for doubted and joining members too, but the set can do without them.
+        // With failover, report `minInSyncReplicas` as needed. Sends also wait for recently crashed and joining
+        // members, but the in-sync set can do without them.
         let needed =
             node.member().and_then(|member| member.standing().group).map_or(status.needed, |it| it.min_in_sync);
         let copies = Copies { needed, in_sync: status.in_sync, slaves: &slaves };
@@ -63,13 +64,14 @@ impl Status<'_> {
         table
     }
 
-    /// More keys of the runtime information. They take a pass over the tables, which probes and metrics do without.
+    /// Returns hashes of the users, secrets, groups and topics, as extra keys of the runtime information. Computing
+    /// them scans the tables, so probes and metrics leave them out.
     pub(crate) fn digests(&self) -> [(String, String); 4] {
         let settings = self.node.settings();
         let config = &settings.config;
         let own =
             [config.broker_name.as_str(), config.broker_cluster_name.as_str(), config.msg_trace_topic_name.as_str()];
-        // Hashed outside of the table's lock.
+        // Clone the topics, so that they are hashed outside the table's lock.
         let topics = Vec::from_iter(self.tables.topics().iter().cloned());
         let groups = self.tables.groups().declared();
         let rules = self.node.access.snapshot().rules;
@@ -81,7 +83,8 @@ impl Status<'_> {
         ]
     }
 
-    /// The topics whose keys need an operator. This takes a pass over a table too.
+    /// Returns runtime information entries for the topics whose mapping of message keys to queues needs an operator's
+    /// attention. Scans the topic table.
     pub(crate) fn key_findings(&self) -> Vec<(String, String)> {
         self.tables.topics().key_findings(&self.node.settings().config.broker_name)
     }
@@ -133,7 +136,8 @@ impl Status<'_> {
         health.warnings.extend(node.pending_settings().warning());
         health.warnings.extend(super::usage::warnings(node, self.tables));
         health.warnings.extend(node.env.checked_clock.iter().flat_map(|clock| clock_warnings(clock)));
-        // No error, even once expired: replicas would stop being ready together, also for clients that do not verify.
+        // An expiring or expired certificate is only a warning. An error would make all replicas unready at once, even
+        // for clients that do not verify it.
         health.warnings.extend(node.entrance.iter().flat_map(|entrance| entrance.expiry().warnings()));
         let is_unnamed = |host: &&str| node.entrance.as_ref().is_some_and(|it| it.expiry().lacks_name(host));
         if let Some(host) = Some(settings.extra.service_host()).filter(is_unnamed) {
@@ -148,7 +152,8 @@ impl Status<'_> {
                  fail whenever it is the master"
             ));
         }
-        // Sends and local reads go on until the disk is full. But a store that has lost its bucket must not stay in service.
+        // Object storage failures are warnings, because sends and local reads continue until the disk is full. But a
+        // store that no longer owns its bucket must not stay in service, so that is an error.
         if let Some(tier) = log.tier.get() {
             let notices = tier.report().notices.clone();
             let mut lines = tier.errors().into_iter().chain(notices).map(|line| format!("object storage: {line}"));

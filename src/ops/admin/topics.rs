@@ -18,10 +18,10 @@ use crate::store::Store;
 use super::progress::{message_queue, stored_at};
 use crate::broker::admin::statistics::Statistics;
 
-/// The newest entries of a queue, whose sizes stand for all of it.
+/// The number of a queue's newest entries that are sampled to estimate its mean message size.
 const SIZE_SAMPLE: usize = 32;
 
-/// Every queue of the topic, those never written included.
+/// Returns the offsets of every queue of the topic, including queues that were never written.
 pub(crate) fn topic_stats(
     broker: &str,
     topic: &str,
@@ -37,7 +37,8 @@ pub(crate) fn topic_stats(
     Ok(stats)
 }
 
-/// With `in_detail`, also its queues and groups.
+/// Returns a topic's traffic, message count and estimated size. With `in_detail`, also lists its queues and consumer
+/// groups.
 pub(crate) fn topic_figures(
     (node, log, tables): (&Node, &Log, &Tables),
     topic: &TopicView,
@@ -58,7 +59,8 @@ pub(crate) fn topic_figures(
         figures.newest = figures.newest.max(offsets.last_update_timestamp);
         figures.queues.extend((in_detail || names::is_dlq_topic(name)).then_some(offsets));
     }
-    // A queue that is only in the bucket has no entries here, and counts with the mean of the others.
+    // A queue that is only in object storage has no local entries to sample, so it gets the mean size of the other
+    // queues.
     figures.estimated_bytes = match (figures.messages, sampled_messages) {
         (0, _) => Some(0),
         (_, 0) => None,
@@ -70,7 +72,8 @@ pub(crate) fn topic_figures(
     Ok(figures)
 }
 
-/// `None` if the queue has no entries on this disk, or they cannot be read. It reads no record.
+/// Estimates a queue's mean record size from its newest entries, without reading a record. Returns `None` if it has no
+/// readable entries on this disk.
 fn mean_record_size(store: &Store, topic: &str, id: i32) -> Option<f64> {
     let queue = store.queue(topic, id as u32)?;
     let from = QueueOffset(queue.max().0.saturating_sub(SIZE_SAMPLE as u64));
@@ -84,7 +87,8 @@ fn queue_offsets(store: &Store, topic: &str, id: i32) -> Result<TopicOffset, Bro
     let queue = store.queue(topic, id as u32);
     let (min, max) = queue.as_ref().map_or((0, 0), |queue| (store.oldest(queue).0 as i64, queue.max().0 as i64));
     let newest = match queue.as_deref() {
-        // Unknown is better than the local log's age, by which an idle queue would look busy.
+        // The newest message is only in object storage. If its time is unknown, report none: falling back to the local
+        // log's age would make an idle queue look busy.
         Some(queue) if min < max && queue.min().0 as i64 >= max => store.time_in_bucket(queue, max as u64 - 1),
         queue => stored_at(store, queue, max - 1)?,
     };
@@ -97,7 +101,7 @@ pub(crate) fn groups_of_topic(topic: &str, clients: &Clients, offsets: &OffsetTa
     GroupList { group_list: known.map(|group| group.to_string()).collect() }
 }
 
-/// Those, and its lite groups.
+/// Returns the groups of [`groups_of_topic`], plus the lite groups that are bound to the topic.
 pub(crate) fn all_groups_of_topic(tables: &Tables, topic: &str) -> GroupList {
     let mut groups = groups_of_topic(topic, &tables.clients(), &tables.offsets());
     groups.group_list.extend(lite::groups_of(tables, topic).iter().map(|group| group.name().to_string()));
@@ -115,8 +119,8 @@ pub(crate) fn system_topics(topics: &TopicTable) -> TopicList {
     TopicList { topic_list: system.map(|name| name.to_string()).collect(), broker_addr: None }
 }
 
-/// Topics that have queues and no configuration. The caller deletes them, as it does a topic that is deleted by
-/// request. Queues of the system's topics stay, whatever the configuration says.
+/// Returns the topics that have queues in the store but no configuration, for the caller to delete. System topics are
+/// never included.
 pub fn unused_topics(stored: &[Arc<str>], topics: &TopicTable) -> BTreeSet<Arc<str>> {
     let unused = |topic: &&Arc<str>| topics.get(topic).is_none() && !topics.is_system(topic);
     stored.iter().filter(unused).cloned().collect()

@@ -7,11 +7,11 @@ use crate::actors::state::{Node, Tables};
 use crate::env::Party;
 use crate::proto::body::usage::UserUsage;
 
-/// From this share of a bound on, health warns.
+/// The percentage of a limit from which the health report warns.
 const NEARLY_FULL_PERCENT: usize = 90;
 const USERS_NAMED_MAX: usize = 3;
 
-/// Those who have sent the most come first.
+/// Returns the usage of every user and client address, sorted by bytes sent, highest first.
 pub(crate) fn of_all(node: &Node, tables: &Tables) -> Vec<UserUsage> {
     let created = tables.topics().created().clone();
     let mut meters = node.access.usage.all();

@@ -1,7 +1,7 @@
 //! A consumer group begins in a topic when it subscribes, not when a member first reads each queue (INV-OFF-3).
 //!
-//! This file records that [start](crate::broker::groups::start), and sets the offsets that follow from it. They are saved with
-//! the next periodic save, since [`rule`] gives the same ones after a crash.
+//! This file records that moment, the group's [start](crate::broker::groups::start), and sets the offsets that follow
+//! from it. The offsets wait for the next periodic save, because [`rule`] derives the same ones after a crash.
 
 mod rule;
 
@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 
-pub(crate) use self::rule::{Asker, First};
+pub(crate) use self::rule::{Requester, First};
 use super::pull::new_group;
 use crate::actors::state::{Lane, Log, Node, Tables};
 use crate::broker::groups::start::{merged, new_start, stands, Moment, Wish, BEFORE_ALL};
@@ -22,10 +22,11 @@ use crate::proto::body::group_history::{GroupStart, Readers};
 use crate::proto::body::HeartbeatData;
 use crate::proto::message::{names, system};
 
-/// Masters compare their clocks only roughly. So a start that is earlier by less than this moves no offset.
+/// Two masters' times for a group's first subscription are treated as equal if they differ by less than this, because
+/// their clocks agree only roughly. No offset is then moved.
 const SAME_START_MS: u64 = 1_000;
 
-/// The parts of a broker that know where groups begin.
+/// The parts of a broker needed to decide a consumer group's first offsets in a topic.
 #[derive(Clone, Copy)]
 pub(crate) struct Starts<'a> {
     pub node: &'a Node,
@@ -33,7 +34,8 @@ pub(crate) struct Starts<'a> {
     pub tables: &'a Tables,
 }
 
-/// Marks the starts in topics that are being deleted (INV-OFF-5). A running group that has only offsets there gets one first.
+/// Records the deletion of `topics` in each group's start, the record of when it first subscribed (INV-OFF-5). A
+/// running group that has offsets but no start in such a topic gets a start first.
 pub(super) fn on_topics_deleted(node: &Node, tables: &Tables, topics: &BTreeSet<&str>, out: &mut Vec<Effect>) {
     let start = GroupStart { time: node.wall(), readers: Readers::Choosing, ..GroupStart::default() };
     let mut groups = tables.groups();
@@ -55,7 +57,8 @@ fn starts_max(node: &Node) -> usize {
 }
 
 impl Starts<'_> {
-    /// Records the subscriptions of a remoting client. It precedes the notice to the group's members, which may ask any master.
+    /// Records when a remoting client's groups first subscribed to their topics. This must happen before the members
+    /// are notified to rebalance, because they may then query any master.
     pub(super) fn on_heartbeat(self, groups: &mut GroupTable, data: &HeartbeatData, out: &mut Vec<Effect>) {
         for member in &data.consumer_data_set {
             let wishes = member.subscription_data_set.iter().map(|it| {
@@ -67,7 +70,8 @@ impl Starts<'_> {
         }
     }
 
-    /// Follows that heartbeat. A queue that fails here gets its offset when a member asks for it.
+    /// Sets the first offsets of the groups that a heartbeat has subscribed. If that fails for a queue, the offset is
+    /// set when a member queries it.
     pub(crate) async fn after_heartbeat(self, lane: &Lane, data: &HeartbeatData) {
         let subscribed = data.consumer_data_set.iter().flat_map(|member| {
             member.subscription_data_set.iter().map(|it| (member.group_name.as_str(), it.topic.as_str()))
@@ -80,7 +84,8 @@ impl Starts<'_> {
         }
     }
 
-    /// Begins the group of a gRPC consumer that subscribed at the time `version`. The start is saved when this returns.
+    /// Records that a gRPC consumer's group subscribed to `topic` at the time `version`, and sets the group's first
+    /// offsets. The subscription time is saved when this returns.
     pub(crate) async fn begin(self, lane: &Lane, group: &str, topic: &str, version: i64) -> Result<(), BrokerError> {
         let Starts { node, tables, .. } = self;
         if !node.role.takes_writes() {
@@ -97,7 +102,8 @@ impl Starts<'_> {
         Ok(saved.await?)
     }
 
-    /// Precedes a reset. A group with a start policy begins then, so that its other queues have their offsets and their lag.
+    /// Call this before an offset reset. If the group has a start policy, it sets the group's first offsets, so that
+    /// the queues outside the reset have offsets and lag too.
     pub(crate) async fn before_reset(self, lane: &Lane, group: &str, topic: &str) -> Result<(), BrokerError> {
         let has_policy = self.tables.group_directory.get(group).is_some_and(|view| view.start_policy().is_some());
         match has_policy && self.tables.is_master() {
@@ -122,9 +128,11 @@ impl Starts<'_> {
         }
     }
 
-    /// The start of a group that begins now.
+    /// Returns the start (subscription time and log position) of a group that first subscribes to `topic` now. Returns
+    /// `None` if no start is recorded for such a group or topic.
     fn start_for(self, group: &GroupView, topic: &str, wish: Wish) -> Option<GroupStart> {
-        // A lite group always begins at the first message. Tools share the system's groups.
+        // A lite group always begins at the first message, and system groups are shared by tools, so neither gets a
+        // recorded start.
         let is_tool = system::is_system_group(group.name()) && !matches!(wish, Wish::Last { .. });
         if !self.takes_start(topic) || is_tool || LiteGroup::of(group.config()).is_some() {
             return None;
@@ -135,7 +143,8 @@ impl Starts<'_> {
         Some(new_start(group.start_policy(), wish, moment))
     }
 
-    /// A retry topic always begins at its first message.
+    /// Whether a group's first subscription to this topic is recorded. It is not for a retry topic, which is always
+    /// consumed from its first message.
     fn takes_start(self, topic: &str) -> bool {
         !names::is_retry_topic(topic)
             && !system::is_internal_topic(topic)
@@ -147,7 +156,8 @@ impl Starts<'_> {
         self.tables.offsets().offsets(group, topic).next().is_some()
     }
 
-    /// An offset of 0 may be one that the broker has set in a new queue.
+    /// Whether the group has an offset above 0 in the topic. An offset of 0 proves nothing, because the broker may have
+    /// set it in a new queue.
     fn has_advanced(self, group: &str, topic: &str) -> bool {
         self.tables.offsets().offsets(group, topic).any(|(_, offset)| offset > 0)
     }
@@ -156,7 +166,8 @@ impl Starts<'_> {
         self.tables.group_directory.get(group)?.start_in(topic)
     }
 
-    /// For another master: the stored start, or else what the group's members or its offsets show.
+    /// Returns when the group first subscribed to the topic, for another master's query. If that is not stored, it is
+    /// derived from the group's members or offsets.
     pub(crate) fn known(self, group: &str, topic: &str) -> Option<GroupStart> {
         let view = self.tables.group_directory.get(group)?;
         view.start_in(topic).or_else(|| {
@@ -165,21 +176,23 @@ impl Starts<'_> {
         })
     }
 
-    /// The read queues in which the broker tells the group where to begin, and has not yet.
+    /// Returns the topic's read queues in which the broker must choose the group's first offset, and has not done so
+    /// yet.
     fn unset_queues(self, group: &str, topic: &str) -> Vec<QueueKey> {
         let tables = self.tables;
-        let is_told = tables.is_master() && self.stored(group, topic).is_some_and(|it| it.readers == Readers::Told);
-        let Some(view) = tables.topic_directory.get(topic).filter(|_| is_told) else { return Vec::new() };
+        let broker_chooses = tables.is_master() && self.stored(group, topic).is_some_and(|it| it.readers == Readers::Told);
+        let Some(view) = tables.topic_directory.get(topic).filter(|_| broker_chooses) else { return Vec::new() };
         let mut queues = Vec::from_iter((0..view.read_queues()).map(|id| QueueKey::new(Arc::clone(view.name()), id)));
         queues.retain(|queue| tables.offsets().may_begin(group, queue));
         queues.retain(|queue| !tables.has_ledger(group, queue));
         queues
     }
 
-    /// Sets the offsets that follow from the group's start, so that its lag and its losses are counted in all queues.
+    /// Sets the group's first offsets from the time of its first subscription, so that its lag and its lost messages
+    /// are counted in all queues.
     pub(crate) async fn set_offsets(self, lane: &Lane, group: &str, topic: &str) -> Result<(), BrokerError> {
         let queues = self.unset_queues(group, topic);
-        let firsts = self.firsts(lane, group, &queues, Asker::Broker).await?;
+        let firsts = self.firsts(lane, group, &queues, Requester::Broker).await?;
         let mut effects = Vec::new();
         for (queue, first) in queues.iter().zip(firsts) {
             // The topic, the group or its start may have been deleted meanwhile.
@@ -191,7 +204,7 @@ impl Starts<'_> {
         Ok(())
     }
 
-    /// Gives the group this offset, unless it has one.
+    /// Sets the group's first offset in `queue`, unless it already has one.
     pub(crate) fn set_offset(self, group: &str, queue: &QueueKey, offset: i64, out: &mut Vec<Effect>) {
         let Starts { log, tables, .. } = self;
         let offset = offset.min(super::offsets::max(log, &queue.topic, queue.queue_id).0 as i64);
@@ -205,8 +218,8 @@ impl Starts<'_> {
         offsets.begin_at(group, queue, offset, out);
     }
 
-    /// Takes over another master's start, and returns the group's start here. This master knew of none when its log
-    /// ended at `log_end`.
+    /// Merges another master's record of when the group first subscribed with this master's, and returns the result.
+    /// This master had no such record when its log ended at `log_end`.
     pub(crate) async fn adopt(
         self,
         lane: &Lane,
@@ -230,25 +243,26 @@ impl Starts<'_> {
         tables.groups().begin(group, &[(topic, theirs)], starts_max(self.node), &mut effects);
         tables.submit(effects);
 
-        // A start before all messages may only stand for an unknown time.
+        // A subscription time of `BEFORE_ALL` may just mean that the time is unknown, so it moves no existing offset.
         let Some(own) = own.filter(|own| own.readers == Readers::Told && agreed.time > BEFORE_ALL) else {
             return Ok(agreed);
         };
         let ids = Vec::from_iter(tables.offsets().offsets(group, topic).map(|(id, _)| id));
         for queue in ids.into_iter().map(|id| QueueKey::new(topic, id)) {
-            let owed = self.first_by(lane, &queue, &agreed).await?..self.first_by(lane, &queue, &own).await?;
-            tables.offsets().begin_earlier(group, &queue, owed, node.now());
+            let missed = self.first_by(lane, &queue, &agreed).await?..self.first_by(lane, &queue, &own).await?;
+            tables.offsets().begin_earlier(group, &queue, missed, node.now());
         }
         Ok(agreed)
     }
 
-    /// The group's start, which a member's question records if the member's heartbeat came before the topic.
-    fn recorded(self, group: &str, topic: &str, asker: Asker) -> Option<GroupStart> {
+    /// Returns when the group first subscribed to the topic. If a member's heartbeat came before the topic existed,
+    /// this call, made for the member's offset query, records it.
+    fn recorded(self, group: &str, topic: &str, requester: Requester) -> Option<GroupStart> {
         let tables = self.tables;
         let view = tables.group_directory.get(group)?;
         let wish = tables.clients().consumers.wish(group, topic);
         // A pull consumer that assigns queues to itself has no subscription in its heartbeat.
-        if let Some(wish) = wish.or(matches!(asker, Asker::Member { .. }).then_some(Wish::Unknown)) {
+        if let Some(wish) = wish.or(matches!(requester, Requester::Member { .. }).then_some(Wish::Unknown)) {
             let mut effects = Vec::new();
             self.record(&mut tables.groups(), group, [(topic, wish)].into_iter(), &mut effects);
             tables.submit(effects);
@@ -257,7 +271,8 @@ impl Starts<'_> {
         self.stored(group, topic).filter(|start| start.readers != Readers::Broadcasting).or_else(by_policy)
     }
 
-    /// A group that has begun elsewhere is made here as by its first pull, so that its start can be stored.
+    /// Creates the group as its first pull would, so that the subscription time learned from another master can be
+    /// stored.
     pub(crate) fn ensure_group(self, group: &str) {
         if self.tables.is_master() && self.tables.group_directory.get(group).is_none() {
             new_group(self.node, self.tables, group);

@@ -1,10 +1,12 @@
-//! The one rule for where a consumer group reads a queue (INV-OFF-3).
+//! The one rule for the offset at which a consumer group reads a queue (INV-OFF-3).
 //!
-//! 1. At its offset, if it has one.
-//! 2. Else at the first message that was stored after the group began in the topic, at any master. In a queue that was young
-//!    then, that is the first message of all.
-//! 3. A group that has not begun reads all of a queue that is young now. In other queues its member chooses, and so does one
-//!    whose policy the broker does not know.
+//! A queue is *young* if it is empty, or its very first message is still stored and recent.
+//!
+//! - A group that has a committed offset reads from there.
+//! - Otherwise it reads from the first message stored after it first subscribed to the topic, at any master. In a queue
+//!   that was young at that time, it reads from offset 0.
+//! - A group that has not subscribed yet reads all of a queue that is young now. In other queues its member chooses,
+//!   and so does a member whose start policy the broker does not know.
 
 use std::sync::Arc;
 
@@ -23,29 +25,32 @@ use crate::proto::message::system::UNSEEDED_GROUP;
 use crate::proto::QueueOffset;
 use crate::store::{Boundary, ConsumeQueue, StoreError};
 
-/// Members that choose their first offsets do so at their first rebalance, which comes within this time.
+/// Consumers that choose their own first offsets do so at their first rebalance, which happens within this time.
 const FIRST_REBALANCE_MS: u64 = 30_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Asker {
-    /// A remoting member of the group. It takes a young queue from its beginning unless it says otherwise.
+pub(crate) enum Requester {
+    /// A remoting member of the group. With `takes_young`, it reads a queue from offset 0 if the queue's first message
+    /// is still recent.
     Member { takes_young: bool },
-    /// A tool, a receive, or a member whose heartbeat is still to come.
+    /// An admin tool, a POP receive, or a member whose heartbeat has not arrived yet.
     Other,
-    /// The broker, for a group that has its start.
+    /// The broker itself, which sets the first offsets of a group whose subscription time is recorded.
     Broker,
 }
 
-/// Where a group reads a queue.
+/// The offset at which a consumer group starts to read a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum First {
     At(i64),
-    /// The member chooses. If its group has begun, it is owed the messages from some offset on.
+    /// The consumer chooses the offset by its own start policy. If the group subscribed earlier, the [`Choice`] has the
+    /// offset from which it must not skip messages.
     Open(Option<Choice>),
 }
 
 impl Starts<'_> {
-    /// QUERY_CONSUMER_OFFSET. On "not found", clients apply their start policy.
+    /// Returns the group's offset for QUERY_CONSUMER_OFFSET. On a "not found" error, clients apply their own start
+    /// policy.
     pub(crate) async fn query(
         self,
         lane: &Lane,
@@ -55,7 +60,7 @@ impl Starts<'_> {
         zero_if_none: bool,
     ) -> Result<i64, BrokerError> {
         let tables = self.tables;
-        // Members look for their first offset by a time only if they are told of no offset.
+        // Consumers that start from a timestamp search for their first offset only if this query returns none.
         let searches = !is_retry_topic(&queue.topic)
             && offsets::max(self.log, &queue.topic, queue.queue_id).0 > 0
             && tables.clients().consumers.begins_by_time(group)
@@ -63,8 +68,8 @@ impl Starts<'_> {
         let takes_young = zero_if_none && !searches;
         let member = tables.clients().consumers.member_over(group, connection).map(|it| (it.client.clone(), it.joined));
         let first = match (member.is_some(), takes_young) {
-            (true, _) => self.first(lane, group, queue, Asker::Member { takes_young }).await?,
-            (false, true) => self.first(lane, group, queue, Asker::Other).await?,
+            (true, _) => self.first(lane, group, queue, Requester::Member { takes_young }).await?,
+            (false, true) => self.first(lane, group, queue, Requester::Other).await?,
             (false, false) => {
                 self.stored_or_young(lane, group, queue, None).await?.map_or(First::Open(None), First::At)
             }
@@ -86,29 +91,30 @@ impl Starts<'_> {
         lane: &Lane,
         group: &str,
         queue: &QueueKey,
-        asker: Asker,
+        requester: Requester,
     ) -> Result<First, BrokerError> {
         match self.stored_or_young(lane, group, queue, None).await? {
             Some(offset) => Ok(First::At(offset)),
-            None => Ok(Box::pin(self.firsts(lane, group, std::slice::from_ref(queue), asker)).await?[0]),
+            None => Ok(Box::pin(self.firsts(lane, group, std::slice::from_ref(queue), requester)).await?[0]),
         }
     }
 
-    /// The same for several queues of one topic. The other masters are asked once, and only if a message would be left out.
+    /// Returns where the group starts to read each of several queues of one topic. The other masters are queried once
+    /// for an earlier subscription time, and only if a message would otherwise be skipped.
     pub(crate) async fn firsts(
         self,
         lane: &Lane,
         group: &str,
         queues: &[QueueKey],
-        asker: Asker,
+        requester: Requester,
     ) -> Result<Vec<First>, BrokerError> {
         let Some(topic) = queues.first().map(|queue| &*queue.topic) else { return Ok(Vec::new()) };
-        let own = match asker {
-            Asker::Broker => self.stored(group, topic),
-            _ => self.recorded(group, topic, asker),
+        let own = match requester {
+            Requester::Broker => self.stored(group, topic),
+            _ => self.recorded(group, topic, requester),
         };
         let commits = self.has_offsets(group, topic);
-        let firsts = self.firsts_by(lane, group, queues, asker, (own, commits)).await?;
+        let firsts = self.firsts_by(lane, group, queues, requester, (own, commits)).await?;
         let oldest = |queue: &QueueKey| offsets::min(self.log, topic, queue.queue_id).0 as i64;
         let takes_all = |(queue, first): (&QueueKey, &First)| matches!(first, First::At(it) if *it <= oldest(queue));
         if queues.iter().zip(&firsts).all(takes_all) || !self.takes_start(topic) {
@@ -122,18 +128,22 @@ impl Starts<'_> {
         let log_end = self.log.store.confirmed().0;
         let elsewhere = other_starts::ask(self.node, self.tables, group, topic).await;
         let mut agreed = own;
-        // Such a start may only stand for an unknown time. A member that chooses is better served by its own policy.
-        let is_told = own.is_some_and(|own| own.readers == Readers::Told);
-        if let Some(theirs) = elsewhere.start.filter(|theirs| is_told || theirs.time > BEFORE_ALL) {
+        // Another master's time of `BEFORE_ALL` may just mean that the time is unknown. A consumer that chooses its own
+        // first offset is then better served by its own policy.
+        let broker_chooses = own.is_some_and(|own| own.readers == Readers::Told);
+        if let Some(theirs) = elsewhere.start.filter(|theirs| broker_chooses || theirs.time > BEFORE_ALL) {
             self.ensure_group(group);
             agreed = Some(merged(own, self.adopt(lane, (group, topic), theirs, log_end).await?));
         }
-        // Also a member may have committed meanwhile.
-        self.firsts_by(lane, group, queues, asker, (agreed, commits || elsewhere.has_offsets)).await
+        // Compute the offsets again: the subscription time may have changed, and a member may have committed meanwhile.
+        self.firsts_by(lane, group, queues, requester, (agreed, commits || elsewhere.has_offsets)).await
     }
 
-    /// By queue id: where the group stands in the queues without an offset, for the undo of a reset. Where a member would
-    /// choose, that is known only of a group with offsets, whose lag counts the whole queue.
+    /// Returns the group's effective position, by queue id, in the queues where it has no committed offset, so that a
+    /// reset can be undone.
+    ///
+    /// Where a consumer would choose the offset itself, the position is known only if the group has other offsets in
+    /// the topic. Its lag then covers the whole queue.
     pub(crate) async fn unstored(
         self,
         lane: &Lane,
@@ -144,7 +154,7 @@ impl Starts<'_> {
         let is_unstored = |id: &i32| self.tables.offsets().committed_offset(group, topic, *id).is_none();
         let ids = ids.filter(|id| only.is_none_or(|only| only == *id)).filter(is_unstored);
         let queues = Vec::from_iter(ids.map(|id| QueueKey::new(topic, id)));
-        let firsts = self.firsts(lane, group, &queues, Asker::Other).await?;
+        let firsts = self.firsts(lane, group, &queues, Requester::Other).await?;
         let has_offsets = self.has_offsets(group, topic);
         let position = |(queue, first): (QueueKey, First)| match first {
             First::At(offset) | First::Open(Some(Choice { owed_from: offset, .. })) => Some((queue.queue_id, offset)),
@@ -155,22 +165,24 @@ impl Starts<'_> {
         Ok(queues.into_iter().zip(firsts).filter_map(position).collect())
     }
 
-    /// `commits` says that the group has an offset somewhere in the topic.
+    /// Returns where the group starts to read each queue, given its recorded first subscription `start`. `commits` says
+    /// whether the group has an offset anywhere in the topic.
     async fn firsts_by(
         self,
         lane: &Lane,
         group: &str,
         queues: &[QueueKey],
-        asker: Asker,
+        requester: Requester,
         (start, commits): (Option<GroupStart>, bool),
     ) -> Result<Vec<First>, BrokerError> {
         let young_at = match start.filter(|start| start.readers == Readers::Told) {
             Some(start) => start.with_young.then_some(start.log_end),
-            None => (asker != Asker::Member { takes_young: false }).then(|| self.log.store.end().0),
+            None => (requester != Requester::Member { takes_young: false }).then(|| self.log.store.end().0),
         };
         let mut firsts = Vec::new();
         for queue in queues {
-            // Until the other replica groups have said who consumes a new topic, any group may be owed all of it.
+            // Until the other replica groups have reported which groups consume a new topic, any group may need all its
+            // messages.
             let young_at = if self.is_unseeded(&queue.topic) && young_at.is_some() { Some(0) } else { young_at };
             let start = start.filter(|_| {
                 self.tables.topic_directory.get(&queue.topic).is_some_and(|it| it.has_queue(queue.queue_id))
@@ -179,7 +191,7 @@ impl Starts<'_> {
                 (Some(offset), _) => First::At(offset),
                 (None, None) => First::Open(None),
                 (None, Some(start)) => {
-                    let owed_from = self.first_owed(lane, queue, &start).await?;
+                    let owed_from = self.first_after_start(lane, queue, &start).await?;
                     let is_late = self.node.wall().since(start.time) > FIRST_REBALANCE_MS;
                     match start.readers == Readers::Told || start.deletion.is_some() {
                         true => First::At(owed_from),
@@ -192,7 +204,8 @@ impl Starts<'_> {
         Ok(firsts)
     }
 
-    /// The group's offset. If it has none: 0 in a queue that was young when the log ended at `young_at`.
+    /// Returns the group's committed offset. If it has none, returns 0 if the queue's first message was still recent
+    /// when the log ended at `young_at`, and otherwise `None`.
     async fn stored_or_young(
         self,
         lane: &Lane,
@@ -208,7 +221,8 @@ impl Starts<'_> {
             Some(log_end) => self.was_young(lane, queue.clone(), log_end).await,
             None => false,
         };
-        // A group owes all its retries. In other topics, a queue whose first message is in the bucket is not young.
+        // A group must get all its retries, including those in object storage. In other topics, a queue whose first
+        // message is only in object storage is too old to be read from offset 0.
         let min = |queue: &ConsumeQueue| if is_retry_topic(topic) { log.store.oldest(queue) } else { queue.min() };
         let facts = QueueFacts {
             topic_exists: tables.topic_directory.get(topic).is_some_and(|it| it.has_queue(queue_id) || queue.is_some()),
@@ -217,7 +231,8 @@ impl Starts<'_> {
             first_is_recent,
         };
         if is_new() && !tables.offsets().knows_who_is_new() {
-            // Whoever took this for "none" would begin at its start policy (OTH-6).
+            // The offsets are not synced yet. A client that took this for "no offset" would begin at its start policy
+            // (OTH-6).
             return Err(BrokerError::NotSyncedYet);
         }
         Ok(tables.offsets().query(group, (topic, queue_id), young_at.is_some(), facts))
@@ -230,17 +245,18 @@ impl Starts<'_> {
         queue.min().0 == 0 && lane.run(move || store.was_recent(&queue, QueueOffset(0), log_end)).await
     }
 
-    /// Where a group with this start begins in a queue.
+    /// Returns the first offset in a queue for a group whose first subscription is recorded as `start`.
     pub(crate) async fn first_by(self, lane: &Lane, key: &QueueKey, start: &GroupStart) -> Result<i64, BrokerError> {
         let queue = self.log.queue(&key.topic, key.queue_id);
         match start.with_young && self.was_young(lane, queue, start.log_end).await {
             true => Ok(0),
-            false => self.first_owed(lane, key, start).await,
+            false => self.first_after_start(lane, key, start).await,
         }
     }
 
-    /// The first message that was stored after the start, or else the queue's end.
-    async fn first_owed(self, lane: &Lane, key: &QueueKey, start: &GroupStart) -> Result<i64, BrokerError> {
+    /// Returns the offset of the first message stored after the group first subscribed, or the end of the queue if
+    /// there is none.
+    async fn first_after_start(self, lane: &Lane, key: &QueueKey, start: &GroupStart) -> Result<i64, BrokerError> {
         let log = self.log;
         let Some(queue) = log.queue(&key.topic, key.queue_id) else { return Ok(0) };
         let oldest = log.store.oldest(&queue);

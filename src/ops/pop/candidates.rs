@@ -7,22 +7,24 @@ use super::sources::Sources;
 use crate::broker::pop::{Batch, Book, Offer, Terms, Token};
 use crate::env::{Millis, Rng};
 
-/// How soon a receive looks again for what nothing signals: room below `popOpenMax`, or the right to FIFO leases.
+/// The polling interval of a receive that waits for a condition without a wake-up: room below `popOpenMax`, or
+/// permission to lease FIFO messages.
 pub(super) const RESCAN_MS: i64 = 100;
 
-/// What the ledgers have for a receive at one moment.
+/// The messages available to a POP receive at one moment, according to the group's delivery state.
 #[derive(Default)]
 pub(super) struct Candidates {
     pub queues: Vec<Candidate>,
-    /// The candidates are a batch that is out under this token, and was repeated so often.
+    /// Set if the receive repeats the attempt id of a batch that is still leased. Holds that batch's token, and how
+    /// often it was repeated.
     pub repeats: Option<(Token, u32)>,
-    /// How many more messages the group may have open.
+    /// How many more unacknowledged messages the group may have (`popOpenMax`).
     pub room: usize,
-    /// New messages in all queues.
+    /// The number of never-delivered messages in all queues.
     pub unread: u64,
-    /// For each queue that could give new messages, its number among the sources and where they would begin.
+    /// The queues to watch while long polling: each one's index among the sources, and its next undelivered offset.
     pub watched: Vec<(usize, u64)>,
-    /// When to look again at the latest.
+    /// The latest time at which a waiting receive must check again.
     pub changes_at: Option<Millis>,
 }
 
@@ -75,7 +77,8 @@ impl Candidates {
         self.queues.iter().any(|candidate| candidate.new_from.is_some() || !candidate.offer.due.is_empty())
     }
 
-    /// Leaves either one message that has to go alone, or all that do not. They take turns at random.
+    /// Keeps either one message that must be delivered alone, because it may have made an earlier response unreadable,
+    /// or all the other messages. The choice is random, so that neither side starves.
     pub(super) fn isolate_suspect(&mut self, rng: &dyn Rng) {
         let Some(at) = self.queues.iter().position(|candidate| candidate.offer.is_alone) else { return };
         let suspect = Candidate { new_from: None, ..self.queues[at].clone() };
@@ -85,7 +88,8 @@ impl Candidates {
         }
     }
 
-    /// Due messages go first, but take at most half of a batch while new ones wait.
+    /// Plans the read of these candidates. Redeliveries go first, but take at most half of a batch while new messages
+    /// wait.
     pub(super) fn reading(
         &mut self,
         subscription: &Arc<Subscription>,

@@ -22,7 +22,8 @@ use crate::proto::QueueOffset;
 use crate::store::lite::Wanted;
 use crate::store::{Presence, StoreError, Wait};
 
-/// A consumer gives up on a message that it holds. Its dead letter is stored when this returns `Valid`.
+/// Moves a leased message to the dead-letter topic at its consumer's request. The dead letter is stored when this
+/// returns `Valid`.
 pub(crate) async fn give_up(
     pop_context: PopContext<'_>,
     lane: &Lane,
@@ -42,14 +43,14 @@ pub(crate) async fn give_up(
     }
 }
 
-/// A message that has had its last delivery.
+/// A message that has used up its delivery attempts.
 pub(super) struct Exhausted {
     pub queue: QueueKey,
     pub ledger: Number,
     pub offset: u64,
 }
 
-/// Begins to move such messages (INV-POP-5).
+/// Starts a task that moves messages without remaining delivery attempts to the dead-letter topic (INV-POP-5).
 pub(super) fn dead_letter_exhausted(
     pop_context: PopContext<'_>,
     lane: &Lane,
@@ -67,10 +68,10 @@ pub(super) fn dead_letter_exhausted(
     Ok(())
 }
 
-/// What came of copying a message for its dead letter.
+/// The result of copying a message for the dead-letter topic.
 enum Copied {
     Letter(DeadLetter),
-    /// The message is not confirmed, so it stays open.
+    /// The message is not confirmed (flushed and replicated) yet, so it stays unacknowledged.
     NotYet,
     /// The message has expired or is corrupt.
     Never,
@@ -89,7 +90,8 @@ impl Mover {
         Mover { node: Arc::clone(node), log: Arc::clone(log), tables: Arc::clone(tables), lane: lane.clone(), group }
     }
 
-    /// One message at a time, so that one is in memory. The result is that of the last.
+    /// Spawns a task that dead-letters the messages one at a time, so that only one is in memory. The receiver gets the
+    /// last message's result.
     fn spawn(self, dead_letterings: Vec<(QueueKey, DeadLettering)>) -> oneshot::Receiver<Result<(), BrokerError>> {
         let (done, result) = oneshot::channel();
         spawn(async move {
@@ -142,7 +144,8 @@ impl Mover {
     ) -> Result<(Presence, Vec<u8>), StoreError> {
         let Mover { log, tables, lane, .. } = self;
         let store = Arc::clone(&log.store);
-        // A message whose ledger has ended meanwhile is not being dead-lettered any more, and gets no dead letter.
+        // Read a lite topic's message through its POP state. If that state has been dropped meanwhile, the message is
+        // no longer being dead-lettered, and gets no dead letter.
         if let Some(incarnation) = tables.ledgers.read(|book| Some(book.numbered(number)?.incarnation()?.id)).flatten()
         {
             let wanted = Wanted { incarnation, from: offset, to: offset + 1, messages_max: 1, bytes_max: 0 };
@@ -162,7 +165,7 @@ impl Mover {
         log.read(lane, read).await
     }
 
-    /// The dead-letter topic is saved when this returns.
+    /// Reads a message and builds its dead letter. If it builds one, the dead-letter topic is saved when this returns.
     async fn copy(
         &self,
         from: &QueueKey,

@@ -15,18 +15,19 @@ use crate::proto::message::{record, BodyCrc, RecordView};
 pub(crate) struct QueueBatch {
     pub origin: Origin,
     pub queue_id: i32,
-    /// For a lite group: the name within which the offsets count.
+    /// For a lite group: the lite topic to which the offsets refer.
     pub lite_topic: Option<Arc<str>>,
     pub offsets: Vec<u64>,
-    /// As they are stored, but for reconsumeTimes, which includes the earlier deliveries.
+    /// The records as they are stored, except that reconsumeTimes includes the earlier deliveries.
     pub records: Vec<u8>,
-    /// Those that were delivered before.
+    /// The number and size of the messages that are redeliveries.
     retried: Volume,
     number: Number,
 }
 
 impl QueueBatch {
-    /// `attempts` counts the deliveries of each message, this one included.
+    /// Builds the batch, and raises reconsumeTimes in the redelivered records. `attempts` has each message's number of
+    /// deliveries, including this one.
     pub(super) fn new(origin: Origin, queue_id: i32, pick: Pick, mut records: Vec<u8>, attempts: &[u32]) -> QueueBatch {
         let mut rest = &mut records[..];
         for attempts in attempts.iter().take(pick.due.len()) {
@@ -45,23 +46,24 @@ impl QueueBatch {
     }
 }
 
-/// What a lease needs to be taken back.
+/// The state needed to release leased messages if their response is not sent.
 pub(super) struct Lease {
     pub node: Arc<Node>,
     pub tables: Arc<Tables>,
     pub terms: Terms,
-    /// The records count among the broker's bytes in flight.
+    /// Keeps the records charged to the broker's budget of bytes in flight.
     pub _permit: Permit,
 }
 
-/// Empty if the receive found nothing in time. Dropping it without [`Delivery::sent`] makes its messages visible at once.
+/// The messages that a POP receive has leased; empty if it found none in time. Dropping it without [`Delivery::sent`]
+/// makes the messages visible again at once.
 #[derive(Default)]
 pub(crate) struct Delivery {
     pub batches: Vec<QueueBatch>,
     pub token: Token,
-    /// Counted from the token's `pop_time`.
+    /// The invisible time, measured from the token's `pop_time`.
     pub invisible_ms: i64,
-    /// New messages that are left in the queues.
+    /// The number of never-delivered messages left in the queues.
     pub rest: u64,
     lease: Option<Lease>,
 }
@@ -76,7 +78,7 @@ impl Delivery {
         Delivery { batches, token, invisible_ms, rest, lease: Some(lease) }
     }
 
-    /// Counts its messages as received by a group.
+    /// Adds the delivered messages to the statistics of the broker and the group.
     pub(super) fn count(&self, node: &Node, topic: &Arc<str>, group: &Arc<str>) {
         let batches = &self.batches;
         let messages = batches.iter().map(|batch| batch.offsets.len() as u64).sum();
@@ -94,17 +96,18 @@ impl Delivery {
         self.batches.is_empty()
     }
 
-    /// The response is written: from now on the consumer may have the messages.
+    /// Records that the response was written. The consumer may have the messages, so they stay leased.
     pub(crate) fn sent(mut self) {
         self.lease = None;
     }
 
-    /// The consumer may have the messages from an earlier response, so they stay leased whatever becomes of this one.
+    /// Keeps the messages leased even if this response is not sent, because the consumer may have them from an earlier
+    /// one.
     pub(super) fn keep(&mut self) {
         self.lease = None;
     }
 
-    /// Each message with its receipt handle.
+    /// Iterates over the messages, each with its receipt handle.
     pub(crate) fn messages<'a>(&'a self, broker_name: &'a str) -> impl Iterator<Item = (Receipt, RecordView<'a>)> {
         self.batches.iter().flat_map(move |batch| {
             record::iterate(&batch.records, BodyCrc::Trust).flatten().zip(&batch.offsets).map(move |(view, offset)| {

@@ -14,25 +14,26 @@ use crate::store::epoch::Epochs;
 /// How soon the messages of a consumer that terminates become visible.
 pub(crate) const HIDDEN_AFTER_TERMINATION_MS: u64 = 1_000;
 
-/// The incarnation of a name that has ended. No ledger has it, so each handle is stale.
+/// The incarnation id used for a lite topic that has expired. No POP state has this id, so every such receipt handle is
+/// stale.
 const NO_INCARNATION: u64 = u64::MAX;
 
-/// How a message is hidden.
+/// The kind of change to a message's invisible time.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Hiding {
     Change,
-    /// Its delivery does not count.
+    /// Also excludes the current delivery from the message's delivery attempts.
     Suspend,
 }
 
-/// The hash by which ledgers know an attempt id.
+/// Returns the hash under which a receive's attempt id is stored; `None` for a missing or empty id.
 pub(super) fn attempt_of(attempt_id: Option<&str>) -> Option<u64> {
     let mut hasher = DefaultHasher::new();
     attempt_id.filter(|id| !id.is_empty())?.hash(&mut hasher);
     Some(hasher.finish())
 }
 
-/// The delivery that a receipt names, for a group that consumes `topic`.
+/// Resolves a receipt handle to the delivery that it identifies, for a group that consumes `topic`.
 pub(crate) fn handle_of(pop_context: PopContext<'_>, group: &str, topic: &str, receipt: &Receipt) -> Handle {
     let incarnation = |name: &str| {
         pop_context.log.store.lite.incarnation(topic, name).map_or(NO_INCARNATION, |incarnation| incarnation.id)
@@ -45,7 +46,8 @@ pub(crate) fn handle_of(pop_context: PopContext<'_>, group: &str, topic: &str, r
     }
 }
 
-/// Fails for a handle that a later master gave out. Consumers repeat a call after an error, but not for a stale handle.
+/// Fails if a receipt handle's `epoch` is that of a later master. An error makes consumers retry the call, whereas a
+/// "stale handle" result does not.
 pub(crate) fn check_epoch(PopContext { node, tables, .. }: PopContext<'_>, epoch: i32) -> Result<(), BrokerError> {
     let is_later = |own| own < epoch && Epochs::are_related(own, epoch);
     match node.member().is_some() && tables.ledgers.read(|book| is_later(book.epoch())) == Some(true) {
@@ -54,7 +56,8 @@ pub(crate) fn check_epoch(PopContext { node, tables, .. }: PopContext<'_>, epoch
     }
 }
 
-/// Fails unless this broker can tell that a handle is stale. A successor may have given it out, or extended its lease.
+/// Fails unless this broker is certainly still the master, and so can declare a handle stale. A newer master may have
+/// issued the handle, or extended its lease.
 pub(crate) async fn confirm_stale(pop_context: PopContext<'_>, handle: &Handle) -> Result<(), BrokerError> {
     let PopContext { node, tables, replication, .. } = pop_context;
     check_epoch(pop_context, handle.token.epoch)?;
@@ -75,7 +78,7 @@ pub(crate) async fn ack(pop_context: PopContext<'_>, handles: &[(&str, Handle)])
     let now = node.now();
     let results: Vec<_> =
         tables.ledgers.change(|book| handles.iter().map(|(group, handle)| book.ack(group, handle, now)).collect())?;
-    // The ack that this one repeats may not be stored yet.
+    // Wait for the save even if these are repeated acks, because the original ack may not be stored yet.
     let early = if results.contains(&Validity::Valid) { Canary::PopAckEarly } else { Canary::PopRepeatedAckEarly };
     crate::sometimes!(results.contains(&Validity::Done), "an ack named a message that was done");
     if results.iter().any(|result| *result != Validity::Stale) && !node.env.canary(early) {
@@ -89,8 +92,8 @@ pub(crate) async fn ack(pop_context: PopContext<'_>, handles: &[(&str, Handle)])
     Ok(results)
 }
 
-/// Makes a message visible in `hidden_ms` from now. Also returns that time counted from the handle's `pop_time`, for the new
-/// receipt handle. The old one stays valid, so the request can be repeated.
+/// Changes a message's invisible time, so that it becomes visible `hidden_ms` from now. Also returns that time measured
+/// from the handle's `pop_time`, for the new receipt handle. The old handle stays valid, so the request can be retried.
 pub(crate) async fn change(
     pop_context: PopContext<'_>,
     group: &str,
@@ -113,8 +116,8 @@ pub(crate) async fn change(
     Ok((validity, invisible_ms))
 }
 
-/// `holder` has got a message that it asked to have renewed. Nothing is stored. From `attempt_id`, a new master learns which
-/// receive brought it.
+/// Records that the client `holder` has a message whose lease is to be renewed automatically. Nothing is stored.
+/// `attempt_id` tells a new master which receive delivered the message.
 pub(crate) fn renew(
     pop_context: PopContext<'_>,
     group: &str,
@@ -132,7 +135,8 @@ pub(crate) fn renew(
     })
 }
 
-/// The broker that forwarded a receive could not pass this message on, so its delivery does not count.
+/// Releases a message that the broker which forwarded the receive could not pass on. The delivery is not counted as an
+/// attempt.
 pub(crate) fn take_back(
     pop_context: PopContext<'_>,
     group: &str,
@@ -146,14 +150,14 @@ pub(crate) fn take_back(
         .change(|book| book.take_back(group, handle, attempt_of(attempt_id), pop_context.node.now()))
 }
 
-/// A client has shown life, so its renewed leases go on.
+/// Records that a client is alive, which extends its automatically renewed leases.
 pub(crate) fn holder_seen(PopContext { node, tables, .. }: PopContext<'_>, holder: Holder) {
     if tables.ledgers.has_any() && node.role.takes_writes() {
         let _ = tables.ledgers.change(|book| book.on_holder_seen(holder, node.now()));
     }
 }
 
-/// A client has terminated, so its renewed leases and its set of lite topics end.
+/// Ends a terminated client's automatically renewed leases and its lite topic subscriptions.
 pub(crate) fn holder_gone(PopContext { node, tables, .. }: PopContext<'_>, holder: Holder) {
     tables.ledgers.subscriptions().end_client(holder);
     if node.role.takes_writes() {
@@ -166,7 +170,8 @@ pub(crate) fn holder_gone(PopContext { node, tables, .. }: PopContext<'_>, holde
 mod tests {
     use super::*;
 
-    /// The hash is stored. If a new Rust changes `DefaultHasher`, take SipHash-1-3 with a zero key from a crate.
+    /// The hash is stored on disk, so it must never change. If a new Rust changes `DefaultHasher`, take SipHash-1-3
+    /// with a zero key from a crate.
     #[test]
     fn an_attempt_has_its_released_hash() {
         assert_eq!(attempt_of(Some("attempt-1")), Some(10_182_457_597_172_076_010));

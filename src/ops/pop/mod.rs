@@ -1,6 +1,7 @@
 //! POP consumption: receive, acknowledge, change an invisible time.
 //!
-//! A session changes the ledgers itself, and responds once the `PopJournal` actor has stored the change.
+//! The delivery state of one group in one queue is its *ledger*. A session changes the ledgers itself, and responds
+//! once the `PopJournal` actor has stored the change.
 
 mod dead_letters;
 mod delivery;
@@ -38,7 +39,8 @@ pub(crate) struct PopContext<'a> {
 }
 
 impl PopContext<'_> {
-    /// While the log takes nothing, no ledger changes. A disk that is too full for sends takes the journal.
+    /// Fails if the commit log cannot store POP state changes, so that no state changes in memory either. A disk that
+    /// is too full for sends still accepts them.
     fn check_journal(&self) -> Result<(), BrokerError> {
         if !self.node.role.takes_writes() {
             return Err(BrokerError::PopOnSlave);

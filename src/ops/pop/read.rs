@@ -17,12 +17,14 @@ use crate::proto::message::{parse, properties, record, BodyCrc, Parsed};
 use crate::proto::QueueOffset;
 use crate::store::{EntryForFilter, MessageFilter, Portion, Presence, ReadLimits, StoreError, Wait};
 
-/// A record of this size shares no response with others: if it is too large for an SDK, the whole response fails.
+/// A record above this size gets a response of its own, because if it is too large for an SDK, the whole response
+/// fails.
 const LARGE_BYTES: usize = 1 << 20;
-/// Queues for which one read begins to load a block of the bucket.
+/// The maximum number of queues for which one read starts loading a block from object storage.
 const LOADS_MAX: usize = 4;
 
-/// A subscription. Unlike a pull's, it compares tags as text: a message that only shares a tag's hash would stay open.
+/// A POP consumer's filter. Unlike a pull's, it compares tags as text: a message that matched only by hash would be
+/// dropped by the client and never acknowledged.
 pub(super) struct Subscription {
     filter: Filter,
     tags: BTreeSet<String>,
@@ -42,23 +44,23 @@ impl Subscription {
     }
 }
 
-/// A queue that has something for a receive.
+/// A queue that has messages available for a POP receive.
 #[derive(Clone)]
 pub(super) struct Candidate {
     pub source: Source,
     pub number: Number,
     pub offer: Offer,
-    /// Where its new messages begin, if it has any and may give them.
+    /// The offset of the queue's first never-delivered message, if it has one and may deliver it.
     pub new_from: Option<u64>,
 }
 
-/// What was read of one queue.
+/// The messages that a POP receive has read from one queue.
 pub(super) struct Found {
     pub source: Source,
     pub pick: Pick,
-    /// Those of `pick.due`, then those of `pick.new`.
+    /// The records of the redelivered offsets (`pick.due`), then those of the new ones (`pick.new`).
     pub records: Vec<u8>,
-    /// Due messages that have expired or are corrupt.
+    /// The offsets of messages due for redelivery that have expired or are corrupt.
     pub lost: Vec<u64>,
 }
 
@@ -67,13 +69,13 @@ pub(super) struct Reading {
     pub candidates: Vec<Candidate>,
     pub subscription: Arc<Subscription>,
     pub messages_max: usize,
-    /// The most of them that may be due ones, and new ones.
+    /// The maximum number of redeliveries among the messages to read.
     pub due_max: usize,
     pub new_max: usize,
 }
 
 impl Reading {
-    /// It waits for the bucket only if there is nothing else to deliver.
+    /// Reads the selected messages. Waits for object storage only if there is nothing else to deliver.
     pub(super) async fn run(self, node: &Arc<Node>, log: &Arc<Log>, lane: &Lane) -> Result<Vec<Found>, BrokerError> {
         let reading = Arc::new(self);
         let mut failures = Vec::new();
@@ -90,7 +92,8 @@ impl Reading {
         }
     }
 
-    /// It goes to a thread that may block if the records are not in the page cache.
+    /// Reads the selected messages without waiting for object storage. Moves to a blocking thread if the records are
+    /// not in the page cache.
     async fn read_local(
         self: &Arc<Self>,
         node: &Arc<Node>,
@@ -110,7 +113,8 @@ impl Reading {
         found
     }
 
-    /// A queue that cannot be read does not keep the others' messages back.
+    /// Reads the candidate queues in order until the response is full. Errors are returned separately, so that an
+    /// unreadable queue does not block the others.
     fn read(&self, node: &Node, log: &Log, wait: Wait) -> (Vec<Found>, Vec<StoreError>) {
         let bytes = node.settings().config.max_transfer_bytes_on_message_in_memory as usize;
         let mut room =
@@ -144,7 +148,8 @@ impl Reading {
         room: &mut Room,
     ) -> Result<(), StoreError> {
         let Candidate { source, offer, new_from, .. } = candidate;
-        // Old retries and new messages can be too far apart for one response. Then they take turns at random.
+        // Old redeliveries and new messages can be too far apart in offset for one response. One of the two kinds is
+        // then chosen at random.
         let is_apart =
             new_from.zip(offer.due.first()).is_some_and(|(new, due)| new.saturating_sub(*due) > SPAN_MAX / 2);
         let skips_due = is_apart && room.new > 0 && node.env.rng.next_u64() & 1 == 0;
@@ -156,7 +161,8 @@ impl Reading {
             }
             let before = records.len();
             let presence = match log.store.read_one(wait, &source.queue, QueueOffset(offset), records) {
-                // INV-TIER-6: new messages do not wait for it. An ordered queue offers none beside due ones.
+                // INV-TIER-6: new messages do not wait for a redelivery that is in object storage. That cannot reorder
+                // a FIFO queue, which offers no new messages while redeliveries are due.
                 Err(error @ (StoreError::InBucket { .. } | StoreError::Bucket { .. })) => {
                     missed = Err(error);
                     break;
@@ -211,7 +217,7 @@ impl Reading {
     }
 }
 
-/// What a response can still take.
+/// The remaining capacity of a receive's response.
 struct Room {
     messages: usize,
     due: usize,
@@ -225,7 +231,8 @@ impl Room {
         self.messages == 0 || self.bytes == 0
     }
 
-    /// A read yields its first record whatever its size. A large one that is refused ends the response.
+    /// Whether `bytes` of records must be left out of the response. The check is needed because a store read returns
+    /// its first record whatever its size. A refusal marks the response as full.
     fn refuses(&mut self, bytes: usize) -> bool {
         let refuses = !self.is_empty && bytes > self.bytes.max(LARGE_BYTES);
         if refuses {
@@ -245,7 +252,7 @@ impl Room {
 
 struct ExactTags<'a> {
     chosen: Chosen<'a>,
-    /// Empty if any tag will do.
+    /// The subscribed tags; empty if the filter does not select by tag.
     tags: &'a BTreeSet<String>,
 }
 

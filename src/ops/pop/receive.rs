@@ -17,32 +17,34 @@ use crate::broker::{BrokerError, Effect, Report};
 use crate::env::{debug_invariant, pause_point, Canary, Millis};
 use crate::proto::filter::ExpressionType;
 
-/// The longest that a receive waits, whatever it asks for.
+/// The maximum long-polling time of a receive, whatever the request asks for.
 const WAIT_MS_MAX: u64 = 300_000;
-/// How long a receive that may not wait goes on while its filter passes over messages.
+/// How long a receive without long polling keeps scanning while its filter skips messages.
 const SCAN_MS_MIN: i64 = 100;
 
-/// What a consumer asks for.
+/// The parameters of a consumer's POP receive.
 #[derive(Clone, Debug)]
 pub(crate) struct ReceiveRequest<'a> {
     pub group: &'a str,
     pub topic: &'a str,
-    /// `None` for all queues of this broker.
+    /// The queue to read; `None` for all queues of this broker.
     pub queue_id: Option<i32>,
     pub messages_max: i32,
     pub hide: Hide,
     pub wait_ms: u64,
-    /// A new group starts at the first message also in a queue that is not young.
+    /// Whether a new group starts at a queue's oldest message, even if that message is no longer recent.
     pub from_first: bool,
     pub expression: (ExpressionType, &'a str),
-    /// FIFO: one batch of a queue is out at a time.
+    /// Whether the receive is FIFO, so that only one batch of a queue is leased at a time.
     pub is_ordered: bool,
-    /// A receive that repeats the id of a batch that is still out gets that batch again, a few times.
+    /// The client's id for this receive. A retry with the id of a batch that is still leased gets the same batch, up to
+    /// a few times.
     pub attempt_id: Option<&'a str>,
 }
 
 impl ReceiveRequest<'_> {
-    /// Checks its numbers. Returns how many messages it takes, and until when it waits.
+    /// Validates the batch size and the invisible time. Returns the maximum number of messages, and the long-polling
+    /// deadline.
     pub(super) fn admit(&self, pop_context: PopContext<'_>) -> Result<(usize, Millis), BrokerError> {
         let messages_max = in_range("the batch size", self.messages_max.into(), 1, BATCH_MAX as i64)? as usize;
         match self.hide {
@@ -53,8 +55,9 @@ impl ReceiveRequest<'_> {
     }
 }
 
-/// Two masters must not give out one FIFO queue, so its leases follow the rule of queue locks. With failover the journal sees to
-/// that: only a lease that the whole in-sync set has is handed out.
+/// Whether this broker may lease FIFO messages. Two masters must never lease from the same FIFO queue, so the
+/// conditions are those for queue locks. With failover, replication ensures this: a lease is delivered only once the
+/// whole in-sync set has it.
 pub(super) async fn may_lease_in_order(PopContext { node, tables, replication, .. }: PopContext<'_>) -> bool {
     let is_contested = tables.locks().has_unknown_holders(node.now());
     !is_contested && (node.member().is_some() || is_still_master(node, tables, replication).await)
@@ -64,7 +67,7 @@ pub(super) async fn may_lease_in_order(PopContext { node, tables, replication, .
 struct Receive<'a> {
     pop_context: PopContext<'a>,
     lane: &'a Lane,
-    wanted: &'a ReceiveRequest<'a>,
+    request: &'a ReceiveRequest<'a>,
     messages_max: usize,
     subscription: Arc<Subscription>,
     deadline: Millis,
@@ -74,31 +77,33 @@ impl<'a> Receive<'a> {
     fn new(
         pop_context: PopContext<'a>,
         lane: &'a Lane,
-        wanted: &'a ReceiveRequest<'a>,
+        request: &'a ReceiveRequest<'a>,
     ) -> Result<Receive<'a>, BrokerError> {
-        let (messages_max, deadline) = wanted.admit(pop_context)?;
-        let subscription = Subscription::compile(pop_context.node, &wanted.expression.0, wanted.expression.1)?;
-        Ok(Receive { pop_context, lane, wanted, messages_max, subscription, deadline })
+        let (messages_max, deadline) = request.admit(pop_context)?;
+        let subscription = Subscription::compile(pop_context.node, &request.expression.0, request.expression.1)?;
+        Ok(Receive { pop_context, lane, request, messages_max, subscription, deadline })
     }
 
-    /// The queues and terms as they are now: settings may change while a receive waits.
+    /// Returns the queues to read and the lease terms. Called on each pass, because settings may change while a receive
+    /// waits.
     async fn begin(&self) -> Result<(Sources, Terms), BrokerError> {
         self.pop_context.check_journal()?;
-        let mut sources = Sources::of(self.pop_context, self.wanted)?;
+        let mut sources = Sources::of(self.pop_context, self.request)?;
         if let Some(moved) = retries::move_to_receivers(self.pop_context, self.lane, &sources) {
             let _ = moved.await;
-            sources = Sources::of(self.pop_context, self.wanted)?;
+            sources = Sources::of(self.pop_context, self.request)?;
         }
-        sources.start(self.pop_context, self.lane, self.wanted).await?;
-        let attempt = attempt_of(self.wanted.attempt_id);
+        sources.start(self.pop_context, self.lane, self.request).await?;
+        let attempt = attempt_of(self.request.attempt_id);
         let env = &self.pop_context.node.env;
         let attempts_max =
             sources.group.retry_max_times().max(0) as u32 + 1 + u32::from(env.canary(Canary::PopOneAttemptMore));
-        let is_ordered = self.wanted.is_ordered && !env.canary(Canary::PopFifoNotBlocked);
-        Ok((sources, Terms { hide: self.wanted.hide, is_ordered, attempts_max, attempt }))
+        let is_ordered = self.request.is_ordered && !env.canary(Canary::PopFifoNotBlocked);
+        Ok((sources, Terms { hide: self.request.hide, is_ordered, attempts_max, attempt }))
     }
 
-    /// It also sends the messages that have had their last delivery to the dead letters.
+    /// Returns the messages that are available for this receive. Also starts dead-lettering those that have used up
+    /// their delivery attempts.
     async fn candidates(&self, sources: &Sources, terms: &Terms) -> Result<Candidates, BrokerError> {
         let PopContext { node, tables, .. } = self.pop_context;
         let open_max = node.settings().extra.pop_open_max;
@@ -146,7 +151,8 @@ impl<'a> Receive<'a> {
         Ok(candidates)
     }
 
-    /// `None` if nothing is left of what was found.
+    /// Leases the messages that were read. Returns `None` if none is left, for example because another receive leased
+    /// them first.
     fn lease(
         &self,
         sources: &Sources,
@@ -222,15 +228,15 @@ impl<'a> Receive<'a> {
     }
 }
 
-/// Leases messages to a consumer. The lease is as safe as an acknowledged send when this returns. Dropping the future ends
-/// the receive.
+/// Leases messages to a POP consumer. When this returns, the lease is as durable as an acknowledged send. Dropping the
+/// future cancels the receive.
 pub(crate) async fn receive(
     pop_context: PopContext<'_>,
     lane: &Lane,
-    wanted: &ReceiveRequest<'_>,
+    request: &ReceiveRequest<'_>,
 ) -> Result<Delivery, BrokerError> {
     let PopContext { node, log, tables, .. } = pop_context;
-    let receive = Receive::new(pop_context, lane, wanted)?;
+    let receive = Receive::new(pop_context, lane, request)?;
     let scan_until = receive.deadline.max(node.now().plus(SCAN_MS_MIN));
     let mut turn = None;
     loop {
@@ -256,22 +262,22 @@ pub(crate) async fn receive(
                 node.env.clock.yield_now().await;
                 continue;
             }
-            // What was offered cannot be read yet.
+            // The available messages could not be delivered yet, so check again shortly.
             candidates = Candidates { changes_at: Some(node.now().plus(RESCAN_MS)), ..Candidates::default() };
         }
-        if !wait::for_change(pop_context, (wanted, sources, candidates), &mut turn, receive.deadline).await? {
+        if !wait::for_change(pop_context, (request, sources, candidates), &mut turn, receive.deadline).await? {
             return Ok(Delivery::default());
         }
     }
 }
 
-/// Waits until a receive would find a message, whatever its filter says of it. `false` if none came in time.
+/// Waits until a message is available for the receive, regardless of its filter. Returns `false` on timeout.
 pub(crate) async fn has_messages(
     pop_context: PopContext<'_>,
     lane: &Lane,
-    wanted: &ReceiveRequest<'_>,
+    request: &ReceiveRequest<'_>,
 ) -> Result<bool, BrokerError> {
-    let receive = Receive::new(pop_context, lane, wanted)?;
+    let receive = Receive::new(pop_context, lane, request)?;
     let mut turn = None;
     loop {
         let (sources, terms) = receive.begin().await?;
@@ -279,30 +285,30 @@ pub(crate) async fn has_messages(
         if candidates.has_messages() {
             return Ok(true);
         }
-        if !wait::for_change(pop_context, (wanted, sources, candidates), &mut turn, receive.deadline).await? {
+        if !wait::for_change(pop_context, (request, sources, candidates), &mut turn, receive.deadline).await? {
             return Ok(false);
         }
     }
 }
 
-/// The records of the next new messages, and how many more there are. It changes nothing.
+/// Returns the records of the group's next never-delivered messages, and how many more there are. Leases nothing.
 pub(crate) async fn peek(
     pop_context: PopContext<'_>,
     lane: &Lane,
-    wanted: &ReceiveRequest<'_>,
+    request: &ReceiveRequest<'_>,
 ) -> Result<(Vec<u8>, u64), BrokerError> {
-    let Receive { messages_max, subscription, .. } = Receive::new(pop_context, lane, wanted)?;
+    let Receive { messages_max, subscription, .. } = Receive::new(pop_context, lane, request)?;
     if !pop_context.node.role.takes_writes() {
         return Err(BrokerError::PopOnSlave);
     }
-    let sources = Sources::of(pop_context, wanted)?;
+    let sources = Sources::of(pop_context, request)?;
     let mut candidates = Vec::new();
     let mut unread = 0;
     for source in &sources.queues {
         let next = match pop_context
             .tables
             .ledgers
-            .read(|book| book.get(wanted.group, &source.key).map(|ledger| ledger.next()))
+            .read(|book| book.get(request.group, &source.key).map(|ledger| ledger.next()))
             .flatten()
         {
             Some(next) => next,

@@ -15,7 +15,7 @@ use crate::broker::pop::BATCH_MAX;
 use crate::broker::send_back::fitted;
 use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::env::{pause_point, spawn, Canary, Point};
-use crate::ops::offsets::owed;
+use crate::ops::offsets::unconsumed;
 use crate::proto::body::MessageRequestMode;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::receipt::Origin;
@@ -23,27 +23,28 @@ use crate::proto::message::{encode_record, names, parse, record, BodyCrc, NewRec
 use crate::proto::QueueOffset;
 use crate::store::{AppendBatch, ConsumeQueue, Presence, StoreError, Wait};
 
-/// A round reads no more records once it has so many bytes.
+/// One batch of moved retries stops growing at this many bytes.
 const ROUND_BYTES: usize = 1 << 20;
-/// The pause after a failure.
+/// The pause before moving a group's retries is tried again after a failure.
 const AGAIN_MS: u64 = 30_000;
 
-/// The topics in which a receive of `topic` looks for the group's retries.
+/// Returns the retry topics that a POP receive of `topic` reads for the group.
 pub(crate) fn received_topics(tables: &Tables, group: &str, topic: &str) -> Vec<(Origin, String)> {
-    // `%RETRY%a_b` can as well hold the retries of a group `a_b`.
+    // Skip a name that belongs to another group: `%RETRY%a_b` may also be the retry topic of a group `a_b`.
     let is_others =
         |name: &str| names::group_of_retry_topic(name).is_some_and(|other| tables.group_directory.get(other).is_some());
     let all = [Origin::RetryV1, Origin::RetryV2].map(|origin| (origin, origin.topic(group, topic).into_owned()));
     all.into_iter().filter(|(_, name)| !is_others(name)).collect()
 }
 
-/// Begins to move what waits in `%RETRY%group`, unless a member reads it there. The result completes after the first round.
+/// Starts moving the retries in `%RETRY%group` to the POP retry topics, unless a pulling member reads them there. The
+/// result completes after the first batch.
 pub(super) fn move_to_receivers(
     pop_context: PopContext<'_>,
     lane: &Lane,
     sources: &Sources,
 ) -> Option<oneshot::Receiver<()>> {
-    // Such a receive is a tool's.
+    // A receive directly from a retry or dead-letter topic comes from an admin tool, and must move nothing.
     if names::is_retry_topic(sources.topic.name()) || names::is_dlq_topic(sources.topic.name()) {
         return None;
     }
@@ -51,7 +52,7 @@ pub(super) fn move_to_receivers(
     Mover::begin(pop_context, lane, sources.group.name(), queues)
 }
 
-/// Begins to move what waits for receives of the topics that the group pulls.
+/// Starts moving the group's POP retries to `%RETRY%group`, for the topics that it consumes by pulling.
 pub(crate) fn move_to_pullers(pop_context: PopContext<'_>, lane: &Lane, group: &str) {
     let PopContext { log, tables, .. } = pop_context;
     let mut topics: Vec<_> = tables.offsets().topics_of(group).cloned().collect();
@@ -62,7 +63,7 @@ pub(crate) fn move_to_pullers(pop_context: PopContext<'_>, lane: &Lane, group: &
 
 /// Whether a retry queue has messages that the group will not read there.
 fn is_stranded(log: &Log, tables: &Tables, group: &str, queue: &ConsumeQueue) -> bool {
-    if !tables.is_master() || queue.is_deleted() || owed(&log.store, &tables.offsets(), group, queue).is_empty() {
+    if !tables.is_master() || queue.is_deleted() || unconsumed(&log.store, &tables.offsets(), group, queue).is_empty() {
         return false;
     }
     let pulled = names::retry_topic(group);
@@ -71,13 +72,15 @@ fn is_stranded(log: &Log, tables: &Tables, group: &str, queue: &ConsumeQueue) ->
         && is_pulled != (**queue.topic() == *pulled)
 }
 
-/// Ledgers alone do not tell: they end only as members pull each queue, which is after their first heartbeat.
+/// Whether the group's retries of `topic` stay in the POP retry topics. The existence of POP state alone does not
+/// decide that: it is dropped only as members pull each queue, which is after their first heartbeat.
 fn stays_with_receivers(tables: &Tables, group: &str, topic: &str) -> bool {
-    let is_told_to_pop = tables.modes().get(topic, group).is_some_and(|mode| mode.request == MessageRequestMode::Pop);
-    tables.receives(group, topic) && (is_told_to_pop || !tables.clients().consumers.has_puller(group, topic))
+    let has_pop_mode = tables.modes().get(topic, group).is_some_and(|mode| mode.request == MessageRequestMode::Pop);
+    tables.receives(group, topic) && (has_pop_mode || !tables.clients().consumers.has_puller(group, topic))
 }
 
-/// A task of its own, so that a cancelled request leaves no copy without its commit.
+/// Moves a group's retries between its pull and POP retry topics. It runs as a separate task, so that a cancelled
+/// request cannot store a copy without committing the original's offset.
 struct Mover {
     node: Arc<Node>,
     log: Arc<Log>,
@@ -87,7 +90,8 @@ struct Mover {
 }
 
 impl Mover {
-    /// A group has one at a time.
+    /// Starts a task that moves the retries in `queues` which the group would not read there. A group has at most one
+    /// such task at a time.
     fn begin(
         PopContext { node, log, tables, .. }: PopContext<'_>,
         lane: &Lane,
@@ -99,7 +103,8 @@ impl Mover {
             return None;
         }
         let mut moving = lock(&tables.ledgers.moving_retries);
-        // A failure may have left copies that wait for slaves. Each attempt meanwhile would add more.
+        // After a failure, pause until the log is confirmed: copies may still wait for slaves, and each new attempt
+        // would add duplicates.
         let pauses = |(at, end)| node.now().since(at) < AGAIN_MS || log.store.confirmed() < end;
         moving.retain(|_, failed| failed.is_none_or(pauses));
         if moving.contains_key(group) {
@@ -115,7 +120,7 @@ impl Mover {
         Some(moved)
     }
 
-    /// It drops `first` after one round.
+    /// Moves retries batch by batch until none are left. Drops `first` after the first batch, which wakes the caller.
     async fn run(self, queues: Vec<Arc<ConsumeQueue>>, mut first: Option<oneshot::Sender<()>>) {
         let Mover { node, log, tables, group, .. } = &self;
         while let Some(queue) = queues.iter().find(|queue| is_stranded(log, tables, group, queue)) {
@@ -126,7 +131,7 @@ impl Mover {
                 return;
             }
             crate::sometimes!("retries followed their group between pulling and POP");
-            // Receives that wait may not know the queue of the copies.
+            // Wake the group's long-polling receives, which may not know the queue with the copies yet.
             tables.ledgers.lines.wake(group);
             first.take();
         }
@@ -157,9 +162,9 @@ impl Mover {
         failure.map_or(room, |(_, error)| Err(error))
     }
 
-    /// The next records, and the offset behind them.
+    /// Reads the next batch of retries. Returns their records, and the offset after the last one.
     async fn read(&self, queue: &Arc<ConsumeQueue>) -> Result<(Vec<u8>, u64), BrokerError> {
-        let offsets = owed(&self.log.store, &self.tables.offsets(), &self.group, queue);
+        let offsets = unconsumed(&self.log.store, &self.tables.offsets(), &self.group, queue);
         let store = Arc::clone(&self.log.store);
         let queue = Arc::clone(queue);
         let read = move || {
@@ -173,7 +178,7 @@ impl Mover {
                     Err(StoreError::InBucket { .. }) if end > offsets.start => break,
                     Err(error) => return Err(error),
                 }
-                // A damaged body must not be copied under a checksum that fits.
+                // Verify the CRC, so that a corrupt body is not copied under a new, valid checksum.
                 if !matches!(parse(&records[before..], BodyCrc::Verify), Ok(Parsed::Record(_))) {
                     tracing::warn!(topic = %queue.topic(), offset, "a retry is lost: expired or corrupt");
                     records.truncate(before);
@@ -187,7 +192,8 @@ impl Mover {
         self.log.read(&self.lane, read).await.map_err(|error| store_failure(&error))?.ok_or(BrokerError::NotSyncedYet)
     }
 
-    /// A message's offset and its copy. No receive can get a message whose topic is not here: it becomes a dead letter.
+    /// Builds the copy of a retry for its new topic, and returns it with the original's offset. If this broker lacks
+    /// the message's original topic, no POP receive could get it, so it becomes a dead letter.
     fn copy(&self, view: &RecordView<'_>, effects: &mut Vec<Effect>) -> Result<(u64, AppendBatch), BrokerError> {
         let Mover { node, log, tables, group, .. } = self;
         let text = view.properties();

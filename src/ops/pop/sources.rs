@@ -10,14 +10,14 @@ use crate::broker::offsets::HandOver;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
 use crate::env::Canary;
-use crate::ops::group_start::{Asker, First, Starts};
+use crate::ops::group_start::{Requester, First, Starts};
 use crate::ops::mixed_members::is_pulled;
 use crate::ops::offsets;
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{names, system};
 use crate::store::ConsumeQueue;
 
-/// One queue of a receive.
+/// One queue that a POP receive reads.
 #[derive(Clone)]
 pub(super) struct Source {
     pub origin: Origin,
@@ -25,14 +25,14 @@ pub(super) struct Source {
     pub queue: Arc<ConsumeQueue>,
 }
 
-/// What a receive reads, in the order in which it looks.
+/// The group, topic and queues of a POP receive. The queues are in the order in which they are read.
 pub(super) struct Sources {
     pub group: Arc<GroupView>,
     pub topic: Arc<TopicView>,
     pub queues: Vec<Source>,
-    /// The queues of the retry topic that pulling members use, with their ends.
+    /// The queues of `%RETRY%group`, which pulling members use, each with its end offset.
     pub pulled_retries: Vec<(Arc<ConsumeQueue>, u64)>,
-    /// The group's count of wake-ups before all this was read.
+    /// The group's wake-up count from before these queues were listed, so that a long poll misses no wake-up.
     pub wakes: u64,
 }
 
@@ -61,32 +61,33 @@ pub(super) fn check_group(group: &GroupView, topic: &str) -> Result<(), BrokerEr
 }
 
 impl Sources {
-    /// Checks in RocketMQ's order. A group's first receive creates the group.
+    /// Validates a receive, with the checks in RocketMQ's order, and lists its queues. A group's first receive creates
+    /// the group.
     pub(super) fn of(
         PopContext { node, log, tables, .. }: PopContext<'_>,
-        wanted: &ReceiveRequest<'_>,
+        request: &ReceiveRequest<'_>,
     ) -> Result<Sources, BrokerError> {
-        let wakes = tables.ledgers.lines.wakes(wanted.group);
-        let topic = readable_topic(node, tables, wanted.topic)?;
+        let wakes = tables.ledgers.lines.wakes(request.group);
+        let topic = readable_topic(node, tables, request.topic)?;
         let count = topic.read_queues();
-        if let Some(queue_id) = wanted.queue_id.filter(|queue_id| !(0..count).contains(queue_id)) {
-            return Err(BrokerError::QueueId { topic: wanted.topic.to_owned(), queue_id, queues: count });
+        if let Some(queue_id) = request.queue_id.filter(|queue_id| !(0..count).contains(queue_id)) {
+            return Err(BrokerError::QueueId { topic: request.topic.to_owned(), queue_id, queues: count });
         }
         let group = tables
             .group_directory
-            .get(wanted.group)
-            .or_else(|| crate::ops::pull::new_group(node, tables, wanted.group));
-        let group = group.ok_or_else(|| BrokerError::PullGroupNotExist { group: wanted.group.to_owned() })?;
+            .get(request.group)
+            .or_else(|| crate::ops::pull::new_group(node, tables, request.group));
+        let group = group.ok_or_else(|| BrokerError::PullGroupNotExist { group: request.group.to_owned() })?;
         tables.note_use(&group);
-        check_group(&group, wanted.topic)?;
+        check_group(&group, request.topic)?;
         refuse_lite_group(group.config(), NEEDS_LITE_CONSUMER)?;
 
         let random = node.env.rng.next_u64();
-        let mut ids: Vec<i32> = wanted.queue_id.map_or(0..count, |id| id..id + 1).collect();
+        let mut ids: Vec<i32> = request.queue_id.map_or(0..count, |id| id..id + 1).collect();
         if !node.env.canary(Canary::PopRemovedQueuesForgotten) {
-            let removed = offsets::owed_in_removed_queues(&log.store, &tables.offsets(), wanted.group, &topic);
+            let removed = offsets::unfinished_removed_queues(&log.store, &tables.offsets(), request.group, &topic);
             crate::sometimes!(!removed.is_empty(), "a receive was owed messages of a removed queue");
-            ids.extend(removed.into_iter().filter(|removed| wanted.queue_id.is_none_or(|id| removed % count == id)));
+            ids.extend(removed.into_iter().filter(|removed| request.queue_id.is_none_or(|id| removed % count == id)));
         }
         if topic.message_type() == "PRIORITY" && random % 100 < group.priority_factor() {
             crate::sometimes!("a receive read queues by their priority");
@@ -97,8 +98,8 @@ impl Sources {
             ids.rotate_left(first as usize);
         }
         let mut queues = Vec::with_capacity(ids.len());
-        // These hold few messages, so they can go first.
-        for (origin, name) in retries::received_topics(tables, wanted.group, wanted.topic) {
+        // Retry queues hold few messages, so they can be read first.
+        for (origin, name) in retries::received_topics(tables, request.group, request.topic) {
             for queue in log.store.queues_of(&name) {
                 queues.push(Source { origin, key: QueueKey::new(Arc::clone(queue.topic()), queue.id() as i32), queue });
             }
@@ -107,18 +108,18 @@ impl Sources {
             let queue = log.store.queue_or_create(topic.name(), id as u32).map_err(|error| store_failure(&error))?;
             queues.push(Source { origin: Origin::Topic, key: QueueKey::new(Arc::clone(topic.name()), id), queue });
         }
-        let pulled_retries = log.store.queues_of(&names::retry_topic(wanted.group));
+        let pulled_retries = log.store.queues_of(&names::retry_topic(request.group));
         let pulled_retries = pulled_retries.iter().map(|queue| (Arc::clone(queue), queue.max().0)).collect();
         Ok(Sources { group, topic, queues, pulled_retries, wakes })
     }
 
-    /// Gives the group a ledger in each queue that no member pulls. That is stored when this returns, so that nothing sent later
-    /// is skipped.
+    /// Creates the group's POP state (ledger) in each queue that has none and that no member pulls. The state is stored
+    /// when this returns, so that no message sent later is skipped.
     pub(super) async fn start(
         &self,
         pop_context: PopContext<'_>,
         lane: &Lane,
-        wanted: &ReceiveRequest<'_>,
+        request: &ReceiveRequest<'_>,
     ) -> Result<(), BrokerError> {
         let PopContext { node, tables, .. } = pop_context;
         let group = self.group.name();
@@ -132,16 +133,16 @@ impl Sources {
         }
         let mut starts = Vec::new();
         for source in missing {
-            starts.push((source, self.first_offset(pop_context, lane, source, wanted.from_first).await?));
+            starts.push((source, self.first_offset(pop_context, lane, source, request.from_first).await?));
         }
         let mut effects = Vec::new();
-        if !wanted.is_ordered && self.topic.message_type() == "FIFO" {
+        if !request.is_ordered && self.topic.message_type() == "FIFO" {
             let topic = Arc::clone(self.topic.name());
             effects.push(Effect::Report(Report::FifoTopicUnordered { group: Arc::clone(group), topic }));
         }
         let limit = node.settings().config.offsets_max;
         let started = tables.ledgers.change(|book| {
-            // A deletion or a reset may have come meanwhile.
+            // Check the topic and the offsets again: a deletion or a reset may have happened meanwhile.
             if tables.topic_directory.get(self.topic.name()).is_none() {
                 return Err(BrokerError::PullTopicNotExist { topic: self.topic.name().to_string() });
             }
@@ -161,7 +162,8 @@ impl Sources {
                     offsets.committed_offset(group, &key.topic, key.queue_id).map_or(first, |offset| offset as u64);
                 let next = next.min(queue.stored_end().0);
                 match offsets.take_hand_over(group, key).filter(|it| it.received.contains(&(next as i64))) {
-                    // The puller has left before it had caught up with the earlier receivers.
+                    // A pulling member took over this queue from POP consumers, and left before it had consumed their
+                    // unacknowledged messages.
                     Some(HandOver { received, open }) => {
                         crate::sometimes!("receivers took a queue back from a puller that had not caught up");
                         let number = book.start(group, key, received.end as u64);
@@ -179,7 +181,8 @@ impl Sources {
         tables.ledgers.saved().await
     }
 
-    /// Where the group would begin in a queue in which it has no ledger: as a group that pulls.
+    /// Returns the offset at which the group would begin in a queue without POP state. The rule is the same as for a
+    /// pulling group.
     pub(super) async fn first_offset(
         &self,
         pop_context: PopContext<'_>,
@@ -189,7 +192,7 @@ impl Sources {
     ) -> Result<u64, BrokerError> {
         let PopContext { node, log, tables, .. } = pop_context;
         let starts = Starts { node, log, tables };
-        Ok(match starts.first(lane, self.group.name(), &source.key, Asker::Other).await? {
+        Ok(match starts.first(lane, self.group.name(), &source.key, Requester::Other).await? {
             First::At(offset) => offset as u64,
             First::Open(_) if from_first || source.origin != Origin::Topic => log.store.oldest(&source.queue).0,
             First::Open(Some(choice)) => choice.owed_from as u64,

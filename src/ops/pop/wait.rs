@@ -14,24 +14,25 @@ use crate::actors::state::LongPolls;
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::Millis;
 
-/// Counts a receive among the long polls, however its wait ends.
+/// A guard that keeps a waiting receive in the count of long polls, and removes it however the wait ends.
 struct Parked<'a>(&'a LongPolls);
 
 /// Waits until `candidates` is out of date and it is this receive's `turn` to look again. `false` once `deadline` has passed.
 pub(super) async fn for_change(
     pop_context: PopContext<'_>,
-    (wanted, sources, candidates): (&ReceiveRequest<'_>, Sources, Candidates),
+    (request, sources, candidates): (&ReceiveRequest<'_>, Sources, Candidates),
     turn: &mut Option<Turn>,
     deadline: Millis,
 ) -> Result<bool, BrokerError> {
     let Sources { group, topic, queues, wakes, pulled_retries } = sources;
     let watched = candidates.watched.into_iter().map(move |(index, next)| (Arc::clone(&queues[index].queue), next));
     let watch = Watch { wakes, queues: watched.chain(pulled_retries).collect(), changes_at: candidates.changes_at };
-    let line_key = (QueueKey::new(Arc::clone(topic.name()), wanted.queue_id.unwrap_or(-1)), wanted.is_ordered);
+    let line_key = (QueueKey::new(Arc::clone(topic.name()), request.queue_id.unwrap_or(-1)), request.is_ordered);
     in_line(pop_context, (group.name(), line_key), watch, turn, deadline).await
 }
 
-/// The same in any line.
+/// Long-polls in the FIFO `line` of requests that wait for the same queues, until this one is woken or times out.
+/// Returns `false` if `deadline` had already passed.
 pub(super) async fn in_line(
     PopContext { node, tables, long_polls, .. }: PopContext<'_>,
     line: (&Arc<str>, LineKey),

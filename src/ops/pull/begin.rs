@@ -17,10 +17,10 @@ use crate::ops::mixed_members::hand_over_to_puller;
 use crate::proto::body::group_history::{GroupStart, Readers};
 use crate::store::{ConsumeQueue, Portion, ReadLimits};
 
-/// The longest a pull is held, whatever it asks for, in ms.
+/// The maximum long-polling time of a pull in ms, whatever the request asks for.
 const HOLD_MS_MAX: i64 = 300_000;
 
-/// What a consumer asks for.
+/// The parameters of a consumer's pull request.
 pub(crate) struct PullParameters<'a> {
     pub request: PullRequest<'a>,
     /// The first queue offset to read.
@@ -31,11 +31,11 @@ pub(crate) struct PullParameters<'a> {
     pub hold_ms: i64,
     pub records_max: i32,
     pub bytes_max: Option<i32>,
-    /// The client is known to drop messages whose tags it has not subscribed to.
+    /// Whether the client is known to drop messages with tags that it has not subscribed to.
     pub compares_tags: bool,
 }
 
-/// What a connection remembers between pulls.
+/// A connection's caches, which save repeated lookups between pulls.
 pub(crate) struct Lookups<'a> {
     pub topics: &'a mut Cache<TopicView>,
     pub groups: &'a mut Cache<GroupView>,
@@ -49,10 +49,10 @@ impl Pull {
     pub(crate) fn begin(
         reader: Reader<'_>,
         lookups: Lookups<'_>,
-        wanted: &PullParameters<'_>,
+        parameters: &PullParameters<'_>,
     ) -> Result<Pull, BrokerError> {
         let Reader { node, log, tables, long_polls } = reader;
-        let request = &wanted.request;
+        let request = &parameters.request;
         let known = lookups.groups.get(&tables.group_directory, request.group).cloned();
         let group = known.or_else(|| new_group(node, tables, request.group));
         let topic = lookups.topics.get(&tables.topic_directory, request.topic).cloned();
@@ -70,7 +70,7 @@ impl Pull {
                 let kept = members.kept.get(request.group, request.topic);
                 pull::filter_before_heartbeat(
                     &settings.pull,
-                    (request, wanted.compares_tags),
+                    (request, parameters.compares_tags),
                     group,
                     kept,
                     lookups.expressions,
@@ -92,7 +92,7 @@ impl Pull {
         let queue = log.store.queue(topic.name(), request.queue_id as u32);
         let key = QueueKey::new(Arc::clone(topic.name()), request.queue_id);
         let (client, holder) = tables.committer(request.group, &key, request.connection);
-        let commit = wanted.commit(queue.as_deref(), node.role.is_slave());
+        let commit = parameters.commit(queue.as_deref(), node.role.is_slave());
         if let Some(member) = &client {
             hand_over_to_puller(node, tables, request.group, &key, member);
         }
@@ -102,7 +102,7 @@ impl Pull {
             group: request.group,
             topic: topic.name(),
             queue_id: request.queue_id,
-            from: wanted.from,
+            from: parameters.from,
             commit,
             by: client.as_ref().map_or(Who::Other, Who::Member),
             holder: holder.as_deref(),
@@ -111,27 +111,27 @@ impl Pull {
             None => offsets.pull(step, node.now(), &mut effects),
             Some(start) => pull_outlived(&mut offsets, start, step, node.now(), &mut effects),
         };
-        let owed = offsets.owed_from(request.group, &key, wanted.from).filter(|_| client.is_some());
+        let unacked = offsets.owed_from(request.group, &key, parameters.from).filter(|_| client.is_some());
         drop(offsets);
         tables.submit(effects);
 
         let config = &settings.config;
         let hold_ms = match config.long_polling_enable {
-            true => wanted.hold_ms.clamp(0, HOLD_MS_MAX),
+            true => parameters.hold_ms.clamp(0, HOLD_MS_MAX),
             false => config.short_polling_time_ms as i64,
         };
         let hold_ms = pull::hold_ms(&settings.pull, hold_ms);
-        let mut limits = wanted.limits(config);
+        let mut limits = parameters.limits(config);
         if node.env.buggify(BuggifySite::ShortPull) {
             limits.records = limits.records.min(1);
         }
-        if let Some(owed) = &owed {
-            limits.records = owed.end.saturating_sub(owed.start).min(limits.records.into()) as u32;
+        if let Some(unacked) = &unacked {
+            limits.records = unacked.end.saturating_sub(unacked.start).min(limits.records.into()) as u32;
         }
         Ok(Pull {
             queue,
             queue_id: request.queue_id,
-            from: owed.map_or(wanted.from, |owed| owed.start),
+            from: unacked.map_or(parameters.from, |unacked| unacked.start),
             limits,
             filter,
             sub_version: request.own_expression().is_none().then_some(request.sub_version),
@@ -149,8 +149,9 @@ impl Pull {
 }
 
 impl PullParameters<'_> {
-    /// The offset to commit. One that the queue has not reached is none: see `offsets::check_commit`. A pull beyond the end
-    /// commits nothing either, since its client's offsets count other messages.
+    /// Returns the offset that this pull commits, if any. An offset beyond the queue's end is ignored: see
+    /// `offsets::check_commit`. A pull that starts beyond the end commits nothing either, because its client's offsets
+    /// refer to other messages.
     fn commit(&self, queue: Option<&ConsumeQueue>, slave: bool) -> Option<i64> {
         let end = queue.map_or(0, |queue| queue.stored_end().0 as i64);
         // A slave's queue may lag behind what its groups have consumed at the master.
@@ -159,7 +160,7 @@ impl PullParameters<'_> {
             .then_some(self.commit_offset)
     }
 
-    /// What the client asks for, and what the settings give at most.
+    /// Returns the read limits: the client's requested maximums, and those of the broker's settings.
     fn limits(&self, config: &BrokerConfig) -> ReadLimits {
         ReadLimits {
             records: self.records_max.max(0) as u32,
@@ -190,7 +191,8 @@ fn pull_outlived(
         offsets.begin_anew(step.group, &queue, out);
         return offsets.pull(step, now, out);
     }
-    // An offset under the group's own name would never move, and count as lag.
+    // Track a broadcasting group under another name: an offset under its real name would never move, and would show as
+    // lag.
     let group = format!("{}@broadcast", step.group);
     offsets.begin_anew(&group, &queue, out);
     offsets.pull(PullStep { group: &group, commit: None, ..step }, now, out).or_else(|| offsets.pull(step, now, out))
@@ -202,8 +204,8 @@ fn may_lack_heartbeat(node: &Node, tables: &Tables, request: &PullRequest<'_>) -
         || tables.offsets().committed_offset(request.group, request.topic, request.queue_id).is_some()
 }
 
-/// The group of a first pull is made, if the settings allow it. Messages are not withheld until it is saved: made again
-/// after a crash, it is the same.
+/// Creates the group on its first pull, if the settings allow it. The pull does not wait for the save, because after a
+/// crash the same group would be created again.
 pub(crate) fn new_group(node: &Node, tables: &Tables, name: &str) -> Option<Arc<GroupView>> {
     let mut effects = Vec::new();
     let group = tables.groups().find_or_create(name, node.wall(), &mut effects);

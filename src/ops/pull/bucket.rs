@@ -16,7 +16,8 @@ impl Pull {
         log.tier.get().is_some() && queue.is_some_and(|queue| self.from < queue.min().0 as i64)
     }
 
-    /// Loads the block and reads it. INV-TIER-3: if that fails, the pull fails, and its offset stays.
+    /// Loads the block with the requested offset from object storage, and reads from it. INV-TIER-3: if that fails, the
+    /// pull fails and the consumer's offset does not move.
     pub(super) async fn read_bucket(
         &mut self,
         reader: Reader<'_>,

@@ -11,7 +11,8 @@ use crate::proto::QueueOffset;
 use crate::store::Wait;
 
 impl Pull {
-    /// Reads on a thread that may block. Whatever that finds is the response: the pull is not held afterwards.
+    /// Reads records that are not in the page cache, on a thread that may block. The result is final: the pull does not
+    /// long-poll afterwards.
     pub(super) async fn read_cold(
         mut self,
         reader: Reader<'_>,
@@ -38,7 +39,7 @@ impl Pull {
         let (Some(queue), Ok(from)) = (&self.queue, u64::try_from(self.from)) else { return };
         let records = match *self.filter {
             Filter::Tags(_) => self.limits.records.min(self.limits.recent.records.max(self.limits.cold.records)),
-            // It has to see records to choose among them.
+            // Other filters must read the records to choose among them, so the prefetch has no record limit.
             _ => u32::MAX,
         };
         log.store.prefetch(queue, QueueOffset(from), records.max(1) as usize, |code| self.filter.matches_code(code));

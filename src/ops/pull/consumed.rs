@@ -5,19 +5,19 @@ use std::sync::Arc;
 
 use crate::broker::admin::statistics::{GroupCounters, Statistics};
 
-/// Counters that one connection remembers; beyond, it begins anew.
+/// The maximum number of counters that one connection caches. At the limit, the cache is cleared.
 const CACHED_COUNTERS_MAX: usize = 1024;
 
 /// Counters of the groups that pull over one connection, by topic and group.
 #[derive(Default)]
 pub struct ConsumedCache {
     topics: HashMap<Arc<str>, HashMap<Arc<str>, Arc<GroupCounters>>>,
-    /// Counters over all topics.
+    /// The number of cached counters, over all topics.
     len: usize,
 }
 
 impl ConsumedCache {
-    /// Counters that it holds.
+    /// Returns the number of cached counters.
     pub(crate) fn len(&self) -> usize {
         self.len
     }

@@ -1,7 +1,8 @@
 //! Pulls. A session reads the store itself, without the log writer. A pull that finds nothing waits on its queue.
 //!
-//! [`Pull::begin`] checks the request and commits its offset. [`Pull::read`] appends records to the caller's buffer.
-//! It never blocks. If it says so, [`Pull::finish`] goes on: as a long poll, or on a thread that waits for the device.
+//! [`Pull::begin`] checks the request and commits its offset. [`Pull::read`] appends records to the caller's buffer,
+//! and never blocks. If it cannot complete the pull, [`Pull::finish`] continues: as a long poll, or on a thread that
+//! waits for the disk.
 
 mod begin;
 mod bucket;
@@ -45,20 +46,22 @@ pub(crate) struct Pull {
     from: i64,
     limits: ReadLimits,
     filter: Arc<Filter>,
-    /// Of a pull that brings no expression and goes by its member's heartbeats.
+    /// The subscription version, for a pull that carries no filter expression and uses the one from its consumer's
+    /// heartbeats.
     sub_version: Option<i64>,
     connection: ConnectionId,
-    /// The group was reset to this offset. The pull reads nothing and moves its client there.
+    /// The offset to which the group was reset, if any. The pull then reads nothing, and moves its client there.
     reset: Option<i64>,
-    /// Its client keeps the group's offset here up to date.
+    /// Whether the client commits the group's offset to this broker with its pulls.
     commits: bool,
-    /// Resets of groups before its offset was looked at: with more since then, its group may have been reset.
+    /// The broker's count of offset resets before this pull checked its offset. If the count has grown, this group may
+    /// have been reset.
     resets_seen: u64,
-    /// Monotonic; when the pull ends in any case. `None`: at once.
+    /// When long polling ends, in monotonic time. With `None`, the pull does not wait.
     deadline: Option<Millis>,
 }
 
-/// How a pull ended. Its records are in the caller's buffer.
+/// The result of a pull. The records are in the caller's buffer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pulled {
     pub answer: pull::Answer,
@@ -66,18 +69,19 @@ pub(crate) struct Pulled {
     pub suggested_broker_id: i64,
 }
 
-/// What one read gives.
+/// The outcome of one attempt to read for a pull.
 #[derive(Debug)]
 pub(crate) enum Attempt {
     Done(Pulled),
-    /// There is nothing to deliver yet: go on with [`Pull::finish`].
+    /// There are no messages yet: long-poll with [`Pull::finish`].
     Wait,
-    /// What there is to deliver is in the bucket, or not in the page cache: go on with [`Pull::finish`].
+    /// The messages are in object storage, or not in the page cache: read them with [`Pull::finish`].
     Cold,
 }
 
 impl Pull {
-    /// The next, first and last offset if the read finds all that is wanted. A front end can size its header by them.
+    /// Returns the expected next offset of a full read, and the queue's min and max offsets. A front end can use them
+    /// to size its response header.
     pub(crate) fn expected_offsets(&self, log: &Log) -> (i64, i64, i64) {
         let (min, max) =
             self.queue.as_ref().map_or((0, 0), |queue| (log.store.oldest(queue).0 as i64, queue.max().0 as i64));
@@ -90,7 +94,7 @@ impl Pull {
         self.attempt(reader, records, false)
     }
 
-    /// Goes on after an `attempt` that gave no response. Dropping the future ends the pull.
+    /// Continues a pull whose first `attempt` produced no response. Dropping the future cancels the pull.
     pub(crate) async fn finish(
         mut self,
         mut attempt: Attempt,
@@ -123,7 +127,7 @@ impl Pull {
         self.judge(reader, read, woken)
     }
 
-    /// What follows from [`Pull::read_store`].
+    /// Decides from the result of [`Pull::read_store`] whether the pull responds, long-polls, or needs a blocking read.
     fn judge(&mut self, reader: Reader<'_>, read: Option<Read>, woken: bool) -> Result<Attempt, BrokerError> {
         let Some(read) = read else { return Ok(Attempt::Cold) };
         let has_time = self.deadline.is_some_and(|deadline| reader.node.now() < deadline);
@@ -156,8 +160,10 @@ impl Pull {
         }
     }
 
-    /// Where a pull beyond the queue's end goes on, if not at the end (INV-OFF-5). Its offset is from a lost tail or a deleted
-    /// topic, and the messages that have come since are unread. Only a client that commits has said what it has read.
+    /// Returns the offset from which a pull beyond the queue's end should continue, if not from the end (INV-OFF-5).
+    ///
+    /// The pull's offset comes from a lost log tail or a deleted topic, so the messages stored since are unread. Only
+    /// for a client that commits does the broker know what it has read.
     #[cold]
     fn group_offset(&self, Reader { node, tables, .. }: Reader<'_>) -> Option<i64> {
         (self.commits && node.role.takes_writes() && !node.env.canary(Canary::StaleOffsetCounts)).then(|| {
@@ -165,7 +171,8 @@ impl Pull {
         })
     }
 
-    /// `None` if it would have to wait and may not.
+    /// Reads the pull's records from the store. Returns `None` if they are in object storage, or if the read would
+    /// block and `wait` forbids that.
     fn read_store(
         &self,
         (node, log): (&Node, &Log),

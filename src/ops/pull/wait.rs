@@ -13,7 +13,8 @@ use crate::broker::{pull, BrokerError};
 use crate::env::{BuggifySite, Canary};
 use crate::proto::QueueOffset;
 
-/// The longest wait at a master that is cut off. A consumer turns to its successor only after its pull has ended.
+/// The longest long poll at a master that is partitioned from its replica group. A consumer switches to the new master
+/// only after its pull has ended.
 const CUT_OFF_WAIT_MS: u64 = 1_000;
 
 impl Pull {
@@ -31,24 +32,25 @@ impl Pull {
         self.attempt(reader, records, true)
     }
 
-    /// The member may have subscribed to more while its pull waited, which the old filter would pass over (SUB-3).
+    /// Reloads the pull's filter. The consumer may have widened its subscription while the pull waited, and the old
+    /// filter would skip those messages (SUB-3).
     fn renew_filter(&mut self, tables: &Tables) {
         let Some(sub_version) = self.sub_version else { return };
         let member = (&*self.group, self.connection);
-        let asked = (&**self.topic.name(), sub_version);
-        if let Ok(filter) = pull::registered_filter(&self.settings.pull, member, asked, &tables.clients().consumers) {
+        let subscription = (&**self.topic.name(), sub_version);
+        if let Ok(filter) = pull::registered_filter(&self.settings.pull, member, subscription, &tables.clients().consumers) {
             self.filter = filter;
         }
     }
 
-    /// Where the group was reset to since this pull began.
+    /// Returns the offset to which the group was reset since this pull began, if it was.
     fn reset_meanwhile(&mut self, Reader { node, tables, long_polls, .. }: Reader<'_>) -> Option<i64> {
         let resets = long_polls.resets_so_far();
         if std::mem::replace(&mut self.resets_seen, resets) == resets {
             return None;
         }
         let group = self.group.name();
-        // For another group's reset this pull must not count as the queue's latest.
+        // If the reset was another group's, return early, so that this pull is not recorded as the queue's latest.
         if !tables.offsets().is_resetting(group, (self.topic.name(), self.queue_id)) {
             return None;
         }
@@ -68,9 +70,10 @@ impl Pull {
         target
     }
 
-    /// Parks until the queue is longer than `from` or a group was reset (false), or the deadline has passed (true).
+    /// Suspends the pull. Returns `false` when the queue has grown beyond `from` or a group was reset, and `true` when
+    /// the deadline has passed.
     async fn parked(&mut self, Reader { node, log, tables, long_polls }: Reader<'_>) -> Result<bool, BrokerError> {
-        // A topic that is gone has no queue to wait on, and must not get one again by this.
+        // A deleted topic has no queue to wait on, and waiting must not create one again.
         if tables.topic_directory.get(self.topic.name()).is_none() {
             return Err(BrokerError::PullTopicNotExist { topic: self.topic.name().to_string() });
         }
@@ -90,11 +93,12 @@ impl Pull {
         if node.env.canary(Canary::LostWakeUp) && long_polls.waiting() > 0 {
             std::mem::forget(wake.take());
         }
-        // The session may have ended meanwhile.
+        // Ignore a failed wake-up: the session may have ended meanwhile.
         let wakes = Box::new(move |_| wake.into_iter().for_each(|wake| wake.send(()).unwrap_or_default()));
         let Ok(id) = queue.add_waiter(from, wakes) else { return Ok(false) };
         let _waiting = long_polls.track(queue, id);
-        // Who resets a group counts first and wakes then: one of the two sees the other.
+        // A reset first increments the counter and then wakes the waiters. So either this check sees the reset, or the
+        // reset sees this waiter.
         if long_polls.resets_so_far() != self.resets_seen || node.env.buggify(BuggifySite::SpuriousWakeUp) {
             return Ok(false);
         }

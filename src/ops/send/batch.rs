@@ -16,30 +16,31 @@ use crate::env::Canary;
 use crate::proto::message::{batch, encode_record, names, properties, NewRecord, RecallHandle};
 use crate::store::{key_hashes, AppendBatch, AppendResult, KeyHasher, KeyHashes, UniqueSend};
 
-/// Sends that are answered together.
+/// Sends that go to the log writer together, and get their responses together.
 pub(super) struct SendBatch<R> {
     pub records: AppendBatch,
-    pub answers: Vec<SendAnswer<R>>,
-    /// UNIQ_KEYs of all answers, one behind the other.
+    pub responses: Vec<PendingResponse<R>>,
+    /// The UNIQ_KEYs of all sends, concatenated.
     pub unique_keys: String,
-    /// Room for what became of the records.
+    /// A reusable buffer for the log writer's result for each record.
     pub results: Vec<AppendResult>,
     pub permit: Option<Permit>,
 }
 
-/// Answered batches whose buffers wait for the next ones.
+/// A pool of finished batches, whose buffers are reused for new ones.
 pub(crate) struct Spare<R> {
     batches: Vec<SendBatch<R>>,
-    /// Room for records in all of them.
+    /// The total capacity of the pooled record buffers, in bytes.
     bytes: usize,
 }
 
-/// Bytes that the records of a client batch may have more than its body. RocketMQ allows 64 KiB over `maxMessageSize`.
+/// By how many bytes the encoded records of a client batch may exceed its body. RocketMQ allows 64 KiB over
+/// `maxMessageSize`.
 const BATCH_GROWTH_MAX: usize = 16 << 20;
 
-/// Batches that are kept, at most.
+/// The maximum number of finished batches kept for reuse.
 const SPARE_BATCHES_MAX: usize = 256;
-/// Bytes of their records' buffers, at most.
+/// The maximum total capacity of the record buffers kept for reuse, in bytes.
 const SPARE_BYTES_MAX: usize = 1024 * 1024;
 
 impl<R> Spare<R> {
@@ -52,7 +53,7 @@ impl<R> Default for SendBatch<R> {
     fn default() -> Self {
         SendBatch {
             records: Default::default(),
-            answers: Default::default(),
+            responses: Default::default(),
             unique_keys: Default::default(),
             results: Default::default(),
             permit: Default::default(),
@@ -60,17 +61,17 @@ impl<R> Default for SendBatch<R> {
     }
 }
 
-/// What a send's answer needs besides its offsets.
-pub(super) struct SendAnswer<R> {
+/// The data for a send's response, apart from the offsets that the log writer assigns.
+pub(super) struct PendingResponse<R> {
     pub reply: R,
-    /// Its records in the batch: one, or those of a client batch.
+    /// The indexes of the send's records in the batch: one, or several for a client batch.
     pub records: Range<usize>,
     pub queue_id: i32,
-    /// Its topic's counters.
+    /// The statistics counters of the send's topic.
     pub counters: Arc<TopicCounters>,
-    /// Its transaction id within `unique_keys`; empty if it has none.
+    /// The range of the send's UNIQ_KEY (also its transaction id) within `unique_keys`; empty if it has none.
     pub unique_key: Range<usize>,
-    /// What takes the message back, if it waits for a time of its own.
+    /// The handle with which the producer can recall the message, if it is a timed message.
     pub recall_handle: Option<Box<str>>,
 }
 
@@ -83,7 +84,7 @@ struct Added {
 }
 
 impl<R: ReplyToken> SendBatch<R> {
-    /// An empty batch, with the buffers of one that has been answered if there is one.
+    /// Returns an empty batch, which reuses the buffers of a finished batch if one is pooled.
     pub(super) fn reused() -> Self {
         R::spare().with_borrow_mut(|spare| {
             let batch = spare.batches.pop().unwrap_or_default();
@@ -92,10 +93,10 @@ impl<R: ReplyToken> SendBatch<R> {
         })
     }
 
-    /// Keeps the buffers of an answered batch for the next: growing them again costs more than filling them.
+    /// Returns a finished batch's buffers to the pool, because growing new ones costs more than filling them.
     pub(super) fn retire(mut self) {
         self.records.clear();
-        self.answers.clear();
+        self.responses.clear();
         self.unique_keys.clear();
         self.results.clear();
         self.permit = None;
@@ -108,7 +109,7 @@ impl<R: ReplyToken> SendBatch<R> {
         });
     }
 
-    /// Encodes a send's records. On an error the batch is as before.
+    /// Encodes a send's records into the batch. On an error, the batch's records are unchanged.
     pub(super) fn add(
         &mut self,
         writer: &Writer<'_>,
@@ -128,7 +129,7 @@ impl<R: ReplyToken> SendBatch<R> {
         match added {
             Ok(Added { queue_id, unique_key, counters, recall_handle }) => {
                 let records = items..self.records.items.len();
-                self.answers.push(SendAnswer { reply, records, queue_id, counters, unique_key, recall_handle });
+                self.responses.push(PendingResponse { reply, records, queue_id, counters, unique_key, recall_handle });
                 Ok(())
             }
             Err(error) => {
@@ -183,7 +184,7 @@ impl<R: ReplyToken> SendBatch<R> {
         };
         let start = self.records.bytes.len();
         let size = encode_record(&mut self.records.bytes, &record).map_err(|_| settings.send.illegal())?;
-        // Few records are long enough to be counted exactly.
+        // Check a cheap upper bound of the properties' length first. Few records exceed it and need the exact length.
         let most = plan.target.properties_max();
         if size - record.body.len() > most && properties::edited(record.properties, record.edits).len() > most {
             return Err(settings.send.illegal());
@@ -201,7 +202,7 @@ impl<R: ReplyToken> SendBatch<R> {
         Ok(Added { queue_id: plan.reply_queue_id, unique_key, counters, recall_handle })
     }
 
-    /// A client batch: its records stay together, all or none.
+    /// Encodes a client's batch message. Its records are stored contiguously, all or none.
     fn add_batch(
         &mut self,
         writer: &Writer<'_>,
@@ -269,7 +270,7 @@ impl<R: ReplyToken> SendBatch<R> {
         Ok(Added { queue_id: plan.queue_id, unique_key, counters, recall_handle: None })
     }
 
-    /// Remembers the message's own key, or makes one.
+    /// Appends the message's UNIQ_KEY to `unique_keys`, generating one if it has none. Returns the key's range.
     fn unique_key(&mut self, node: &Node, own: Option<&str>) -> Range<usize> {
         let start = self.unique_keys.len();
         match own {
@@ -280,7 +281,8 @@ impl<R: ReplyToken> SendBatch<R> {
     }
 }
 
-/// Sends that are on their way to the log writer can pass both bounds.
+/// Refuses a send to a lite topic if it would exceed the limit of lite topics, or if their index is too far behind.
+/// Sends that are already queued for the log writer can exceed both limits.
 #[cold]
 fn check_lite_room(writer: &Writer<'_>, settings: &Settings, parent: &str, name: &str) -> Result<(), BrokerError> {
     let lite = &writer.log.store.lite;
@@ -294,7 +296,8 @@ fn check_lite_room(writer: &Writer<'_>, settings: &Settings, parent: &str, name:
     Ok(())
 }
 
-/// What the send is known by, if it may be tried again.
+/// Returns the identity by which a producer's retry of this send is deduplicated, or `None` if such sends are not
+/// deduplicated.
 fn unique_send(plan: &SendPlan<'_>, request: &SendRequest<'_>, window_ms: i64) -> Option<UniqueSend> {
     let topic = request.topic;
     let key = plan.unique_key?;
@@ -311,7 +314,7 @@ fn unique_send(plan: &SendPlan<'_>, request: &SendRequest<'_>, window_ms: i64) -
     }
 }
 
-/// What takes a message back that waits for `due`; `None` for one that a consumer tries again.
+/// Returns the handle with which a producer can recall a message timed for `due`; `None` for a consumer's retry.
 fn recall_handle(settings: &Settings, topic: &str, due: DueSecond, unique_key: &str) -> Option<Box<str>> {
     let handle = RecallHandle {
         topic: topic.to_owned(),

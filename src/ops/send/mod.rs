@@ -48,26 +48,26 @@ pub(crate) struct Writer<'a> {
     pub timer: &'a TimerStatus,
 }
 
-/// What a connection remembers between sends, and its budget of bytes in flight.
+/// A connection's lookup caches for sends, and its budget of bytes in flight.
 pub(crate) struct Session<'a> {
     pub topics: &'a mut Cache<TopicView>,
     pub queues: &'a mut QueueCache,
     pub flow: &'a SessionFlow,
-    /// Of this send. `None` if access control is off.
+    /// The authenticated caller of this send; `None` if access control is off.
     pub caller: Option<&'a Caller>,
 }
 
-/// What a producer sends.
+/// A producer's send request: one message, or a client batch.
 pub(crate) struct Message<'a> {
     pub request: SendRequest<'a>,
-    /// Empty over gRPC.
+    /// The producer group's name; empty for gRPC clients.
     pub producer_group: &'a str,
-    /// The application's own number.
+    /// RocketMQ's message flag, an integer that only the application interprets.
     pub flag: i32,
     pub born_timestamp: Millis,
-    /// The body holds several messages.
+    /// Whether the body is a client batch of several messages.
     pub batch: bool,
-    /// The template for the topic, if it has to be created, and the queues it gets.
+    /// The topic that serves as the template if the message's topic has to be created.
     pub default_topic: &'a str,
     pub default_topic_queue_nums: i32,
     pub unit_mode: bool,
@@ -79,37 +79,38 @@ impl Message<'_> {
     }
 }
 
-/// A front end's note of where the response to a send goes.
+/// A front end's token that identifies where the response to a send goes.
 pub(crate) trait ReplyToken: Copy + Send + 'static {
     const PROTOCOL: Protocol = Protocol::Remoting;
 
-    /// `false` for a one-way send.
+    /// Whether the producer expects a response; `false` for a one-way send.
     fn wants_response(&self) -> bool;
 
     /// This thread's buffers of finished batches. A `thread_local!` cannot be generic, so each front end declares one.
     fn spare() -> &'static LocalKey<RefCell<Spare<Self>>>;
 }
 
-/// How a send goes on.
+/// How the outcome of an accepted send will be delivered.
 pub(crate) enum Taken<R> {
-    /// It is in the connection's batch; [`Sends::poll`] gives its outcome.
+    /// The send is in the connection's batch, and [`Sends::poll`] reports its outcome.
     Batched,
-    /// Its topic had to be created, so it went to the log writer alone.
+    /// The send went to the log writer alone, because its topic or group may have to be created. The future yields its
+    /// outcome.
     Alone(BoxFuture<'static, Result<Finished<R>, BrokerError>>),
 }
 
 /// The sends of one connection: those gathered from one read, and those at the log writer.
 pub struct Sends<R> {
-    /// Those whose responses wait for what the flush mode promises.
+    /// The gathered sends whose responses wait for the configured fsync and replication.
     waiting: SendBatch<R>,
-    /// Those that do not want to wait for disk or slaves where others do (`WAIT` is `false`).
+    /// The gathered sends with `WAIT=false`, whose responses do not wait for the fsync or for slaves.
     no_wait: SendBatch<R>,
-    /// Looked up once for each read.
+    /// The broker's settings, looked up once per socket read.
     settings: Option<Arc<Settings>>,
-    /// By their tickets.
+    /// The batches at the log writer, by the ticket with which it reports each result.
     submitted: Slab<Submitted<R>>,
     inbox: Arc<Inbox>,
-    /// Room for what the inbox holds.
+    /// A reusable buffer for the results taken from `inbox`.
     arrived: Vec<(Ticket, Option<Appended>)>,
 }
 
@@ -128,7 +129,7 @@ impl<R> Default for Sends<R> {
 
 #[expect(private_bounds, reason = "only a released field makes the type public; its methods are not")]
 impl<R: ReplyToken> Sends<R> {
-    /// Checks a send and encodes its records. After an error nothing of it is stored.
+    /// Checks a send and encodes its records into the current batch. After an error, nothing of the send is stored.
     #[inline]
     pub(crate) fn take(
         &mut self,
@@ -152,7 +153,7 @@ impl<R: ReplyToken> Sends<R> {
             return send_to_new_topic(writer, settings, &session, message, reply).map(Taken::Alone);
         };
         let batch = if skips_wait(writer, settings, message) { &mut self.no_wait } else { &mut self.waiting };
-        if batch.answers.capacity() == 0 {
+        if batch.responses.capacity() == 0 {
             *batch = SendBatch::reused();
         }
         let bytes = message.bytes();
@@ -167,7 +168,7 @@ impl<R: ReplyToken> Sends<R> {
         added.map(|()| Taken::Batched)
     }
 
-    /// Whether the log writer has none of them.
+    /// Whether none of this connection's sends is at the log writer.
     pub(crate) fn is_idle(&self) -> bool {
         self.submitted.is_empty()
     }
@@ -177,7 +178,7 @@ impl<R: ReplyToken> Sends<R> {
         let Some(settings) = self.settings.take() else { return 0 };
         let mut batches = 0;
         for (wait, gathered) in [(true, &mut self.waiting), (false, &mut self.no_wait)] {
-            if gathered.answers.is_empty() {
+            if gathered.responses.is_empty() {
                 continue;
             }
             let mut batch = std::mem::take(gathered);
@@ -229,7 +230,8 @@ fn skips_wait(
     if !others_wait || !find(properties::WAIT).is_some_and(properties::is_false) {
         return false;
     }
-    // Whoever runs a local transaction believes that its half message is safe.
+    // A half message always waits, because the producer runs its local transaction trusting that the message is
+    // durable.
     if find(properties::TRANSACTION_PREPARED).is_some() {
         crate::sometimes!("a half message waited in spite of WAIT=false");
         return false;
@@ -251,7 +253,7 @@ fn skips_wait(
     true
 }
 
-/// The producer of a one-way send hears of no refusal, so the log and health tell of it.
+/// Records a refused one-way send in the log and the health report, because its producer gets no response.
 #[cold]
 pub(crate) fn note_refused_one_way(node: &Node, tables: &Tables, group: &str, error: &BrokerError) {
     node.statistics.broker.failed_puts.add(1);
@@ -261,7 +263,7 @@ pub(crate) fn note_refused_one_way(node: &Node, tables: &Tables, group: &str, er
     }
 }
 
-/// What the log writer puts into the queue entry.
+/// Converts a send plan's code into the tags code that the log writer stores in the consume queue entry.
 pub(crate) fn tags_code(entry_code: EntryCode) -> TagsCode {
     match entry_code {
         EntryCode::Tag(code) => TagsCode::Fixed(code),

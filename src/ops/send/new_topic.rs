@@ -19,7 +19,7 @@ use crate::proto::message::receipt::Origin;
 use crate::proto::message::{names, properties};
 use crate::store::AppendBatch;
 
-/// A send that went to the log writer alone, once its topic is saved.
+/// The outcome of a send that went to the log writer alone, available once its topic is saved.
 pub(crate) struct Finished<R> {
     submitted: Submitted<R>,
     appended: Option<Appended>,
@@ -32,9 +32,10 @@ impl<R: ReplyToken> Finished<R> {
     }
 }
 
-/// Takes a send whose topic does not exist or is not confirmed, or that goes to a retry topic. It goes to the log at once,
-/// before the sends behind it, which find its topic, and whether or not its sender stays. The future completes when its topic
-/// is saved.
+/// Handles a send to a retry topic, or to a topic that does not exist or is not durably saved yet.
+///
+/// The message goes to the log writer at once, even if the producer disconnects. That keeps it ahead of later sends,
+/// which find the topic. The returned future completes when the topic is saved and the message is stored.
 pub(super) fn send_to_new_topic<R: ReplyToken>(
     writer: &Writer<'_>,
     settings: &Arc<Settings>,
@@ -50,7 +51,7 @@ pub(super) fn send_to_new_topic<R: ReplyToken>(
         caller.filter(|_| !names::is_retry_topic(topic) && writer.tables.topic_directory.get(topic).is_none());
     let user = caller.and_then(Caller::ordinary_user);
     let added = create_and_add(writer, settings, (message, user), &mut batch, reply, &mut effects);
-    // Also for a send that is refused: the next one finds what this one has created.
+    // Save the created topic or group even if the send was refused, because the next send will find them in memory.
     let saved = writer.tables.apply(effects);
     let at = writer.node.env.clock.monotonic();
     let appended = added.map(|()| writer.log.writer.append_at(Point::FirstSend, std::mem::take(&mut batch.records)));
@@ -88,7 +89,7 @@ fn create_and_add<R: ReplyToken>(
         topic: request.topic,
         default_topic: message.default_topic,
         default_topic_queue_nums: message.default_topic_queue_nums,
-        // Of a unit-mode producer: bit 0 marks a unit topic, bit 1 a retry topic of a unit's group.
+        // For a unit-mode producer, bit 0 marks a unit topic, and bit 1 the retry topic of a unit's group.
         sys_flag: match (message.unit_mode, group.is_some()) {
             (false, _) => 0,
             (true, false) => 1,
@@ -101,7 +102,7 @@ fn create_and_add<R: ReplyToken>(
         None => Message { ..*message },
     };
     let topic = match &group {
-        // A group that may not be made is the plan's refusal; no topic is left behind for it.
+        // If the group may not be created, refuse the send before a retry topic is created for it.
         Some((name, None)) => return Err(BrokerError::SendGroupNotExist { group: (*name).to_owned() }),
         _ if pop_retries.is_some() => {
             tables.topics().ensure(message.request.topic, 1, false, 0, node.wall(), effects)?
@@ -117,14 +118,14 @@ fn create_and_add<R: ReplyToken>(
     ensure_dead_letter_topic(node, tables, &sends.records, effects)?;
     tables.topics().ensure_saved(effects);
     if let (Some(_), Some((name, _))) = (&pop_retries, &group) {
-        // Receives that wait do not know the queue yet.
+        // Wake the group's long-polling POP receives, which do not know the new retry queue yet.
         tables.ledgers.lines.wake(name);
     }
     Ok(())
 }
 
-/// A redriven dead letter is a first delivery in the group's retry topic, which POP consumers do not read. If the group
-/// consumes the message's topic by POP, this is the topic that they do read.
+/// Returns the POP retry topic to which a redriven (redelivered) dead letter must go, if the group consumes its
+/// original topic by POP. Such a message is addressed to `%RETRY%group`, which POP consumers do not read.
 fn pop_retry_topic(node: &Node, tables: &Tables, group: &str, request: &SendRequest<'_>) -> Option<String> {
     let origin =
         properties::find(request.properties, properties::RETRY_TOPIC).filter(|_| request.reconsume_times == 0)?;
@@ -132,7 +133,7 @@ fn pop_retry_topic(node: &Node, tables: &Tables, group: &str, request: &SendRequ
     pops.then(|| Origin::RetryV2.topic(group, origin).into_owned())
 }
 
-/// A message that goes to the dead letters needs their topic in the routes.
+/// Creates the dead-letter topic of any record that goes to one, so that the topic appears in the routes.
 fn ensure_dead_letter_topic(
     node: &Node,
     tables: &Tables,

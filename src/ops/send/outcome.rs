@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::batch::{SendAnswer, SendBatch};
+use super::batch::{PendingResponse, SendBatch};
 use super::ReplyToken;
 use crate::actors::log_writer::{Appended, Durability};
 use crate::actors::state::{store_failure, Node, Settings};
@@ -19,20 +19,20 @@ use crate::store::AppendResult;
 
 /// A send whose records are in the log.
 pub(crate) struct Sent<'a> {
-    /// Whether it is as durable as promised, or what it timed out on. Never `SyncFailed`, which is an error.
+    /// Whether the send is as durable as configured, or which wait timed out. Never `SyncFailed`, which is an error.
     pub durability: Durability,
     pub queue_id: i64,
-    /// Of its first message.
+    /// The queue offset of the send's first message.
     pub queue_offset: QueueOffset,
-    /// Its UNIQ_KEY, which is also a transaction's id. Empty for a batch without one.
+    /// The message's UNIQ_KEY, which is also a transaction's id. Empty for a batch without one.
     pub unique_key: &'a str,
-    /// What recalls a message that has a delivery time.
+    /// The handle with which the producer can recall a timed message.
     pub recall_handle: Option<Cow<'a, str>>,
     results: &'a [AppendResult],
 }
 
 impl Sent<'_> {
-    /// Where each of its messages is in the commit log.
+    /// Iterates over the commit log positions of the send's messages.
     pub(crate) fn positions(&self) -> impl Iterator<Item = PhysicalOffset> + use<'_> {
         self.results.iter().flatten().map(|stored| stored.physical)
     }
@@ -41,15 +41,15 @@ impl Sent<'_> {
 /// A batch that was handed to the log writer.
 pub(crate) struct Submitted<R> {
     pub(super) batch: SendBatch<R>,
-    /// Those by which its sends were checked.
+    /// The settings with which the batch's sends were checked.
     pub(super) settings: Arc<Settings>,
-    /// Monotonic.
+    /// When the batch was submitted, in monotonic time.
     pub(super) at: Duration,
 }
 
 impl<R: ReplyToken> Submitted<R> {
-    /// Counts the sends and calls `respond` for each that wants a response. Without `appended` the log writer is gone and
-    /// nothing is known about them.
+    /// Updates the statistics, and calls `respond` for each send that expects a response. `appended` is `None` if the
+    /// log writer has stopped, so that the sends' outcome is unknown.
     #[inline]
     pub(super) fn finish(
         &self,
@@ -57,28 +57,28 @@ impl<R: ReplyToken> Submitted<R> {
         appended: Option<&Appended>,
         mut respond: impl FnMut(R, &Settings, Result<Sent<'_>, BrokerError>),
     ) {
-        let SendBatch { answers, unique_keys, .. } = &self.batch;
+        let SendBatch { responses, unique_keys, .. } = &self.batch;
         // All sends of a batch share one latency, so measuring costs two clock reads a batch.
         let took = node.env.clock.monotonic().saturating_sub(self.at);
-        node.statistics.put_latency.record(took, answers.len());
-        node.statistics.requests.sends(R::PROTOCOL).record(took, answers.len());
+        node.statistics.put_latency.record(took, responses.len());
+        node.statistics.requests.sends(R::PROTOCOL).record(took, responses.len());
         let durability = appended.map_or(Durability::SyncFailed, |appended| appended.durability);
         let mut puts = 0;
         let mut failed = 0;
         let mut sizes = BatchSizes::default();
-        for answer in answers {
+        for response in responses {
             let results =
-                appended.and_then(|appended| appended.results.get(answer.records.clone())).unwrap_or_default();
+                appended.and_then(|appended| appended.results.get(response.records.clone())).unwrap_or_default();
             let stored = results.iter().flatten().filter(|one| one.repeated.is_none());
             let lengths = stored.map(|one| one.end.0 - one.physical.0).inspect(|length| sizes.add(*length));
             let (count, bytes) = lengths.fold((0, 0), |(count, bytes), length| (count + 1, bytes + length));
             puts += count;
-            failed += (answer.records.len() - results.iter().flatten().count()) as u64;
-            answer.counters.puts.add(count);
-            answer.counters.put_bytes.add(bytes);
-            if answer.reply.wants_response() {
-                let unique_key = &unique_keys[answer.unique_key.clone()];
-                respond(answer.reply, &self.settings, sent(node, answer, results, durability, unique_key));
+            failed += (response.records.len() - results.iter().flatten().count()) as u64;
+            response.counters.puts.add(count);
+            response.counters.put_bytes.add(bytes);
+            if response.reply.wants_response() {
+                let unique_key = &unique_keys[response.unique_key.clone()];
+                respond(response.reply, &self.settings, sent(node, response, results, durability, unique_key));
             }
         }
         node.statistics.sizes.add(&sizes);
@@ -90,7 +90,7 @@ impl<R: ReplyToken> Submitted<R> {
 #[inline]
 fn sent<'a, R>(
     node: &Node,
-    answer: &'a SendAnswer<R>,
+    response: &'a PendingResponse<R>,
     results: &'a [AppendResult],
     durability: Durability,
     unique_key: &'a str,
@@ -99,7 +99,8 @@ fn sent<'a, R>(
     if durability == Durability::SyncFailed {
         return Err(unknown("the fsync of the commit log failed"));
     }
-    // Java returns the other codes as results, and sends again only after an error.
+    // With failover, report a flush or replication timeout as an error. The Java client returns those status codes as
+    // results, and retries only after an error.
     if durability != Durability::AsPromised && node.member().is_some() {
         return Err(unknown("the in-sync set has not confirmed the message"));
     }
@@ -109,15 +110,16 @@ fn sent<'a, R>(
         first.get_or_insert((stored.queue_offset, stored.repeated));
     }
     let (queue_offset, repeated) = first.ok_or_else(|| unknown("the log writer has stopped"))?;
-    let mut queue_id = repeated.map_or(i64::from(answer.queue_id), |repeated| i64::from(repeated.queue_id));
+    let mut queue_id = repeated.map_or(i64::from(response.queue_id), |repeated| i64::from(repeated.queue_id));
     if node.env.canary(Canary::AnswerNamesFirstQueue) {
         queue_id = 0;
     }
-    let recall_handle = answer.recall_handle.as_deref().and_then(|handle| handle_of(handle, repeated));
+    let recall_handle = response.recall_handle.as_deref().and_then(|handle| handle_of(handle, repeated));
     Ok(Sent { durability, queue_id, queue_offset, unique_key, recall_handle, results })
 }
 
-/// What takes the message back: one that repeats another waits for the other's time, or for none.
+/// Returns the recall handle for a send's response. For a deduplicated send, the handle has the original's delivery
+/// time, and is `None` if the original was not timed.
 fn handle_of(own: &str, repeated: Option<Repeated>) -> Option<Cow<'_, str>> {
     let Some(repeated) = repeated else { return Some(Cow::Borrowed(own)) };
     let deliver_at = DueSecond::of_out_ms(repeated.out_ms?).deliver_at();

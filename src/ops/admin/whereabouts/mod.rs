@@ -24,20 +24,20 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::index::QUERY_RECORDS_MAX;
 use crate::store::{Boundary, Store};
 
-/// Where a message can be before it is in its topic.
-const ANTEROOMS: [&str; 4] = [SCHEDULE_TOPIC, TIMER_TOPIC, TRANS_HALF_TOPIC, TRANS_CHECK_MAX_TIME_TOPIC];
-/// The decisions that are searched for that of one transaction.
+/// The internal topics that can hold a message before it reaches its own topic.
+const STAGING_TOPICS: [&str; 4] = [SCHEDULE_TOPIC, TIMER_TOPIC, TRANS_HALF_TOPIC, TRANS_CHECK_MAX_TIME_TOPIC];
+/// The maximum number of op (commit or rollback) records that are searched for one transaction's outcome.
 const OPS_MAX: u64 = 100_000;
 const OPS_AT_ONCE: u64 = 256;
 /// A clock may have stepped back between a half message and its decision.
 const CLOCK_STEP_MS: i64 = 5_000;
 
-/// Gives the index a moment to reach what is confirmed now. `false` if it is still behind.
+/// Waits up to 2 s for the key index to reach the log's confirmed position. Returns `false` if it is still behind.
 pub(crate) async fn await_index(node: &Node, log: &Log) -> bool {
-    let wanted = log.store.confirmed();
+    let confirmed = log.store.confirmed();
     Retry::every(&node.env.clock, Duration::from_millis(20))
         .at_most(100)
-        .until(|| log.store.dispatched() >= wanted)
+        .until(|| log.store.dispatched() >= confirmed)
         .await
 }
 
@@ -45,7 +45,7 @@ pub(crate) async fn await_index(node: &Node, log: &Log) -> bool {
 pub(crate) struct Finder<'a> {
     pub parts: GroupReporter<'a>,
     pub topic: &'a str,
-    /// Records below this belong to a deleted topic of the same name.
+    /// Records before this log position belong to a deleted topic of the same name.
     pub deleted_at: PhysicalOffset,
 }
 
@@ -54,20 +54,21 @@ impl Finder<'_> {
         &self.parts.log.store
     }
 
-    /// `named` is a record that counts besides those with the key. `may_see` picks groups.
+    /// Finds the messages with `key`, and their state in each consumer group that `may_see` accepts. `named` holds a
+    /// record that the caller has identified, to include even without the key.
     pub(crate) fn states(
         &self,
         key: &str,
         named: &[u8],
         may_see: impl Fn(&str) -> bool,
     ) -> Result<MessageStates, BrokerError> {
-        // Whatever lies below is in the index during all lookups.
+        // Every record before this position is in the key index during all the following lookups.
         let indexed = self.store().dispatched();
         let reach = reach_of_keys(self.parts.log).map(|reach| reach.trim_start_matches("; ").to_owned());
         let mut states = MessageStates { reach, ..MessageStates::default() };
         self.add_groups(&mut states, may_see);
         let mut identities = BTreeSet::new();
-        for topic in ANTEROOMS.into_iter().chain([self.topic]) {
+        for topic in STAGING_TOPICS.into_iter().chain([self.topic]) {
             let records = Record::by_key(self.store(), topic, key)?;
             states.is_cut |= records.len() >= QUERY_RECORDS_MAX;
             identities.extend(records.iter().filter(|record| self.is_own(record)).map(Record::identity));
@@ -94,14 +95,15 @@ impl Finder<'_> {
     fn records_of(&self, identity: &Identity, key: &str) -> Result<Vec<Record>, BrokerError> {
         let key = if let Identity::Unique(id) = identity { id } else { key };
         let mut records = Vec::new();
-        for topic in ANTEROOMS.into_iter().chain([self.topic]).collect::<BTreeSet<_>>() {
+        for topic in STAGING_TOPICS.into_iter().chain([self.topic]).collect::<BTreeSet<_>>() {
             records.extend(Record::by_key(self.store(), topic, key)?);
         }
         records.retain(|record| self.is_own(record) && record.identity() == *identity);
         Ok(records)
     }
 
-    /// `records` are those of one message, oldest first. A message that was sent again is in its topic more than once.
+    /// Returns the state of one message, given all its `records`, oldest first. There are several results if the
+    /// message was sent again and is in its topic more than once.
     fn found(
         &self,
         records: &[Record],
@@ -130,10 +132,11 @@ impl Finder<'_> {
         }])
     }
 
-    /// The state of a transaction whose message is not in its topic. A commit stores the message before the op.
+    /// Returns the state of a transaction whose message is not in its topic. A commit stores the message before the op
+    /// record, so finding an op record means a rollback.
     fn transaction(&self, half: &Record, indexed: PhysicalOffset) -> Result<MessageState, BrokerError> {
         let store = self.store();
-        // A half message in the bucket is older than the index.
+        // A half message that is only in object storage is older than the key index, so its outcome cannot be found.
         if half.position < store.min() {
             return Ok(MessageState::Unknown);
         }

@@ -34,7 +34,8 @@ impl Finder<'_> {
         states.groups = seen.iter().take(GROUPS_MAX).map(|group| group.to_string()).collect();
     }
 
-    /// For a record in a queue that the group reads. Its retries and dead letters are other records.
+    /// Returns a group's delivery state for one record in a queue that it reads. The message's retries and dead letters
+    /// are separate records.
     pub(super) fn reader(&self, group: &str, record: &Record) -> Reader {
         let model = self.parts.tables.clients().consumers.info(group).map(|info| info.message_model);
         let received = || self.by_ledger(group, record);
@@ -42,7 +43,7 @@ impl Finder<'_> {
             Some(MessageModel::Broadcasting) => Reader::default(),
             _ => received().unwrap_or_else(|| self.by_offsets(group, record)),
         };
-        // What a POP member holds has passed the filter of its time.
+        // A message that was delivered by POP matched the filter at that time, so the current filter does not apply.
         let is_held = reader.retry.is_some() || reader.state == ReaderState::DeadLetter;
         let reader = match self.filter_against(group, record).filter(|_| !is_held) {
             Some(filter) => Reader { state: ReaderState::FilteredOut, filter: Some(filter), ..Reader::default() },
@@ -51,7 +52,7 @@ impl Finder<'_> {
         Reader { group: group.to_owned(), retry: reader.retry.filter(|retry| *retry > 0), ..reader }
     }
 
-    /// The members' expression, if it leaves the record out.
+    /// Returns the group's filter expression if it excludes the record.
     fn filter_against(&self, group: &str, record: &Record) -> Option<String> {
         let subscription = subscription_of(&self.parts.tables.clients(), group, &record.topic)?;
         let filter = Filter::of(&subscription).ok()?;
@@ -62,13 +63,14 @@ impl Finder<'_> {
         (!is_wanted).then_some(subscription.sub_string)
     }
 
-    /// Whether the lite group has members, and none has subscribed to the record's name.
+    /// Whether the lite group has members, but none subscribes to the record's lite topic.
     fn is_unsubscribed(&self, group: &str, record: &Record) -> bool {
         let name = record.property(properties::LITE_TOPIC).unwrap_or_default().into();
         self.parts.tables.ledgers.subscriptions().is_subscribed(self.topic, group, &name) == Some(false)
     }
 
-    /// `None` unless the group receives the record's queue by POP.
+    /// Returns the record's delivery state from the group's POP state, or `None` if the group does not consume its
+    /// queue by POP.
     fn by_ledger(&self, group: &str, record: &Record) -> Option<Reader> {
         let node = self.parts.node;
         let tables = self.parts.tables;

@@ -19,7 +19,7 @@ pub(super) struct Record {
     pub position: PhysicalOffset,
     pub stored: Millis,
     pub retries: i32,
-    /// A filter's module sees all of it.
+    /// The whole encoded record, which a filter module needs.
     pub bytes: Vec<u8>,
     born: (Millis, SocketAddr),
     host: SocketAddr,
@@ -34,7 +34,7 @@ pub(super) enum Identity {
 }
 
 impl Record {
-    /// Its incarnation and its offset there, if it is a message of a lite topic.
+    /// For a message of a lite topic, returns the id of the lite topic's incarnation and the message's offset in it.
     pub(super) fn lite_place(&self) -> Option<(u64, u64)> {
         let record = record::iterate(&self.bytes, BodyCrc::Trust).next()?.ok()?;
         lite::place_of(&record).map(|place| (place.incarnation, place.offset))
@@ -62,7 +62,7 @@ impl Record {
         Record::all_in(&bytes).pop()
     }
 
-    /// The newest that the index has under a key, oldest first.
+    /// Returns the newest records that the key index has for `key`, sorted oldest first.
     pub(super) fn by_key(store: &Store, topic: &str, key: &str) -> Result<Vec<Record>, BrokerError> {
         let query = KeyQuery { topic, key, max: QUERY_RECORDS_MAX, begin: Millis(0), end: Millis(i64::MAX) };
         let mut bytes = Vec::new();
@@ -76,7 +76,8 @@ impl Record {
         properties::find(&self.properties, name)
     }
 
-    /// The topic that it is in, or waits for.
+    /// Returns the record's real topic: the one that it is in or, in an internal topic, the one that it waits to be
+    /// delivered to.
     pub(super) fn destination(&self) -> &str {
         let real = self.property(properties::REAL_TOPIC);
         real.filter(|_| system::is_internal_topic(&self.topic) || self.is_given_up()).unwrap_or(&self.topic)
@@ -105,7 +106,8 @@ impl Record {
         ids::offset_message_id(self.host, self.position)
     }
 
-    /// The id of its message. A retry without a unique id names the offset id of the original.
+    /// Returns the id of the record's message. For a retry without a unique id, that is the original's offset message
+    /// id.
     pub(super) fn id(&self) -> String {
         let id = self.property(properties::UNIQ_KEY).or(self.property(properties::ORIGIN_MESSAGE_ID));
         id.map_or_else(|| self.offset_id(), str::to_owned)

@@ -13,12 +13,15 @@ use crate::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
 use crate::proto::message::DelayLevels;
 use crate::store::Boundary;
 
-/// One page reads no more records and bytes than these, and has no more messages.
+/// The maximum number of records read for one page of waiting messages. The next two constants limit the bytes read and
+/// the messages listed.
 const READ_RECORDS_MAX: u64 = 20_000;
 const READ_BYTES_MAX: usize = 64 << 20;
 const MESSAGES_MAX: usize = 5_000;
-/// A page's cursor is a level, and the offset below which it goes on: most older records of the timer are delivered.
-/// The timer counts as the last level.
+/// The pseudo delay level of the timer, which sorts last in a page cursor.
+///
+/// A cursor is a level and the offset below which the listing continues. Pages go from newest to oldest, because most
+/// older timer records are already delivered.
 const TIMER_LEVEL: i32 = i32::MAX;
 
 impl Finder<'_> {
@@ -33,7 +36,8 @@ impl Finder<'_> {
         record.timer_due().or_else(by_level).unwrap_or(record.stored)
     }
 
-    /// A message that is not in its topic, by the `newest` of its `records`.
+    /// Returns the state of a delayed or timed message that has not reached its topic, judged by the `newest` of its
+    /// `records`.
     pub(super) fn delayed(&self, newest: &Record, records: &[Record]) -> FoundMessage {
         let due = self.due(newest);
         let state = match records.iter().any(|other| other.is_recall() && other.timer_due() == Some(due)) {
@@ -44,20 +48,21 @@ impl Finder<'_> {
         newest.found(state, Some(due))
     }
 
-    /// The offsets at which waiting messages begin, by level.
+    /// Returns, for each delay level and the timer, the lowest offset that can still hold a waiting message.
     fn beginnings(&self) -> Result<Vec<(i32, u64)>, BrokerError> {
         let store = self.store();
         let levels = delayed::progress(self.parts.node, self.parts.log, self.parts.tables);
         let mut all = Vec::from_iter(levels.iter().map(|it| (it.level, it.delivered)));
         if let Some(timer) = store.queue(TIMER_TOPIC, TIMER_QUEUE) {
-            // A record that has longer to wait is written again.
+            // A timer record that must wait longer than the roll window is rewritten, so older records need no scan.
             let since = self.parts.node.wall().plus(-2 * ROLL_WINDOW_SEC * 1000);
             all.push((TIMER_LEVEL, store.offset_by_time(&timer, since, Boundary::Lower).map_err(unreadable)?.0));
         }
         Ok(all)
     }
 
-    /// The page from a cursor on. It may be empty although another follows.
+    /// Returns the page of waiting messages at the cursor `from` (a level and an offset). A page may be empty even
+    /// though another follows.
     pub(crate) fn waiting(&self, from: (i32, u64)) -> Result<WaitingMessages, BrokerError> {
         let store = self.store();
         let mut page = WaitingMessages::default();

@@ -30,7 +30,8 @@ fn parent(PopContext { node, tables, .. }: PopContext<'_>, name: &str) -> Result
     }
 }
 
-/// No request creates a lite group: it needs its attribute.
+/// Looks up a lite group. Unlike other groups, it is never created automatically, because it needs the attribute that
+/// binds it to its parent topic.
 fn group(pop_context: PopContext<'_>, name: &str) -> Result<Arc<GroupView>, BrokerError> {
     let group = pop_context.tables.group_directory.get(name).inspect(|group| pop_context.tables.note_use(group));
     group.ok_or_else(|| BrokerError::PullGroupNotExist { group: name.to_owned() })
@@ -40,7 +41,8 @@ fn reader(parent: &TopicView, group: &GroupView, member: Option<Holder>) -> Read
     Reader { parent: Arc::clone(parent.name()), group: Arc::clone(group.name()), member }
 }
 
-/// It goes to a thread that may block if it needs a run, or records that are not in the page cache.
+/// Reads messages of a lite topic. Moves to a blocking thread if the read needs an index file, or records that are not
+/// in the page cache.
 async fn read(log: &Log, lane: &Lane, wanted: Wanted) -> Result<LiteRead, StoreError> {
     match log.store.read_lite(Wait::Never, wanted) {
         Err(error) if error.is_cold() => {

@@ -1,4 +1,4 @@
-//! A pull of one lite topic by its own offsets. It needs no group, and the broker keeps nothing of it.
+//! Pulls one lite topic by its own offsets. The pull needs no consumer group, and the broker keeps no state for it.
 
 use std::sync::Arc;
 
@@ -11,14 +11,14 @@ use crate::broker::{BrokerError, QueueKey};
 use crate::proto::message::lite;
 use crate::store::lite::Wanted;
 
-/// The longest that a pull waits, whatever it asks for.
+/// The maximum long-polling time of a pull, whatever the request asks for.
 const WAIT_MS_MAX: u64 = 300_000;
 
 pub(crate) struct LitePull<'a> {
     pub group: &'a str,
     pub parent: &'a str,
     pub name: &'a str,
-    /// Only queue 0 has the name's messages.
+    /// The requested queue. A lite topic appears as queue 0, and any other queue is empty.
     pub queue_id: i32,
     pub from: i64,
     pub messages_max: i32,
@@ -28,7 +28,7 @@ pub(crate) struct LitePull<'a> {
     pub commits: bool,
 }
 
-/// The offsets count within the name.
+/// The result of a pull of a lite topic. The offsets are the lite topic's own, not its parent's.
 pub(crate) struct LitePulled {
     pub status: ReadStatus,
     pub next: u64,
@@ -36,7 +36,7 @@ pub(crate) struct LitePulled {
     pub records: Vec<u8>,
 }
 
-/// Dropping the future ends the pull.
+/// Pulls messages of one lite topic, and long-polls if there are none. Dropping the future cancels the pull.
 pub(crate) async fn pull(
     pop_context: PopContext<'_>,
     lane: &Lane,
@@ -78,8 +78,8 @@ async fn attempt(pop_context: PopContext<'_>, lane: &Lane, request: &LitePull<'_
     let max = incarnation.as_ref().map_or(0, |incarnation| log.store.confirmed_lite_end(incarnation));
     let nothing = |status, next| Ok(LitePulled { status, next, max, records: Vec::new() });
     let Ok(from) = u64::try_from(request.from) else { return nothing(ReadStatus::OffsetTooSmall, 0) };
-    // The offset is one of an earlier incarnation, so all of this one is unread. A slave may only be behind,
-    // and so may a master that is cut off.
+    // An offset beyond the end comes from an earlier, expired lite topic of this name, so all current messages are
+    // unread. Only a connected master can conclude that: a slave or a partitioned master may just be behind.
     let knows_the_end = tables.is_master() && !node.is_cut_off();
     if request.queue_id == 0 && knows_the_end && from > incarnation.as_ref().map_or(0, |incarnation| incarnation.next) {
         return nothing(ReadStatus::OffsetOverflowBadly, 0);

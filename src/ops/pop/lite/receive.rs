@@ -22,53 +22,54 @@ use crate::env::{Canary, Millis};
 use crate::proto::message::receipt::Origin;
 use crate::store::lite::{IncarnationView, LiteRead, Wanted};
 
-/// How long a name waits after it could not be read, or FIFO leases were not allowed.
+/// How long a lite topic is skipped after it could not be read, or FIFO leases were not allowed.
 const PAUSE_MS: i64 = 1_000;
 
-/// The names that a scan has taken. Dropping it hands back those that it has not dealt with.
+/// The ready lite topics that a receive has taken to scan. Dropping this puts back those that it has not handled.
 struct Taken<'a> {
     tables: &'a Tables,
     reader: Reader,
     unseen: VecDeque<Arc<str>>,
-    /// Those that are to be looked at again, and when.
+    /// The lite topics to scan again later, each with its time.
     later: Vec<(Arc<str>, Millis)>,
-    /// What was read, and is not leased yet.
+    /// The messages that were read but are not leased yet.
     found: Vec<Found>,
 }
 
 struct Found {
     incarnation: IncarnationView,
-    /// Its ledger may not exist yet, so it has no number.
+    /// The selected offsets. `pick.number` is not set yet, because the group's POP state for this lite topic may not
+    /// exist.
     pick: Pick,
     records: Vec<u8>,
-    /// Due messages that have expired or are corrupt.
+    /// The offsets of messages due for redelivery that have expired or are corrupt.
     lost: Vec<u64>,
 }
 
-/// One scan of the names that are ready.
+/// One pass of a receive over the lite topics that are ready.
 struct Scan<'a> {
     pop_context: PopContext<'a>,
     lane: &'a Lane,
     group: Arc<GroupView>,
     terms: Terms,
     taken: Taken<'a>,
-    /// What the response can still take.
+    /// How many more messages fit into the response.
     messages: usize,
     bytes: usize,
 }
 
-/// Leases messages of the client's names. The lease is as safe as an acknowledged send when this returns. Dropping the future
-/// ends the receive.
+/// Leases messages from the lite topics that the client subscribes to. When this returns, the lease is as durable as an
+/// acknowledged send. Dropping the future cancels the receive.
 pub(crate) async fn receive(
     pop_context: PopContext<'_>,
     lane: &Lane,
-    wanted: &ReceiveRequest<'_>,
+    request: &ReceiveRequest<'_>,
     client: Holder,
 ) -> Result<Delivery, BrokerError> {
     let PopContext { node, tables, .. } = pop_context;
-    let (messages_max, deadline) = wanted.admit(pop_context)?;
-    super::refuse_filter(wanted.expression.1)?;
-    let terms = Terms { hide: wanted.hide, is_ordered: true, attempts_max: 0, attempt: attempt_of(wanted.attempt_id) };
+    let (messages_max, deadline) = request.admit(pop_context)?;
+    super::refuse_filter(request.expression.1)?;
+    let terms = Terms { hide: request.hide, is_ordered: true, attempts_max: 0, attempt: attempt_of(request.attempt_id) };
     if terms.attempt.is_some() {
         pop_context.check_journal()?;
         tables.ledgers.change(|book| book.on_lite_attempt(&terms, node.now()))?;
@@ -76,7 +77,7 @@ pub(crate) async fn receive(
     let mut turn = None;
     loop {
         pop_context.check_journal()?;
-        let (group, reader) = reader_of(pop_context, wanted, client)?;
+        let (group, reader) = reader_of(pop_context, request, client)?;
         let wakes = tables.ledgers.lines.wakes(&reader.line());
         let is_visiting = visit_incarnations(pop_context, &reader);
         let names = tables.ledgers.subscriptions().take(&reader, BATCH_MAX, node.now());
@@ -101,7 +102,7 @@ pub(crate) async fn receive(
             tables.ledgers.saved().await?;
             return Ok(delivery);
         }
-        // Even a receive that may not wait looks at all that is ready, but only for a while.
+        // Even a receive without long polling scans all ready lite topics, but only for a short time past its deadline.
         if node.now() >= deadline.plus(RESCAN_MS) {
             return Ok(Delivery::default());
         }
@@ -109,18 +110,19 @@ pub(crate) async fn receive(
     }
 }
 
-/// Waits until a receive would have a name to look at, which may have nothing. It leases nothing.
+/// Waits until one of the client's lite topics is marked as ready, which does not guarantee a message. Leases nothing,
+/// and returns `false` on timeout.
 pub(crate) async fn has_news(
     pop_context: PopContext<'_>,
-    wanted: &ReceiveRequest<'_>,
+    request: &ReceiveRequest<'_>,
     client: Holder,
 ) -> Result<bool, BrokerError> {
     let PopContext { node, tables, .. } = pop_context;
-    let (_, deadline) = wanted.admit(pop_context)?;
+    let (_, deadline) = request.admit(pop_context)?;
     let mut turn = None;
     loop {
         pop_context.check_journal()?;
-        let (_, reader) = reader_of(pop_context, wanted, client)?;
+        let (_, reader) = reader_of(pop_context, request, client)?;
         let wakes = tables.ledgers.lines.wakes(&reader.line());
         if tables.ledgers.subscriptions().has_ready(&reader, node.now()) {
             return Ok(true);
@@ -131,7 +133,8 @@ pub(crate) async fn has_news(
     }
 }
 
-/// `wakes` is the count of the reader's line from before it found no name. `false` once `deadline` has passed.
+/// Long-polls until a lite topic may be ready. `wakes` is the reader's wake-up count from before it found none ready,
+/// so that no wake-up is missed. Returns `false` once `deadline` has passed.
 async fn wait_for_names(
     pop_context: PopContext<'_>,
     reader: Reader,
@@ -144,16 +147,17 @@ async fn wait_for_names(
     wait::in_line(pop_context, (&reader.line(), (QueueKey::new(reader.parent, -1), true)), watch, turn, deadline).await
 }
 
-/// By the settings as they are now: they may change while a receive waits.
+/// Checks the parent topic and the group, and returns the group and the identity under which the client reads. Called
+/// on each pass, because their settings may change while a receive waits.
 fn reader_of(
     pop_context: PopContext<'_>,
-    wanted: &ReceiveRequest<'_>,
+    request: &ReceiveRequest<'_>,
     client: Holder,
 ) -> Result<(Arc<GroupView>, Reader), BrokerError> {
-    let parent = super::parent(pop_context, wanted.topic)?;
-    let group = super::group(pop_context, wanted.group)?;
-    check_group(&group, wanted.topic)?;
-    let is_wildcard = LiteGroup::bound_to(group.config(), wanted.topic)?.is_wildcard;
+    let parent = super::parent(pop_context, request.topic)?;
+    let group = super::group(pop_context, request.group)?;
+    check_group(&group, request.topic)?;
+    let is_wildcard = LiteGroup::bound_to(group.config(), request.topic)?.is_wildcard;
     let reader = super::reader(&parent, &group, (!is_wildcard).then_some(client));
     match pop_context.tables.ledgers.subscriptions().on_receive(&reader, pop_context.node.now()) {
         true => Ok((group, reader)),
@@ -161,7 +165,8 @@ fn reader_of(
     }
 }
 
-/// A wildcard group that begins has to look at each incarnation once. `true` if this has taken a step of that.
+/// Marks the next chunk of existing lite topics as ready for a new wildcard group, which must scan each of them once.
+/// Returns `false` if none were left.
 fn visit_incarnations(PopContext { log, tables, .. }: PopContext<'_>, reader: &Reader) -> bool {
     let Some(from) = tables.ledgers.subscriptions().unvisited(reader, crate::store::lite::PIECE) else { return false };
     let mut incarnations = log.store.lite.incarnations_from(from);
@@ -178,12 +183,12 @@ fn visit_incarnations(PopContext { log, tables, .. }: PopContext<'_>, reader: &R
 }
 
 impl Scan<'_> {
-    /// `None` if the names had nothing.
+    /// Reads and leases messages from the taken lite topics. Returns `None` if they had none to deliver.
     async fn run(mut self) -> Result<Option<Delivery>, BrokerError> {
         let mut failure = None;
         while let Some(name) = self.taken.unseen.front().filter(|_| self.messages > 0 && self.bytes > 0).cloned() {
             if let Err(error) = self.scan_name(&name).await {
-                // INV-LITE-5: the others go on.
+                // INV-LITE-5: postpone the lite topic that failed, and continue with the others.
                 self.later(&name, PAUSE_MS);
                 failure = Some(error);
             }
@@ -229,7 +234,7 @@ impl Scan<'_> {
             self.later(name, 0);
         } else if !offer.due.is_empty() {
             self.read_due(incarnation, offer.due).await?;
-            // INV-POP-12: the consumer may be unable to read it.
+            // INV-POP-12: a message that the consumer may be unable to read gets a response of its own.
             self.messages = if offer.is_alone { 0 } else { self.messages };
         } else if offer.takes_new && next < incarnation.next && room == 0 {
             let limit = node.settings().extra.pop_open_max;
@@ -242,13 +247,15 @@ impl Scan<'_> {
     }
 
     async fn read_due(&mut self, incarnation: IncarnationView, mut due: Vec<u64>) -> Result<(), BrokerError> {
-        // Corrupt messages leave gaps, and what lies in a gap is not open.
+        // Read only consecutive offsets. Corrupt messages leave gaps, and the offsets in a gap are not due for
+        // redelivery.
         let count = (due[0]..).zip(&due).take_while(|(expected, offset)| expected == *offset).count();
         due.truncate(count);
         let Some(read) = self.read(&incarnation, due[0]..due[0] + count as u64, count).await? else { return Ok(()) };
         let (due, lost): (Vec<_>, _) =
             due.iter().filter(|it| **it < read.next).partition(|it| read.offsets.contains(it));
-        // What is left of the batch begins at another offset, so it gets a scan of its own.
+        // If messages were lost, deliver none now. The rest of the batch begins at another offset, so it is scanned
+        // again.
         let (due, records) = if lost.is_empty() { (due, read.records) } else { Default::default() };
         self.taken.found.push(Found { incarnation, pick: Pick { due, ..Pick::default() }, records, lost });
         Ok(())
@@ -261,7 +268,8 @@ impl Scan<'_> {
         Ok(())
     }
 
-    /// `None` if the first message is not confirmed yet, or does not fit the response.
+    /// Reads up to `count` messages of a lite topic. Returns `None` if the first is not confirmed yet, or the records
+    /// do not fit into the response.
     async fn read(
         &mut self,
         incarnation: &IncarnationView,
@@ -307,7 +315,7 @@ impl Scan<'_> {
             let picks = self.taken.found.iter().map(|found| &found.pick);
             let leased = book.lease(picks, &self.terms, (now, node.wall()));
             book.note_lite_batch(&self.terms, self.taken.found.iter().map(|found| found.pick.number).collect());
-            // Each gets another scan when its lease ends, or at once if it has none.
+            // Scan each lite topic again when its lease ends, or at once if it has no lease.
             for Found { incarnation, pick, .. } in &self.taken.found {
                 let offer = book.numbered(pick.number).map(|it| it.offer(true, self.terms.attempts_max, now));
                 self.taken
@@ -335,12 +343,13 @@ impl Scan<'_> {
         Ok(Some(delivery))
     }
 
-    /// Gives each pick its ledger, and takes note of messages that the group will never get.
+    /// Opens the group's POP state (ledger) for each lite topic that was read, and reports messages that the group will
+    /// never get.
     fn open_ledgers(&mut self, book: &mut Book, effects: &mut Vec<Effect>) -> Result<(), BrokerError> {
         let PopContext { node, log, tables, .. } = self.pop_context;
         let group = self.group.name();
         let limit = node.settings().config.offsets_max;
-        // INV-LITE-4: an incarnation that has ended meanwhile gets no ledger.
+        // INV-LITE-4: a lite topic that has expired meanwhile gets no POP state.
         self.taken.found.retain(|found| log.store.lite.next_offset(found.incarnation.id).is_some());
         for Found { incarnation, pick, lost, .. } in &mut self.taken.found {
             if book.len() >= limit && book.of_incarnation(group, incarnation.id).is_none() {
@@ -355,7 +364,8 @@ impl Scan<'_> {
             lost.iter().for_each(|offset| book.finish(pick.number, *offset, node.now()));
             let queue = || QueueKey::new(format!("{}/{}", incarnation.parent, incarnation.name), 0);
             let first = *pick.new.first().unwrap_or(&pick.to);
-            // This may come before retention has counted them, or at a master that has not.
+            // Count the skipped messages as lost here too: retention may not have counted them yet, or not at this
+            // master.
             let skipped = lost.first().zip(lost.last()).map_or(pick.from..first, |(first, last)| *first..last + 1);
             if had_offset && !skipped.is_empty() && incarnation.id < log.store.min().0 {
                 tables.add_lite_loss(group, incarnation, skipped);

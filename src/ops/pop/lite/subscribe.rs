@@ -16,7 +16,7 @@ use crate::store::lite::{IncarnationView, Wanted};
 
 const CLIENT_ID_BYTES_MAX: usize = 255;
 
-/// A change of one client's set.
+/// A request to change the set of lite topics that one client subscribes to.
 pub(crate) struct Subscribe<'a> {
     pub group: &'a str,
     pub parent: &'a str,
@@ -27,15 +27,15 @@ pub(crate) struct Subscribe<'a> {
     pub start: Option<Start>,
 }
 
-/// Where a group goes on in one incarnation.
+/// The offset from which a group continues in a lite topic: absolute, or a number of messages back.
 #[derive(Clone, Copy)]
 enum Target {
     At(u64),
     Back(u64),
 }
 
-/// `false` if this broker had no set for the client, so that it lacks what the client has subscribed to earlier. An offset that
-/// has moved is as safe as an acknowledged send when this returns.
+/// Changes a client's lite topic subscriptions. Returns `false` if this broker had no subscriptions of the client, so
+/// that it lacks any earlier ones. When this returns, a moved offset is as durable as an acknowledged send.
 pub(crate) async fn subscribe(
     pop_context: PopContext<'_>,
     (peers, lane): (&Peers, &Lane),
@@ -82,7 +82,7 @@ pub(crate) async fn subscribe(
     let may_move = may_reset || !targets.is_empty();
     let changed = if may_move {
         pop_context.check_journal()?;
-        // Under the book's lock, so that no receive comes between the subscription and the move.
+        // Hold the lock of the POP state, so that no receive comes between the subscription and the offset change.
         tables.ledgers.change(|book| {
             let limit = node.settings().config.offsets_max;
             if book.len() + targets.len() > limit.max(book.len()) {
@@ -100,7 +100,7 @@ pub(crate) async fn subscribe(
         change()?
     };
     tables.ledgers.lines.wake(&reader.line());
-    tell_displaced(peers, request.group, &changed);
+    notify_displaced(peers, request.group, &changed);
     if may_move {
         tables.ledgers.saved().await?;
     }
@@ -122,7 +122,8 @@ impl Subscribe<'_> {
     }
 }
 
-/// What the offset option asks for, by incarnation. A name without messages needs nothing: the group will begin at its first.
+/// Returns the offsets that the request's offset option selects, by the id of each lite topic's incarnation. A lite
+/// topic without messages needs no entry, because the group will begin at its first message.
 async fn targets(
     log: &Log,
     lane: &Lane,
@@ -166,7 +167,7 @@ async fn first_stored_from(
 }
 
 fn move_offsets(log: &Log, book: &mut Book, reader: &Reader, targets: impl Iterator<Item = (IncarnationView, Target)>) {
-    // INV-LITE-4: an incarnation that has ended meanwhile gets no ledger.
+    // INV-LITE-4: a lite topic that has expired meanwhile gets no POP state.
     for (incarnation, target) in targets.filter(|(incarnation, _)| log.store.lite.next_offset(incarnation.id).is_some())
     {
         let next = match target {
@@ -185,8 +186,9 @@ fn move_offsets(log: &Log, book: &mut Book, reader: &Reader, targets: impl Itera
     }
 }
 
-/// A member that does not get the notice is told again when it sends its whole set.
-fn tell_displaced(peers: &Peers, group: &str, changed: &Changed) {
+/// Notifies the members that lost an exclusive lite topic to another member. A member that misses the notice gets it
+/// again when it sends its whole subscription set.
+fn notify_displaced(peers: &Peers, group: &str, changed: &Changed) {
     for (name, Contact { client_id, connection }) in &changed.notices {
         let _ = peers.displaced(*connection, &Displacement { group, client_id, name });
     }
