@@ -49,7 +49,7 @@ impl<M: Message> Address<M> {
         let _ = self.0.set(actor);
     }
 
-    /// Sends a message that has no response. It is dropped if the broker is stopping.
+    /// Sends a message that has no response. The message is dropped if the actor is not running.
     pub(super) fn tell(&self, message: M) {
         if let Some(actor) = self.0.get() {
             let _ = actor.cast(message);

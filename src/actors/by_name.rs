@@ -15,8 +15,8 @@ use crate::net::{serve_dialed, ConnectionHandle, Service};
 
 const CHECK_EVERY: Duration = Duration::from_secs(2);
 
-/// As [`crate::net::connect`], with the address to which the name has led.
-/// `on_misled` is called after the connection was closed because another node has the name.
+/// Like [`crate::net::connect`], but also returns the address that the name resolved to. If the name turns out to
+/// belong to another node, closes the connection and calls `on_misled`.
 pub(crate) async fn connect<S: Service>(
     env: &Env,
     address: &str,
@@ -42,7 +42,8 @@ pub(crate) async fn connect<S: Service>(
     Ok((connection, peer))
 }
 
-/// False once the connection has closed.
+/// Resolves `address` periodically. Returns `true` once the connection proves to lead to the wrong node, and `false`
+/// once it is closed.
 async fn turns_out_misled(env: &Env, address: &str, peer: IpAddr, connection: &ConnectionHandle) -> bool {
     let Some((name, _)) = name_and_port(address) else { return false };
     // The wildcard address leads to this machine.
@@ -55,7 +56,7 @@ async fn turns_out_misled(env: &Env, address: &str, peer: IpAddr, connection: &C
         }
         if env.resolve(name).await.is_ok_and(|found| !found.iter().any(is_peer)) {
             match address_in_cluster(&*env.clock, connection).await {
-                // It is asked again: an empty controller can join under a stale name, and take its own later.
+                // Keep checking: an empty controller can join under a stale name, and take its real one later.
                 Some(own) if own == address => has_claimed_name = true,
                 None if has_claimed_name => {}
                 _ => return true,

@@ -2,7 +2,8 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// Rules stay consistent whatever panics, so a poisoned lock is no reason to stop.
+/// Locks `mutex` even if it is poisoned. The guarded state stays consistent after a panic, so that is no reason to
+/// stop.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

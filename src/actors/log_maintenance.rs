@@ -19,13 +19,13 @@ use crate::proto::PhysicalOffset;
 use crate::store::retention::{DiskGuard, RetentionPolicy};
 use crate::store::{Dispatched, Dispatcher, Store, Trouble};
 
-/// How long records gather before they are indexed: a key can be found this long after its message was stored.
+/// How long new records accumulate before they are indexed. A key can be found this long after its message was stored.
 const GATHER: Duration = Duration::from_millis(50);
-/// When what still waits to be written is looked at again.
+/// The delay before buffered index entries are written, or failed indexing is retried.
 const SETTLE: Duration = Duration::from_millis(1_100);
-/// Bytes of the log that are looked through for damage with each scan of the disk: 8 GiB a day.
+/// The bytes of the log that each retention pass scans for corruption: 8 GiB a day by default.
 const SCRUBBED_BYTES: u64 = 1 << 20;
-/// Steps of indexing before other messages get their turn.
+/// The most indexing steps for one message, so that the actor can handle other messages in between.
 const STEPS_MAX: usize = 256;
 
 /// Messages of [`LogMaintenance`].
@@ -63,7 +63,7 @@ impl MaintenanceHandle {
         self.tell(MaintenanceMessage::Retain { policy });
     }
 
-    /// Indexes what is left, and does nothing afterwards.
+    /// Indexes the remaining records for a shutdown. The actor ignores all later messages.
     pub(crate) async fn drain(&self) -> Result<(), Stopping> {
         self.ask(|done| MaintenanceMessage::Drain { done }).await
     }
@@ -72,17 +72,16 @@ impl MaintenanceHandle {
 /// Builds the index, deletes expired segments and scans the log for corruption.
 pub struct LogMaintenance;
 
-/// What [`LogMaintenance`] starts with.
+/// The arguments with which [`LogMaintenance`] starts.
 pub struct MaintenanceArguments {
     /// The broker's clock, network, disk and randomness.
     pub env: Env,
-    /// The store.
     pub store: Arc<Store>,
     /// Holds the epochs, which are dropped with their segments.
     pub ha: HaState,
-    /// Builds the index.
+    /// Builds the key index.
     pub dispatcher: Dispatcher,
-    /// Decides what to delete.
+    /// Decides which segments to delete.
     pub guard: DiskGuard,
     /// The interval between retention passes (`cleanResourceInterval`).
     pub clean_every: Duration,
@@ -92,15 +91,15 @@ pub struct MaintenanceArguments {
 pub struct State {
     arguments: MaintenanceArguments,
     queued: Arc<AtomicBool>,
-    /// A `Settle` is on its way.
+    /// Whether a `Settle` message is scheduled.
     settling: bool,
-    /// How far the index was when the last one was sent.
+    /// The index's position in the log when the last `Settle` message was scheduled.
     settled: PhysicalOffset,
     draining: bool,
     cleaning: Trouble,
     trimming: Trouble,
     scrubbing: Trouble,
-    /// Up to here the log was looked through for damage.
+    /// The position up to which the log has been scanned for corruption.
     scrubbed_to: PhysicalOffset,
     indexing: Trouble,
     syncing: Trouble,
@@ -135,9 +134,9 @@ impl Actor for LogMaintenance {
         (arguments, queued): Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
         myself.send_interval(arguments.clean_every, || MaintenanceMessage::Clean);
-        // What recovery found confirmed but not indexed.
+        // Index the records that recovery found confirmed but not indexed.
         myself.cast(MaintenanceMessage::Dispatch)?;
-        // A disk that is full at the start refuses the first send.
+        // Check the disk now, so that one that is full at the start refuses the first send.
         myself.cast(MaintenanceMessage::Clean)?;
         let [cleaning, trimming, scrubbing, indexing, syncing, saving_lite] =
             [(); 6].map(|()| Trouble::listed_in(&arguments.env));
@@ -213,10 +212,11 @@ impl State {
         Ok(())
     }
 
-    /// However long sends go on, one `Dispatch` and one `Settle` are on their way at most.
+    /// Indexes the next records. However long sends continue, at most one `Dispatch` and one `Settle` message are
+    /// pending.
     fn dispatch(&mut self, myself: &ActorRef<MaintenanceMessage>) -> Result<(), ActorProcessingErr> {
         let MaintenanceArguments { env, dispatcher, .. } = &mut self.arguments;
-        // Before the scan of the log: what comes after it is signalled.
+        // Clear the flag before scanning the log, so that any later append signals again.
         self.queued.swap(false, Ordering::AcqRel);
         let mut steps = std::iter::repeat_with(|| dispatcher.dispatch_some(env.clock.now())).take(STEPS_MAX);
         let dispatched = steps.find(|step| !matches!(step, Ok(Dispatched::More))).unwrap_or(Ok(Dispatched::More));
@@ -225,7 +225,7 @@ impl State {
             Ok(Dispatched::More) if self.queued.swap(true, Ordering::AcqRel) => {}
             Ok(Dispatched::More) => myself.cast(MaintenanceMessage::Dispatch)?,
             Ok(Dispatched::CaughtUp) if dispatcher.position() == self.settled => {}
-            // Entries that gathered are written a second later, and what failed is tried again then.
+            // Buffered entries are written a second later, and failed indexing is retried then.
             Ok(Dispatched::CaughtUp) | Err(_) => {
                 if !std::mem::replace(&mut self.settling, true) {
                     self.settled = dispatcher.position();

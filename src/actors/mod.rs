@@ -1,4 +1,5 @@
-//! The actors: thin ractor shells that do the I/O for what the rules decide. DESIGN.md draws their messages.
+//! The actors: thin ractor shells that do the I/O, while I/O-free modules (the rules) make the decisions. DESIGN.md
+//! draws their messages.
 //!
 //! Five actors do the system's main jobs. Paths are relative to `src/`.
 //!

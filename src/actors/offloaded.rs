@@ -18,7 +18,7 @@ impl<S: Send + 'static> Offloaded<S> {
         Offloaded { disk, state: Some(Box::new(state)) }
     }
 
-    /// For work that does not touch the disk.
+    /// Borrows the state on the current thread, for work that does not touch the disk.
     pub(crate) fn here(&mut self) -> &mut S {
         self.state.as_mut().expect(IS_BACK)
     }

@@ -10,24 +10,24 @@ use super::settings_file::SettingsFile;
 use crate::config::properties;
 use crate::env::Disk;
 
-/// The overrides of one server.
+/// One server's file of run-time settings that override its `-c` file.
 pub(crate) struct Overrides {
     disk: Arc<dyn Disk>,
     path: PathBuf,
 }
 
 impl Overrides {
-    /// Those of the broker with this store.
+    /// The overrides of the broker whose store is at `store`.
     pub(crate) fn of_broker(disk: &Arc<dyn Disk>, store: &Path) -> Overrides {
         Overrides { disk: Arc::clone(disk), path: store.join("config").join("broker.overrides.properties") }
     }
 
-    /// Those of the NameServer with this data folder.
+    /// The overrides of the NameServer whose data folder is `data`.
     pub(crate) fn of_nameserver(disk: &Arc<dyn Disk>, data: &Path) -> Overrides {
         Overrides { disk: Arc::clone(disk), path: data.join("namesrv").join("namesrv.overrides.properties") }
     }
 
-    /// The file, which need not be there.
+    /// The path of the overrides file, which need not exist.
     #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "only the command line loads settings"))]
     pub(crate) fn path(&self) -> &Path {
         &self.path
@@ -40,7 +40,8 @@ impl Overrides {
         Ok(properties::parse(&text).into_iter().map(|(key, _)| key).collect())
     }
 
-    /// Saves changes in `file`; or here if one of their keys is overridden, for its old value would win over the file.
+    /// Saves `changes` in `file`, or in the overrides if one of their keys is already there, since that value would
+    /// win.
     pub(crate) async fn save(&self, file: &SettingsFile, changes: &[(String, String)]) -> Result<(), String> {
         let overridden = self.keys()?;
         match changes.iter().any(|(key, _)| overridden.contains(key)) {
@@ -49,7 +50,7 @@ impl Overrides {
         }
     }
 
-    /// The same, and here too if `file` cannot be written.
+    /// Like [`Overrides::save`], but falls back to the overrides if `file` cannot be written.
     pub(crate) async fn save_or_override(
         &self,
         file: &SettingsFile,

@@ -16,25 +16,25 @@ use crate::store::config_file::{ConfigFile, ConfigSaveError, Loaded};
 use crate::store::config_journal::ContentId;
 use crate::store::Trouble;
 
-/// The most bytes of one file: 50,000 topics take 15 MB.
+/// The size limit of a config file. 50,000 topics take 15 MB.
 const LEN_MAX: u64 = 256 << 20;
 
-/// One of the files in `config/`.
+/// A config file in the store's `config/` folder, such as `topics.json`.
 pub struct Saved {
     file: Offloaded<ConfigFile>,
     path: PathBuf,
-    /// What it holds, if that is known.
+    /// The fingerprint of the file's content, if it is known.
     content: Option<ContentId>,
     trouble: Trouble,
-    /// Set by [`Saved::open_journaled`].
+    /// The journal of changes beside the file. Only [`Saved::open_journaled`] sets it.
     journal: Option<Journal>,
 }
 
 impl Saved {
-    /// Loads `<root>/config/<name>`, or its backup; what is not there is empty.
+    /// Loads `<root>/config/<name>`, or its backup. If neither exists, the content is empty.
     ///
     /// # Errors
-    /// If neither file can be read although one is there: to start without would forget what it holds.
+    /// If a file exists but neither can be read: starting without it would lose its content.
     pub fn open<T: Content + Default>(env: &Env, root: &Path) -> Result<(Self, T)> {
         let directory = root.join("config");
         env.disk.create_dir_all(&directory).with_context(|| format!("cannot create {}", directory.display()))?;
@@ -46,7 +46,8 @@ impl Saved {
             T::parse(bytes)
         })?;
         if let Loaded::Backup { main, .. } = &loaded {
-            // `content` is the backup's. After a crash between the two renames of a save, the journal follows that.
+            // `content` identifies the backup. After a crash between the two renames of a save, the journal applies to
+            // that version.
             crate::sometimes!("a config file was read from its backup");
             tracing::warn!(path = %path.display(), reason = main, "the file cannot be read, its backup is used");
         }
@@ -57,12 +58,11 @@ impl Saved {
         ))
     }
 
-    /// The file.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// What a start would load; `None` if that is not known, because there is none or a save has failed.
+    /// The fingerprint of the content that a start would load. `None` if there is no file, or the last save has failed.
     pub fn content(&self) -> Option<ContentId> {
         self.content
     }
@@ -70,13 +70,14 @@ impl Saved {
     /// Replaces the file's content.
     ///
     /// # Errors
-    /// A text for the answer's remark. The first of several in a row is logged too.
+    /// A text for the response's remark. The first of consecutive failures is also logged.
     pub async fn save(&mut self, content: &impl Content) -> Result<(), String> {
         let written = write(self.file.here(), content.print()).await;
         self.on_written(written)
     }
 
-    /// The same for a table of so many `rows`. If they are many, another thread makes, prints and writes the content.
+    /// Like [`Saved::save`], for a table with `rows` entries. A large one is built, serialized and written on a
+    /// blocking thread.
     pub(crate) async fn save_rows<C: Content>(
         &mut self,
         rows: usize,

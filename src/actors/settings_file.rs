@@ -10,14 +10,14 @@ use crate::config::properties::{self, BYTES_MAX};
 use crate::env::{Disk, OpenMode};
 use crate::store::config_file::sync_names;
 
-/// Where settings changed by request are kept.
+/// The file in which settings changed at run time are saved.
 pub struct SettingsFile {
     disk: Arc<dyn Disk>,
     path: PathBuf,
 }
 
 impl SettingsFile {
-    /// The file at `path`, which need not be there.
+    /// The settings file at `path`, which need not exist.
     pub fn new(disk: Arc<dyn Disk>, path: PathBuf) -> SettingsFile {
         SettingsFile { disk, path }
     }
@@ -41,8 +41,8 @@ impl SettingsFile {
         Encoding::decode(&bytes).map_err(io::Error::other)
     }
 
-    /// The same for a file that an operator has named, which must not be JSON: on one line, that would pass for
-    /// one unknown key.
+    /// Like [`SettingsFile::read`], for a file that an operator has named. Refuses JSON, which on one line would be
+    /// taken for a single unknown key.
     #[cfg(feature = "tokio")]
     pub(crate) fn read_given(disk: &dyn Disk, path: &Path) -> io::Result<String> {
         let text = SettingsFile::read(disk, path)?;
@@ -53,10 +53,10 @@ impl SettingsFile {
         Ok(text)
     }
 
-    /// [`SettingsFile::read`]; nothing if the file is not there.
+    /// Like [`SettingsFile::read`], but a missing file gives an empty text.
     ///
     /// # Errors
-    /// All others.
+    /// Any other error of [`SettingsFile::read`].
     pub fn read_if_there(disk: &dyn Disk, path: &Path) -> io::Result<String> {
         match SettingsFile::read(disk, path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
@@ -64,12 +64,12 @@ impl SettingsFile {
         }
     }
 
-    /// Writes the changed keys; comments, order and all other keys stay as they are now, whoever wrote them. When this
-    /// returns `Ok` they have survived a sync. At every moment the file is complete, old or new; after an error it is the old one,
-    /// unless the disk has refused to put that back too.
+    /// Writes the changed keys, and keeps the file's comments, order and other keys. When this returns `Ok`, the change
+    /// is fsynced. The file is replaced atomically. After an error it is the old one, unless restoring that has failed
+    /// too.
     ///
     /// # Errors
-    /// A text that names the file and what the disk said; it is logged too.
+    /// A text with the file's path and the I/O error. It is logged too.
     pub async fn save(&self, changes: &[(String, String)]) -> Result<(), String> {
         if changes.is_empty() {
             return Ok(());
@@ -81,7 +81,7 @@ impl SettingsFile {
         })
     }
 
-    /// A link stays one, and what it leads to keeps its permissions.
+    /// Edits and replaces the file. A symbolic link is followed, and its target keeps its permissions.
     async fn try_save(&self, changes: &[(String, String)]) -> io::Result<()> {
         // Opening a pipe would wait for a writer, and a rename would replace the device.
         if self.disk.is_special(&self.path) {
@@ -106,14 +106,15 @@ impl SettingsFile {
         self.replace(&path, &bytes).await?;
         let synced = self.disk.sync_dir(directory).await;
         if synced.is_err() {
-            // Who is told of a failure goes on with the old settings, and so must the next start, as far as the disk lets it.
+            // Restore the old file if the disk allows: after an error the server keeps its old settings, and so must
+            // the next start.
             self.replace(&path, &encode(&text)?).await?;
             let _ = self.disk.sync_dir(directory).await;
         }
         synced
     }
 
-    /// Gives the name to a new file whose bytes are synced.
+    /// Writes and fsyncs `bytes` in a temporary file, and renames that to `path`.
     async fn replace(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let mut new = path.as_os_str().to_owned();
         new.push(".tmp");
@@ -129,7 +130,7 @@ impl SettingsFile {
         }
         file.sync().await?;
         self.disk.rename(&new, path).inspect_err(|_| {
-            // A file that is a mount point cannot be replaced.
+            // Clean up after a failed rename, as when the file is a mount point.
             let _ = self.disk.remove_file(&new);
         })
     }

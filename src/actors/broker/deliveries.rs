@@ -14,42 +14,42 @@ use crate::proto::message::{NewRecord, RecordView};
 use crate::proto::PhysicalOffset;
 use crate::store::{AppendBatch, StoreError, Trouble};
 
-/// Bytes of due messages that go to the log writer at a time; the one that passes them is the last.
+/// The size at which a batch of due messages is sent to the log writer. The message that exceeds it ends the batch.
 const APPEND_BYTES: usize = 4 << 20;
-/// The most properties that a copy has of its own.
+/// The most properties that a delivered copy may remove or replace ([`Due::REPLACED`]).
 const REPLACED_MAX: usize = 5;
 
-/// A message that is due.
+/// A delayed or timed message whose delivery time has come.
 pub trait Due: Sync {
-    /// Properties of the record that its copy does not have, or has anew.
+    /// The properties of the stored record that are removed or replaced in the delivered copy.
     const REPLACED: &'static [&'static str] = &[];
 
-    /// Where its record lies.
+    /// The position of the message's record in the commit log.
     fn position(&self) -> PhysicalOffset;
 
-    /// Messages of one series keep their order: behind one that failed the others wait.
+    /// The series of messages that must be delivered in order, such as a delay level. After one fails, the rest wait.
     fn series(&self) -> Option<i32> {
         None
     }
 
-    /// Where the copy goes. Properties that it has beside those of the record are appended to `added`.
+    /// Determines the topic and queue of the delivered copy, and appends the copy's extra properties to `added`.
     ///
     /// # Errors
-    /// Why there will be no copy.
+    /// The reason why the message can never be delivered.
     fn resolve<'r>(&self, record: &RecordView<'r>, added: &mut String) -> Result<DueMessage<'r>, DueError>;
 }
 
-/// What became of a due message.
+/// The result of an attempt to deliver a due message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// Its copy is stored and ends there.
+    /// The copy of the message is stored.
     Stored {
         /// The end of the copy in the commit log.
         end: PhysicalOffset,
     },
-    /// It is to be tried again.
+    /// The delivery failed and will be retried.
     Failed,
-    /// It can never be delivered.
+    /// The message can never be delivered.
     Never(DueError),
 }
 
@@ -60,17 +60,17 @@ pub struct Deliveries {
     tables: Arc<Tables>,
     queues: QueueCache,
     trouble: Trouble,
-    /// Room for the record being copied, and for what its copy says more.
+    /// Reused buffers for the record being copied, and for the properties that its copy adds.
     record: Vec<u8>,
     added: String,
 }
 
-/// Copies on their way to the log writer.
+/// A batch of copies of due messages, to be sent to the log writer.
 struct Delivery<D> {
     batch: AppendBatch,
-    /// One for each record of the batch.
+    /// The due message for each record of the batch.
     due: Vec<D>,
-    /// Those of each record's topic.
+    /// The statistics counters of each record's topic.
     counters: Vec<Arc<TopicCounters>>,
 }
 
@@ -94,13 +94,13 @@ impl Deliveries {
         }
     }
 
-    /// Puts due messages into their queues, in order, and says what became of each; the outcomes are in another order.
+    /// Appends due messages to their queues, in order, and returns the outcome for each. The outcomes are unordered.
     pub async fn deliver<D: Due>(&mut self, due: Vec<D>) -> Vec<(D, Outcome)> {
         self.put(due, false).await
     }
 
-    /// The same for records that keep the log's beginning from being deleted: a disk that is nearly full takes their
-    /// copies, or it would stay so for ever.
+    /// Like [`Deliveries::deliver`], for records that block retention. Their copies are accepted even on a nearly full
+    /// disk, which could otherwise never be freed.
     pub async fn make_room<D: Due>(&mut self, due: Vec<D>) -> Vec<(D, Outcome)> {
         self.put(due, true).await
     }
@@ -131,7 +131,7 @@ impl Deliveries {
         outcomes
     }
 
-    /// Encodes the record that a due message becomes.
+    /// Encodes the copy of a due message into the batch of `delivery`.
     async fn prepare<D: Due>(&mut self, due: &D, delivery: &mut Delivery<D>) -> Result<(), Outcome> {
         let unmoved = |unmoved| match unmoved {
             Unmoved::Now(error) => {
@@ -141,11 +141,12 @@ impl Deliveries {
             }
             Unmoved::Ever(error) => Outcome::Never(error),
         };
-        let record = restore::read_patiently(&self.log, due.position(), &mut self.record).map_err(unmoved)?;
+        let record = restore::read_awaiting_repair(&self.log, due.position(), &mut self.record).map_err(unmoved)?;
         self.added.clear();
         let message = due.resolve(&record, &mut self.added).map_err(Outcome::Never)?;
         let properties = record.properties();
-        // Not by `message`: a record that is only put again would lie behind the deletion then.
+        // Check the real topic, not the one in `message`: a record that is only re-queued would otherwise end up after
+        // the topic's deletion, and survive it.
         let topic = properties::find(&properties, properties::REAL_TOPIC).unwrap_or_default();
         let mut is_deleted = due.position() < self.log.store.deleted_at(topic).await;
         if self.node.env.canary(Canary::DueIntoDeletedTopic) {
@@ -185,7 +186,7 @@ impl Deliveries {
         let mut trouble = Ok(());
         for (at, (due, counters)) in delivery.due.into_iter().zip(&delivery.counters).enumerate() {
             let failure = match appended.as_ref().and_then(|appended| appended.results.get(at)) {
-                // A slow sync is no reason to put the message a second time.
+                // A slow fsync is no reason to append the message a second time.
                 Some(Ok(stored)) if durability != Durability::SyncFailed => {
                     self.node.statistics.broker.puts.add(1);
                     counters.puts.add(1);

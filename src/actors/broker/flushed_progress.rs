@@ -12,7 +12,8 @@ use crate::proto::PhysicalOffset;
 /// How long a stop waits for the last records to be fsynced.
 const STOP_LIMIT: Duration = Duration::from_secs(2);
 
-/// Up to where the log is safe for progress to rest on. With failover, a master that is deposed loses what is not confirmed.
+/// The log position up to which saved progress may rely on records: fsynced and, with failover, also confirmed. A
+/// deposed master loses its unconfirmed records.
 pub(super) fn safe_end(node: &Node, log: &Log) -> PhysicalOffset {
     match node.member() {
         Some(_) => log.store.flushed().min(log.store.confirmed()),
@@ -22,7 +23,7 @@ pub(super) fn safe_end(node: &Node, log: &Log) -> PhysicalOffset {
 
 /// One snapshot of progress at a time, and the log position that it depends on.
 pub(super) struct FlushedProgress<T> {
-    /// Where the owner's last record ends.
+    /// The end of the last record that the owning actor has appended.
     written_to: PhysicalOffset,
     staged: Option<(T, PhysicalOffset)>,
 }
@@ -32,12 +33,13 @@ impl<T> FlushedProgress<T> {
         FlushedProgress { written_to: PhysicalOffset(0), staged: None }
     }
 
-    /// The owner has appended a record that ends at `end`.
+    /// Notes that the owning actor has appended a record that ends at `end`.
     pub(super) fn on_written(&mut self, end: PhysicalOffset) {
         self.written_to = self.written_to.max(end);
     }
 
-    /// Takes a snapshot, unless an earlier one still waits: newer ones would chase the log's end for ever.
+    /// Takes a snapshot of the progress, unless an earlier one still waits for its fsync. If newer snapshots replaced
+    /// it, none might ever be saved under steady writes.
     pub(super) fn stage(&mut self, snapshot: impl FnOnce() -> Option<T>) {
         if self.staged.is_none() {
             self.staged = snapshot().zip(Some(self.written_to));
@@ -58,7 +60,8 @@ impl<T> FlushedProgress<T> {
         self.staged = None;
     }
 
-    /// Before the last save: waits until all of the owner's records are fsynced, two seconds at most.
+    /// Waits until all records of the owning actor are fsynced, for at most [`STOP_LIMIT`]. Called before the last
+    /// save.
     pub(super) async fn wait_for_flush(&self, node: &Node, log: &Log) {
         let is_flushed = || log.store.flushed() >= self.written_to;
         Retry::every(&node.env.clock, Duration::from_millis(10)).within(STOP_LIMIT).until(is_flushed).await;

@@ -17,6 +17,6 @@ pub(super) fn start(replication: &Replication, tables: &SlaveSyncHandle, master:
 /// Stops replicating. When this returns, nothing more of the master's log or tables is applied.
 pub(super) async fn stop(replication: &Replication, tables: &SlaveSyncHandle) {
     replication.replica.stop().await;
-    // An actor that is gone copies nothing.
+    // An error means that the actor has already stopped, so it copies nothing.
     let _ = tables.stop().await;
 }

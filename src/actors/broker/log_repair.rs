@@ -18,17 +18,17 @@ use crate::proto::remoting::{request, response, Command};
 use crate::proto::PhysicalOffset;
 use crate::store::{Opened, Store};
 
-/// How long another broker may take to answer.
+/// The timeout for fetching a record from another broker.
 const LIMIT: Duration = Duration::from_secs(3);
-/// How often a record is asked for before it is given up.
+/// The attempts to fetch a copy of a corrupt record before it is given up as lost.
 const TRIES: u32 = 3;
-/// With failover the other members have every confirmed record, but may be away for an election or a restart. They are awaited
-/// for so long, and only once in the second time, since readers wait too.
-const PATIENCE_MS: u64 = 60_000;
-const PATIENCE_EVERY_MS: u64 = 600_000;
-/// Questions in a row that a broker leaves unanswered before a round goes on without it.
+/// How long a repair waits for unresponsive members. With failover they have every confirmed record, but may be away
+/// for an election or a restart. Readers wait too, so this happens at most once per [`MEMBER_WAIT_INTERVAL_MS`].
+const MEMBER_WAIT_MS: u64 = 60_000;
+const MEMBER_WAIT_INTERVAL_MS: u64 = 600_000;
+/// The consecutive failed requests after which a repair pass skips a broker.
 const FAILURES_MAX: u32 = 2;
-/// Pause before the others are asked again: one of them may be about to come back.
+/// The pause before a repair is retried: another broker may be about to come back.
 const PAUSE: Duration = Duration::from_secs(2);
 
 /// Messages of [`LogRepair`].
@@ -44,10 +44,10 @@ pub(crate) struct LogRepair;
 pub(crate) struct State {
     node: Arc<Node>,
     log: Arc<Log>,
-    /// Records that were asked for in vain, and how often. While there are some, one `Retry` is on its way.
+    /// The failed attempts for each corrupt record. While this is not empty, one `Retry` message is scheduled.
     tried: BTreeMap<PhysicalOffset, u32>,
-    /// Since when a member that does not respond was last awaited.
-    patient_since: Option<Millis>,
+    /// When the latest wait for an unresponsive member began.
+    member_wait_began: Option<Millis>,
 }
 
 impl Actor for LogRepair {
@@ -64,32 +64,32 @@ impl Actor for LogRepair {
             // An actor that is gone means that the broker is stopping.
             let _ = myself.cast(RepairMessage::Scan);
         });
-        Ok(State { node, log, tried: BTreeMap::new(), patient_since: None })
+        Ok(State { node, log, tried: BTreeMap::new(), member_wait_began: None })
     }
 
     async fn handle(
         &self,
         myself: ActorRef<Self::Msg>,
         message: Self::Msg,
-        State { node, log, tried, patient_since }: &mut Self::State,
+        State { node, log, tried, member_wait_began }: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         let before = match message {
             RepairMessage::Scan => BTreeMap::new(),
             RepairMessage::Retry => std::mem::take(tried),
         };
         let pauses = !tried.is_empty();
-        let mut damaged = log.store.damaged();
-        damaged.retain(|at| !tried.contains_key(at));
-        if damaged.is_empty() {
+        let mut corrupt = log.store.damaged();
+        corrupt.retain(|at| !tried.contains_key(at));
+        if corrupt.is_empty() {
             return Ok(());
         }
         let mut others = Others::at(&node.env, members::all_others(node).await);
-        for at in damaged {
+        for at in corrupt {
             if others.mend(&log.store, at).await.is_some() {
                 continue;
             }
             let tries = before.get(&at).map_or(1, |tries| tries + 1);
-            let awaits_a_member = others.lack_a_member(node) && is_patient(patient_since, node.now());
+            let awaits_a_member = others.lack_a_member(node) && may_wait_for_member(member_wait_began, node.now());
             crate::sometimes!(awaits_a_member && tries >= TRIES, "a repair went on waiting for a silent member");
             if awaits_a_member || tries < TRIES && !others.0.is_empty() {
                 tried.insert(at, tries);
@@ -109,13 +109,13 @@ impl Actor for LogRepair {
     }
 }
 
-fn is_patient(since: &mut Option<Millis>, now: Millis) -> bool {
-    since.take_if(|since| now.since(*since) >= PATIENCE_EVERY_MS);
-    now.since(*since.get_or_insert(now)) < PATIENCE_MS
+fn may_wait_for_member(since: &mut Option<Millis>, now: Millis) -> bool {
+    since.take_if(|since| now.since(*since) >= MEMBER_WAIT_INTERVAL_MS);
+    now.since(*since.get_or_insert(now)) < MEMBER_WAIT_MS
 }
 
-/// The other brokers during one round. A bad sector may hold hundreds of records: a connection serves for all of them, and a
-/// broker that fails twice in a row is not waited for again. Once may be the fault of one record.
+/// The other brokers during one repair pass. A bad sector may hold hundreds of records, so they share one connection,
+/// and a broker that fails twice in a row is skipped. A single failure may be due to one record.
 struct Others(Vec<Other>);
 
 struct Other {
@@ -129,14 +129,15 @@ impl Others {
         Others(addresses.into_iter().map(|address| Other { remote: remote(address), failures: 0 }).collect())
     }
 
-    /// Whether a member of this broker's group has not responded to the last question.
+    /// Whether some other member of the replica group is unreachable, or did not respond to the last request.
     fn lack_a_member(&self, node: &Node) -> bool {
         let responding = self.0.iter().filter(|other| other.failures == 0).count();
         let has_more = |group: &Group| responding + 1 < group.members.len();
         node.member().is_some_and(|member| member.standing().group.as_deref().is_none_or(has_more))
     }
 
-    /// Asks one after the other for the record at a position, and writes it again. Gives its length in bytes.
+    /// Requests the record at `at` from each broker in turn, and rewrites it with the first valid copy. Returns its
+    /// length in bytes.
     async fn mend(&mut self, store: &Store, at: PhysicalOffset) -> Option<usize> {
         for other in &mut self.0 {
             let Some(record) = other.record(at).await else { continue };
@@ -156,7 +157,7 @@ impl Others {
 }
 
 impl Other {
-    /// The bytes that it has at a position.
+    /// Fetches the other broker's copy of the record at `at`.
     async fn record(&mut self, at: PhysicalOffset) -> Option<Vec<u8>> {
         if self.failures >= FAILURES_MAX {
             return None;
@@ -170,21 +171,21 @@ impl Other {
     }
 }
 
-/// Mends what a start has found damaged, from what other brokers have; `true` if something was. The log has to be read anew
-/// then: what was damaged is in no queue.
+/// Repairs the corrupt records that recovery found, with copies from other brokers. Returns `true` if any was repaired:
+/// the store must then be reopened, since those records are in no consume queue.
 pub(crate) async fn repair_at_start(env: &Env, config: &BrokerConfig, own: SocketAddr, opened: &Opened) -> bool {
-    let damaged: Vec<(PhysicalOffset, PhysicalOffset)> = opened.report.damage().collect();
+    let corrupt: Vec<(PhysicalOffset, PhysicalOffset)> = opened.report.damage().collect();
     if env.canary(Canary::DamageSkipped) {
         return false;
     }
-    if damaged.is_empty() {
+    if corrupt.is_empty() {
         return false;
     }
     let own = as_written(&config.broker_ip1, own);
     let others = members::members_of(env, config).await.into_iter().map(|(_, address)| address);
     let mut others = Others::at(env, others.filter(|address| *address != own));
     let mut mended = false;
-    for (mut at, end) in damaged {
+    for (mut at, end) in corrupt {
         while at < end {
             let Some(len) = others.mend(&opened.store, at).await else { break };
             at.0 += len as u64;

@@ -17,19 +17,19 @@ use crate::proto::remoting::requests::{GetBrokerMemberGroup, Standing};
 use crate::proto::remoting::{own_request, request, response, Command};
 use crate::store::epoch::Lineage;
 
-/// How long a connection attempt may take, and how long a response. A server that takes longer counts as absent.
+/// The timeout for connecting to another broker, and for each response. A slower broker counts as absent.
 pub(super) const LIMIT: Duration = Duration::from_secs(1);
 
-/// How long a bare connection may take. Linux repeats a lost SYN after 1 s.
+/// The timeout of a plain TCP connect in [`reaches`]. Linux repeats a lost SYN after 1 s.
 pub(crate) const REACH_LIMIT: Duration = Duration::from_millis(1_500);
 
-/// Whether the network leads to this port. The other machine's kernel responds, however busy its server is.
+/// Whether a TCP connection to `address` succeeds. The other machine's kernel accepts it, however busy its server is.
 pub(crate) async fn reaches(env: &Env, address: &str) -> bool {
     let connecting = pin!(env.connect_plain(address));
     matches!(select(connecting, env.clock.sleep(REACH_LIMIT)).await, Either::Left((Ok(_), _)))
 }
 
-/// What another broker says about its own role.
+/// Queries another broker for its role and log position.
 pub(super) async fn standing_of(env: &Env, other: &str) -> Option<Standing> {
     let answer = ask(env, other, Command::request(own_request::GET_STANDING), LIMIT).await?;
     Standing::decode(&answer.ext_fields().ok()?).ok()
@@ -41,38 +41,39 @@ pub(super) async fn responds(env: &Env, other: &str) -> bool {
     connection.call(&*env.clock, Command::request(own_request::GET_STANDING), LIMIT).await.is_ok()
 }
 
-/// Addresses and ids of all slaves of this broker's name that NameServers know.
+/// The addresses and ids of this replica group's slaves, as the NameServers list them.
 pub(crate) async fn all_slaves(node: &Node) -> BTreeMap<String, u64> {
     members(node).await.into_iter().filter(|(id, _)| *id > 0).map(|(id, address)| (address, id as u64)).collect()
 }
 
-/// The log of the master that NameServers name, if it answers.
+/// The epoch history (lineage) of the log of the master that the NameServers list, if that master responds.
 pub(crate) async fn lineage_of_master(env: &Env, config: &BrokerConfig) -> Option<Lineage> {
     let (_, master) = members_of(env, config).await.into_iter().find(|(id, _)| *id == 0)?;
     let answer = ask(env, &master, Command::request(request::GET_BROKER_HA_STATUS), LIMIT).await?;
-    from_slice::<HaRuntimeInfo>(&answer.body).ok().filter(|told| told.master).map(|told| Lineage::of(&told))
+    from_slice::<HaRuntimeInfo>(&answer.body).ok().filter(|info| info.master).map(|info| Lineage::of(&info))
 }
 
-/// The addresses of all other brokers of this one's name that NameServers know.
+/// The addresses of the other brokers of this replica group, as the NameServers list them.
 pub(crate) async fn all_others(node: &Node) -> BTreeSet<String> {
     let own = node.route_address();
     members(node).await.into_iter().map(|(_, address)| address).filter(|address| *address != own).collect()
 }
 
-/// Ids and addresses of all brokers of this one's name that NameServers know.
+/// The ids and addresses of this replica group's brokers, as the NameServers list them.
 async fn members(node: &Node) -> Vec<(i64, String)> {
     members_of(&node.env, &node.settings().config).await
 }
 
-/// The same for a broker that is still starting.
+/// The ids and addresses of this replica group's brokers, as the NameServers list them. Needs no `Node`, so a starting
+/// broker can call it.
 pub(crate) async fn members_of(env: &Env, config: &BrokerConfig) -> Vec<(i64, String)> {
     // New connections: roles depend on the result, and a kept connection that has died unnoticed would hide members.
     let nameservers = NameServers::new(env).all(config);
-    let asked = nameservers.into_iter().map(|nameserver| members_at(config, nameserver));
-    join_all(asked).await.into_iter().flatten().collect()
+    let lookups = nameservers.into_iter().map(|nameserver| members_at(config, nameserver));
+    join_all(lookups).await.into_iter().flatten().collect()
 }
 
-/// The brokers of this one's name as one NameServer knows them.
+/// The ids and addresses of this replica group's brokers, as one NameServer lists them.
 async fn members_at(config: &BrokerConfig, nameserver: Arc<Remote>) -> Vec<(i64, String)> {
     let header = GetBrokerMemberGroup {
         cluster_name: config.broker_cluster_name.as_str().into(),
@@ -85,13 +86,13 @@ async fn members_at(config: &BrokerConfig, nameserver: Arc<Remote>) -> Vec<(i64,
     group.broker_addrs.into_iter().collect()
 }
 
-/// The answer of a server, if it is a success and comes soon.
+/// Sends one request on a new connection. Returns the response if it is a success and arrives within `limit`.
 pub(crate) async fn ask(env: &Env, address: &str, command: Command, limit: Duration) -> Option<Command> {
     let answer = connect_to(env, address).await?.call(&*env.clock, command, limit).await;
     answer.ok().filter(|answer| answer.code == response::SUCCESS)
 }
 
-/// A connection to another server for some requests, if it is made in time.
+/// Opens a short-lived connection to another server. Returns `None` on an error or timeout.
 pub(crate) async fn connect_to(env: &Env, address: &str) -> Option<OwnedConnection> {
     connect(env, address, Arc::new(NoRequests), LIMIT).await.ok().map(OwnedConnection)
 }

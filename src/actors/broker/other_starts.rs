@@ -18,10 +18,11 @@ use crate::proto::message::system::{AUTO_CREATE_TOPIC, TOOLS_GROUP};
 use crate::proto::remoting::requests::GetGroupReport;
 use crate::proto::remoting::{own_request, Command};
 
-/// A consumer waits meanwhile, and clients give a request 3 s.
+/// The time limit for querying all other masters. A consumer waits meanwhile, and clients time out after 3 s.
 const LIMIT: Duration = Duration::from_millis(800);
 
-/// After a master has not responded, what the others said counts for so long. A consumer asks for one queue after the other.
+/// How long a partial result is cached after a master has timed out. A consumer queries its queues one by one, and
+/// would wait each time.
 const KEPT_MS: i64 = 5_000;
 
 pub(crate) async fn ask(node: &Node, tables: &Tables, group: &str, topic: &str) -> Elsewhere {
@@ -52,19 +53,21 @@ pub(crate) async fn ask(node: &Node, tables: &Tables, group: &str, topic: &str) 
     found
 }
 
-/// What to add to the times of this master's starts; `None` if it does not respond.
+/// The milliseconds to add to the timestamps of `master` to convert them to this broker's clock. `None` if it does not
+/// respond.
 pub(crate) async fn clock_shift_of(node: &Node, master: &str) -> Option<i64> {
     Some(report_at(node, master, TOOLS_GROUP, AUTO_CREATE_TOPIC).await?.1)
 }
 
-/// With that master's [`clock_shift`]. Apache's brokers refuse the request, and earlier releases name no start.
+/// Fetches a consumer group's report from `master`, with that master's [`clock_shift`]. Apache's brokers refuse the
+/// request, and earlier releases omit the group's start time.
 async fn report_at(node: &Node, master: &str, group: &str, topic: &str) -> Option<(GroupReport, i64)> {
     let header = GetGroupReport { group: group.into(), topic: Some(topic.into()), settings_only: Some(true) };
     let command = Command::request(own_request::GET_GROUP_REPORT).with_ext(&header);
     let connection = connect_to(&node.env, master).await?;
-    let asked = node.wall();
+    let sent_at = node.wall();
     let answer = connection.call(&*node.env.clock, command, 2 * LIMIT).await.ok()?;
     let report: GroupReport = from_slice(&answer.body).ok()?;
-    let shift_ms = report.clock_ms.map_or(0, |theirs| clock_shift(Millis(theirs), asked..=node.wall()));
+    let shift_ms = report.clock_ms.map_or(0, |theirs| clock_shift(Millis(theirs), sent_at..=node.wall()));
     Some((report, shift_ms))
 }

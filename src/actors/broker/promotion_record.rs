@@ -138,8 +138,8 @@ pub(crate) fn forget_role(env: &Env, config: &BrokerConfig) {
     }
 }
 
-/// Turns the stale settings of a promoted slave into those of the master, and logs it. Writes nothing. `own` is the broker's
-/// address in routes.
+/// Changes `config` to the master's role if it still has the slave id from before a promotion, and logs that. Writes
+/// nothing. `own` is the broker's address in routes.
 pub(crate) async fn resume_role(env: &Env, config: &mut BrokerConfig, own: &str) {
     let record = PromotionRecord::of(env, config);
     let id = config.broker_id;
@@ -164,7 +164,7 @@ pub(crate) async fn resume_role(env: &Env, config: &mut BrokerConfig, own: &str)
 /// The address of another broker of the replica group whose state shows the record to be out of date.
 async fn successor(env: &Env, config: &BrokerConfig, own: &str, role: &SavedRole) -> Option<String> {
     let others = members_of(env, config).await.into_iter().filter(|(_, address)| address != own);
-    let asked = others.map(|(id, address)| async move {
+    let queries = others.map(|(id, address)| async move {
         let connection = connect_to(env, &address).await?;
         let answer = connection.call(&*env.clock, Command::request(own_request::GET_STANDING), ASK_LIMIT).await.ok()?;
         let outdated = match answer.code {
@@ -175,5 +175,5 @@ async fn successor(env: &Env, config: &BrokerConfig, own: &str, role: &SavedRole
         };
         outdated.then_some(address)
     });
-    join_all(asked).await.into_iter().flatten().next()
+    join_all(queries).await.into_iter().flatten().next()
 }

@@ -19,7 +19,8 @@ pub(super) enum Unmoved {
     Ever(DueError),
 }
 
-/// Reads the record at `position` into `bytes`. A damaged body must not be copied under a checksum that fits.
+/// Reads the record at `position` into `bytes`, and verifies its CRC: a corrupt body must not be copied under a fresh
+/// checksum.
 pub(super) fn read<'a>(log: &Log, position: PhysicalOffset, bytes: &'a mut Vec<u8>) -> Result<RecordView<'a>, Unmoved> {
     bytes.clear();
     log.store.stored_record_at(position, bytes).map_err(|error| match error {
@@ -32,8 +33,8 @@ pub(super) fn read<'a>(log: &Log, position: PhysicalOffset, bytes: &'a mut Vec<u
     }
 }
 
-/// [`read`] for a message that can wait while its record is being repaired.
-pub(super) fn read_patiently<'a>(
+/// Like [`read`], but a corrupt record that may soon be repaired gives a retryable error.
+pub(super) fn read_awaiting_repair<'a>(
     log: &Log,
     position: PhysicalOffset,
     bytes: &'a mut Vec<u8>,
@@ -58,7 +59,8 @@ pub(super) fn queue_for(node: &Node, tables: &Tables, topic: &str, queue_id: i32
     tables.topic_directory.get(topic).map_or(queue_id, |topic| topic.readable_queue(queue_id))
 }
 
-/// Adds the record that a message becomes to a batch, as part of the unit `group`. It comes from this broker.
+/// Encodes `record` into `batch` as part of the unit `group`, with this broker as its store host. Returns its topic's
+/// counters.
 pub(super) fn push(
     (node, log): (&Node, &Log),
     queues: &mut QueueCache,

@@ -13,12 +13,13 @@ use crate::proto::body::{from_slice, TopicRouteData};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
 use crate::proto::remoting::{request, response, Command};
 
-/// A NameServer starts empty, and brokers that see it return register within this time.
+/// How long after connecting a NameServer's routes may be incomplete: it starts empty, and brokers register within this
+/// time.
 const WARM_UP: Duration = Duration::from_secs(3);
-/// How long the others may take to know better than one that may be stale.
+/// After a route that may be stale, how long the lookup waits for a fresh one from another NameServer.
 const FRESH_WITHIN: Duration = Duration::from_millis(100);
 
-/// What the NameServers say about a topic.
+/// The result of a route lookup at the NameServers.
 pub(crate) enum RouteResponse {
     Route(TopicRouteData),
     MayBeStale(TopicRouteData),
@@ -27,7 +28,7 @@ pub(crate) enum RouteResponse {
 }
 
 impl RouteResponse {
-    /// Whether it names every broker of `route`.
+    /// Whether this response lists every broker name of `route`.
     fn covers(&self, route: &TopicRouteData) -> bool {
         let named = match self {
             RouteResponse::Route(found) | RouteResponse::MayBeStale(found) => &found.broker_datas[..],
@@ -37,15 +38,16 @@ impl RouteResponse {
     }
 }
 
-/// The first route wins: a NameServer that has just started may not know the topic yet. Such a one cannot take
-/// brokers out of the `last` route either. A route that may be stale does not count if most NameServers lack its topic.
+/// Queries all NameServers and returns the first route, since one that has just started may not know the topic yet.
+/// Such a NameServer is ignored if it omits brokers of the `last` route. A route that may be stale is discarded if most
+/// NameServers lack the topic.
 pub(crate) async fn ask_all(node: &Node, topic: &str, last: Option<&TopicRouteData>) -> RouteResponse {
     let remotes = node.nameservers.all(&node.settings().config);
-    let mut asked: FuturesUnordered<_> = remotes.iter().map(|remote| ask(remote, topic, last)).collect();
+    let mut queries: FuturesUnordered<_> = remotes.iter().map(|remote| ask(remote, topic, last)).collect();
     let mut best = RouteResponse::Nothing;
     let mut lacking = 0;
     let mut enough = std::future::pending().boxed();
-    while let Either::Left((Some(found), _)) = select(asked.next(), &mut enough).await {
+    while let Either::Left((Some(found), _)) = select(queries.next(), &mut enough).await {
         lacking += usize::from(matches!(found, RouteResponse::NoSuchTopic));
         match (&found, &best) {
             (RouteResponse::Route(_), _) => return found,

@@ -15,14 +15,14 @@ use crate::controller::{Change, Groups, Judge, Ordered, Refusal, Step, TICK_MS};
 use crate::env::{spawn, ConnectionId, Env, Millis};
 use crate::proto::controller::{Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order};
 
-/// The pause after a proposal that the rules refused, before its group gets the next.
+/// The pause after a refused proposal, before the next one is made for the same replica group.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 
 type Reply<T> = oneshot::Sender<Result<T, Declined>>;
 
 /// Messages of the [`ControllerActor`].
 pub(super) enum Message {
-    /// A broker's heartbeat. It is a long poll: the response waits for news for that broker, or for `Due`.
+    /// A broker's heartbeat. It is a long poll: the response waits for a change that concerns the broker, or for `Due`.
     Heartbeat(ConnectionId, Box<Heartbeat>, Reply<HeartbeatAnswer>),
     /// The long poll on this connection has timed out, and gets its response now.
     Due(ConnectionId),
@@ -98,12 +98,12 @@ impl Actor for ControllerActor {
     }
 }
 
-/// What holds while one message is handled.
+/// The controller's view of the cluster while one message is handled.
 struct Turn<'a> {
     myself: &'a ActorRef<Message>,
-    /// What brokers may learn: none until this controller has caught up with its cluster.
+    /// The replica groups as shown to brokers: none until this controller has caught up with its cluster.
     groups: &'a Groups,
-    /// What operators see.
+    /// The replica groups as shown to operators, even if they may be stale.
     saved: &'a Groups,
     leads: bool,
     controllers: &'a [String],
@@ -113,7 +113,8 @@ struct Turn<'a> {
 impl State {
     fn on_message(&mut self, message: Message, turn: &Turn<'_>, leading: Result<(), Declined>) {
         let Turn { groups, now, .. } = *turn;
-        // Brokers learn at once whom to ask.
+        // When this controller gains or loses the leadership, respond to all waiting heartbeats so that brokers learn
+        // of it.
         if std::mem::replace(&mut self.led, turn.leads) != turn.leads {
             self.respond_where(turn, |_, _| true);
         }

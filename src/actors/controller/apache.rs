@@ -15,19 +15,19 @@ const METADATA_NOT_EXIST: i32 = 2008;
 const INVALID_CLEAN: i32 = 2009;
 const ELECT_FAILED: i32 = 2012;
 
-/// The most bytes of a list of broker names.
+/// The size limit of a request body that lists broker names.
 const NAMES_BYTES_MAX: usize = 1 << 20;
 
 /// A request of `mqadmin`.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Request {
-    /// 1005
+    /// CONTROLLER_GET_METADATA_INFO (1005): lists the controllers and their leader.
     Metadata,
-    /// 1006, with the broker names.
+    /// CONTROLLER_GET_SYNC_STATE_DATA (1006): returns the in-sync sets of these broker names.
     Sets(Vec<String>),
-    /// 1002
+    /// CONTROLLER_ELECT_MASTER (1002): promotes a member of the replica group.
     Elect { group: Named, id: Option<u64> },
-    /// 1011
+    /// CLEAN_BROKER_DATA (1011): removes members from the replica group.
     Clean { group: Named, ids: Vec<u64> },
 }
 
@@ -59,7 +59,8 @@ fn not_for_brokers() -> Response {
 }
 
 impl Request {
-    /// `None` for any other code. The error is the response.
+    /// Decodes a controller request of `mqadmin`. Returns `None` for any other code, and the error response for an
+    /// invalid request.
     pub(crate) fn decode(code: i32, ext: &ExtFields<'_>, body: &[u8]) -> Option<Result<Request, Response>> {
         let text = |key: &str| ext.str(key).map(|value| value.trim().to_owned()).unwrap_or_default();
         let group = || Named { name: text("brokerName"), cluster: text("clusterName") };
@@ -85,7 +86,7 @@ impl Request {
         })
     }
 
-    /// Carries it out.
+    /// Executes the request, and returns its response.
     pub(crate) async fn answer(self, controller: &ControllerHandle) -> Response {
         self.try_answer(controller).await.unwrap_or_else(|refusal| refusal)
     }
@@ -133,7 +134,8 @@ fn managed<'a>(overview: &'a Overview, name: &str) -> Option<&'a Group> {
     overview.groups.get(name)?.group.as_ref().filter(|group| !group.manual)
 }
 
-/// Without a leader it is an error: `mqadmin` would take an empty address for any NameServer.
+/// The response that lists the controllers. Without a leader it is an error, since `mqadmin` would take an empty
+/// address to mean any NameServer.
 fn metadata(overview: &Overview) -> Result<Response, Response> {
     let leader = overview
         .leader
@@ -149,12 +151,13 @@ fn metadata(overview: &Overview) -> Result<Response, Response> {
         .with("peers", all.iter().map(|it| format!("{}:{};", it.id, it.address)).collect::<String>()))
 }
 
-/// RocketMQ has 32 bits for the version of a set.
+/// The group's version as RocketMQ's `syncStateSetEpoch`, which has only 32 bits.
 fn set_epoch(group: &Group) -> u64 {
     group.version & i32::MAX as u64
 }
 
-/// A doubted member is listed as not in sync. Unknown names are left out, as RocketMQ does.
+/// The response that lists the in-sync sets. A member that has crashed and may lack its log's end (doubted) is listed
+/// as not in sync. Unknown names are left out, as in RocketMQ.
 fn sets(overview: &Overview, names: &[String]) -> Response {
     let mut table = Map::new();
     for name in names {
@@ -194,7 +197,8 @@ fn elected(name: &str, group: &Group) -> Response {
         .with_body(body.to_string())
 }
 
-/// Checks all ids before the first is forgotten. `isCleanLivingBroker` changes nothing: a running member would join again.
+/// Checks that all `ids` may be removed from the group, before any is. `isCleanLivingBroker` is ignored, since a
+/// running member would join again.
 fn forgettable(overview: &Overview, named: &Named, mut ids: Vec<u64>) -> Result<Vec<u64>, Response> {
     let group = named.find(overview)?;
     let why_not = |id: &u64| match group.members.get(id) {

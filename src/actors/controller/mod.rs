@@ -29,11 +29,11 @@ use crate::nameserver::ManagedGroup;
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Overview, Wish};
 use crate::proto::marks::MissedChange;
 
-/// How long an order waits for the master to hand over.
+/// How long an operator's command waits for the master to hand its role over.
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(5);
-/// How often a hand-over is proposed again after other changes of its group have overtaken it.
+/// How many times a hand-over is proposed again after other changes of its group have committed first.
 const HAND_OVER_REPEATS: u32 = 2;
-/// How long members get to act on the first step of an order.
+/// The pause between the two steps of an operator's command, in which members act on the first.
 const FIRST_STEP_PAUSE: Duration = Duration::from_secs(1);
 
 /// A running controller.
@@ -42,52 +42,52 @@ pub struct ControllerHandle {
     actor: Address<Message>,
     consensus: Arc<Consensus>,
     clock: Arc<dyn Clock>,
-    /// The longest wait of a heartbeat. A broker is silent for that long.
+    /// The longest time that a heartbeat's long poll is held. The broker sends no other heartbeat meanwhile.
     wait_max: Duration,
     has_inner_credentials: bool,
     canaries: Canaries,
 }
 
-/// What a controller takes from its NameServer's settings.
+/// The controller's options, taken from its NameServer's settings.
 #[derive(Clone, Copy)]
 pub(crate) struct Options {
-    /// `controllerHeartBeatTimeoutMills`
+    /// The time without heartbeats after which a broker counts as dead (`controllerHeartBeatTimeoutMills`).
     pub timeout_ms: u64,
-    /// `spreadMasters`
+    /// Whether the controllers move masters so that they are spread over the hosts (`spreadMasters`).
     pub spreads_masters: bool,
     pub has_inner_credentials: bool,
 }
 
-/// How a controller stands.
+/// A controller's role in the Raft cluster, and its current problem, if any.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Status {
-    /// The leader's address, if it was heard from within the last second.
+    /// The leader's address, if this controller has had contact with it within the last second.
     pub leader: Option<String>,
-    /// This controller leads, and a majority answers it.
+    /// Whether this controller is the leader, and a majority responds to it.
     pub is_leader: bool,
-    /// This controller votes.
+    /// Whether this controller is a Raft voter.
     pub is_voter: bool,
     /// Raft's term.
     pub term: u64,
-    /// Whom it waits for, or what is set up wrongly and how to correct it.
+    /// The peers that this controller waits for, or a misconfiguration and how to correct it.
     pub trouble: Option<String>,
 }
 
-/// Why a controller did not do what it was asked.
+/// Why a controller did not execute a request.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Declined {
-    /// Nothing was proposed. Ask the leader.
+    /// This controller is not the leader, and proposed nothing. Send the request to the leader.
     #[error("this controller is not the leader; {}", .leader.as_ref().map_or("no leader is known".to_owned(), |it| format!("ask {it}")))]
     NotLeader {
-        /// Its address, if it is known.
+        /// The leader's address, if it is known.
         leader: Option<String>,
     },
-    /// It may still take effect.
+    /// The outcome is unknown: the change may still take effect.
     #[error("the outcome is unknown: {0}")]
     Unsure(String),
-    /// The rules forbid it.
+    /// The controller's rules forbid the change.
     #[error(transparent)]
     Refused(#[from] Refusal),
 }
@@ -102,30 +102,30 @@ impl From<Stopping> for Declined {
 #[doc(hidden)]
 pub type Observer = Arc<dyn Fn(Observation) + Send + Sync>;
 
-/// What an [`Observer`] sees. Votes are ordered by term, then by candidate.
+/// An event in a controller's Raft node, as reported to an [`Observer`]. Votes are ordered by term, then by candidate.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 pub enum Observation {
-    /// What a voter has read from its files.
+    /// A voter has started, with this state from its files.
     Started { voter: u64, term: u64, voted_for: Option<u64>, last_index: Option<u64> },
-    /// It is asked for a vote. Requests that overlap may be seen to be granted in any order.
+    /// A voter has received a vote request. Overlapping requests may be observed as granted in any order.
     Asked { voter: u64, term: u64, candidate: u64 },
-    /// It grants a vote.
+    /// A voter has granted its vote.
     Voted { voter: u64, term: u64, candidate: u64 },
-    /// It tells the leader of `term` that it has the entries up to `index`.
+    /// A voter acknowledges to the leader of `term` that it has stored the entries up to `index`.
     Stored { voter: u64, term: u64, index: u64 },
     /// The groups that an entry or a snapshot has changed, by broker name. A restart repeats some.
     Applied { cluster: u64, index: u64, groups: Vec<(String, Group)> },
 }
 
 impl ControllerHandle {
-    /// Does not wait for the peers.
+    /// Starts the controller. Does not wait for its peers.
     pub(crate) async fn start(setup: Setup, options: Options) -> Result<ControllerHandle> {
         let env = setup.env.clone();
         let folder = setup.folder.clone();
         let actor = Address::default();
-        let told = actor.clone();
-        let consensus = Consensus::start(setup, Box::new(move || told.tell(Message::Applied)))
+        let notified = actor.clone();
+        let consensus = Consensus::start(setup, Box::new(move || notified.tell(Message::Applied)))
             .await
             .with_context(|| format!("cannot use the controller's folder {}", folder.display()))?;
         let clock = Arc::clone(&env.clock);
@@ -137,15 +137,15 @@ impl ControllerHandle {
         Ok(ControllerHandle { actor, consensus, clock, wait_max, has_inner_credentials, canaries })
     }
 
-    /// How it stands. This asks nobody.
+    /// This controller's Raft status, from local state alone.
     pub fn status(&self) -> Status {
         self.consensus.status()
     }
 
-    /// The controllers and the groups, as this controller knows them.
+    /// The controllers and the replica groups, as this controller knows them.
     ///
     /// # Errors
-    /// If it has stopped.
+    /// If the controller has stopped.
     pub async fn overview(&self) -> Result<Overview, Declined> {
         let groups = self.actor.ask(Message::Reports).await?;
         let Status { leader, is_leader, trouble, .. } = self.status();
@@ -170,7 +170,7 @@ impl ControllerHandle {
         })
     }
 
-    /// Stores a change as pending for the groups that have missed it.
+    /// Records a change of topics, consumer groups or users as pending for the replica groups that have missed it.
     async fn defer_change(&self, missed: MissedChange) -> Result<(), Declined> {
         check_size(&missed)?;
         if !self.has_inner_credentials && missed.edits.iter().any(|(row, _)| row.is_about_users()) {
@@ -210,10 +210,10 @@ impl ControllerHandle {
         }
         let first = self.group(order.name())?;
         self.clock.sleep(FIRST_STEP_PAUSE).await;
-        // The election that follows an adoption may do what the order wants: before the second step, in a race with it, or
-        // once a slow member is ready.
-        let is_wanted = |master| matches!(*order, Order::Promote { id, .. } if id.is_none_or(|id| id == master));
-        let is_done = |group: &Group| group.epoch > first.epoch && group.master.is_some_and(is_wanted);
+        // The election that follows a group's adoption may itself fulfil the order: before the second step, in a race
+        // with it, or once a slow member is ready.
+        let is_requested = |master| matches!(*order, Order::Promote { id, .. } if id.is_none_or(|id| id == master));
+        let is_done = |group: &Group| group.epoch > first.epoch && group.master.is_some_and(is_requested);
         let group = self.group(order.name())?;
         if is_done(&group) {
             return Ok(group);
@@ -233,7 +233,7 @@ impl ControllerHandle {
         self.group(order.name())
     }
 
-    /// Takes the last step of an order.
+    /// Executes the last step of an operator's command, and returns the replica group afterwards.
     async fn finish(&self, order: &Order, ordered: Ordered) -> Result<Group, Declined> {
         match ordered {
             Ordered::Propose(change) => self.consensus.propose(change).await?,
@@ -252,7 +252,7 @@ impl ControllerHandle {
         self.group(order.name())
     }
 
-    /// Serves a master, and returns its group afterwards.
+    /// Executes a master's request, such as a change of its in-sync set, and returns the replica group afterwards.
     async fn change_group(&self, request: MasterRequest) -> Result<Group, Declined> {
         if request.wish == Wish::Probe {
             self.consensus.catch_up().await?;
@@ -280,7 +280,7 @@ impl ControllerHandle {
         group.ok_or_else(|| Declined::Unsure("this controller is restarting".to_owned()))
     }
 
-    /// Returns when there is news, or the heartbeat's wait is over.
+    /// Serves a heartbeat as a long poll. Returns when something has changed for the broker, or the wait is over.
     async fn heartbeat(&self, connection: ConnectionId, heartbeat: Heartbeat) -> Result<HeartbeatAnswer, Declined> {
         let wait = self.clock.sleep(Duration::from_millis(heartbeat.wait_ms).min(self.wait_max));
         let answer = pin!(self.actor.ask(|reply| Message::Heartbeat(connection, Box::new(heartbeat), reply)));
@@ -293,12 +293,12 @@ impl ControllerHandle {
         }
     }
 
-    /// A connection that has sent heartbeats is gone.
+    /// Reports that a connection which carried heartbeats has closed.
     pub(crate) fn closed(&self, connection: ConnectionId) {
         self.actor.tell(Message::Closed(connection));
     }
 
-    /// Hands over if it leads, and ends. Its port has to stay open meanwhile.
+    /// Stops the controller, after transferring the leadership if it leads. Its port must stay open meanwhile.
     pub(crate) async fn stop(&self) {
         self.consensus.stop().await;
         if let Some(actor) = self.actor.actor() {

@@ -32,7 +32,7 @@ pub(crate) fn absent() -> Response {
 }
 
 impl ControllerHandle {
-    /// Answers a request that it [`handles`].
+    /// Serves a request whose code [`handles`] accepts.
     pub(crate) async fn serve(&self, connection: ConnectionId, code: i32, body: &[u8]) -> Response {
         match self.answer(connection, code, body).await {
             Ok(response) => response,

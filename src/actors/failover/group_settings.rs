@@ -1,5 +1,5 @@
-//! The promised settings that requests have changed. They belong to the replica group, so each member keeps them in
-//! `config/groupSettings.json`, and at a start they override its own.
+//! The run-time changes of the settings that all members of a replica group must share (promised settings). Each member
+//! keeps them in `config/groupSettings.json`, and at a start they override its own.
 
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -14,13 +14,13 @@ use crate::config::promises::{self, Values};
 use crate::env::Env;
 use crate::proto::body::config_files::ConfigFile;
 
-/// One member's copy.
+/// One member's copy of the settings that its replica group shares.
 pub(crate) struct GroupSettings {
     env: Env,
     root: PathBuf,
-    /// As they are saved.
+    /// The values as last saved.
     values: Mutex<Values>,
-    /// Held for the whole of a change.
+    /// Held during a whole change, so that changes do not interleave.
     saving: futures::lock::Mutex<()>,
 }
 
@@ -34,7 +34,7 @@ impl ConfigFile for Content {
 }
 
 impl GroupSettings {
-    /// Reads the store's copy, and puts its values into the member's `own` settings. It writes nothing.
+    /// Reads `config/groupSettings.json`, and overrides the member's `own` settings with its values. Writes nothing.
     pub(crate) fn load_into(env: &Env, own: &mut InEffect) -> Result<GroupSettings> {
         let root = PathBuf::from(&own.settings.config.store_path_root_dir);
         let mut values = Values::new();
@@ -45,7 +45,7 @@ impl GroupSettings {
         Ok(GroupSettings { env: env.clone(), root, values: Mutex::new(values), saving: Default::default() })
     }
 
-    /// The store runs without failover from now on.
+    /// Deletes `config/groupSettings.json`, when the store leaves failover.
     pub(crate) async fn remove(env: &Env, root: &Path) -> Result<()> {
         for path in files(root).iter().filter(|path| env.disk.exists(path)) {
             env.disk.remove_file(path).with_context(|| format!("cannot remove {}", path.display()))?;
@@ -58,7 +58,7 @@ impl GroupSettings {
         lock(&self.values).clone()
     }
 
-    /// Saves the values with this change, if it is one. After an error they are as before.
+    /// Applies `change` and saves the values if they differ. After an error they are unchanged.
     pub(crate) async fn change(&self, change: impl FnOnce(&mut Values)) -> Result<()> {
         let _saving = self.saving.lock().await;
         let mut changed = Content { settings: self.values() };
@@ -83,7 +83,7 @@ fn override_own(InEffect { settings, warnings }: &mut InEffect, of_group: &Value
     }
 }
 
-/// The backup and the file.
+/// The paths of the backup and of the file itself.
 fn files(root: &Path) -> [PathBuf; 2] {
     [".bak", ""].map(|suffix| root.join("config").join(format!("{}{suffix}", Content::NAME)))
 }

@@ -19,22 +19,23 @@ use crate::proto::remoting::{own_request, response, Command};
 
 /// How long a connection attempt may take, and how late the response to a heartbeat may be.
 const LIMIT: Duration = Duration::from_millis(1_500);
-/// A controller that is back listens for one time-out before it elects, and has to hear everybody by then.
+/// The longest pause between reconnects. A restarted controller waits one heartbeat timeout before it elects, and must
+/// have every broker's heartbeat by then.
 const RECONNECT_PAUSE_MAX: Duration = Duration::from_secs(1);
-/// The other controllers are asked too if the one that led last has not responded after this.
+/// A request also goes to the other controllers if the last known leader has not responded within this time.
 const ASK_OTHERS_AFTER: Duration = Duration::from_millis(100);
 
-/// Controllers that get heartbeats, at most.
+/// The most controllers that a broker sends heartbeats to.
 const LINKS_MAX: usize = 32;
 
-/// What the controllers have said.
+/// The latest information that this broker has received from the controllers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ControllerView {
-    /// The highest version.
+    /// The newest version of this broker's replica group.
     pub group: Option<Arc<Group>>,
-    /// The start that the leader's last response was for, and that response without its group.
+    /// The leader's last heartbeat response, without its group, and the number of the broker start that it was for.
     pub leader: Option<(u64, HeartbeatAnswer)>,
-    /// How often a controller has responded again after it had not.
+    /// Counts how often a controller has responded again after a failure.
     pub returns: u64,
 }
 
@@ -55,12 +56,12 @@ pub(crate) struct Links {
     env: Env,
     interval: Duration,
     links: Mutex<Vec<Arc<Link>>>,
-    /// Which of them last said that it leads.
+    /// The address of the controller that last reported being the leader.
     leader: Mutex<String>,
     leader_heard: Mutex<Option<Millis>>,
-    /// The first start that was told.
+    /// The number of this process's first start. It identifies the process across reopenings of its store.
     process: OnceLock<u64>,
-    /// What the next heartbeats say; `None` ends them. A change that notifies is sent at once.
+    /// The content of the next heartbeats; `None` stops them. A change that notifies subscribers is sent at once.
     heartbeat: Published<Option<Heartbeat>>,
     pub view: Published<ControllerView>,
 }
@@ -79,12 +80,13 @@ impl Links {
         })
     }
 
-    /// Sets what the next heartbeats say, and sends them at once if it `differs` enough from what they said.
+    /// Sets the content of the next heartbeats. Sends one at once if `differs` reports an urgent change from the old
+    /// content.
     pub(crate) fn tell(self: &Arc<Self>, heartbeat: Heartbeat, differs: impl FnOnce(&Heartbeat, &Heartbeat) -> bool) {
         let is_first = self.heartbeat.borrow().is_none();
-        self.heartbeat.send_if_modified(|told| {
-            let is_urgent = told.as_ref().is_some_and(|old| differs(old, &heartbeat));
-            *told = Some(heartbeat);
+        self.heartbeat.send_if_modified(|current| {
+            let is_urgent = current.as_ref().is_some_and(|old| differs(old, &heartbeat));
+            *current = Some(heartbeat);
             is_urgent
         });
         if is_first {
@@ -93,7 +95,7 @@ impl Links {
     }
 
     pub(crate) fn stop(&self) {
-        self.heartbeat.send_if_modified(|told| told.take().is_some());
+        self.heartbeat.send_if_modified(|current| current.take().is_some());
         self.env.checked_clock.iter().for_each(|clock| clock.forget_readings());
     }
 
@@ -106,7 +108,8 @@ impl Links {
         spawn(async move { links.beat(&link).await });
     }
 
-    /// A controller that was added after this broker's settings were written can become the leader.
+    /// Starts heartbeats to those of `addresses` that are new. A controller that this broker's settings lack can become
+    /// the leader.
     fn learn(self: &Arc<Self>, addresses: &[String]) {
         for address in addresses {
             let mut links = lock(&self.links);
@@ -118,7 +121,7 @@ impl Links {
         }
     }
 
-    /// When a controller last said that it leads.
+    /// When a controller last reported being the leader.
     pub(crate) fn leader_heard(&self) -> Option<Millis> {
         *lock(&self.leader_heard)
     }
@@ -146,7 +149,7 @@ impl Links {
         }
     }
 
-    /// Returns why the connection is of no more use.
+    /// Sends heartbeats over one connection until it fails, and returns the reason.
     async fn beat_over(self: &Arc<Self>, link: &Link, peer: SocketAddr, connection: &ConnectionHandle) -> String {
         let mut heartbeats = self.heartbeat.subscribe();
         loop {
@@ -155,7 +158,7 @@ impl Links {
             heartbeat.report.process = *self.process.get_or_init(|| heartbeat.start);
             heartbeat.wait_ms = self.interval.as_millis() as u64;
             let limit = self.interval + LIMIT;
-            let asked_at = self.env.clock.steady();
+            let sent_at = self.env.clock.steady();
             let call = self.call::<HeartbeatAnswer>(connection, own_request::CONTROLLER_HEARTBEAT, &heartbeat, limit);
             let mut answer = match select(pin!(call), pin!(heartbeats.changed())).await {
                 Either::Left((Ok(answer), _)) => answer,
@@ -166,27 +169,28 @@ impl Links {
                 self.view.send_modify(|view| view.returns += 1);
             }
             if let Some(time) = answer.time.take() {
-                self.note_time(link, peer, Millis(time), asked_at, &answer.controllers);
+                self.note_time(link, peer, Millis(time), sent_at, &answer.controllers);
             }
             if let Some(group) = answer.group.take() {
                 self.take(group);
             }
-            // From followers too: the leader may be the one that this broker does not know.
+            // Learn the controllers' addresses from followers too: the leader may be the one that this broker does not
+            // know.
             self.learn(&answer.controllers);
             if answer.leads {
                 lock(&self.leader).clone_from(&link.address);
                 *lock(&self.leader_heard) = Some(self.env.clock.monotonic_ms());
-                let said = Some((heartbeat.start, answer));
-                self.view.send_if_modified(|view| std::mem::replace(&mut view.leader, said.clone()) != said);
+                let response = Some((heartbeat.start, answer));
+                self.view.send_if_modified(|view| std::mem::replace(&mut view.leader, response.clone()) != response);
             }
         }
     }
 
-    /// A response that has waited for a paused process tells an old time. A controller may have two links, and votes only over
-    /// the one with its own address.
-    fn note_time(&self, link: &Link, peer: SocketAddr, time: Millis, asked_at: Millis, controllers: &[String]) {
+    /// Passes a controller's wall-clock time to the check of this broker's clock. Ignores a slow response, whose time
+    /// is stale, and a link under an alias, so that no controller counts twice.
+    fn note_time(&self, link: &Link, peer: SocketAddr, time: Millis, sent_at: Millis, controllers: &[String]) {
         let Some(clock) = &self.env.checked_clock else { return };
-        if self.env.clock.steady().since(asked_at) < SKEW_MS_MAX / 2 && controllers.contains(&link.address) {
+        if self.env.clock.steady().since(sent_at) < SKEW_MS_MAX / 2 && controllers.contains(&link.address) {
             clock.on_reading(&link.address, peer, time, controllers.len());
         }
     }
@@ -201,8 +205,8 @@ impl Links {
         });
     }
 
-    /// Asks the controller that led last, and soon the others: a request that arrives twice does no harm. The group in the
-    /// response counts like one from a heartbeat.
+    /// Sends `request` to the last known leader, and soon to the other controllers too: a duplicate does no harm. The
+    /// group in the response updates the view, as one from a heartbeat does.
     pub(crate) async fn ask_leader(&self, request: &MasterRequest, limit: Duration) -> Result<Group, String> {
         let leader = &lock(&self.leader).clone();
         let ask = |link: Arc<Link>| async move {

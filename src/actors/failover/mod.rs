@@ -24,35 +24,36 @@ use crate::ha::succession::Succession;
 use crate::proto::controller::{Fitness, Group, Heartbeat, MasterRequest, Wish};
 use crate::proto::marks::Served;
 
-/// How long the controllers get to confirm a probe: clients wait a second for their locks.
+/// The timeout for the controllers to confirm that this broker is the master. Clients wait only a second for their
+/// locks.
 const PROBE_LIMIT: Duration = Duration::from_millis(700);
 
-/// How long they get to clear pending changes.
+/// The timeout for reporting to the controllers that missed changes have been applied.
 const SERVED_LIMIT: Duration = Duration::from_secs(3);
 
-/// What all runs of a broker share. Cheap to clone.
+/// A broker's failover state, which outlives reopenings of its store. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Failover(Arc<Inner>);
 
 pub(crate) struct Inner {
-    /// The `brokerName`.
+    /// The `brokerName` of this replica group.
     pub(super) name: String,
     pub(super) standing: Published<Standing>,
     pub(super) links: Arc<Links>,
-    /// The `brokerId` of its settings, if that is above 0.
+    /// The member id that this broker requests: its setting `brokerId`, if that is above 0.
     pub(super) wanted_id: Option<u64>,
-    /// As of the last tick.
+    /// The state of the rules for handing the master's role over, as of the `FailoverAgent`'s last tick.
     pub(super) succession: Mutex<Succession>,
     pub(crate) group_settings: GroupSettings,
-    /// Its settings promise less than those of the last master that it has copied from.
+    /// Whether this broker's settings give weaker guarantees than those of the last master that it copied from.
     pub(super) promises_less: AtomicBool,
-    /// When a master last responded at its port for clients.
+    /// When the master last responded on its client port.
     pub(super) master_responded: Mutex<Option<Millis>>,
-    /// Set before the failure, if that is a refusal of its start.
+    /// The kind of refusal, if the broker fails because its start is refused. Set before `failure`.
     start_refusal: OnceLock<StartRefusal>,
-    /// The run has to end.
+    /// Notified when the store must be closed, for a reopening or a stop.
     pub(super) reopen: Notify,
-    /// Gets the reason when the broker cannot go on.
+    /// Receives the reason when the broker cannot continue.
     failure: Published<Option<String>>,
 }
 
@@ -65,7 +66,7 @@ impl Deref for Failover {
 }
 
 impl Failover {
-    /// Sends nothing yet.
+    /// Creates the failover state. Heartbeats do not start yet.
     pub(crate) fn new(
         env: &Env,
         settings: &BrokerSettings,
@@ -88,13 +89,13 @@ impl Failover {
         }))
     }
 
-    /// Until the first run reports, heartbeats say that the broker at `address` opens a store that has run before.
+    /// Starts heartbeats that tell the controllers that the broker at `address` is still opening its existing store.
     pub(crate) fn announce_opening(&self, address: String, start: u64) {
         let heartbeat = Heartbeat { name: self.name.clone(), start, opening: Some(address), ..Heartbeat::default() };
         self.links.tell(heartbeat, |_, _| true);
     }
 
-    /// See [`Standing::begin_run`].
+    /// Resets the published state for a new opening of the store. See [`Standing::begin_run`].
     pub(crate) fn begin_run(&self, start: u64, is_member: bool) {
         self.standing.send_modify(|standing| standing.begin_run(start, is_member));
     }
@@ -103,17 +104,17 @@ impl Failover {
         self.standing.send_modify(Standing::end_run);
     }
 
-    /// Another task keeps `is_cut_off`.
+    /// Publishes the member's new state, except for `is_cut_off`, which another task maintains.
     pub(super) fn publish(&self, new: Standing) {
         self.standing.send_modify(|standing| *standing = Standing { is_cut_off: standing.is_cut_off, ..new });
     }
 
-    /// Completes when the present run has to end, or the broker has stopped.
+    /// Completes when the store must be reopened, or the broker has stopped.
     pub(crate) async fn reopening(&self) {
         self.reopen.notified().await;
     }
 
-    /// The broker has stopped: ends the heartbeats and the wait for a next run.
+    /// At the broker's stop: ends the heartbeats, and wakes the caller of [`Failover::reopening`].
     pub(crate) fn stop(&self) {
         self.links.stop();
         self.reopen.notify_one();
@@ -138,22 +139,22 @@ impl Failover {
         self.start_refusal.get().copied()
     }
 
-    /// As it is now.
+    /// A snapshot of this broker's place in its replica group.
     pub(crate) fn standing(&self) -> Standing {
         self.standing.borrow().clone()
     }
 
-    /// Whether it can store messages, as of the last second.
+    /// Whether this broker can store messages, as measured within the last second.
     pub(crate) fn fitness(&self) -> Fitness {
         lock(&self.succession).fitness()
     }
 
-    /// See [`Standing::is_cut_off`].
+    /// Whether this broker can neither serve clients nor reach a master. See [`Standing::is_cut_off`].
     pub(crate) fn is_cut_off(&self) -> bool {
         self.standing.borrow().is_cut_off
     }
 
-    /// Tells of each change.
+    /// Subscribes to changes of this broker's place in its replica group.
     pub(crate) fn watch(&self) -> Subscriber<Standing> {
         self.standing.subscribe()
     }
@@ -165,23 +166,24 @@ impl Failover {
         group.is_ok_and(|group| (group.master, group.epoch) == (Some(request.id), request.epoch))
     }
 
-    /// The newest version of its group that any controller has told.
+    /// The newest version of this broker's replica group that any controller has sent.
     pub(crate) fn group(&self) -> Option<Arc<Group>> {
         self.links.view.borrow().group.clone()
     }
 
-    /// The addresses of all controllers, as their leader last told them.
+    /// The addresses of all controllers, from their leader's last response.
     pub(crate) fn controllers(&self) -> Vec<String> {
         self.links.view.borrow().leader.as_ref().map(|(_, answer)| answer.controllers.clone()).unwrap_or_default()
     }
 
-    /// Tells the controllers that this master has caught up on pending changes.
+    /// Reports to the controllers that this master has applied the changes of topics, groups or users that it had
+    /// missed.
     pub(crate) async fn report_served(&self, served: Vec<Served>) -> Result<(), String> {
         let request = self.request(Wish::Served(served)).ok_or("this broker is no longer the master")?;
         self.links.ask_leader(&request, SERVED_LIMIT).await.map(drop)
     }
 
-    /// `None` unless this broker is the master.
+    /// Builds a master's request to the controllers. `None` unless this broker is the elected master.
     pub(super) fn request(&self, wish: Wish) -> Option<MasterRequest> {
         let standing = self.standing();
         let id = standing.id.filter(|_| standing.is_elected())?;

@@ -9,22 +9,22 @@ use crate::proto::PhysicalOffset;
 
 /// How long a slave waits for the master to repair a corrupt record from another replica. After that it copies the
 /// corrupt bytes as they are.
-const DAMAGE_LASTS_MS: u64 = 60_000;
+const REPAIR_WAIT_MS: u64 = 60_000;
 
 /// The last corrupt record from the master: its position, a checksum of its first bytes, and when it was first seen.
 #[derive(Default)]
-pub(super) struct MasterDamage(Mutex<Option<((PhysicalOffset, u32), Millis)>>);
+pub(super) struct MasterCorruption(Mutex<Option<((PhysicalOffset, u32), Millis)>>);
 
-impl MasterDamage {
-    /// Notes a corrupt record, and returns whether the master has been sending it for [`DAMAGE_LASTS_MS`].
+impl MasterCorruption {
+    /// Notes a corrupt record, and returns whether the master has been sending it for [`REPAIR_WAIT_MS`].
     pub(super) fn lasts(&self, at: PhysicalOffset, bytes: &[u8], now: Millis) -> bool {
         // Other bytes at the same position restart the wait: the network or another master may be the cause.
         let seen = (at, crc32fast::hash(&bytes[..bytes.len().min(BODY_CRC_AT)]));
-        let mut damage = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        match *damage {
-            Some((known, since)) if known == seen => now.since(since) >= DAMAGE_LASTS_MS,
+        let mut corruption = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        match *corruption {
+            Some((known, since)) if known == seen => now.since(since) >= REPAIR_WAIT_MS,
             _ => {
-                *damage = Some((seen, now));
+                *corruption = Some((seen, now));
                 false
             }
         }
@@ -47,13 +47,13 @@ mod tests {
 
     #[test]
     fn the_same_damage_lasts_after_a_minute() {
-        let damage = MasterDamage::default();
+        let corruption = MasterCorruption::default();
         let at = PhysicalOffset(7);
-        assert!(!damage.lasts(at, b"bytes of it", Millis(0)));
-        assert!(!damage.lasts(at, b"bytes of it", Millis(59_999)));
-        assert!(damage.lasts(at, b"bytes of it", Millis(60_000)));
-        assert!(!damage.lasts(at, b"other bytes", Millis(60_000)), "it has been mended, or was on the way");
-        assert!(!damage.lasts(at, b"bytes of it", Millis(60_001)));
+        assert!(!corruption.lasts(at, b"bytes of it", Millis(0)));
+        assert!(!corruption.lasts(at, b"bytes of it", Millis(59_999)));
+        assert!(corruption.lasts(at, b"bytes of it", Millis(60_000)));
+        assert!(!corruption.lasts(at, b"other bytes", Millis(60_000)), "it has been mended, or was on the way");
+        assert!(!corruption.lasts(at, b"bytes of it", Millis(60_001)));
     }
 
     #[test]

@@ -21,7 +21,7 @@ const CONNECTIONS_MAX: usize = 256;
 /// Pause after a failed accept.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 /// The minimum interval between two warnings with the same reason for a closed connection.
-const SAY_EVERY: Duration = Duration::from_secs(10);
+const WARN_EVERY: Duration = Duration::from_secs(10);
 
 /// Limits on the transfer of the log to each slave.
 #[derive(Clone, Copy, Debug)]
@@ -36,7 +36,7 @@ pub struct HaOptions {
 pub enum HaMasterMessage {
     /// A connection was accepted.
     Accepted {
-        /// The connection.
+        /// The accepted socket.
         stream: Box<dyn Stream>,
         /// The peer's address.
         peer: SocketAddr,
@@ -95,7 +95,7 @@ pub struct State {
     /// The stop flag of the current sessions. `disconnect` sets it, and makes a new one for later sessions.
     stopped: Arc<AtomicBool>,
     last_number: u64,
-    said: LogLimit<String>,
+    warnings: LogLimit<String>,
 }
 
 impl HaMasterHandle {
@@ -126,7 +126,7 @@ impl HaMasterHandle {
     /// A master that has lost part of its log must refuse them. A slave truncates the unconfirmed records that its
     /// master lacks, and this master may have acknowledged those to producers.
     pub fn open(&self, leads: bool) {
-        // This fails only if the actor has stopped.
+        // The cast fails only if the actor has stopped.
         let _ = self.actor.cast(HaMasterMessage::Open { leads });
     }
 
@@ -167,7 +167,7 @@ impl Actor for HaMaster {
             sessions: BTreeSet::new(),
             stopped: Arc::default(),
             last_number: 0,
-            said: LogLimit::new(SAY_EVERY),
+            warnings: LogLimit::new(WARN_EVERY),
         })
     }
 
@@ -188,7 +188,7 @@ impl Actor for HaMaster {
             HaMasterMessage::Ended { number, peer, why } => {
                 state.sessions.remove(&number);
                 if !why.is_empty() {
-                    state.say(peer, &why);
+                    state.warn(peer, &why);
                 }
             }
             HaMasterMessage::Disconnect => state.disconnect(),
@@ -226,11 +226,11 @@ impl State {
             if self.ha.is_slave() && self.ha.member().is_some() {
                 return;
             }
-            return self.say(peer, why);
+            return self.warn(peer, why);
         }
         match self.leads {
             None => return self.waiting.push((stream, peer)),
-            Some(false) => return self.say(peer, "this master is fenced and serves no slaves"),
+            Some(false) => return self.warn(peer, "this master is fenced and serves no slaves"),
             Some(true) => {}
         }
         self.last_number += 1;
@@ -265,14 +265,14 @@ impl State {
                 End::Unused => String::new(),
                 end => end.to_string(),
             };
-            // This fails only if the actor has stopped.
+            // The cast fails only if the actor has stopped.
             let _ = myself.cast(HaMasterMessage::Ended { number, peer, why });
         });
     }
 
     /// Logs why a connection was closed. The warning is rate-limited, because any peer can connect in a loop.
-    fn say(&mut self, peer: SocketAddr, why: &str) {
-        if let Some(Pass { held_back }) = self.said.pass(why.to_owned(), now(&self.ha)) {
+    fn warn(&mut self, peer: SocketAddr, why: &str) {
+        if let Some(Pass { held_back }) = self.warnings.pass(why.to_owned(), now(&self.ha)) {
             tracing::warn!(%peer, why, held_back, "a connection on the HA port was closed");
         }
     }

@@ -181,7 +181,7 @@ impl<'a> MasterLink<'a> {
         }
         let segment_size = store.segment_size();
         self.follower.begin(end, task.ha.epochs().last(), segment_size, now, &mut self.out);
-        task.tell(FollowState::Following);
+        task.publish_state(FollowState::Following);
         let mut reported = end;
         while !task.is_stopped() {
             self.append().await?;
@@ -257,13 +257,13 @@ impl<'a> MasterLink<'a> {
             let replicated = replicated.ok_or(End::Stopped)?;
             self.log = replicated.rest;
             match replicated.result {
-                Err(ReplicateError::Damaged { at: damaged, what }) => {
-                    self.log.drop_front((damaged.0 - at.0) as usize);
-                    let lasts = task.damage.lasts(damaged, self.log.bytes(), task.now());
+                Err(ReplicateError::Damaged { at: corrupt_at, what }) => {
+                    self.log.drop_front((corrupt_at.0 - at.0) as usize);
+                    let lasts = task.corruption.lasts(corrupt_at, self.log.bytes(), task.now());
                     if !lasts || task.ha.env().canary(Canary::SlaveStopsAtDamage) {
-                        return Err(ReplicateError::Damaged { at: damaged, what }.into());
+                        return Err(ReplicateError::Damaged { at: corrupt_at, what }.into());
                     }
-                    self.take_damaged(damaged).await?;
+                    self.copy_corrupt(corrupt_at).await?;
                 }
                 result => result?,
             }
@@ -274,7 +274,7 @@ impl<'a> MasterLink<'a> {
     }
 
     /// Appends the master's corrupt bytes from `at` up to the next valid record. Does nothing until that has arrived.
-    async fn take_damaged(&mut self, at: PhysicalOffset) -> Result<(), End> {
+    async fn copy_corrupt(&mut self, at: PhysicalOffset) -> Result<(), End> {
         let segment_size = self.task.ha.store().segment_size();
         let in_file = segment_size - at.0 % segment_size;
         let Some(len) = next_record(self.log.bytes(), at.0, in_file) else { return Ok(()) };

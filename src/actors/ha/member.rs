@@ -12,36 +12,37 @@ use crate::proto::ha::member::Hello;
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::Epochs;
 
-/// What a slave needs from the controllers to follow an elected master.
+/// The parameters from the controllers that a slave needs to follow an elected master.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Followed {
     pub hello: Hello,
-    /// A tail of this epoch or a later one that the master lacks was never acknowledged, so it needs no quarantine.
+    /// A log tail from this epoch on that the master lacks was never acknowledged, so it can be truncated without
+    /// keeping a copy.
     pub unsure_epoch: i32,
     /// The epoch of the last forced election, in which an operator accepted the loss of records from older epochs.
     pub forced_epoch: i32,
-    /// This slave is in the in-sync set, so it has saved every confirmed change of its group's settings.
+    /// Whether this slave is in the in-sync set, and so has saved every confirmed change of its group's settings.
     pub is_in_set: bool,
 }
 
-/// How far a run of a slave is with the promised settings of its replica group.
+/// How far a slave has adopted the settings that its replica group shares, since it opened its store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum SettingsCopy {
-    /// No master has told them yet.
+    /// No master has sent the settings yet.
     #[default]
-    Unheard,
-    /// They are saved, but the store was opened with other values.
+    NotReceived,
+    /// The settings are saved, but the store was opened with other values.
     AwaitsReopening,
-    /// The run has those that its first master told.
+    /// The slave runs with the settings that its first master sent.
     InEffect,
 }
 
 #[derive(Default)]
 pub(super) struct MemberState {
-    /// `brokerHeartbeatInterval`.
+    /// The setting `brokerHeartbeatInterval`.
     pub beat_ms: u64,
     followed: Mutex<Option<Followed>>,
-    /// When the master last sent anything over a connection that is open.
+    /// When the master last sent anything. `None` while no connection is open.
     heard: Mutex<Option<Millis>>,
     left_behind: Mutex<Option<PhysicalOffset>>,
     has_fetched: AtomicBool,
@@ -117,7 +118,7 @@ impl HaState {
         self.member().map(|member| *lock(&member.settings_copy)).unwrap_or_default()
     }
 
-    /// [`HaState::begin_epoch`] with the number that the controllers have given out.
+    /// Like [`HaState::begin_epoch`], but with the epoch number that the controllers have assigned.
     pub(crate) async fn begin_elected_epoch(&self, end: PhysicalOffset, number: i32) -> Result<(), String> {
         let mut epochs = Epochs::clone(&self.epochs());
         if let Some(last) = epochs.last().filter(|last| last.number >= number) {

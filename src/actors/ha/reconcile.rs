@@ -173,7 +173,7 @@ impl Following {
             segment_size::DEFAULT
         });
         if size != store.segment_size() {
-            // It may have created a segment while it was a master.
+            // Clear the empty log first: this broker may have created a segment while it was a master.
             self.operate(Change::BeginAnew(PhysicalOffset(0))).await?;
             store.set_segment_size(size).await.map_err(End::SegmentSize)?;
             crate::sometimes!("an empty slave took its master's segment size");
@@ -190,11 +190,11 @@ impl Following {
             (None, None) => None,
         };
         let mut settings = properties::parse(&String::from_utf8_lossy(&settings.unwrap_or_default())).into_iter();
-        let told = settings.find(|(key, _)| key == SEGMENT_SIZE_KEY).and_then(|(_, size)| size.parse().ok());
-        Ok(told.filter(|size| segment_size::is_valid(*size)))
+        let configured = settings.find(|(key, _)| key == SEGMENT_SIZE_KEY).and_then(|(_, size)| size.parse().ok());
+        Ok(configured.filter(|size| segment_size::is_valid(*size)))
     }
 
-    /// The body of the master's response. `None` if it denies this slave the right.
+    /// Sends a request to the master, and returns the response's body. `None` if the request is denied or unsupported.
     async fn ask_master(&self, address: &str, code: i32) -> io::Result<Option<Vec<u8>>> {
         let env = self.ha.env();
         let connection = OwnedConnection(connect(env, address, Arc::new(NoRequests), CONNECT_LIMIT).await?);
@@ -203,7 +203,8 @@ impl Following {
         match answer.code {
             response::SUCCESS => Ok(Some(answer.body)),
             response::NO_PERMISSION | response::REQUEST_CODE_NOT_SUPPORTED => Ok(None),
-            // Apache's ACL 1.0 denies with this code. A member gives it while it reopens its store.
+            // Apache's ACL 1.0 denies with this code. An elected metaq master sends it while it reopens its store,
+            // which is an error.
             response::SYSTEM_ERROR if self.followed.is_none() => Ok(None),
             refusal => Err(io::Error::other(format!("it refuses request {code} with code {refusal}"))),
         }

@@ -16,7 +16,7 @@ use futures::lock::Mutex;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
-use super::damage::MasterDamage;
+use super::damage::MasterCorruption;
 use super::master_link::{MasterLink, RECORD_BYTES_MAX};
 use super::{FollowState, Followed, HaState, SettingsCopy};
 use crate::actors::log_writer::{Change, LogWriterHandle};
@@ -105,7 +105,7 @@ impl ReplicaHandle {
 
     /// Switches replication to `master`, or stops it for `None`. Does not wait.
     pub fn follow(&self, master: Option<Leader>) {
-        // This fails only if the actor has stopped.
+        // The cast fails only if the actor has stopped.
         let _ = self.actor.cast(ReplicaMessage::Follow { master });
     }
 }
@@ -170,7 +170,7 @@ impl Actor for Replica {
                 let ha = ha.clone();
                 let writer = writer.clone();
                 let stop = Arc::clone(&state.stop);
-                let damage = MasterDamage::default();
+                let corruption = MasterCorruption::default();
                 let followed = ha.followed();
                 let broker_id = match (followed, ha.member()) {
                     (Some(followed), _) => followed.hello.id,
@@ -178,7 +178,7 @@ impl Actor for Replica {
                     (None, None) => *broker_id,
                 };
                 let lost_before = followed.map_or(0, |followed| followed.hello.lost_before).into();
-                let following = Following { ha, writer, broker_id, followed, master, stop, damage, lost_before };
+                let following = Following { ha, writer, broker_id, followed, master, stop, corruption, lost_before };
                 let turn = Arc::clone(&state.turn);
                 spawn(async move {
                     let _turn = turn.lock().await;
@@ -239,8 +239,8 @@ pub(super) struct Following {
     pub followed: Option<Followed>,
     pub master: Leader,
     stop: Arc<AtomicBool>,
-    pub damage: MasterDamage,
-    /// The disk has lost the log below this position, and it is still to be fetched from this master. Otherwise 0.
+    pub corruption: MasterCorruption,
+    /// The position below which this slave's disk has lost segments that must still be fetched from the master, or 0.
     pub lost_before: AtomicU64,
 }
 
@@ -248,10 +248,10 @@ impl Following {
     async fn run(self) {
         self.await_group_settings().await;
         let mut protocol = Protocol::Switch;
-        let mut said = String::new();
+        let mut last_logged = String::new();
         let began = self.now();
         while !self.is_stopped() {
-            self.tell(FollowState::Connecting);
+            self.publish_state(FollowState::Connecting);
             let ended = self.connect(protocol).await;
             self.ha.set_heard_master(None);
             let end = match ended {
@@ -282,23 +282,23 @@ impl Following {
                 return;
             }
             let why = end.to_string();
-            if why != said && (self.followed.is_none() || self.now().since(began) > RETRY_AFTER.as_millis() as u64) {
+            if why != last_logged && (self.followed.is_none() || self.now().since(began) > RETRY_AFTER.as_millis() as u64) {
                 crate::sometimes!("a slave did not follow its master");
                 tracing::warn!(master = self.master.ha_address, why, "this slave does not follow its master; retrying");
-                said = why;
+                last_logged = why;
             }
-            self.tell(state);
+            self.publish_state(state);
             if !self.ha.env().canary(Canary::SlaveNeverRests) {
                 self.rest(pause).await;
             }
         }
     }
 
-    /// A member that is new or was away copies no record before it runs with its group's settings: its consume queues keep
-    /// the delivery times that its delay levels give.
+    /// Makes a member outside the in-sync set wait until it runs with its group's settings. It must copy no record
+    /// before, because its consume queues store delivery times computed from its delay levels.
     async fn await_group_settings(&self) {
         if self.followed.is_some_and(|followed| !followed.is_in_set) {
-            self.tell(FollowState::Connecting);
+            self.publish_state(FollowState::Connecting);
             self.until(|| self.is_stopped() || self.ha.settings_copy() == SettingsCopy::InEffect).await;
         }
     }
@@ -310,7 +310,7 @@ impl Following {
     }
 
     /// Publishes the state of replication, unless the task is stopped.
-    pub(super) fn tell(&self, state: FollowState) {
+    pub(super) fn publish_state(&self, state: FollowState) {
         if !self.is_stopped() {
             self.ha.set_following(Some(self.master.ha_address.clone()), state);
         }
@@ -321,7 +321,7 @@ impl Following {
         self.until(|| self.is_stopped()).await;
     }
 
-    /// Whoever makes `holds` true has to notify the signal.
+    /// Waits until `holds` returns true. Code that makes it true must notify the log signal.
     async fn until(&self, holds: impl Fn() -> bool) {
         let mut seen = 0;
         std::future::poll_fn(|cx| {

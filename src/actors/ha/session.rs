@@ -28,7 +28,7 @@ const GATHERED_BYTES: usize = 256 << 10;
 pub(super) enum End {
     #[error("the slave closed the connection")]
     Closed,
-    /// As after a test of the network.
+    /// The peer only connected and closed, as a TCP health check does.
     #[error("the peer closed the connection before it sent anything")]
     Unused,
     #[error(transparent)]

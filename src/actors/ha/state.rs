@@ -68,7 +68,7 @@ struct Inner {
     following: Mutex<(Option<String>, FollowState, u64)>,
     /// The transfer limits as changed at run time. They override those with which the `HaMaster` started.
     transfer: OnceLock<Mutex<HaOptions>>,
-    /// If unset, any peer may replicate, without TLS.
+    /// Authenticates peers on the HA port. If unset, any peer may replicate, without TLS.
     authentication: OnceLock<Arc<SlaveAuthentication>>,
     member: OnceLock<MemberState>,
 }
@@ -128,7 +128,7 @@ impl HaState {
         &self.0.env
     }
 
-    /// The store.
+    /// The store whose log is replicated.
     pub fn store(&self) -> &Arc<Store> {
         &self.0.store
     }
@@ -166,7 +166,7 @@ impl HaState {
         *lock(self.0.transfer.get_or_init(|| Mutex::new(options))) = options;
     }
 
-    /// What [`HaState::set_transfer`] was last given, if anything.
+    /// The transfer limits last passed to [`HaState::set_transfer`], if any.
     pub(super) fn transfer(&self) -> Option<HaOptions> {
         self.0.transfer.get().map(|options| *lock(options))
     }

@@ -63,12 +63,12 @@ impl LogWriterHandle {
         let pending = Arc::default();
         let faults = env.canaries();
         let env = env.clone();
-        let row = Arc::clone(&pending);
+        let queue = Arc::clone(&pending);
         let flush = options.flush;
         let timing = Arc::<Timing>::default();
         timing.set(&options);
         let arguments =
-            Arguments { env, writer, pending: row, flush, timing: Arc::clone(&timing), dispatch, quorum, signal };
+            Arguments { env, writer, pending: queue, flush, timing: Arc::clone(&timing), dispatch, quorum, signal };
         let actor = spawn_actor(LogWriterActor, arguments, Some(supervisor.get_cell())).await?;
         Ok(LogWriterHandle { actor, pending, timing, faults })
     }
@@ -166,7 +166,7 @@ impl LogWriterHandle {
 
     /// Switches slave mode on or off. In slave mode the writer appends only the master's records.
     pub fn set_following(&self, following: bool) {
-        // This fails only if the writer has stopped.
+        // The cast fails only if the writer has stopped.
         let _ = self.actor.cast(LogMessage::SetFollowing { following });
     }
 
@@ -184,7 +184,7 @@ impl LogWriterHandle {
 
     /// Replaces the deduplication table. A repeat of a send in the table gets the original result.
     pub fn set_deduplication(&self, table: Deduplication) {
-        // This fails only if the writer has stopped.
+        // The cast fails only if the writer has stopped.
         let _ = self.actor.cast(LogMessage::SetDeduplication { table: Box::new(table) });
     }
 
@@ -198,7 +198,7 @@ impl LogWriterHandle {
     /// Flushes everything and marks the store as cleanly closed. No append succeeds afterwards.
     ///
     /// # Errors
-    /// The store's error, or a text that says that the writer did not answer within `limit`.
+    /// If the store fails to close, or the writer does not respond within `limit`.
     pub async fn close(&self, limit: Duration) -> anyhow::Result<()> {
         match self.actor.call(|reply| LogMessage::Close { reply }, Some(limit)).await? {
             ractor::rpc::CallResult::Success(result) => Ok(result?),

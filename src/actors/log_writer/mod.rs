@@ -70,7 +70,7 @@ pub enum LogMessage {
     Operate {
         /// The change to apply.
         change: Change,
-        /// Gets the outcome.
+        /// Gets the result of the change.
         reply: tokio::sync::oneshot::Sender<Result<(), StoreError>>,
     },
     /// In slave mode: adopts the master's next offsets for queues whose records have all expired.
@@ -97,7 +97,7 @@ pub enum LogMessage {
     },
     /// Flushes everything and marks the store as cleanly closed. No append succeeds afterwards.
     Close {
-        /// Gets the outcome.
+        /// Gets the result of closing the store.
         reply: RpcReplyPort<Result<(), StoreError>>,
     },
 }
@@ -181,7 +181,7 @@ impl Actor for LogWriterActor {
     ) -> Result<Self::State, ActorProcessingErr> {
         let Arguments { env, writer, pending, flush, timing, dispatch, quorum, signal } = arguments;
         quorum.set_writer(myself.clone());
-        // The first segment is prepared before the first send comes.
+        // Prepare the first segment before the first send arrives.
         myself.cast(LogMessage::Maintain)?;
         Ok(State {
             env,
@@ -305,7 +305,7 @@ impl State {
         Ok(())
     }
 
-    /// Writes a batch by itself.
+    /// Appends one batch without joining it with others.
     async fn write_one(&mut self, myself: &ActorRef<LogMessage>, part: PendingBatch) {
         // The store is closed. Dropping the reply tells the caller.
         let Some(writer) = &mut self.writer else { return };
@@ -336,7 +336,7 @@ impl State {
         let stored = appended.results.iter().any(Result::is_ok);
         self.must_sync |= self.flush == FlushMode::Sync && stored;
         if stored && wait {
-            self.wait_or_answer(myself, end, appended, reply);
+            self.wait_or_reply(myself, end, appended, reply);
         } else {
             reply.send(appended);
         }
@@ -380,7 +380,7 @@ impl State {
                 let begun = clock.monotonic();
                 let done = sync.await;
                 timing.syncs.record(clock.monotonic().saturating_sub(begun), 1);
-                // This fails only if the writer has stopped.
+                // The cast fails only if the writer has stopped.
                 let _ = myself.cast(LogMessage::Synced { done });
             });
         }

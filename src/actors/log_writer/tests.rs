@@ -1,4 +1,4 @@
-//! Under SYNC_FLUSH, a batch fares the same whether it is written alone or joined with others.
+//! Under SYNC_FLUSH, a batch gets the same result whether it is written alone or joined with others.
 
 use tempfile::TempDir;
 

@@ -63,7 +63,7 @@ impl Waiting {
             self.synced(batch);
         }
         for batch in self.for_slaves.drain(..) {
-            batch.answer(Durability::ReplicationTimedOut);
+            batch.respond(Durability::ReplicationTimedOut);
         }
     }
 
@@ -71,7 +71,7 @@ impl Waiting {
     pub(super) fn fail(&mut self) {
         crate::sometimes!(!self.for_sync.is_empty(), "an fsync failed while sends waited for it");
         for batch in self.for_sync.drain(..).chain(self.for_slaves.drain(..)) {
-            batch.answer(Durability::SyncFailed);
+            batch.respond(Durability::SyncFailed);
         }
     }
 
@@ -79,7 +79,7 @@ impl Waiting {
         crate::sometimes!(matches!(batch.slaves, Slaves::TooFew), "a send was stored with too few slaves in sync");
         match batch.slaves {
             Slaves::None => batch.reply.send(batch.appended),
-            Slaves::TooFew => batch.answer(Durability::NotReplicated),
+            Slaves::TooFew => batch.respond(Durability::NotReplicated),
             Slaves::Until(_) => self.for_slaves.push_back(batch),
         }
     }
@@ -92,12 +92,12 @@ impl Waiting {
 }
 
 /// Pops the first batch of a queue if `is_done` holds for it.
-fn pop_if(row: &mut VecDeque<Batch>, is_done: impl FnOnce(&Batch) -> bool) -> Option<Batch> {
-    is_done(row.front()?).then(|| row.pop_front())?
+fn pop_if(queue: &mut VecDeque<Batch>, is_done: impl FnOnce(&Batch) -> bool) -> Option<Batch> {
+    is_done(queue.front()?).then(|| queue.pop_front())?
 }
 
 impl Batch {
-    fn answer(mut self, durability: Durability) {
+    fn respond(mut self, durability: Durability) {
         self.appended.durability = durability;
         self.reply.send(self.appended);
     }
@@ -112,7 +112,7 @@ impl Batch {
 
 impl State {
     /// Replies to a batch that was appended up to `end`, or queues it for the fsync and the slaves that it needs.
-    pub(super) fn wait_or_answer(
+    pub(super) fn wait_or_reply(
         &mut self,
         myself: &ActorRef<LogMessage>,
         end: PhysicalOffset,
@@ -177,12 +177,12 @@ impl State {
             crate::sometimes!("a send waited for its sync too long");
             match self.env.canary(Canary::AcknowledgeOnTimeOut) {
                 true => batch.reply.send(batch.appended),
-                false => batch.answer(Durability::SyncTimedOut),
+                false => batch.respond(Durability::SyncTimedOut),
             }
         }
         while let Some(batch) = pop_if(&mut self.waiting.for_slaves, |batch| batch.slaves_until() <= now) {
             crate::sometimes!("a send waited for slaves too long");
-            batch.answer(Durability::ReplicationTimedOut);
+            batch.respond(Durability::ReplicationTimedOut);
         }
         self.arm_deadline(myself);
     }

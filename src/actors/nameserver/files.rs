@@ -16,7 +16,7 @@ use crate::store::config_file::{sync_names, ConfigFile, Loaded};
 /// The size limit of the KV config file.
 const KV_CONFIG_BYTES_MAX: u64 = 64 << 20;
 
-/// Keeps a second NameServer away from the files; `None` where they cannot be locked.
+/// The file lock that keeps a second NameServer from using the same files. `None` if they cannot be locked.
 pub(super) type Lock = Option<Box<dyn FileLock>>;
 
 pub(super) struct Files {
@@ -87,7 +87,7 @@ fn lock(disk: &dyn Disk, kv_config: &Path) -> Result<Lock> {
             "{} is in use by another NameServer: stop that one, or choose another folder with --data DIR",
             kv_config.display()
         ),
-        // A NameServer serves routes from a folder that is read-only or full, too.
+        // Continue without the lock: a NameServer can serve routes even if its folder is read-only or full.
         Err(error) => {
             tracing::warn!(path = %kv_config.display(), %error, "cannot lock the kv config");
             Ok(None)

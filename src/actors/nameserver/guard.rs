@@ -98,7 +98,7 @@ impl Guard {
         Verdict::AskBrokers(AccessCheck { source, user: signed.user.into_owned(), code, what, frame: bytes })
     }
 
-    /// Whether the inner credentials have signed a request.
+    /// Whether a request is signed with the inner credentials, and so comes from a server of the cluster.
     pub(super) fn is_member(&self, head: &Head<'_>, body: &[u8]) -> bool {
         let rules = Rules { members: self.members.get(), ..Rules::default() };
         let signed = Signed::of(&head.ext, body, head.version);

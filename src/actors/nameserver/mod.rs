@@ -188,7 +188,8 @@ impl NameServerHandle {
         self.ports.inside.address()
     }
 
-    /// Where clients get routes with the brokers' outside addresses; `None` without `outsidePort`.
+    /// The address at which external clients get routes with the brokers' outside addresses. `None` without
+    /// `outsidePort`.
     pub fn outside_address(&self) -> Option<SocketAddr> {
         self.ports.outside.as_ref().map(ListenerHandle::address)
     }
@@ -198,7 +199,8 @@ impl NameServerHandle {
         self.controller.clone()
     }
 
-    /// Completes with the reason if one of its actors or tasks has died, or one of its controller's. Stop it then.
+    /// Completes with the reason if an actor or task of the NameServer or its controller has died. The caller should
+    /// then stop it.
     pub async fn failed(&self) -> String {
         self.tasks.failed().await.to_string()
     }
@@ -215,14 +217,14 @@ impl NameServerHandle {
     }
 }
 
-/// Tells NameServers apart by their machine, listen address and start time.
+/// Derives an id that distinguishes NameServers, from the machine, the listen address and the start time.
 fn new_id(env: &Env, bound: SocketAddr) -> String {
     let mut hasher = DefaultHasher::new();
     (env.net.own_name(), env.net.own_address(), bound, env.clock.now().0).hash(&mut hasher);
     format!("{:016x}", hasher.finish())
 }
 
-/// The time for the rules. It is monotonic, so that a jump of the wall clock expires no broker.
+/// The current time for the NameServer's rules. It is monotonic, so that a jump of the wall clock expires no broker.
 fn now(env: &Env) -> Millis {
     env.clock.monotonic_ms()
 }
@@ -263,7 +265,7 @@ pub struct Request {
 /// The result of a save task, which also returns the files to the actor.
 pub struct Saved {
     files: Files,
-    /// The new KV config, if one was saved. It takes effect only now.
+    /// The new KV config, if one was saved. It takes effect only when the actor receives this result.
     kv: Option<KvConfig>,
     /// The response to the request that caused the save. `None` if the save only recorded new broker names.
     response: Option<(Response, Reply)>,
@@ -307,7 +309,7 @@ struct Arguments {
 }
 
 struct State {
-    /// The value of [`NAMESERVER_ID`].
+    /// This NameServer's id, which GET_NAMESRV_CONFIG returns as [`NAMESERVER_ID`].
     id: String,
     env: Env,
     rules: NameServer,
@@ -364,7 +366,7 @@ impl Actor for NameServerActor {
             NameServerMessage::Request(request) if NameServer::saves(request.code) => state.waiting.push_back(request),
             NameServerMessage::Request(request) => {
                 let answer = state.answer(&request, &mut effects);
-                state.tell_peers(&mut effects);
+                state.apply_connection_effects(&mut effects);
                 request.reply.send(answer);
             }
             NameServerMessage::Saved(saved) => {
@@ -379,7 +381,7 @@ impl Actor for NameServerActor {
             }
             NameServerMessage::Scan => state.rules.tick(now(&state.env), &mut effects),
         }
-        state.tell_peers(&mut effects);
+        state.apply_connection_effects(&mut effects);
         state.save_next(myself);
         Ok(())
     }
@@ -413,7 +415,7 @@ impl State {
         }
     }
 
-    /// What `metaq cluster health` shows in this NameServer's row.
+    /// The warnings that `metaq cluster health` shows for this NameServer.
     fn warnings(&self) -> Vec<String> {
         let mut warnings = self.expiry.warnings();
         warnings.extend(self.rules.pending_settings().warning());
@@ -424,7 +426,7 @@ impl State {
     }
 
     /// Applies the effects on connections: closes them, or notifies brokers of their group's new lowest broker id.
-    fn tell_peers(&self, effects: &mut Vec<Effect>) {
+    fn apply_connection_effects(&self, effects: &mut Vec<Effect>) {
         for effect in effects.drain(..) {
             match effect {
                 Effect::Close(connection) => {

@@ -1,4 +1,4 @@
-//! A NameServer's listeners: its own port, and the optional one for clients outside.
+//! A NameServer's listeners: its main port, and an optional one for clients outside the container network.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ pub(super) struct Ports<L> {
 }
 
 impl Ports<Box<dyn Listener>> {
-    /// An `outside_port` of 0 is none.
+    /// Binds the main port and, unless `outside_port` is 0, the port for external clients.
     pub(super) async fn bind(env: &Env, address: SocketAddr, outside_port: u16) -> Result<Self> {
         let inside = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
         let mut outside = None;

@@ -53,12 +53,12 @@ pub(super) struct NameServerService {
 pub(super) struct NameServerConnection {
     id: ConnectionId,
     peer: SocketAddr,
-    /// The peer is on this machine.
+    /// Whether the peer is on this machine.
     is_local: bool,
     flow: SessionFlow,
     sends_heartbeats: bool,
-    /// The connection's slot; `None` once the peer is identified as a server of the cluster. A NameServer knows no
-    /// users, so all other connections count against their IP address.
+    /// The connection's slot within the connection limit; `None` once the peer is identified as a server of the
+    /// cluster. A NameServer knows no users, so all other connections count against their IP address.
     slot: Option<Arc<ConnectionSlot>>,
     is_new: bool,
 }
@@ -112,12 +112,13 @@ impl NameServerService {
         }
     }
 
-    /// The front end of the outside port. Both ports share their budgets.
+    /// The service for the port of external clients. Both ports share their memory budgets.
     pub(super) fn outside(&self) -> NameServerService {
         NameServerService { side: Side::Outside, ..self.clone() }
     }
 
-    /// A broker that used the outside port would look for the others at their outside addresses.
+    /// Refuses requests between servers on the outside port: a broker using it would look for its peers at their
+    /// outside addresses.
     fn refuse_server_outside(&self, head: &Head<'_>) -> Result<(), Response> {
         if self.side == Side::Outside && is_between_servers(head) {
             let remark = "this is the NameServer's outside port, which serves only clients; servers use its listenPort";

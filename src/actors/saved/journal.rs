@@ -13,25 +13,27 @@ use crate::proto::body::config_files::ConfigFile as Content;
 use crate::proto::body::{from_slice, to_vec, DataVersion};
 use crate::store::config_journal::{Change, ConfigJournal, ContentId};
 
-/// Bytes of changes above which the file of a small table is written again.
+/// The journal size above which the file of a small table is rewritten.
 const JOURNAL_LEN_MIN: usize = 1 << 20;
-/// What each entry of a large table adds to that, so that rewriting it costs about as much as the changes before.
+/// The journal bytes allowed per entry of a large table, so that a rewrite costs about as much as the changes before
+/// it.
 const JOURNAL_LEN_OF_ENTRY: u64 = 200;
-/// The longest journal that is read. Half of it is written at most.
+/// The largest journal that is read. At most half of this is written.
 const JOURNAL_LEN_MAX: u64 = 16 << 20;
-/// Saves of offsets after which changes go into the file itself, so that RocketMQ finds them there too.
+/// The number of periodic offset saves after which the journal is merged into the file, where RocketMQ can read it too.
 const TICKS_MAX: u32 = 6;
-/// The name under which a change of the table's version stands: no entry can have it.
+/// The journal key under which the table's data version is stored. No table entry can have this name.
 const VERSION: &str = "";
 
 /// A table that can list its recent changes.
 pub(crate) trait Journaled {
-    /// Its file.
+    /// The content of the table's config file.
     type Content: Content + Default + 'static;
 
-    /// With fewer entries the file itself is written each time, as RocketMQ does.
+    /// The number of entries from which changes go to the journal. A smaller table is rewritten each time, as in
+    /// RocketMQ.
     const JOURNAL_FROM: usize;
-    /// The planted bug that skips its journal at a start.
+    /// The bug, planted for the simulator, that skips this table's journal at a start.
     const FORGETS: Canary;
 
     fn entry_count(&self) -> usize;
@@ -41,28 +43,29 @@ pub(crate) trait Journaled {
 
     fn data_version(&self) -> DataVersion;
 
-    /// Makes the file's content as it is now, without the table.
+    /// Snapshots the table, and returns a function that builds the file's content without holding the table's lock.
     fn content(&self) -> Box<dyn FnOnce() -> Self::Content + Send>;
 
-    /// The entries changed after the first `seen` changes, as they are now; `None` if that was too long ago.
+    /// The current values of the entries changed after the first `seen` changes. `None` if the table's history does not
+    /// reach back that far.
     fn encode_changes(&self, seen: u64) -> Option<Vec<Change>>;
 
-    /// Applies one entry of [`Journaled::encode_changes`] to what the file held.
+    /// Applies one change from [`Journaled::encode_changes`] to the content loaded from the file.
     fn replay(content: &mut Self::Content, change: Change) -> Result<()>;
 
     fn set_data_version(content: &mut Self::Content, version: DataVersion);
 }
 
-/// The journal of a [`Saved`].
+/// The journal of changes beside a [`Saved`] config file.
 pub(super) struct Journal {
     file: ConfigJournal,
-    /// The changes of the table up to this number are on disk.
+    /// The number of the table's changes that are on disk.
     saved: u64,
-    /// Ticks since the first change in it.
+    /// The calls of [`Saved::on_tick`] since the journal's first change.
     ticks: u32,
-    /// See [`Journaled::JOURNAL_FROM`].
+    /// The table size from which changes go to the journal. See [`Journaled::JOURNAL_FROM`].
     entries_min: usize,
-    /// The file is rewritten once the journal has this length, or more in a large table.
+    /// The journal size at which the file is rewritten. A large table allows more.
     len_min: u64,
 }
 
@@ -70,7 +73,7 @@ impl Saved {
     /// Loads a table's file and replays its journal.
     ///
     /// # Errors
-    /// If there is something that cannot be read: to start without would forget it.
+    /// If either cannot be read: starting without it would lose its content.
     pub(crate) fn open_journaled<T: Journaled>(env: &Env, root: &Path) -> Result<(Saved, T::Content)> {
         let (mut saved, mut content) = Saved::open::<T::Content>(env, root)?;
         let unreadable = || format!("cannot read the changes of {}", saved.path().display());
@@ -95,8 +98,8 @@ impl Saved {
         Ok((saved, content))
     }
 
-    /// Saves what has changed in a table: in the journal if it can, else by rewriting the file. `table` locks the table, which
-    /// is not held while the disk is waited for.
+    /// Saves a table's changes: in the journal if possible, otherwise by rewriting the file. `table` takes the table's
+    /// lock, which is not held during disk I/O.
     ///
     /// # Errors
     /// A text for the response's remark.
@@ -137,19 +140,20 @@ impl Saved {
         Ok(())
     }
 
-    /// So many changes of the table are on disk.
+    /// The number of the table's changes that are on disk.
     pub(crate) fn saved_changes(&self) -> u64 {
         self.journal.as_ref().map_or(0, |journal| journal.saved)
     }
 
-    /// Called every few seconds: whether changes have stood in the journal for long enough.
+    /// Called every few seconds. Returns whether the journal is old enough to be merged into the file.
     pub(crate) fn on_tick(&mut self) -> bool {
         let Some(journal) = &mut self.journal else { return false };
         journal.ticks = if journal.file.is_empty() { 0 } else { journal.ticks + 1 };
         journal.ticks >= TICKS_MAX
     }
 
-    /// The content that the next block follows, its changes, and the table's change count; `None` if the file is to be rewritten.
+    /// The next journal block: the file content that it applies to, its changes, and the table's change count. `None`
+    /// if the file must be rewritten instead.
     fn changes_due<T: Journaled>(&self, table: &T) -> Option<(ContentId, Vec<Change>, u64)> {
         let table_len = table.entry_count() as u64 * JOURNAL_LEN_OF_ENTRY;
         let journal = self.journal.as_ref().filter(|journal| journal.file.len() < journal.len_min.max(table_len))?;
@@ -178,7 +182,7 @@ mod tests {
         tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(future)
     }
 
-    /// Journals from the first topic on.
+    /// Opens a topic table that uses its journal from the first topic on.
     fn open(root: &TempDir) -> (Saved, RefCell<TopicTable>) {
         let (mut file, loaded) = Saved::open_journaled::<TopicTable>(&real::env(), root.path()).unwrap();
         file.journal.as_mut().unwrap().entries_min = 1;
@@ -220,7 +224,7 @@ mod tests {
         Some(bytes)
     }
 
-    /// Puts `bytes` where the changes stand.
+    /// Overwrites the topic table's journal with `bytes`.
     fn put_changes(root: &TempDir, bytes: &[u8]) {
         let path = root.path().join("config/topics.json.changes");
         real::env().disk.open(&path, OpenMode::Truncate).unwrap().write_at(0, bytes).unwrap();
@@ -252,7 +256,8 @@ mod tests {
         assert!(!file.on_tick());
     }
 
-    /// RocketMQ may have had the folder meanwhile, or a power cut may have taken the removal.
+    /// A stale journal must be ignored. One remains if RocketMQ has rewritten the file, or a power cut has undone the
+    /// journal's removal.
     #[test]
     fn changes_of_another_content_count_for_nothing() {
         let root = TempDir::new().unwrap();
@@ -272,7 +277,7 @@ mod tests {
         assert!(names.contains_key("New") && !names.contains_key("Old"));
     }
 
-    /// A crash between the two renames of a save leaves only the backup. The journal was dropped then.
+    /// A crash between the two renames of a save leaves only the backup. The journal must still apply to it.
     #[test]
     fn changes_count_for_the_backup_that_they_follow() {
         let root = TempDir::new().unwrap();
@@ -288,7 +293,7 @@ mod tests {
         assert!(names.contains_key("A") && names.contains_key("B"));
     }
 
-    /// A crash may leave any part of the last block.
+    /// A crash may leave any prefix of the journal's last block.
     #[test]
     fn a_torn_change_ends_what_counts() {
         let root = TempDir::new().unwrap();

@@ -11,10 +11,10 @@ use crate::env::{Clock, LogLimit, Millis, Pass};
 use crate::proto::body::changes::RecordedChange;
 use crate::proto::remoting::{own_request, request, Reason};
 
-/// The target of its log lines, for `METAQ_LOG`.
+/// The tracing target of audit lines, for filtering with `METAQ_LOG`.
 const TARGET: &str = "metaq::audit_log";
 const PERIOD: Duration = Duration::from_secs(10);
-/// Different refusals, and different changes, that are logged in one period. A flood of refusals hides no change.
+/// The most distinct refusals logged in one period. Changes have a separate limit, so a flood of refusals hides none.
 const REFUSALS_MAX: u32 = 100;
 const CHANGES_MAX: u32 = 1000;
 const VALUES_CHARS_MAX: usize = 2_000;
@@ -39,7 +39,7 @@ impl AuditLog {
         }
     }
 
-    /// `user` is the name that the request claims.
+    /// Counts and logs a refused request. `user` is the name that the request claims.
     pub(crate) fn refused(&self, source: impl Into<Source>, user: Option<&str>, code: i32, denied: &Denied) {
         self.counts[reason(denied)].fetch_add(1, Ordering::Relaxed);
         let Source { peer, claimed } = source.into();
@@ -54,7 +54,7 @@ impl AuditLog {
         }
     }
 
-    /// Remembers the refusal of a request that may be a consumer's.
+    /// Remembers a refused request that may come from a consumer, for reports on its group.
     pub(crate) fn refused_consumer(&self, peer: SocketAddr, needs: &[Need<'_>], denied: &Denied) {
         self.consumers().note(peer, needs, denied, self.clock.monotonic_ms());
     }
@@ -63,7 +63,7 @@ impl AuditLog {
         self.consumers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The inner credentials asked for a user, and got no secret.
+    /// Logs that a request with the inner credentials queried a user, and was not given the user's secret.
     pub(crate) fn withheld_secret(&self, peer: SocketAddr, code: i32) {
         if let Some(Pass { held_back }) = self.pass(&self.refusals, (peer.ip(), None, code, String::new())) {
             let cure = "Apache's proxy can check logins only with secretsForInnerClients=true";
@@ -71,12 +71,12 @@ impl AuditLog {
         }
     }
 
-    /// All refusals so far by their reason, logged or not.
+    /// The number of refusals so far for each reason, whether or not they were logged.
     pub(crate) fn refusal_counts(&self) -> impl Iterator<Item = (&'static str, u64)> + use<'_> {
         REASONS.into_iter().zip(self.counts.iter().map(|count| count.load(Ordering::Relaxed)))
     }
 
-    /// A request for a change was let through.
+    /// Logs that a request for an administrative change was permitted.
     pub(crate) fn permitted(&self, source: impl Into<Source>, user: Option<&str>, code: i32, what: &str) {
         let Source { peer, claimed } = source.into();
         let user = shown(user.unwrap_or("-"));
@@ -89,7 +89,7 @@ impl AuditLog {
         }
     }
 
-    /// A request for a change has ended.
+    /// Logs a finished administrative change, with its outcome and its old and new values.
     pub(crate) fn changed(&self, source: Source, change: &RecordedChange) {
         let Source { peer, claimed } = source;
         let user = shown(change.user.as_deref().unwrap_or("-"));
@@ -112,7 +112,7 @@ impl AuditLog {
     }
 }
 
-/// An index of [`REASONS`].
+/// The index in [`REASONS`] under which a refusal is counted.
 fn reason(denied: &Denied) -> usize {
     match denied {
         Denied::Unsigned => 0,
@@ -128,7 +128,8 @@ fn name(code: i32) -> String {
 
 type Line = (IpAddr, Option<IpAddr>, i32, String);
 
-/// Lets each line through once in a period, and only so many different ones. The next period's first line counts the rest.
+/// Rate-limits audit lines: each passes once a period, up to `lines_max` distinct ones. The next period's first line
+/// reports how many were suppressed.
 struct Limit {
     lines_max: u32,
     began: Millis,

@@ -14,15 +14,15 @@ use crate::env::{invariant, spawn, Canary, Changes, Env, Published};
 use crate::net::reload::{follow_files, Files};
 use crate::store::private_file;
 
-/// Where a change of users goes that is asked of this broker.
+/// Where a slave forwards requests that change users.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Upstream {
-    /// No master has responded.
+    /// No master has responded, so there is nowhere to forward to.
     #[default]
     Unknown,
-    /// To this master, whose table the slave copies.
+    /// Changes go to the master at this address, whose table the slave copies.
     Master(String),
-    /// Nowhere: the master is Apache's, whose tools send each change to all brokers.
+    /// Changes are not forwarded: the master is an Apache broker, whose tools send each change to all brokers.
     Foreign,
 }
 
@@ -30,21 +30,21 @@ pub(crate) struct AccessControl {
     env: Env,
     mode: Arc<Mode>,
     members: Members,
-    /// What `config/access.json` holds.
+    /// The users and policies stored in `config/access.json`.
     table: Published<Arc<Table>>,
-    /// With `aclEnable`, it takes the table's place.
+    /// With `aclEnable`: the accounts of `plain_acl.yml`, which apply instead of `table`.
     plain: Option<Published<Arc<PlainAcl>>>,
     withheld: Published<Arc<Withheld>>,
-    /// The table's file. Its lock orders the changes.
+    /// The path of the users' file. Its lock serializes the changes.
     file: futures::lock::Mutex<PathBuf>,
-    /// Counts the changes of the four above.
+    /// Counts the changes of `members`, `table`, `plain` and `withheld`, to detect stale snapshots.
     changes: Arc<Changes>,
-    /// Counts the masters that a slave has followed.
+    /// A generation counter for copying users from a master. The copying task stops when it changes.
     pub copying: Changes,
     upstream: Mutex<Upstream>,
-    /// The revision that each slave has saved, by its id.
+    /// The revision of the users that each slave has saved, by slave id.
     copies: Mutex<BTreeMap<u64, i64>>,
-    /// Counts the slaves' reports.
+    /// Counts the slaves' reports of saved revisions, so that a task can wait for the next.
     pub copied: Changes,
     /// Held while a master without inner credentials makes a change and repeats it at its slaves.
     pub repeating: futures::lock::Mutex<()>,
@@ -52,7 +52,7 @@ pub(crate) struct AccessControl {
     pub usage: Usage,
 }
 
-/// The rules as a connection last saw them.
+/// The access rules as a connection last saw them.
 #[derive(Clone)]
 pub(crate) struct Snapshot {
     pub rules: Arc<Rules>,
@@ -60,7 +60,7 @@ pub(crate) struct Snapshot {
 }
 
 impl AccessControl {
-    /// Reads the users of the store at `root`, and `plain_acl.yml` if the settings say so. It writes nothing.
+    /// Reads the users of the store at `root`, and `plain_acl.yml` if `aclEnable` is set. Writes nothing.
     pub(crate) fn open(
         security: &Security,
         config: &AccessConfig,
@@ -93,7 +93,7 @@ impl AccessControl {
         }))
     }
 
-    /// Lets everybody in, and has no file.
+    /// Access control that permits every request, and has no file.
     pub(crate) fn off(env: &Env) -> AccessControl {
         AccessControl {
             env: env.clone(),
@@ -114,8 +114,8 @@ impl AccessControl {
         }
     }
 
-    /// Creates the users that the settings name. The store must be locked. In a new one they are
-    /// [provisional](Table::is_provisional), if this broker can copy those of another.
+    /// Creates the users that the settings name. The store must be locked. In a new store they are only
+    /// [provisional](Table::is_provisional) if this broker can copy another broker's users.
     pub(crate) async fn add_configured_users(
         self: &Arc<Self>,
         config: &AccessConfig,
@@ -144,19 +144,21 @@ impl AccessControl {
         Ok(())
     }
 
-    /// Refuses exactly these users from now on. Those of `plain_acl.yml` are never out of date.
+    /// Replaces the set of users that are refused because their data may be stale. Ignored for users of
+    /// `plain_acl.yml`.
     pub(crate) fn withhold(&self, users: Withheld) {
         if *self.withheld.get() != users && !self.is_from_file() {
             self.withheld.set(Arc::new(users));
         }
     }
 
-    /// Sets only [`Withheld::ordinary`].
+    /// Sets whether all ordinary users are refused ([`Withheld::ordinary`]), and leaves the other refusals as they are.
     pub(crate) fn withhold_ordinary(&self, ordinary: bool) {
         self.withhold(Withheld { ordinary, ..Withheld::clone(&self.withheld.get()) });
     }
 
-    /// The rules for a NameServer that has no other broker to ask.
+    /// The rules for checking a request on behalf of a NameServer that has no other broker to ask. They lift the
+    /// blanket refusals of a starting or cut-off broker.
     pub(crate) fn rules_of_last_resort(&self) -> Rules {
         let Rules { mode, members, table, trusted, withheld } = &*self.snapshot().rules;
         Rules {
@@ -178,7 +180,8 @@ impl AccessControl {
         self.plain.is_some()
     }
 
-    /// Whether it has inner credentials. Only then do slaves copy the users.
+    /// Whether this broker has inner credentials, the secret shared by the cluster's servers. Only then do slaves copy
+    /// users.
     pub(crate) fn has_members(&self) -> bool {
         !self.members.get().is_empty()
     }
@@ -206,7 +209,7 @@ impl AccessControl {
         }
     }
 
-    /// Brings a snapshot up to date, and says whether it was not.
+    /// Updates `snapshot` to the current rules. Returns whether it was stale.
     #[inline]
     pub(crate) fn refresh(&self, snapshot: &mut Snapshot) -> bool {
         let is_stale = snapshot.count != self.changes.count();
@@ -221,14 +224,15 @@ impl AccessControl {
         self.changes.since(snapshot.count).await;
     }
 
-    /// Saves a changed table and then puts it in force. A change that sets no revision gets a new one.
+    /// Applies `change` to a copy of the users' table, saves it, and then puts it in force. It gets a new revision
+    /// unless `change` sets one.
     pub(crate) async fn change(
         self: &Arc<Self>,
         change: impl FnOnce(&mut Table) -> Result<(), ChangeError> + Send + 'static,
     ) -> Result<(), ChangeError> {
         let control = Arc::clone(self);
         let (done, outcome) = futures::channel::oneshot::channel();
-        // A task of its own: if the connection that asked closes, file and memory must not end up different.
+        // Save in a separate task, so that file and memory stay consistent if the requesting connection closes.
         spawn(async move { drop(done.send(control.save(change).await)) });
         outcome.await.unwrap_or_else(|_| Err(ChangeError::Failed("the broker is stopping".to_owned())))
     }
@@ -262,14 +266,14 @@ impl AccessControl {
         Ok(())
     }
 
-    /// Ends a slave's copying, and returns the number under which the next one may begin.
+    /// Stops the task that copies users from a master, and returns the generation number for the next one.
     pub(crate) fn next_copying(&self) -> u64 {
         *self.upstream() = Upstream::Unknown;
         self.copying.add();
         self.copying.count()
     }
 
-    /// When this returns, nothing of the master's table is applied any more.
+    /// Stops copying users. When this returns, nothing more of the master's table is applied.
     pub(crate) async fn stop_copying(&self) {
         self.next_copying();
         drop(self.file.lock().await);
@@ -279,9 +283,9 @@ impl AccessControl {
         self.upstream.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A slave reports the revision that it has saved.
+    /// Records the revision of the users that a slave has saved.
     pub(crate) fn note_copy(&self, slave: u64, revision: i64) {
-        /// As many as a replica group has.
+        /// The most slaves whose revisions are tracked. No replica group has more.
         const SLAVES_MAX: usize = 256;
         let mut copies = self.copies.lock().unwrap_or_else(PoisonError::into_inner);
         if copies.len() < SLAVES_MAX || copies.contains_key(&slave) {

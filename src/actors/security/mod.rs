@@ -19,20 +19,20 @@ use crate::net::tls::{self, self_signed, ClientAuth, Connector, KeyFiles, Server
 use crate::net::{Dialer, Entrance, TlsMode};
 use crate::store::private_file;
 
-/// The inner credentials.
+/// The inner credentials, with which the servers of a cluster sign their requests to each other.
 pub(crate) type Members = Published<Arc<Vec<Arc<Credentials>>>>;
 
-/// Where a server runs.
+/// A server's folder, names and trusted CAs, as needed to set up TLS.
 pub(crate) struct Site<'a> {
-    /// Its data folder, which keeps a self-signed certificate.
+    /// The server's data folder, which stores a self-signed certificate.
     pub folder: &'a Path,
-    /// The host names and addresses that clients may know it by.
+    /// The host names and addresses under which clients may reach the server.
     pub names: Vec<String>,
-    /// `haTrustCertPath`
+    /// The CAs whose client certificates identify slaves (`haTrustCertPath`).
     pub member_cas: &'a str,
 }
 
-/// What brokers and NameServers have in common.
+/// The security state that both brokers and NameServers have: TLS, inner credentials and the audit log.
 #[derive(Clone)]
 pub(crate) struct Security {
     /// The server's `Env`, whose connections use its certificates and credentials.
@@ -45,7 +45,7 @@ pub(crate) struct Security {
 }
 
 impl Security {
-    /// Reads all files that the settings name, so that a wrong one stops the start.
+    /// Reads all files that the security settings name, so that an invalid one stops the start.
     pub(crate) async fn open(env: &Env, config: &SecurityConfig, site: Site<'_>) -> Result<Security> {
         let config = with_tls_file(env, config)?;
         let changes = Arc::<Changes>::default();
@@ -94,7 +94,8 @@ impl Security {
     }
 }
 
-/// How a tool in a server's process connects, if that needs TLS. `folder` has the server's self-signed certificate.
+/// The TLS options for a tool that runs in a server's process, or `None` if it needs no TLS. `folder` has the server's
+/// self-signed certificate.
 #[cfg(feature = "tokio")]
 pub(crate) fn own_client_tls(
     env: &Env,
@@ -108,10 +109,10 @@ pub(crate) fn own_client_tls(
     (config.client_tls || config.mode() == "enforcing").then(|| client_options(config, own))
 }
 
-/// The settings with those of `tls.config.file`, checked.
+/// Merges the settings in `tls.config.file` into `config`, and validates the result.
 pub(crate) fn with_tls_file(env: &Env, config: &SecurityConfig) -> Result<SecurityConfig> {
     let mut config = config.clone();
-    // Apache prints its default among its settings, also where no such file exists.
+    // Ignore Apache's default path if the file is missing: Apache lists it among its settings even then.
     let is_expected = |file: &PathBuf| file != Path::new(APACHE_TLS_FILE) || env.disk.exists(file);
     if let Some(file) = path(&config.config_file).filter(is_expected) {
         let named = || format!("tls.config.file {}", file.display());
@@ -133,7 +134,7 @@ pub(crate) async fn ensure_self_signed(env: Env, folder: PathBuf, mut names: Vec
     names.sort();
     names.dedup();
     let (certificate, key) = self_signed::generate(names, env.clock.now()).map_err(|error| error.to_string())?;
-    // The key first: the certificate's name says that both are complete.
+    // Save the key first, so that the certificate's existence proves that both are complete.
     private_file::save(&*env.disk, &files.key, key.as_bytes()).await.map_err(|error| error.to_string())?;
     private_file::save(&*env.disk, &files.certificate, certificate.as_bytes())
         .await
@@ -173,7 +174,7 @@ fn server_options(config: &SecurityConfig, site: &Site<'_>) -> tls::ServerOption
     }
 }
 
-/// How a server with these settings opens TLS connections. `own` is its certificate.
+/// The TLS options for a server's outgoing connections. `own` is the server's certificate.
 pub(crate) fn client_options(config: &SecurityConfig, own: Option<PathBuf>) -> tls::ClientOptions {
     let trusted = path(&config.client_trust_path);
     let insecure = !config.client_verifies || config.test_mode && trusted.is_none();

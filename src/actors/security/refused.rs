@@ -8,17 +8,17 @@ use crate::env::Millis;
 use crate::proto::body::reports::{ConsumerRefusal, FailedLogin};
 use crate::proto::message::names::GROUP_MAX;
 
-/// In each table. Callers without a login can fill only theirs.
+/// The most entries in each table of refusals. Unauthenticated callers can fill only the table of failed logins.
 const ENTRIES_MAX: usize = 1024;
 const GROUPS_OF_REQUEST_MAX: usize = 16;
-/// Clients try again every 30 s.
+/// How long a refusal is remembered. Clients retry every 30 s, which renews it.
 const KEPT_MS: u64 = 120_000;
 
-/// What a refused request is known by.
+/// The consumer group or topic under which a refused request is remembered.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Subject {
     Group(String),
-    /// A request for a route names no group.
+    /// The topic of a route request, which names no group.
     Topic(String),
 }
 
@@ -66,7 +66,7 @@ impl<T: Clone> Table<T> {
     }
 }
 
-/// `now` is monotonic time.
+/// Recent refusals of consumers, for missing rights and for failed logins. All times are monotonic.
 #[derive(Default)]
 pub(crate) struct RefusedConsumers {
     rights: Table<(String, Right<'static>)>,
@@ -140,7 +140,7 @@ fn may_join(user: &User, group: &str, peer: SocketAddr) -> bool {
     user.policy.decide(&right, Some(peer.ip())).is_some_and(|entry| entry.allows)
 }
 
-/// `None` if the user has the right by now.
+/// Describes why `user` lacks `right`, for a report. `None` if the user has been granted it since.
 fn refusal(user: &User, right: &Right<'_>, peer: SocketAddr, age_ms: u64) -> Option<ConsumerRefusal> {
     let right = Right { actions: Actions::SUB, ..right.clone() };
     let deciding = user.policy.decide(&right, Some(peer.ip()));

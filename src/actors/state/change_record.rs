@@ -19,14 +19,15 @@ use crate::proto::message::{parse, BodyCrc, Parsed};
 use crate::proto::QueueOffset;
 use crate::store::{AppendBatch, StoreError, SystemTopic};
 
-/// Of a queue, only so many of the last records are read. Copies lie among them.
+/// The most records read from the end of a queue of changes. Some of them are copies that were appended again.
 const READ_MAX: usize = 3 * CHANGES_MAX;
 const ADMINISTRATORS: u32 = 0;
 const USERS: u32 = 1;
 
 #[derive(Default)]
 pub(super) struct ChangeRecord {
-    /// By queue id. It is held while the disk is read, so only threads that may block take it.
+    /// The changes read so far, by queue id. The lock is held during disk reads, so only threads that may block take
+    /// it.
     read: Mutex<[Read; 2]>,
     appended: AtomicU32,
 }
@@ -38,7 +39,8 @@ struct Read {
 }
 
 impl Log {
-    /// Hands changes to the log writer at once, if this is a master. The future says whether they are as safe as a send would be.
+    /// At a master: appends administrative changes to the history, without waiting for a poll. The future returns
+    /// whether they are as durable as an acknowledged send.
     pub(crate) fn record_changes(
         &self,
         mut changes: Vec<RecordedChange>,
@@ -62,7 +64,7 @@ impl Log {
         }
     }
 
-    /// It may wait for the disk.
+    /// The recorded administrative changes that match `query` and that the caller may see. May block on the disk.
     pub(crate) fn recorded_changes(
         &self,
         query: &ChangeQuery,
@@ -77,10 +79,11 @@ impl Log {
         Ok(ChangeList { changes, is_partial: false, is_whole })
     }
 
-    /// To be called before a pass of retention, and after a deletion. It may wait for the disk.
+    /// Reads new changes and, at a master, appends again those that retention has deleted. Call it before a retention
+    /// pass and after a deletion. May block on the disk.
     pub(crate) fn keep_changes(&self) -> Result<(), StoreError> {
         for (queue_id, Read { history, next }) in (0..).zip(&*self.read_changes()?) {
-            // A record that is not read yet may be the copy.
+            // Append copies only once the whole queue is read: an unread record may already be the copy.
             let has_read_all = next.0 as i64 >= self.store.stored_end(CHANGES_TOPIC, queue_id as i32);
             let mut lost = history.below(self.store.min()).peekable();
             if self.node.role.takes_writes() && has_read_all && lost.peek().is_some() {
@@ -92,7 +95,7 @@ impl Log {
         Ok(())
     }
 
-    /// Catches up with the confirmed records.
+    /// Reads the newly confirmed change records into the history, and returns it locked.
     fn read_changes(&self) -> Result<MutexGuard<'_, [Read; 2]>, StoreError> {
         let hours = self.node.settings().extra.changes_reserved_time;
         let since = self.node.env.expiry_time().plus(-i64::from(hours) * HOUR_MS);

@@ -13,26 +13,27 @@ use tokio::sync::{oneshot, OwnedSemaphorePermit, Semaphore};
 use crate::env::{catch_panic, offload, spawn, Canary, Disk, Env};
 use crate::net::Gauge;
 
-/// Threads that read for clients at one time. Each keeps all records of its pull in the device's queue.
+/// The most threads that read from the disk for clients at once. Each submits all records of its pull to the device
+/// together.
 const READERS_MAX: usize = 16;
-/// Those of one connection, counting results that it has not taken yet.
+/// The most cold reads of one connection at a time, including results that it has not taken yet.
 const LANE_WIDTH: usize = 4;
 
-/// The places of one broker.
+/// A broker's permits for reads that have to wait for the disk.
 pub(crate) struct ColdReads {
     env: Env,
     readers: Arc<Semaphore>,
 }
 
-/// One connection's way to them.
+/// One connection's share of the broker's permits for reads that have to wait for the disk.
 #[derive(Clone)]
 pub(crate) struct Lane {
     disk: Arc<dyn Disk>,
     readers: Arc<Semaphore>,
     own: Arc<Semaphore>,
-    /// Its turns at the bucket. They are apart, so that no local read waits for one.
+    /// The connection's permits for reads from object storage. They are separate, so that no local read waits for one.
     pub(super) fetches: Arc<Semaphore>,
-    /// The broker's memory for unwritten responses.
+    /// The broker's memory budget for unwritten responses.
     responses: Option<Arc<Gauge>>,
 }
 
@@ -41,7 +42,7 @@ impl ColdReads {
         ColdReads { env: env.clone(), readers: Arc::new(Semaphore::new(READERS_MAX)) }
     }
 
-    /// For one more connection.
+    /// Creates the lane, a share of the permits for disk reads, for a new connection.
     pub(crate) fn lane(&self, responses: Option<Arc<Gauge>>) -> Lane {
         let width = if self.env.canary(Canary::ColdReadsUnfair) { Semaphore::MAX_PERMITS } else { LANE_WIDTH };
         let disk = Arc::clone(&self.env.disk);
@@ -57,7 +58,8 @@ impl ColdReads {
 }
 
 impl Lane {
-    /// The same lane, for responses that a session does not take while memory is short. They must not keep it short.
+    /// A copy of this lane whose results are not charged to the response budget. It is for responses that a session
+    /// does not take while the budget is exhausted, and that would keep it so.
     pub(crate) fn unmetered(&self) -> Lane {
         Lane { responses: None, ..self.clone() }
     }
@@ -67,7 +69,8 @@ impl Lane {
         self.unmetered().run_for_response(read, |_| 0).await
     }
 
-    /// The same for a result of so many `bytes`. It starts only while there is memory for responses, and counts against that.
+    /// Runs `read` on a thread that may block, once the response budget has room. The result's size, given by `bytes`,
+    /// is charged to that budget.
     pub(crate) async fn run_for_response<T: Send + 'static>(
         &self,
         read: impl FnOnce() -> T + Send + 'static,
@@ -76,7 +79,8 @@ impl Lane {
         let _own = self.own.acquire().await;
         let lane = self.clone();
         let (mut send, result) = oneshot::channel();
-        // A task of its own: a session whose peer does not read stops polling, and must not keep a place meanwhile.
+        // Read in a separate task: a session whose peer does not read stops polling, and must not hold a permit
+        // meanwhile.
         spawn(async move {
             let _place = match select(Box::pin(send.closed()), Box::pin(lane.place())).await {
                 Either::Left(_) => return,
@@ -86,7 +90,7 @@ impl Lane {
             let charge = lane.responses.map(|responses| responses.charge(outcome.as_ref().map_or(0, bytes)));
             let _ = send.send((outcome, charge));
         });
-        // A panic goes to the caller, as it would if the pages had been cached.
+        // Resume a panic in the caller, as if the read had run there on cached pages.
         result.await.expect("the task responds to a caller that waits").0.unwrap_or_else(|panic| panic.resume())
     }
 

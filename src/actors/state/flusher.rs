@@ -24,7 +24,7 @@ pub enum FlusherMessage {
     Commit,
     /// Changes settings at run time: all of them or none.
     UpdateSettings {
-        /// `key=value` lines.
+        /// The changed settings, as `key=value` lines.
         text: String,
         /// Gets the result once the settings are saved and in effect, or the reason why none was changed.
         done: oneshot::Sender<Result<Update, SettingsError>>,

@@ -11,12 +11,12 @@ use crate::proto::message::names::is_retry_topic;
 use crate::store::Store;
 
 impl Tables {
-    /// No other table is locked while this one is held.
+    /// Locks the last hour's samples for the console's charts. No other table may be locked while this one is held.
     pub(crate) fn last_hour(&self) -> MutexGuard<'_, LastHour> {
         lock(&self.last_hour)
     }
 
-    /// Adds the sample of the minute of `wall`.
+    /// Records the throughput and the consumer groups' lag for the minute that contains `wall`.
     pub(crate) fn sample_minute(&self, store: &Store, wall: Millis) {
         let (messages_in, messages_out) = self.node.statistics.last_minute();
         let mut reading = Reading { messages_in, messages_out, ..Reading::default() };
@@ -29,7 +29,8 @@ impl Tables {
         self.last_hour().on_reading(wall, reading);
     }
 
-    /// The topics with offsets, without those that the group's members have left. Broadcasting members have no lag here.
+    /// The topics in which `group` has offsets, except those that its members have unsubscribed from. Empty for a
+    /// broadcasting group, which has no lag here.
     fn consumed_topics(&self, group: &str) -> Vec<Arc<str>> {
         let mut topics = Vec::from_iter(self.offsets().topics_of(group).cloned());
         let clients = self.clients();
@@ -43,7 +44,8 @@ impl Tables {
         topics
     }
 
-    /// Unlike a report's lag, it includes what the group's filter will leave out: only the disk could tell.
+    /// The group's lag in `topic`, from offsets alone. Unlike a report's lag it includes messages that the filter will
+    /// skip, since finding those needs disk reads.
     fn lag_by_offsets(&self, store: &Store, group: &str, topic: &Arc<str>) -> u64 {
         let Some(view) = self.topic_directory.get(topic) else { return 0 };
         let mut lag = 0;

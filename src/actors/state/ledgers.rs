@@ -1,4 +1,5 @@
-//! The ledgers of POP consumers, as sessions and the `PopJournal` actor share them.
+//! The ledgers of POP consumers, which track each group's unacknowledged messages per queue. Sessions and the
+//! `PopJournal` actor share them.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -42,10 +43,10 @@ pub(crate) struct DeadLetter {
     pub saved: Saved,
 }
 
-/// When a move of retries failed, and where the log ended then.
+/// The time of a failed attempt to move a group's retry messages, and the end of the log at that time.
 pub(crate) type FailedMove = (Millis, PhysicalOffset);
 
-/// Who waits for the journal's next turn.
+/// The waiters and dead letters that are queued for the POP journal's next append.
 #[derive(Default)]
 pub(crate) struct Gathered {
     pub waiting: Vec<Saved>,
@@ -54,46 +55,47 @@ pub(crate) struct Gathered {
 
 #[derive(Default)]
 struct Guarded {
-    /// `None` until this broker has replayed the journal as the master.
+    /// All POP ledgers. `None` until this broker has replayed the journal as the master.
     book: Option<Book>,
     gathered: Gathered,
-    /// A `Write` is on its way.
+    /// Whether a `Write` message is already in the journal's mailbox.
     is_announced: bool,
 }
 
-/// Its lock comes before that of the offsets.
+/// The state of a broker's POP consumers. Its lock is taken before that of the consumer offsets.
 #[derive(Default)]
 pub(crate) struct Ledgers {
     guarded: Mutex<Guarded>,
     has_any: AtomicBool,
     pub lines: ReceiveLines,
-    /// Of lite groups. No other lock is taken while it is held.
+    /// The lite groups' subscriptions to lite topics. No other lock is taken while this one is held.
     subscriptions: Mutex<Subscriptions>,
-    /// The groups whose retries are being moved, or whose move has failed.
+    /// The groups whose retry messages are being moved (`None`), or whose last move has failed.
     pub moving_retries: Mutex<BTreeMap<Arc<str>, Option<FailedMove>>>,
-    /// Journal records that were acknowledged to consumers although too few slaves had them.
+    /// The number of journal records that were acknowledged to consumers although too few slaves had them.
     pub unreplicated: AtomicU64,
     pub journal: Address<JournalMessage>,
 }
 
 impl Ledgers {
-    /// Whether any group consumes by POP. It takes no lock.
+    /// Whether any group consumes by POP. Takes no lock.
     #[inline]
     pub(crate) fn has_any(&self) -> bool {
         self.has_any.load(Ordering::Acquire)
     }
 
-    /// `None` on a broker that has never been the master.
+    /// Calls `read` with all POP ledgers. `None` on a broker that has never been the master.
     pub(crate) fn read<T>(&self, read: impl FnOnce(&Book) -> T) -> Option<T> {
         lock(&self.guarded).book.as_ref().map(read)
     }
 
-    /// Changes the book. The journal stores the change soon; [`Ledgers::saved`] waits for that.
+    /// Changes the POP ledgers. The journal stores the change soon; [`Ledgers::saved`] waits for that.
     pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Book) -> T) -> Result<T, BrokerError> {
         self.update(true, change)
     }
 
-    /// [`Ledgers::change`] for the journal itself, which decides when it writes next.
+    /// Like [`Ledgers::change`], but does not wake the journal. It is for the journal itself, which decides when to
+    /// write.
     pub(crate) fn settle<T>(&self, change: impl FnOnce(&mut Book) -> T) -> Option<T> {
         self.update(false, change).ok()
     }
@@ -121,13 +123,13 @@ impl Ledgers {
         lock(&self.subscriptions)
     }
 
-    /// A lite topic may have a message for `only` that group, or for all.
+    /// Wakes the receives that wait for the lite topic `name`: those of the group `only`, or of all groups.
     pub(super) fn wake_lite(&self, parent: &Arc<str>, only: Option<&str>, name: &Arc<str>) {
         let lines = self.subscriptions().on_change(parent, only, name);
         lines.iter().for_each(|line| self.lines.wake(line));
     }
 
-    /// Completes when all changes so far are as safe as an acknowledged send, whoever made them.
+    /// Completes when all ledger changes so far, by any caller, are as durable as an acknowledged send.
     pub(crate) fn saved(&self) -> impl Future<Output = Result<(), BrokerError>> + use<> {
         let (saved, result) = oneshot::channel();
         self.gather(|gathered| gathered.waiting.push(saved));
@@ -146,7 +148,8 @@ impl Ledgers {
         }
     }
 
-    /// Begins a turn of the journal. What it takes from the book afterwards covers all who have gathered.
+    /// Takes the waiters and dead letters for the journal's next append. Ledger changes read afterwards include those
+    /// of all these waiters.
     pub(crate) fn take_gathered(&self) -> Gathered {
         let mut guarded = lock(&self.guarded);
         guarded.is_announced = false;
@@ -163,7 +166,7 @@ impl Ledgers {
         self.journal.ask(|done| JournalMessage::Load { done }).await?
     }
 
-    /// Stores the last changes, and publishes the offsets.
+    /// Stores the last ledger changes, and copies the groups' progress to the offset table.
     pub(crate) async fn stop(&self) -> Result<(), Stopping> {
         self.journal.ask(|done| JournalMessage::Stop { done }).await
     }

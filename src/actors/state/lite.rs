@@ -12,12 +12,12 @@ use crate::proto::message::system::LITE_ENDS_TOPIC;
 use crate::store::lite::{Change, Ends, IncarnationView};
 use crate::store::{AppendBatch, StoreError, SystemTopic};
 
-/// Incarnations that one record ends, if a segment has four times their bytes.
+/// The most lite topics that one record expires. The record is also limited to a quarter of a segment.
 const RECORD_INCARNATIONS_MAX: usize = 4096;
-/// Incarnations that one pass ends. The others wait for the next.
+/// The most lite topics that one pass expires. The others wait for the next pass.
 const PASS_INCARNATIONS_MAX: usize = 100_000;
 
-/// The lite groups that are bound to a topic. They have no offsets in its queues, by which other groups are found.
+/// The lite groups that are bound to the parent `topic`. Unlike other groups, they cannot be found by their offsets.
 pub(crate) fn groups_of(tables: &Tables, topic: &str) -> Vec<Arc<GroupView>> {
     if !tables.topic_directory.get(topic).is_some_and(|topic| topic.is_lite()) {
         return Vec::new();
@@ -26,7 +26,7 @@ pub(crate) fn groups_of(tables: &Tables, topic: &str) -> Vec<Arc<GroupView>> {
     tables.groups().iter().filter(is_bound).cloned().collect()
 }
 
-/// Has the log writer tell the tables of each confirmed change.
+/// Registers the callback that wakes consumers and updates the ledgers at each confirmed change of a lite topic.
 pub(crate) fn listen(log: &Log, tables: &Arc<Tables>) {
     let tables = Arc::downgrade(tables);
     log.store.lite.on_confirmed(move |change| {
@@ -34,11 +34,12 @@ pub(crate) fn listen(log: &Log, tables: &Arc<Tables>) {
         match change {
             Change::Message { parent, name } => {
                 tables.ledgers.wake_lite(parent, None, name);
-                // Pulls of one name wait in a line of that name.
+                // Also wake the long-polling pulls of this lite topic, which wait under its name.
                 tables.ledgers.lines.wake(name);
             }
             Change::Ended { incarnations, master } if tables.is_master() => {
-                // A promotion has dropped the groups' offsets in the incarnations that the old master ended.
+                // Count losses only for expiries by this broker: a promotion has dropped the offsets in lite topics
+                // that the old master expired.
                 if *master == tables.node.advertised {
                     tables.note_ended_incarnations(incarnations);
                 }
@@ -50,8 +51,8 @@ pub(crate) fn listen(log: &Log, tables: &Arc<Tables>) {
     });
 }
 
-/// Ends the sets of silent clients and, at a master, the incarnations that are idle or have no message left. It walks
-/// all incarnations, so it belongs on a thread that may block.
+/// Drops the subscriptions of silent clients and, at a master, expires the lite topics that are idle or have no message
+/// left. Scans all lite topics, so call it on a thread that may block.
 pub(crate) fn expire(log: &Log, tables: &Tables) -> Result<(), StoreError> {
     tables.ledgers.subscriptions().end_silent(log.node.now());
     if !log.store.lite.is_used() || !tables.is_master() {
@@ -61,7 +62,7 @@ pub(crate) fn expire(log: &Log, tables: &Tables) -> Result<(), StoreError> {
     let record_incarnations =
         RECORD_INCARNATIONS_MAX.min(log.store.segment_size() as usize / 4 / Ends::INCARNATION_BYTES);
     for incarnations in ended.chunks(record_incarnations) {
-        // If it is not stored, the next pass finds the same incarnations.
+        // Do not wait for the append: if it fails, the next pass finds the same lite topics.
         drop(log.writer.append(record_of(log, &Ends(incarnations.to_vec()))?, false));
     }
     if !ended.is_empty() {

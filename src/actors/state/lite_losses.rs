@@ -1,5 +1,5 @@
-//! Counts the unread messages that consumer groups lose when a lite topic's incarnation ends, or when retention deletes
-//! its oldest messages.
+//! Counts the unread messages that consumer groups lose when a lite topic expires (its incarnation ends), or when
+//! retention deletes its oldest messages.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -15,13 +15,13 @@ use crate::store::lite::IncarnationView;
 use crate::store::Store;
 
 impl Tables {
-    /// Whether it is a lite group of this parent, and that exists.
+    /// Whether `group` is a lite group bound to `parent`, and that topic exists.
     pub(super) fn is_bound(&self, group: &str, parent: &str) -> bool {
         let group = self.group_directory.get(group).filter(|_| self.topic_directory.get(parent).is_some());
         group.is_some_and(|group| LiteGroup::of(group.config()).is_some_and(|lite| lite.parent == parent))
     }
 
-    /// To be called before the book forgets them.
+    /// Counts the unread messages of expired lite topics as lost. Call it before the POP ledgers drop those topics.
     pub(super) fn note_ended_incarnations(&self, incarnations: &[IncarnationView]) {
         let mut logged = 0..LOGGED_MAX;
         for parent in BTreeSet::from_iter(incarnations.iter().map(|incarnation| &incarnation.parent)) {
@@ -39,8 +39,8 @@ impl Tables {
         }
     }
 
-    /// It walks all incarnations and reads runs, so it belongs on a thread that may block. An incarnation without any
-    /// message left is counted when it ends.
+    /// Counts the unread messages that retention has deleted from live lite topics. One without any message left is
+    /// counted when it expires. Scans all lite topics and reads their index, so call it on a thread that may block.
     pub(super) fn note_cut_incarnations(&self, store: &Store) {
         if !store.lite.is_used() {
             return;
@@ -52,7 +52,7 @@ impl Tables {
         store.lite.each_piece(|incarnations| {
             for (group, lost) in groups.iter().zip(&mut lost) {
                 for (incarnation, from) in self.unfinished(group, incarnations.iter().filter(is_cut)) {
-                    // If a run cannot be read, the receive that skips the messages counts them.
+                    // If the index cannot be read, the loss is counted later, by the receive that skips the messages.
                     let first = store.first_lite_offset(incarnation.id, from).unwrap_or(from);
                     if first > from && store.lite.next_offset(incarnation.id).is_some() {
                         *lost += self.add_lite_loss(group.name(), incarnation, from..first);
@@ -67,7 +67,7 @@ impl Tables {
         }
     }
 
-    /// Returns how many of these offsets were not counted yet.
+    /// Records that `group` has lost these offsets of a lite topic. Returns how many of them were not counted before.
     pub(crate) fn add_lite_loss(&self, group: &Arc<str>, incarnation: &IncarnationView, offsets: Range<u64>) -> i64 {
         let of = (Arc::clone(group), Arc::clone(&incarnation.parent));
         lock(&self.losses).add(
@@ -78,15 +78,15 @@ impl Tables {
         )
     }
 
-    /// For each incarnation of a parent, the offset behind the last message that the group is known to have lost.
+    /// For each of these lite topics of `parent`, the offset after the last message that `group` is known to have lost.
     pub(crate) fn lost_below(&self, group: &str, parent: &str, incarnations: &[&IncarnationView]) -> Vec<u64> {
         let of = (group.into(), parent.into());
         let losses = lock(&self.losses);
         incarnations.iter().map(|incarnation| losses.lost_below(&of, incarnation.id)).collect()
     }
 
-    /// The incarnations in which a group is behind, with its offsets. It is owed nothing of a name that it has neither
-    /// received from nor subscribed to.
+    /// The lite topics in which `group` has unfinished messages, each with the first such offset. Ignores those that
+    /// the group has neither received from nor subscribed to.
     fn unfinished<'a>(
         &self,
         group: &GroupView,
@@ -96,9 +96,9 @@ impl Tables {
         let unfinished = self.ledgers.read(|book| {
             let subscriptions = self.ledgers.subscriptions();
             let with_offset = |incarnation: &'a IncarnationView| {
-                let is_wanted = lite.is_wildcard
+                let is_subscribed_to = lite.is_wildcard
                     || subscriptions.is_subscribed(lite.parent, group.name(), &incarnation.name) == Some(true);
-                let offset = book.oldest_in(group.name(), incarnation.id).or(is_wanted.then_some(0))?;
+                let offset = book.oldest_in(group.name(), incarnation.id).or(is_subscribed_to.then_some(0))?;
                 (offset < incarnation.next).then_some((incarnation, offset))
             };
             Vec::from_iter(

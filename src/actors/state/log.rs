@@ -16,16 +16,16 @@ use crate::proto::PhysicalOffset;
 use crate::store::deduplication::{self, Windows};
 use crate::store::{AppendBatch, ConsumeQueue, Deduplication, Refusal, Store, StoreError, Stored};
 
-/// Both sides of the store.
+/// A broker's access to its store, for reading and for appending.
 pub(crate) struct Log {
-    /// The read side.
+    /// The store, for reads.
     pub store: Arc<Store>,
-    /// The write side.
+    /// The handle of the log writer, for appends.
     pub writer: LogWriterHandle,
-    /// This slave's master reports where its log ended when it deleted a topic. An Apache master does not.
+    /// Whether this slave's master reports the log position at which it deleted each topic. An Apache master does not.
     pub knows_deletions: Arc<AtomicBool>,
     pub cold_reads: ColdReads,
-    /// Set at the start, if the broker has a bucket.
+    /// Object storage. Set at the start, if the broker has a bucket.
     pub tier: OnceLock<Arc<Tier>>,
     pub(super) changes: ChangeRecord,
     pub(super) node: Arc<Node>,
@@ -49,12 +49,12 @@ impl Log {
         self.store.queue(topic, u32::try_from(queue_id).ok()?)
     }
 
-    /// Stores the one record of `batch`. When this returns `Ok` it is as durable as the flush mode and the
-    /// master's role promise.
+    /// Stores the one record of `batch`. When this returns `Ok`, it is as durable as the flush mode and the master's
+    /// role promise.
     ///
     /// # Errors
-    /// [`BrokerError::Overload`] if too many bytes are in flight. Any other one says nothing about the record: it may or
-    /// may not be stored.
+    /// [`BrokerError::Overload`] if too many bytes are in flight. After any other error, the record may or may not be
+    /// stored.
     pub(crate) async fn append_one(&self, point: Point, batch: AppendBatch) -> Result<Stored, BrokerError> {
         let _permit = SessionFlow::new(usize::MAX, self.node.flow.clone()).acquire(batch.bytes.len())?;
         let failed =
@@ -74,11 +74,12 @@ impl Log {
 
     /// Removes the queues of deleted topics and wakes their long polls. The error names what could not be removed.
     pub(crate) async fn drop_queues(&self, topics: &[&str]) -> Result<(), String> {
-        let is_told_where = self.node.role.is_slave() && self.knows_deletions.load(Ordering::Acquire);
-        if !is_told_where || self.node.env.canary(Canary::SlaveDeletesByItsOwnEnd) {
+        let master_reports_position = self.node.role.is_slave() && self.knows_deletions.load(Ordering::Acquire);
+        if !master_reports_position || self.node.env.canary(Canary::SlaveDeletesByItsOwnEnd) {
             return self.dropped(topics, self.store.delete_topics(topics).await);
         }
-        // Where this log ends says nothing: a newer topic's messages may be here already.
+        // At a slave, do not delete up to the log's end: it may already hold messages of a newer topic of the same
+        // name.
         let mut deletions = Vec::new();
         for &topic in topics {
             deletions.push((topic, self.store.deleted_at(topic).await.max(self.store.pinned().unwrap_or_default())));
@@ -110,7 +111,7 @@ impl Log {
     }
 }
 
-/// What the store refused, in the protocol's words: a full disk or a failed one makes the client try another broker.
+/// Converts a store error to the error for the client. A full or failed disk makes the client try another broker.
 pub fn store_failure(error: &StoreError) -> BrokerError {
     let what = error.to_string();
     match error {
@@ -118,14 +119,14 @@ pub fn store_failure(error: &StoreError) -> BrokerError {
             BrokerError::StoreFailed { what }
         }
         StoreError::Refused { .. } => BrokerError::ServiceNotAvailable { disk: what },
-        // The request was on its way while its topic was deleted: clients ask for the route again on this code.
+        // The topic was deleted while the request was in flight. This code makes clients refresh their route.
         StoreError::QueueDeleted { topic, .. } => BrokerError::TopicNotExist { topic: topic.to_string() },
         StoreError::InBucket { .. } | StoreError::Bucket { .. } => BrokerError::BucketBusy { what },
         _ => BrokerError::StoreFailed { what },
     }
 }
 
-/// The sends that are known by their keys.
+/// Rebuilds the deduplication table, the recent sends by their keys, from the log.
 pub(crate) fn sent_lately(
     env: &Env,
     store: &Store,

@@ -26,7 +26,7 @@ impl LongPolls {
         self.count.load(Ordering::Relaxed)
     }
 
-    /// Offset resets so far. A long poll compares the number to notice one.
+    /// The number of offset resets so far. A long poll compares it to notice a reset.
     pub(crate) fn resets_so_far(&self) -> u64 {
         self.resets.load(Ordering::SeqCst)
     }

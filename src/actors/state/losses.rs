@@ -7,11 +7,12 @@ use crate::broker::offsets::losses::{Losses, Sequence};
 use crate::proto::message::system::is_internal_topic;
 use crate::store::Store;
 
-/// Groups that one deletion logs.
+/// The most consumer groups whose lost messages are logged after one deletion.
 pub(super) const LOGGED_MAX: usize = 20;
 
 impl Tables {
-    /// Without the groups that no longer have offsets in their topic, nor are bound to it.
+    /// Locks the counts of lost messages, after dropping those of groups that neither have offsets in their topic nor
+    /// are bound to it.
     pub(crate) fn losses(&self) -> MutexGuard<'_, Losses> {
         let mut losses = lock(&self.losses);
         losses.retain(|group, topic| {
@@ -20,7 +21,8 @@ impl Tables {
         losses
     }
 
-    /// To be called after each deletion in the log or the bucket. It holds the offsets for one group at a time.
+    /// Counts the messages that were deleted before their groups read them. Call it after each deletion in the log or
+    /// the bucket. Locks the offsets for one group at a time.
     pub(crate) fn note_losses(&self, store: &Store) {
         let groups = Vec::from_iter(self.offsets().groups().cloned());
         let is_applications =

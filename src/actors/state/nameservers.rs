@@ -43,7 +43,7 @@ impl NameServers {
         addresses.iter().map(String::as_str).map(remote).collect()
     }
 
-    /// Tries one NameServer after the other, beginning with the one that succeeded last. The error is the last one's.
+    /// Tries the NameServers in turn, beginning with the one that succeeded last. If all fail, returns the last error.
     pub(crate) async fn ask_any<T, F>(&self, config: &BrokerConfig, ask: impl Fn(Arc<Remote>) -> F) -> Result<T>
     where
         F: Future<Output = Result<T>>,

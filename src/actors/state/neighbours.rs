@@ -11,15 +11,15 @@ use crate::actors::address::Address;
 use crate::env::Millis;
 use crate::proto::body::group_history::GroupStart;
 
-/// How many requests may wait for a round. Further ones go on without waiting.
+/// The most requests that may wait for a round of synchronization with other replica groups. Further ones do not wait.
 const WAITERS_MAX: usize = 1024;
-/// The most pairs of group and topic for which an [`Elsewhere`] is kept.
+/// The most pairs of consumer group and topic for which the other masters' responses ([`Elsewhere`]) are cached.
 const KEPT_MAX: usize = 64;
 
-/// What the other masters that responded in time know of a consumer group in a topic.
+/// The other masters' knowledge of a consumer group in a topic, merged from those that responded in time.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Elsewhere {
-    /// The earliest one. Its `log_end` is of another log.
+    /// The group's earliest start at another master. Its `log_end` refers to that master's log.
     pub start: Option<GroupStart>,
     pub has_offsets: bool,
 }
@@ -28,24 +28,25 @@ struct Kept {
     group: String,
     topic: String,
     found: Elsewhere,
-    /// Monotonic.
+    /// The monotonic time at which this cache entry expires.
     until: Millis,
 }
 
 /// Messages of the `NeighboursActor`. The permits bound its mailbox.
 pub(crate) enum NeighboursMessage {
-    /// Asks for a round: after the pause, an election, a new topic or a new pending change.
+    /// Requests a round of synchronization: periodically, or after an election, a new topic or a newly missed change.
     Wake {
-        /// There is one permit, so further wake-ups merge with this one.
+        /// The only permit for this message, so that further wake-ups merge with this one.
         _permit: OwnedSemaphorePermit,
     },
-    /// Asks for a round for a request that has created a topic, and waits for its consumer groups' offsets.
+    /// Requests a round of synchronization for a request that has created a topic, and waits for its consumer groups'
+    /// offsets.
     Wait(RoundWaiter),
-    /// Runs each job once. Only the actor sends this, and one at a time.
+    /// Runs each synchronization job once. Only the actor sends this, and one at a time.
     Round,
 }
 
-/// A request that waits for the end of a round.
+/// A request that waits for the end of a round of synchronization with the other replica groups.
 pub(crate) struct RoundWaiter {
     /// Notified when the round has ended, whether or not it succeeded.
     pub done: oneshot::Sender<()>,
@@ -59,7 +60,7 @@ pub(crate) struct Neighbours {
     wake_permit: Arc<Semaphore>,
     waiter_permits: Arc<Semaphore>,
     exist: Arc<AtomicBool>,
-    /// The newest first.
+    /// The cached responses of other masters about consumer groups, newest first.
     kept: Arc<Mutex<VecDeque<Kept>>>,
 }
 
@@ -76,14 +77,14 @@ impl Default for Neighbours {
 }
 
 impl Neighbours {
-    /// Starts a round now, or after the one that is running.
+    /// Starts a round of synchronization with the other replica groups now, or after the one that is running.
     pub(crate) fn wake(&self) {
         if let Ok(_permit) = Arc::clone(&self.wake_permit).try_acquire_owned() {
             self.address.tell(NeighboursMessage::Wake { _permit });
         }
     }
 
-    /// Completes after a round that began later than this call. The caller needs a timeout.
+    /// Completes after a round of synchronization that began later than this call. The caller needs a timeout.
     pub(crate) async fn next_round(&self) {
         let Ok(_permit) = Arc::clone(&self.waiter_permits).try_acquire_owned() else { return self.wake() };
         let _ = self.address.ask(|done| NeighboursMessage::Wait(RoundWaiter { done, _permit })).await;

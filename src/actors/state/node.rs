@@ -18,13 +18,13 @@ use crate::env::{Env, Millis};
 use crate::net::Entrance;
 use crate::proto::message::unique_key::UniqueKeys;
 
-/// One run of one broker.
+/// A broker's environment, addresses, settings and role, from opening its store to closing it.
 pub(crate) struct Node {
     pub env: Env,
-    /// The address that clients were to connect to at the start; it is part of message ids.
+    /// The address advertised to clients at the start. It is part of message ids.
     pub advertised: SocketAddr,
     listen_port: u16,
-    /// Set once it serves gRPC clients.
+    /// The gRPC port, set once the broker serves gRPC clients.
     pub grpc_port: OnceLock<u16>,
     /// The address that slaves replicate from.
     pub ha_address: SocketAddr,
@@ -33,21 +33,22 @@ pub(crate) struct Node {
     /// A random number that differs after each restart.
     pub incarnation: u64,
     pub started: Millis,
-    /// Makes UNIQ_KEYs for messages that come without.
+    /// Generates UNIQ_KEYs for messages that arrive without one.
     pub unique_keys: Arc<UniqueKeys>,
-    /// Bytes of sends in flight.
+    /// The budget for the bytes of sends in flight.
     pub flow: ByteBudget,
-    /// Bytes of other requests in flight. Apart from those of sends, so that a flood of messages does not take the place
-    /// of heartbeats.
+    /// The budget for the bytes of other requests in flight. It is separate, so that a flood of sends cannot crowd out
+    /// heartbeats.
     pub other_flow: ByteBudget,
     pub statistics: Arc<Statistics>,
-    /// Filters in WebAssembly.
+    /// The WebAssembly modules that filter messages.
     pub modules: Arc<Modules>,
     /// Users and their rights.
     pub access: Arc<AccessControl>,
-    /// Takes PROXY headers and TLS off accepted connections.
+    /// Handles PROXY headers and TLS on accepted connections.
     pub entrance: Option<Arc<Entrance>>,
-    /// With `enableFailover`, also while the group moves in or out. Most code asks [`Node::member`].
+    /// Set with `enableFailover`, even while the controllers do not manage the replica group. Most code wants
+    /// [`Node::member`].
     pub failover: Option<Failover>,
     pub nameservers: NameServers,
     pub balancer_checks: Mutex<BalancerChecks>,
@@ -55,7 +56,7 @@ pub(crate) struct Node {
     settings: RwLock<Arc<Settings>>,
 }
 
-/// What a [`Node`] starts with.
+/// The arguments of [`Node::new`].
 pub(crate) struct NodeArguments {
     pub env: Env,
     pub advertised: SocketAddr,
@@ -113,7 +114,7 @@ impl Node {
         })
     }
 
-    /// Notes a request for `/masterz`, if it has come over a link.
+    /// Records a load balancer's request for `/masterz`, unless it came over loopback.
     #[cfg(feature = "operations")]
     pub(crate) fn on_balancer_check(&self, from: std::net::IpAddr, is_for_any: bool) {
         let checker = crate::proto::body::peers::Checker { from: from.to_canonical(), is_for_any };
@@ -122,12 +123,13 @@ impl Node {
         }
     }
 
-    /// `Some` for the whole of a run in which the controllers decide this broker's role.
+    /// The failover state, if the controllers decide this broker's role. The result does not change until the store is
+    /// reopened.
     pub(crate) fn member(&self) -> Option<&Failover> {
         self.failover.as_ref().filter(|_| self.is_member)
     }
 
-    /// Whether it is a member that can neither serve nor reach a master.
+    /// Whether this broker is a failover member that can neither serve clients nor reach a master.
     pub(crate) fn is_cut_off(&self) -> bool {
         self.failover.as_ref().is_some_and(Failover::is_cut_off)
     }
@@ -142,8 +144,8 @@ impl Node {
         self.env.clock.monotonic_ms()
     }
 
-    /// Whether a request changes the advertised addresses at once. With failover it does not: the controllers have them
-    /// for the whole of a start.
+    /// Whether a change of settings moves the advertised addresses at once. With failover it does not, because the
+    /// controllers keep them until the next start.
     pub(crate) fn moves_by_request(&self) -> bool {
         self.failover.is_none()
     }
@@ -158,35 +160,37 @@ impl Node {
         }
         let port = match settings.stored.extra.advertised_port {
             0 if [0, config.listen_port].contains(&stored.listen_port) => self.listen_port,
-            // As with Apache's broker. That is how Testcontainers tells a broker its mapped port.
+            // Advertise a changed `listenPort` at once, as Apache's broker does. Testcontainers sets the mapped port
+            // this way.
             0 => stored.listen_port,
             port => port,
         };
         as_written(&stored.broker_ip1, SocketAddr::new(self.advertised.ip(), port))
     }
 
-    /// The address that slaves are told to replicate from.
+    /// The advertised address from which slaves replicate.
     pub(crate) fn route_ha_address(&self) -> String {
         let settings = self.settings();
         let config = if self.moves_by_request() { &settings.stored.config } else { &settings.config };
         as_written(if config.broker_ip2.is_empty() { &config.broker_ip1 } else { &config.broker_ip2 }, self.ha_address)
     }
 
-    /// The settings as they are now.
+    /// A snapshot of the current settings.
     pub(crate) fn settings(&self) -> Arc<Settings> {
         Arc::clone(&self.settings.read().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// The saved values that wait for a restart.
+    /// The saved settings that take effect only after a restart.
     pub(crate) fn pending_settings(&self) -> Pending {
         let settings = self.settings();
         let saved = &settings.stored.config;
         let starts_as_slave = saved.broker_role == BrokerRole::Slave;
         Pending::between(&settings.running, &settings.stored, |key| match key {
-            // An empty slave takes its master's.
+            // An empty slave adopts its master's segment size, so a difference needs no restart.
             SEGMENT_SIZE_KEY => false,
             "brokerIP1" | "brokerIP2" | "advertisedPort" => !self.moves_by_request(),
-            // Elections and promotions change the role of a running broker, and a master changes its kind at once.
+            // Elections and promotions change a running broker's role, and a master switches between sync and async at
+            // once.
             "brokerRole" | "brokerId" if self.failover.is_some() => false,
             "brokerRole" => starts_as_slave == (self.role.broker_id() == MASTER_ID),
             "brokerId" => starts_as_slave && saved.broker_id != self.role.broker_id(),
@@ -194,15 +198,15 @@ impl Node {
         })
     }
 
-    /// Takes other settings. The delay levels stay as they were at the start: each has a queue and its progress, and a
-    /// message sent to a level that nobody delivers would wait for ever.
+    /// Replaces the settings, except for the delay levels. Those stay as at the start: each has a queue and its
+    /// progress, and a message sent to a level without delivery would wait forever.
     pub(crate) fn set_settings(&self, mut settings: Settings) {
         let mut current = self.settings.write().unwrap_or_else(PoisonError::into_inner);
         settings.send.levels = current.send.levels.clone();
         *current = Arc::new(settings);
     }
 
-    /// Takes settings that were saved. The keys that can change at run time take effect.
+    /// Adopts newly saved settings. Those that can change at run time take effect at once.
     pub(crate) fn set_stored_settings(&self, stored: BrokerSettings) {
         let running = self.settings().with_runtime_keys_of(&stored);
         let stored_promises = promises::of(&stored);
@@ -210,8 +214,8 @@ impl Node {
     }
 }
 
-/// `host:port` as others are told it. A name stays a name: it may lead elsewhere from outside a container. Without a `host`,
-/// the IP address stands in.
+/// Formats the advertised `host:port`. A host name is not resolved, since it may resolve differently outside a
+/// container. An empty `host` gives the IP address.
 pub(crate) fn as_written(host: &str, resolved: SocketAddr) -> String {
     match host {
         "" => resolved.to_string(),

@@ -13,7 +13,7 @@ use crate::proto::message::system::BootOptions;
 use crate::store::retention::{DiskGuard, RetentionPolicy, RetentionSettings, RetentionWarning};
 use crate::store::{FlushMode, Store, StoreOptions};
 
-/// What counts as being in memory: that part of it which `accessMessageInMemoryMaxRatio` says.
+/// The bytes at the log's end that count as cached: `accessMessageInMemoryMaxRatio` percent of the machine's memory.
 pub(crate) fn memory_window(config: &BrokerConfig, env: &Env) -> u64 {
     env.disk.memory() / 100 * u64::from(config.access_message_in_memory_max_ratio)
 }
@@ -35,7 +35,7 @@ pub(crate) fn store_options(config: &BrokerConfig, env: &Env) -> StoreOptions {
     options
 }
 
-/// What the settings say about how long files are kept; what contradicts itself in them is logged.
+/// Builds the retention policy from the settings, and logs any contradictions in them.
 pub(crate) fn retention_policy(settings: &BrokerSettings) -> RetentionPolicy {
     let (policy, warnings) = checked_retention_policy(settings);
     for warning in warnings {
@@ -44,7 +44,7 @@ pub(crate) fn retention_policy(settings: &BrokerSettings) -> RetentionPolicy {
     policy
 }
 
-/// The same without logging.
+/// Builds the retention policy from the settings, and returns the warnings instead of logging them.
 pub(crate) fn checked_retention_policy(
     BrokerSettings { config, extra, .. }: &BrokerSettings,
 ) -> (RetentionPolicy, Vec<RetentionWarning>) {
@@ -63,7 +63,7 @@ pub(crate) fn checked_retention_policy(
     (policy, warnings)
 }
 
-/// Watches the disk by the settings.
+/// Builds the guard that watches disk usage and decides which segments to delete.
 pub(crate) fn disk_guard(settings: &BrokerSettings, store: &Store) -> DiskGuard {
     let directory = store.options().commit_log_dir.clone();
     DiskGuard::new(retention_policy(settings), directory, store.root().join("consumequeue"))
@@ -85,7 +85,7 @@ pub(crate) fn writer_options(config: &BrokerConfig) -> LogWriterOptions {
     }
 }
 
-/// What the settings say about topics.
+/// The settings that govern the creation of topics.
 pub(crate) fn topic_rules(config: &BrokerConfig) -> TopicRules {
     TopicRules {
         auto_create: config.auto_create_topic_enable,
@@ -94,7 +94,7 @@ pub(crate) fn topic_rules(config: &BrokerConfig) -> TopicRules {
     }
 }
 
-/// What the settings say about groups.
+/// The settings that govern the creation of consumer groups.
 pub(crate) fn group_rules(config: &BrokerConfig) -> GroupRules {
     GroupRules { auto_create: config.auto_create_subscription_group, groups_max: config.groups_max }
 }
@@ -109,23 +109,23 @@ pub(crate) fn boot_options(config: &BrokerConfig) -> BootOptions<'_> {
         broker_topic: config.broker_topic_enable,
         trace_topic: config.trace_topic_enable,
         trace_topic_name: &config.msg_trace_topic_name,
-        // Whether messages are taken or not: those that were are delivered from there.
+        // Create the timer topic even if new timed messages are refused: those already stored are delivered from it.
         timer: true,
         revive_queues: config.revive_queue_num,
     }
 }
 
-/// Whether the settings make it a slave.
+/// Whether the settings make this broker a slave.
 pub fn is_slave(config: &BrokerConfig) -> bool {
     config.broker_role == BrokerRole::Slave
 }
 
-/// What the settings say about slaves that lag.
+/// The configured limits on the slaves' lag, and on how few replicas may be in sync.
 pub(crate) fn quorum_limits(config: &BrokerConfig) -> QuorumLimits {
     QuorumLimits { gap_max: config.ha_max_gap_not_in_sync, in_sync_min: config.min_in_sync_replicas as usize }
 }
 
-/// What the settings say about sending the log to slaves.
+/// The configured batch size and rate limit for sending the log to slaves.
 pub(crate) fn ha_options(config: &BrokerConfig) -> HaOptions {
     let bytes_per_second = config.ha_flow_control_enable.then_some(config.max_ha_transfer_byte_in_second);
     HaOptions { batch_max: config.ha_transfer_batch_size, bytes_per_second }

@@ -7,18 +7,18 @@ use crate::env::ConnectionId;
 use crate::net::CallError;
 use crate::proto::message::RecordView;
 
-/// Asks a producer for the outcome of a transaction.
+/// A back-check: the request that asks a producer for the outcome of a transaction.
 pub(crate) struct BackCheck<'a> {
     /// The transaction's id.
     pub id: &'a str,
     /// The half message as it is stored.
     pub half: &'a RecordView<'a>,
-    /// The same record with the topic and queue that its producer chose.
+    /// The half message's record, with the topic and queue that its producer chose.
     pub message: Vec<u8>,
     pub broker_name: &'a str,
 }
 
-/// Tells a member of an exclusive lite group that a name is another member's.
+/// The notice to a member of an exclusive lite group that another member has taken over the lite topic `name`.
 pub(crate) struct Displacement<'a> {
     pub group: &'a str,
     pub client_id: &'a str,
@@ -30,12 +30,12 @@ pub(crate) trait FrontEnd: Send + Sync {
     /// Whether the connection is one of this front end's.
     fn serves(&self, connection: ConnectionId) -> bool;
 
-    /// `false` once the connection is closing.
+    /// Whether the connection is open. `false` once it is closing.
     fn is_open(&self, connection: ConnectionId) -> bool;
 
     fn close(&self, connection: ConnectionId);
 
-    /// Who sent the connection's last heartbeat, if access control is on.
+    /// The user that sent the connection's last heartbeat, if access control is on.
     fn caller(&self, connection: ConnectionId) -> Option<Caller>;
 
     /// Notifies a consumer that its group has changed, so that it rebalances.
@@ -55,7 +55,7 @@ impl Peers {
         Peers(front_ends.into())
     }
 
-    /// See [`FrontEnd::is_open`].
+    /// Whether the connection is open at any front end.
     pub(crate) fn is_open(&self, connection: ConnectionId) -> bool {
         self.0.iter().any(|front_end| front_end.is_open(connection))
     }
@@ -67,22 +67,22 @@ impl Peers {
         }
     }
 
-    /// See [`FrontEnd::caller`].
+    /// The user that sent the connection's last heartbeat, if access control is on.
     pub(crate) fn caller(&self, connection: ConnectionId) -> Option<Caller> {
         self.0.iter().find_map(|front_end| front_end.caller(connection))
     }
 
-    /// See [`FrontEnd::group_changed`].
+    /// Notifies a consumer that its group has changed, so that it rebalances.
     pub(crate) fn group_changed(&self, connection: ConnectionId, group: &str) -> Result<(), CallError> {
         self.serving(connection)?.group_changed(connection, group)
     }
 
-    /// Sends a back-check. The producer responds with a request of its own.
+    /// Sends a back-check. The producer responds with a separate commit or rollback request.
     pub(crate) fn check_transaction(&self, connection: ConnectionId, check: &BackCheck<'_>) -> Result<(), CallError> {
         self.serving(connection)?.check_transaction(connection, check)
     }
 
-    /// Sends the notice, which has no response.
+    /// Notifies a consumer that another member has taken over one of its lite topics. There is no response.
     pub(crate) fn displaced(&self, connection: ConnectionId, notice: &Displacement<'_>) -> Result<(), CallError> {
         self.serving(connection)?.displaced(connection, notice)
     }

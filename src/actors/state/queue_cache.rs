@@ -11,35 +11,34 @@ use crate::store::{ConsumeQueue, StoreError};
 #[derive(Default)]
 pub struct QueueCache {
     topics: HashMap<Arc<str>, TopicHandles>,
-    /// The topic used last: most connections use one for long, and need not look it up each time.
+    /// The topic used last. Most connections keep sending to one topic, and so skip the map lookup.
     recent: Option<(Arc<str>, TopicHandles)>,
 }
 
-/// What a connection remembers of one topic.
+/// A connection's cached handles for one topic.
 struct TopicHandles {
     counters: Arc<TopicCounters>,
-    /// Those that were used.
+    /// The topic's queues that this connection has used.
     queues: Vec<Arc<ConsumeQueue>>,
 }
 
-/// A queue and what is counted of its topic.
+/// A consume queue, with the statistics counters of its topic.
 pub struct QueueHandles {
-    /// The queue.
     pub queue: Arc<ConsumeQueue>,
-    /// Its topic's counters.
+    /// The statistics counters of the queue's topic.
     pub counters: Arc<TopicCounters>,
 }
 
-/// Topics whose queues one connection remembers; beyond, it begins anew.
+/// The most topics whose queues one connection caches. The cache is cleared when it is full.
 const CACHED_TOPICS_MAX: usize = 1024;
-/// Queues of a topic that one connection remembers; they are searched one after the other.
+/// The most queues of one topic that a connection caches. They are searched linearly.
 const CACHED_QUEUES_MAX: usize = 32;
 
 impl QueueCache {
-    /// The queue, made if it is not there.
+    /// Returns the queue and its topic's counters, and creates the queue if it does not exist.
     ///
     /// # Errors
-    /// The store's, if it takes no more queues.
+    /// If the store cannot create the queue.
     pub(crate) fn handles(&mut self, log: &Log, topic: &str, queue_id: u32) -> Result<QueueHandles, StoreError> {
         if self.recent.as_ref().is_none_or(|(recent, _)| **recent != *topic) {
             self.turn_to(&log.node.statistics, topic);
@@ -57,12 +56,12 @@ impl QueueCache {
         Ok(QueueHandles { queue, counters })
     }
 
-    /// Topics that it has memory for.
+    /// The number of topics for which the cache has allocated memory.
     pub(crate) fn capacity(&self) -> usize {
         self.topics.capacity()
     }
 
-    /// Makes `topic` the one used last.
+    /// Makes `topic` the most recently used one, and moves the previous one into the map.
     fn turn_to(&mut self, statistics: &Statistics, topic: &str) {
         if let Some((topic, handles)) = self.recent.take() {
             if self.topics.len() >= CACHED_TOPICS_MAX {

@@ -18,26 +18,28 @@ use crate::env::{spawn, Millis};
 use crate::proto::QueueOffset;
 use crate::store::{ConsumeQueue, WaiterId};
 
-/// Groups share so many counters. A receive whose counter another group has raised only looks again.
+/// The number of wake-up counters, which groups share by hash. A collision only makes a receive check again.
 const COUNTERS: usize = 256;
-/// How long a woken receive may take before more are woken: it does not run while its peer reads no responses.
+/// How long a woken receive may take before more are woken. A receive stalls while its peer reads no responses.
 const TURN_MS: i64 = 20;
 
-/// Topic and queue, where -1 stands for all, and whether the receives are FIFO.
+/// Identifies a line of waiting POP receives: the topic and queue (-1 for all queues), and whether they are FIFO
+/// receives.
 pub(crate) type LineKey = (QueueKey, bool);
 type ByGroup = BTreeMap<Arc<str>, BTreeMap<LineKey, Arc<Line>>>;
 
 pub(crate) struct ReceiveLines {
-    /// Its lock comes before that of a line.
+    /// The lines of waiting receives, by group. This lock is taken before that of a line.
     lines: Arc<Mutex<ByGroup>>,
     wakes: [AtomicU64; COUNTERS],
 }
 
-/// What makes a scan of the ledgers out of date. Each part also counts if it has happened already.
+/// The events that a waiting receive is woken for. Each counts even if it has happened since the receive checked the
+/// ledgers.
 pub(crate) struct Watch {
-    /// [`ReceiveLines::wakes`] before the scan.
+    /// The value of [`ReceiveLines::wakes`] before the receive checked the ledgers.
     pub wakes: u64,
-    /// Queues, and the offsets of their next messages.
+    /// The queues to watch, each with the offset of its next message.
     pub queues: Vec<(Arc<ConsumeQueue>, u64)>,
     pub changes_at: Option<Millis>,
 }
@@ -45,7 +47,7 @@ pub(crate) struct Watch {
 #[derive(Default)]
 struct Line {
     state: Mutex<State>,
-    /// Tells its task.
+    /// Wakes the line's task when its alarm or its waiters have changed.
     changed: Notify,
 }
 
@@ -54,18 +56,18 @@ struct State {
     waiting: BTreeMap<u64, oneshot::Sender<Turn>>,
     joined: u64,
     watched: Vec<(Arc<ConsumeQueue>, WaiterId)>,
-    /// When to wake next, and how many.
+    /// The time of the next wake-up, and the number of receives to wake.
     alarm: Option<(Millis, usize)>,
 }
 
-/// A receive's place in a line. Dropping it leaves the line.
+/// A POP receive's place in a line of waiting receives. Dropping it leaves the line.
 pub(crate) struct Waiting {
     line: Arc<Line>,
     number: u64,
     pub woken: oneshot::Receiver<Turn>,
 }
 
-/// Belongs to a receive that was woken. Dropping it wakes the next.
+/// A token held by a receive that was woken. Dropping it wakes the next receive in the line.
 pub(crate) struct Turn(Option<Arc<Line>>);
 
 impl Default for ReceiveLines {
@@ -75,12 +77,12 @@ impl Default for ReceiveLines {
 }
 
 impl ReceiveLines {
-    /// Changes with each [`ReceiveLines::wake`] of the group.
+    /// A counter that changes with each [`ReceiveLines::wake`] of the group.
     pub(crate) fn wakes(&self, group: &str) -> u64 {
         self.counter(group).load(Ordering::SeqCst)
     }
 
-    /// A message of the group may be available sooner than its ledgers said.
+    /// Wakes the first receive in each of the group's lines, because a message may be available sooner than expected.
     pub(crate) fn wake(&self, group: &str) {
         self.counter(group).fetch_add(1, Ordering::SeqCst);
         lock(&self.lines).get(group).into_iter().flatten().for_each(|(_, line)| line.ring());
@@ -93,7 +95,8 @@ impl ReceiveLines {
         of_queue.map(|(_, line)| lock(&line.state).waiting.len()).sum()
     }
 
-    /// Puts a receive that has found nothing at the end of its line. Its `turn` wakes nobody.
+    /// Puts a receive that has found no message at the end of its line. Consumes its `turn` without waking the next
+    /// receive.
     pub(crate) fn join(
         &self,
         node: &Arc<Node>,
@@ -153,7 +156,8 @@ impl Line {
         self.changed.notify_one();
     }
 
-    /// Wakes receives at each alarm, until the line is empty. No receive can do that, because any may stop running.
+    /// The line's task: wakes receives at each alarm, until the line is empty. No receive can do this, since any of
+    /// them may stall.
     async fn attend(
         self: Arc<Self>,
         node: Arc<Node>,
@@ -175,7 +179,7 @@ impl Line {
         }
     }
 
-    /// Returns the time of the next alarm.
+    /// Wakes the first waiting receives if the alarm is due. Returns the time of the next alarm.
     fn wake_due(self: &Arc<Self>, now: Millis) -> Option<Millis> {
         let mut state = lock(&self.state);
         let (at, count) = state.alarm?;

@@ -7,30 +7,30 @@ use super::Saved;
 use crate::env::Env;
 use crate::ha::group::ReplicaGroup;
 
-/// What this broker knows of its replica group, in memory and in a file. Reading it never waits for the disk.
+/// This broker's record of its replica group, in memory and in a file. Reading it never waits for the disk.
 pub struct KnownGroup {
     group: Mutex<ReplicaGroup>,
-    /// The file, and what it holds.
+    /// The file, with the content last saved in it.
     file: futures::lock::Mutex<(Saved, ReplicaGroup)>,
 }
 
 impl KnownGroup {
-    /// Reads that of the store at `root`; an empty one if there is none.
+    /// Loads the replica group from the store at `root`, or an empty one if there is no file.
     ///
     /// # Errors
-    /// If the file is there and cannot be read.
+    /// If the file exists and cannot be read.
     pub fn open(env: &Env, root: &Path) -> anyhow::Result<KnownGroup> {
         let (file, group) = Saved::open::<ReplicaGroup>(env, root)?;
         Ok(KnownGroup { group: Mutex::new(group.clone()), file: futures::lock::Mutex::new((file, group)) })
     }
 
-    /// As it is now.
+    /// A copy of the current replica group.
     pub fn get(&self) -> ReplicaGroup {
         self.group.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Changes it at once and then saves it, unless the file has it. Says whether it is another one now. A save that fails
-    /// is logged, and tried again with the next call.
+    /// Applies `change` in memory at once, then saves the group if the file differs. Returns whether the group has
+    /// changed. A failed save is logged, and retried by the next call.
     pub async fn change(&self, change: impl FnOnce(&mut ReplicaGroup)) -> bool {
         let before = self.get();
         change(&mut self.group.lock().unwrap_or_else(PoisonError::into_inner));

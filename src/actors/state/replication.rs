@@ -9,19 +9,20 @@ use super::{KnownGroup, Node};
 use crate::actors::ha::{HaState, ReplicaHandle};
 use crate::ha::group::ReplicaGroup;
 
-/// The state of replication, whatever the role.
+/// A broker's replication state, as a master or as a slave.
 pub(crate) struct Replication {
     /// Epochs, the quorum and the connection to the master.
     pub ha: HaState,
     /// Copies the master's log at a slave.
     pub replica: ReplicaHandle,
-    /// The brokers of this name, whether they run or not.
+    /// The brokers of this replica group, whether or not they are running.
     pub group: Arc<KnownGroup>,
     /// Wakes slaves that wait for a change of topics, groups or the replica group.
     pub metadata_changed: Arc<Notify>,
     /// When the latest registration began in which a NameServer accepted this broker's role, in monotonic ms.
     pub named_master: Arc<AtomicI64>,
-    /// This run has copied the tables of a master that was not elected.
+    /// Whether this broker has, since opening its store, copied the tables of a master that the controllers did not
+    /// elect.
     pub has_copied_tables: AtomicBool,
 }
 

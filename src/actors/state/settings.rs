@@ -11,15 +11,15 @@ use crate::config::broker::BrokerSettings;
 use crate::config::promises::{self, Values};
 use crate::env::Millis;
 
-/// One snapshot, replaced as a whole when a request changes settings. It dereferences to the settings in effect.
+/// A snapshot of the broker's settings, replaced as a whole at each change. It dereferences to the settings in effect.
 #[derive(Clone)]
 pub(crate) struct Settings {
     pub running: BrokerSettings,
-    /// The same with what requests have saved for the next start.
+    /// The settings for the next start: `running` plus the saved changes that need a restart.
     pub stored: BrokerSettings,
-    /// The promised settings of `running`, which each poll of a slave compares.
+    /// The values in `running` of the settings that a replica group must share. Each poll of a slave compares them.
     pub promises: Values,
-    /// Those of `stored`.
+    /// The values in `stored` of the settings that a replica group must share.
     pub stored_promises: Values,
     pub send: SendRules,
     pub pull: PullRules,
@@ -34,7 +34,8 @@ impl Deref for Settings {
 }
 
 impl Settings {
-    /// What follows from a broker's settings, the address it tells clients, and its role.
+    /// Builds the snapshot, deriving the rules for sends and pulls from the settings, the advertised address and the
+    /// role.
     pub(crate) fn new(running: BrokerSettings, advertised: SocketAddr, role: &Role) -> Self {
         let config = &running.config;
         let address = advertised.ip().to_string();

@@ -24,7 +24,8 @@ use crate::broker::{Effect, QueueKey};
 use crate::env::{Canary, ConnectionId, Millis};
 use crate::proto::body::ConsumerOffsetSerializeWrapper;
 
-/// Plain state machines behind one short lock each. Code that holds several locks takes them in the order of the fields.
+/// A broker's state outside the log, each table behind a short-lived lock. Code that holds several locks takes them in
+/// the order of the fields.
 pub(crate) struct Tables {
     topics: Mutex<TopicTable>,
     groups: Mutex<GroupTable>,
@@ -35,7 +36,7 @@ pub(crate) struct Tables {
     modes: Mutex<ModeTable>,
     /// Topics, for lookups without the table's lock.
     pub topic_directory: Arc<Directory<TopicView>>,
-    /// The same for groups.
+    /// Consumer groups, for lookups without the table's lock.
     pub group_directory: Arc<Directory<GroupView>>,
     /// The state of POP consumers.
     pub ledgers: Ledgers,
@@ -43,12 +44,12 @@ pub(crate) struct Tables {
     pub flusher: FlusherHandle,
     /// Reaches the actor that keeps these tables consistent with the other replica groups.
     pub neighbours: Neighbours,
-    /// With failover: until when this master may grant locks. It is locked while a probe is out.
+    /// With failover: the time until which this master may grant queue locks. Locked while the lease is being renewed.
     pub lease: futures::lock::Mutex<Option<Millis>>,
     has_unconfirmed_topics: Arc<AtomicBool>,
-    /// See [`TableMarks::resets`].
+    /// Counts offset resets and deletions, which slaves must copy at once. See [`TableMarks::resets`].
     resets: AtomicU64,
-    /// Locked before `offsets`.
+    /// The messages that were deleted before their groups read them. Locked before `offsets`.
     pub(super) losses: Mutex<Losses>,
     unconfirmed_sends: Mutex<SendCounts>,
     refused_one_way_sends: Mutex<SendCounts>,
@@ -57,7 +58,7 @@ pub(crate) struct Tables {
     pub(super) node: Arc<Node>,
 }
 
-/// The tables that a start reads from files.
+/// The tables that the broker loads from files at its start.
 pub(crate) struct LoadedTables {
     pub topics: TopicTable,
     pub groups: GroupTable,
@@ -103,7 +104,8 @@ impl Tables {
         })
     }
 
-    /// Threads that take two locks in opposite orders can deadlock. One thread cannot, so a simulation checks the order itself.
+    /// In a simulation, asserts that no later table is locked. A single thread would never show the deadlock that a
+    /// wrong lock order causes.
     #[inline]
     #[track_caller]
     fn check_order(&self, taken: usize) {
@@ -117,21 +119,20 @@ impl Tables {
         }
     }
 
-    /// Topics.
     #[cfg_attr(feature = "sim", track_caller)]
     pub(crate) fn topics(&self) -> MutexGuard<'_, TopicTable> {
         self.check_order(0);
         lock(&self.topics)
     }
 
-    /// Subscription groups.
+    /// Locks the table of consumer groups, which RocketMQ calls subscription groups.
     #[cfg_attr(feature = "sim", track_caller)]
     pub(crate) fn groups(&self) -> MutexGuard<'_, GroupTable> {
         self.check_order(1);
         lock(&self.groups)
     }
 
-    /// Producers and consumers that are there.
+    /// Locks the table of connected producers and consumers.
     #[cfg_attr(feature = "sim", track_caller)]
     pub(crate) fn clients(&self) -> MutexGuard<'_, Clients> {
         self.check_order(2);
@@ -157,8 +158,9 @@ impl Tables {
         lock(&self.offsets)
     }
 
-    /// The client of the group that a connection belongs to, and the one that holds the queue's lock. A connection over
-    /// which the lock was granted is known by that, too: it may be new, and its client's heartbeat still to come.
+    /// For an offset commit: returns the id of the group's client on `connection`, and that of the client that holds
+    /// the queue's lock. The connection on which the lock was granted also identifies its client, whose heartbeat may
+    /// still be to come.
     pub(crate) fn committer(
         &self,
         group: &str,
@@ -173,7 +175,7 @@ impl Tables {
         (member.or_else(|| (locked_over == Some(connection)).then(|| Arc::clone(&client))), Some(client))
     }
 
-    /// A broker that is no master any more keeps its POP ledgers, but they are out of date.
+    /// Whether this broker accepts writes. A former master keeps its POP ledgers, but they are stale.
     pub(crate) fn is_master(&self) -> bool {
         self.node.role.takes_writes()
     }
@@ -190,7 +192,7 @@ impl Tables {
         self.ledgers.has_any() && self.ledgers.read(|book| book.get(group, queue).is_some()) == Some(true)
     }
 
-    /// A tool or the broker sets the group's offset in this queue: its POP ledger, if it has one, ends.
+    /// Drops the group's POP ledger for this queue, if it has one, because a tool or the broker is setting its offset.
     #[inline]
     pub(crate) fn end_ledger(&self, group: &str, queue: &QueueKey) {
         if self.ledgers.has_any() && self.is_master() {
@@ -200,15 +202,16 @@ impl Tables {
         }
     }
 
-    /// Ends the POP ledgers of a deleted topic or group. That is stored when this returns.
-    pub(crate) async fn end_ledgers(&self, goes: impl Fn(&Ledger) -> bool) -> Result<(), BrokerError> {
-        match self.is_master() && self.ledgers.change(|book| book.drop_where(goes)) == Ok(true) {
+    /// Drops the POP ledgers of a deleted topic or group, and returns once that is stored.
+    pub(crate) async fn end_ledgers(&self, is_deleted: impl Fn(&Ledger) -> bool) -> Result<(), BrokerError> {
+        match self.is_master() && self.ledgers.change(|book| book.drop_where(is_deleted)) == Ok(true) {
             true => self.ledgers.saved().await,
             false => Ok(()),
         }
     }
 
-    /// The content of `consumerOffset.json`. Each group's offsets are of one moment.
+    /// Builds the content of `consumerOffset.json`. Each group's offsets are read at one moment, but not all groups at
+    /// the same one.
     pub(crate) fn offsets_file(&self) -> ConsumerOffsetSerializeWrapper {
         let mut file = ConsumerOffsetSerializeWrapper::default();
         let mut after = None;
@@ -226,12 +229,12 @@ impl Tables {
         lock(&self.delays)
     }
 
-    /// Which groups are told to consume by POP.
+    /// Locks the table of consume modes, which says which groups consume by POP.
     pub(crate) fn modes(&self) -> MutexGuard<'_, ModeTable> {
         lock(&self.modes)
     }
 
-    /// How many changes each table has had that slaves copy.
+    /// The change counters of the tables that slaves copy.
     pub(crate) fn marks(&self) -> Marks {
         let mut marks =
             Marks { incarnation: self.node.incarnation, topics: self.topics().changes(), ..Marks::default() };
@@ -246,9 +249,9 @@ impl Tables {
         marks
     }
 
-    /// The same for slaves with failover.
+    /// The change counters of the tables that slaves copy under failover.
     pub(crate) fn table_marks(&self) -> TableMarks {
-        // First: it is raised after the offsets have changed.
+        // Read `resets` first, because it is raised after the offsets have changed.
         let resets = self.resets.load(Ordering::Acquire);
         let Marks { incarnation, topics, offsets, delays, .. } = self.marks();
         let groups = self.groups().recent_changes().count();
@@ -258,12 +261,13 @@ impl Tables {
         TableMarks { run: incarnation as i64, topics, groups, modes, locks, users, resets, offsets, delays }
     }
 
-    /// Slaves with failover must copy offsets and deletions before they report the next stamp.
+    /// Notes an offset reset or a deletion, which failover slaves must copy before they acknowledge the next table
+    /// change.
     pub(crate) fn on_reset(&self) {
         self.resets.fetch_add(1, Ordering::AcqRel);
     }
 
-    /// A consumer uses the group.
+    /// Records that a consumer uses `group`, and ends the group's idle state if it had one.
     #[inline]
     pub(crate) fn note_use(&self, group: &GroupView) {
         if group.note_use(self.node.wall()) && self.is_master() {
@@ -273,7 +277,8 @@ impl Tables {
         }
     }
 
-    /// Finds the groups that have become idle, and the starts that have outlasted their topics for long enough.
+    /// Marks the groups that have become idle, and drops the groups' recorded starts in topics that have been gone for
+    /// long enough.
     pub(crate) fn scan_groups(&self) {
         let wall = self.node.wall();
         let mut effects = Vec::new();
@@ -292,7 +297,8 @@ impl Tables {
         lock(&self.unconfirmed_sends)
     }
 
-    /// See [`TopicTable::is_unconfirmed`]. It takes a lock only while there is such a topic.
+    /// Whether this queue is so new that the disk or a replica may lack it ([`TopicTable::is_unconfirmed`]). Takes a
+    /// lock only while there is such a topic.
     #[inline]
     pub(crate) fn is_unconfirmed(&self, topic: &str, queue_id: i32) -> bool {
         self.has_unconfirmed_topics.load(Ordering::Acquire) && self.topics().is_unconfirmed(topic, queue_id)

@@ -45,7 +45,7 @@ pub enum DelayMessage {
     },
     /// A message was stored for a delay level that had none pending.
     Arrived {
-        /// The delay level.
+        /// The delay level of the stored message.
         level: i32,
     },
     /// Saves each level's progress to `delayOffset.json`, if the delivered messages are durable.
@@ -60,7 +60,7 @@ pub enum DelayMessage {
 pub(crate) type DelayHandle = Address<DelayMessage>;
 
 impl DelayHandle {
-    /// Delivers what is due at this monotonic time.
+    /// Delivers the delayed messages that are due at `now`, a monotonic time.
     pub(super) fn wake(&self, now: Millis) {
         self.tell(DelayMessage::Wake { at: now });
     }
@@ -69,7 +69,7 @@ impl DelayHandle {
         self.tell(DelayMessage::Save);
     }
 
-    /// Delivers no more, and saves the progress.
+    /// Stops delivering delayed messages, and saves the progress.
     pub(crate) async fn stop(&self) -> Result<(), NotApplied> {
         self.ask(|done| DelayMessage::Stop { done }).await?.map_err(NotApplied)
     }
@@ -83,7 +83,7 @@ pub(crate) struct DelayArguments {
     pub node: Arc<Node>,
     pub log: Arc<Log>,
     pub tables: Arc<Tables>,
-    /// `delayOffset.json`
+    /// `delayOffset.json`, which stores the progress of each delay level.
     pub file: Saved,
 }
 
@@ -94,9 +94,9 @@ pub struct State {
     tables: Arc<Tables>,
     file: Saved,
     queues: QueueCache,
-    /// Levels with a waiter in their queue.
+    /// The delay levels that have no pending message, and wait for the next one to be stored.
     parked: BTreeSet<i32>,
-    /// The earliest wake that was arranged.
+    /// The time of the earliest scheduled `Wake` message.
     armed: Option<Millis>,
     save_armed: bool,
     progress: FlushedProgress<DelayOffsetSerializeWrapper>,
@@ -104,7 +104,7 @@ pub struct State {
     deliveries: Deliveries,
 }
 
-/// The progress as saved, corrected to what the store holds.
+/// Builds the scheduler from the saved progress of each delay level, corrected to the offsets that the store holds.
 pub fn restored(
     store: &Store,
     config: &BrokerConfig,
@@ -122,7 +122,7 @@ pub fn restored(
     DelayScheduler::new(&config.delay_levels(), step, saved_progress(saved), range, effects)
 }
 
-/// How far the levels that were ever used are.
+/// The delivery progress of each delay level that was ever used.
 pub(crate) fn progress(node: &Node, log: &Log, tables: &Tables) -> Vec<DelayProgress> {
     let delivered = tables.delays().snapshot(node.wall()).offset_table;
     let progress = |(level, delivered): (i32, i64)| {
@@ -133,7 +133,7 @@ pub(crate) fn progress(node: &Node, log: &Log, tables: &Tables) -> Vec<DelayProg
 }
 
 fn range(queue: &ConsumeQueue) -> QueueRange {
-    // What was delivered elsewhere may only not be confirmed here yet.
+    // Include unconfirmed entries: another master may have delivered messages that are not confirmed here yet.
     QueueRange { min: queue.min(), max: queue.stored_end() }
 }
 
@@ -151,7 +151,7 @@ impl super::deliveries::Due for Due {
     }
 }
 
-/// A message on its way from its level to the timer.
+/// A pending message that is moved from its delay level to the timer topic, so that retention can delete its segment.
 struct Moving(Due);
 
 impl super::deliveries::Due for Moving {
@@ -171,7 +171,7 @@ impl super::deliveries::Due for Moving {
     }
 }
 
-/// What one round has to do, at most a batch per level.
+/// The delayed messages to deliver, or to move to the timer topic, in one pass: at most one batch per level.
 #[derive(Default)]
 struct Round {
     due: Vec<Due>,
@@ -191,7 +191,7 @@ impl Actor for DelayActor {
         let DelayArguments { node, log, tables, file } = arguments;
         promises::register(&node, &log, &tables);
         myself.cast(DelayMessage::Wake { at: node.now() })?;
-        // What was corrected at the start is saved although nothing is delivered.
+        // Save the progress that was corrected at the start, even if nothing is delivered.
         myself.cast(DelayMessage::Save)?;
         let state = State {
             deliveries: Deliveries::of(&node, &log, &tables),
@@ -249,7 +249,7 @@ impl State {
         Ok(())
     }
 
-    /// Delivers a batch of what is due, then sleeps until more is: no time at all if there is more behind the batch.
+    /// Delivers one batch of due messages and schedules the next wake-up, which is immediate if more are due.
     async fn round(&mut self, myself: &ActorRef<DelayMessage>) {
         // A slave holds its master's messages: only the master delivers them.
         if self.node.role.is_slave() {
@@ -302,7 +302,7 @@ impl State {
         Now { wall: self.node.wall(), monotonic: self.node.now() }
     }
 
-    /// What is due at present, and what has to move.
+    /// Collects the messages that are due, and those that must move to the timer topic to free their segment.
     fn due(&mut self, myself: &ActorRef<DelayMessage>) -> Round {
         let mut round = Round::default();
         let levels = self.tables.delays().level_max();
@@ -315,12 +315,14 @@ impl State {
         round
     }
 
-    /// Reads the next entries of a level; with none there a waiter is parked.
+    /// Reads the next entries of a delay level into `round`. If there are none, registers a waiter on the level's
+    /// queue.
     fn read(&mut self, myself: &ActorRef<DelayMessage>, level: i32, round: &mut Round) -> Result<(), StoreError> {
         let Some(from) = self.tables.delays().wants(level, self.now()) else { return Ok(()) };
         let queue_id = DelayLevels::queue_id(level) as u32;
         let queue = self.queues.handles(&self.log, system::SCHEDULE_TOPIC, queue_id)?.queue;
-        // The writer goes on meanwhile. An entry that is newer than `now` would look like one from before a clock was set back.
+        // Read the queue's end before the clock, since appends continue meanwhile. An entry newer than `now` would look
+        // as if the clock had been set back.
         let visible = queue.max();
         let range = range(&queue);
         let now = self.now();
@@ -362,7 +364,7 @@ impl State {
         Ok(())
     }
 
-    /// Arranges the next wake, unless an earlier one is arranged already.
+    /// Schedules the next wake-up, unless an earlier one is already scheduled.
     fn arm(&mut self, myself: &ActorRef<DelayMessage>) {
         let delays = self.tables.delays();
         let levels = (1..=delays.level_max()).filter(|level| !self.parked.contains(level));
@@ -384,7 +386,7 @@ impl State {
     }
 
     async fn save(&mut self, myself: &ActorRef<DelayMessage>) {
-        // The file has told of a failure.
+        // `Saved::save` has already logged any error.
         let _ = self.try_save().await;
         if self.progress.is_staged() {
             self.arm_save(myself, SAVE_RETRY);
@@ -393,7 +395,7 @@ impl State {
         }
     }
 
-    /// Saves the progress if the records that it counts as delivered are fsynced.
+    /// Saves the progress, if the delivered copies that it covers are fsynced.
     async fn try_save(&mut self) -> Result<(), String> {
         if self.node.member().is_some() {
             // An elected slave takes its master's last progress before it has fsynced the copies.
@@ -414,10 +416,10 @@ impl State {
         Ok(())
     }
 
-    /// The last save, with all that was delivered.
+    /// Saves the final progress at shutdown, after waiting for the delivered copies to be fsynced.
     async fn save_last(&mut self) -> Result<(), String> {
         self.progress.wait_for_flush(&self.node, &self.log).await;
-        // First what waited for the log, then what came after it.
+        // The first save writes the snapshot that was waiting for the fsync, the second any progress made since.
         self.try_save().await?;
         self.try_save().await
     }

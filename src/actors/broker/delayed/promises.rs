@@ -17,7 +17,8 @@ struct BrokerPromises {
     log: Weak<Log>,
 }
 
-/// Has to be called before the timer releases the pin that a start sets.
+/// Lets retention query the pending delayed messages and half messages. Call this before the timer releases the pin
+/// that blocks retention from the broker's start.
 pub(super) fn register(node: &Node, log: &Arc<Log>, tables: &Arc<Tables>) {
     log.store.holds.set_promises(Box::new(BrokerPromises {
         role: node.role.clone(),
@@ -28,7 +29,7 @@ pub(super) fn register(node: &Node, log: &Arc<Log>, tables: &Arc<Tables>) {
 
 impl Promises for BrokerPromises {
     fn delay_progress(&self) -> Option<DelayProgress> {
-        // A slave keeps what its master keeps.
+        // A slave delivers nothing, so it reports no progress. It keeps the segments that its master keeps.
         if self.role.is_slave() {
             return None;
         }
@@ -57,7 +58,7 @@ impl Promises for BrokerPromises {
 
     fn on_deleted(&self, store: &Store) {
         self.on_pass();
-        // A slave's offsets lag.
+        // Only a master counts the messages deleted before they were consumed: a slave's consumer offsets lag.
         if !self.role.is_slave() {
             self.tables.note_losses(store);
         }

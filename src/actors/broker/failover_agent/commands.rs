@@ -16,11 +16,11 @@ use crate::ha::member::messages::{Command, Event};
 use crate::ha::member::record::MemberRecord;
 use crate::proto::controller::{Alter, Wish};
 
-/// How long the controllers get for a change of the set, before it is asked for again.
+/// The timeout of a request to the controllers to change the in-sync set. The request is then repeated.
 const ALTER_LIMIT: Duration = Duration::from_millis(500);
 
 impl Agent {
-    /// Returns the event that the command has caused.
+    /// Executes a command of the failover rules, and returns the resulting event, if any.
     pub(super) async fn carry_out(&mut self, command: Command) -> Option<Event> {
         let Parts { failover, node, log, replication, role, registrar, slave_sync, .. } = &self.parts;
         match command {
@@ -91,7 +91,7 @@ impl Agent {
     }
 
     async fn save(&mut self, new: MemberRecord) -> Event {
-        // A failure is logged there.
+        // `MemberFile::change` logs a failure, and keeps the old record.
         let _ = self.file.change(|record| *record = new).await;
         Event::RecordSaved(self.file.record().clone())
     }

@@ -14,7 +14,7 @@ use crate::broker::table_copy::HOLD_MS;
 use crate::env::{Canary, Millis};
 use crate::ha::member::reach::Reach;
 
-/// Keeps [`Standing::is_cut_off`] up to date until the run ends.
+/// Keeps [`Standing::is_cut_off`] up to date until the broker closes its store.
 pub(super) async fn watch(parts: Parts) {
     if parts.node.member().is_none() || parts.node.env.canary(Canary::CutOffMemberKeepsClients) {
         return;
@@ -53,7 +53,7 @@ async fn monitor(parts: &Parts) {
     }
 }
 
-/// When it could last serve or forward. That was at `known` or later.
+/// The last time at which this broker could serve clients or relay them to the master. Never earlier than `known`.
 async fn last_worked(parts: &Parts, standing: &Standing, known: Millis, timeout_ms: u64) -> Millis {
     let node = &parts.node;
     let ha = &parts.replication.ha;
@@ -63,7 +63,7 @@ async fn last_worked(parts: &Parts, standing: &Standing, known: Millis, timeout_
     let Some(master) = standing.other_master().filter(|master| master.address != node.route_address()) else {
         return known;
     };
-    // Requests go to another port than the log comes from, and either can be closed alone.
+    // Check both ports of the master: requests and replication use different ones, and either can be blocked alone.
     let responded = *lock(&parts.failover.master_responded);
     let is_polling = responded.is_some_and(|at| node.now().since(at) < HOLD_MS + timeout_ms / 2);
     let heard = ha.heard_master().filter(|_| is_polling).map_or(known, |heard| heard.max(known));

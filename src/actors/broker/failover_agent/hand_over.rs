@@ -10,10 +10,10 @@ use super::{AgentHandle, AgentMessage, Parts};
 use crate::actors::broker::slave_sync::stamps::copy_progress;
 use crate::proto::controller::Wish;
 
-/// How long what is under way gets to be confirmed. What is not by then fails, and is sent again.
+/// How long a switch-over waits for sends in flight to be confirmed. The rest fail, and their producers retry.
 const DRAIN_LIMIT: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// How long the controllers get to elect. Sessions hold sends for 2.5 s.
+/// How long a switch-over waits for the controllers to elect a new master. Sessions hold sends back for 2.5 s.
 const ELECTION_LIMIT: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(parts: Parts, agent: AgentHandle, to: Option<u64>) {
@@ -33,6 +33,6 @@ async fn drain(Parts { node, log, tables, replication, .. }: &Parts) {
             break;
         }
     }
-    // Without them, consumers repeat their last second.
+    // Let the slaves copy the latest consumer offsets, or consumers would repeat their last second of messages.
     let _ = copy_progress(tables, replication).await;
 }

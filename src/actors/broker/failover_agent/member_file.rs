@@ -9,14 +9,14 @@ use crate::env::Env;
 use crate::ha::member::record::{MemberRecord, Stage, FORMAT};
 use crate::proto::body::config_files::ConfigFile;
 
-/// The file of one store.
+/// A store's `config/member.json`, with the record last saved in it.
 pub(crate) struct MemberFile {
     saved: Saved,
     record: MemberRecord,
 }
 
 impl MemberFile {
-    /// The file of the store at `root`, if it has one.
+    /// Reads the member file of the store at `root`, if the store has one.
     pub(crate) fn read(env: &Env, root: &Path) -> Result<Option<MemberFile>> {
         if !files(root).iter().any(|path| env.disk.exists(path)) {
             return Ok(None);
@@ -28,7 +28,7 @@ impl MemberFile {
         Ok((record.format > 0).then_some(MemberFile { saved, record }))
     }
 
-    /// Makes the file of a store that has none.
+    /// Creates the member file of a store that has none.
     pub(crate) async fn create(env: &Env, root: &Path, stage: Stage) -> Result<MemberFile> {
         let (saved, record) = Saved::open::<MemberRecord>(env, root)?;
         let mut file = MemberFile { saved, record };
@@ -38,7 +38,7 @@ impl MemberFile {
         Ok(file)
     }
 
-    /// The store runs without failover from now on.
+    /// Deletes the member file, so that the store runs without failover.
     pub(crate) async fn remove(env: &Env, root: &Path) -> Result<()> {
         for path in files(root).iter().rev().filter(|path| env.disk.exists(path)) {
             env.disk.remove_file(path).with_context(|| format!("cannot remove {}", path.display()))?;
@@ -51,7 +51,7 @@ impl MemberFile {
         &self.record
     }
 
-    /// Saves the record with this change, if it is one. After an error the record is as before.
+    /// Applies `change` and saves the record if it differs. After an error the record is unchanged.
     pub(crate) async fn change(&mut self, change: impl FnOnce(&mut MemberRecord)) -> Result<(), String> {
         let mut changed = self.record.clone();
         change(&mut changed);
@@ -63,7 +63,7 @@ impl MemberFile {
     }
 }
 
-/// The file and its backup.
+/// The paths of the member file and its backup.
 fn files(root: &Path) -> [std::path::PathBuf; 2] {
     ["", ".bak"].map(|suffix| root.join("config").join(format!("{}{suffix}", MemberRecord::NAME)))
 }

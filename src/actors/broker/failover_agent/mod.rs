@@ -50,19 +50,19 @@ pub(crate) enum AgentMessage {
     HandedOver,
     /// The broker is shutting down. A master first asks the controllers to elect another member.
     HandOver { done: oneshot::Sender<()> },
-    /// Ends the agent's work for this run, and returns the member file.
+    /// Stops the agent before the store closes, and returns the member file.
     Stop { file: oneshot::Sender<MemberFile> },
 }
 
 pub(crate) type AgentHandle = Address<AgentMessage>;
 
 impl AgentHandle {
-    /// Returns once another member is elected, or none can be.
+    /// Asks for a switch-over before shutdown. Returns once another member is elected, or none can be.
     pub(crate) async fn hand_over(&self) {
         let _ = self.ask(|done| AgentMessage::HandOver { done }).await;
     }
 
-    /// Ends the agent's work for this run, and returns the member file.
+    /// Stops the agent before the store closes, and returns the member file.
     pub(crate) async fn stop(&self) -> Option<MemberFile> {
         self.ask(|file| AgentMessage::Stop { file }).await.ok()
     }
@@ -70,7 +70,7 @@ impl AgentHandle {
 
 pub(crate) struct FailoverAgent;
 
-/// The parts of a run that the agent uses.
+/// The shared state and actor handles of the broker that the failover agent uses.
 #[derive(Clone)]
 pub(crate) struct Parts {
     pub failover: Failover,
@@ -90,11 +90,11 @@ pub(crate) struct Agent {
     myself: AgentHandle,
     file: MemberFile,
     wait_log: WaitLog,
-    /// The last `ControllerView::returns`.
+    /// The last seen value of `ControllerView::returns`, which counts reconnections to controllers.
     returns: u64,
-    /// The version of the group whose pending changes are in force.
+    /// The version of the replica group whose pending changes (missed changes of topics and users) are being enforced.
     pending_changes_version: Option<u64>,
-    /// Callers of [`AgentHandle::hand_over`].
+    /// The callers that wait in [`AgentHandle::hand_over`].
     stop_waiters: Vec<oneshot::Sender<()>>,
 }
 
@@ -142,10 +142,10 @@ impl Actor for FailoverAgent {
                 agent.parts.tables.neighbours.wake();
                 agent.reconcile().await;
             }
-            // The next tick asks again, so a refusal does not lead to a busy loop.
+            // Do not reconcile here: the next tick retries, so a refusal does not lead to a busy loop.
             AgentMessage::Altered => agent.on(Event::AlterEnded).await,
             AgentMessage::HandedOver => {
-                // The election first, or it would take sends again for a moment.
+                // Apply the election's result first, or this broker would accept sends again for a moment.
                 agent.reconcile().await;
                 agent.on(Event::HandOverEnded).await;
                 agent.reconcile().await;
@@ -165,7 +165,7 @@ impl Actor for FailoverAgent {
     }
 }
 
-/// Has the agent reconcile at once when something changes, and else twice between two heartbeats.
+/// Makes the agent reconcile at once when something changes, and otherwise twice per heartbeat interval.
 async fn wake(parts: Parts, agent: AgentHandle) {
     let mut view = parts.failover.links.view.subscribe();
     let quorum = parts.replication.ha.quorum();
@@ -179,11 +179,11 @@ async fn wake(parts: Parts, agent: AgentHandle) {
 }
 
 impl Agent {
-    /// Reports what the controllers have said, and how the broker stands.
+    /// Passes the controllers' latest decisions and the broker's current state to the failover rules.
     async fn reconcile(&mut self) {
         let Parts { failover, node, log, registrar, .. } = self.parts.clone();
         let view = failover.links.view.borrow().clone();
-        // The controller's NameServer is back too, without routes.
+        // A controller has reconnected. Its NameServer may have restarted without routes, so register again.
         if std::mem::replace(&mut self.returns, view.returns) != view.returns {
             registrar.register();
         }
@@ -205,7 +205,7 @@ impl Agent {
         self.on(Event::HeartbeatDue(self.parts.facts())).await;
     }
 
-    /// Returns when the commands of `event` are carried out, and those of the events that they cause.
+    /// Passes `event` to the failover rules and executes their commands, including those of follow-up events.
     async fn on(&mut self, event: Event) {
         let mut events = VecDeque::from([event]);
         let mut commands = Vec::new();

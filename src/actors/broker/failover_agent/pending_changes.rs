@@ -5,7 +5,8 @@ use crate::access::Withheld;
 use crate::env::Canary;
 use crate::proto::marks::{PendingChange, Row};
 
-/// Call it before the broker acts on the same version of its group: a master must not serve a revoked secret even once.
+/// Blocks the users and deleted topics whose changes this replica group has missed. Call this before the broker acts on
+/// the same version of the group: a master must not accept a revoked secret even once.
 pub(super) fn put_in_force(Parts { node, tables, .. }: &Parts, pending_changes: &[PendingChange]) {
     let mut users = Withheld { ordinary: node.is_cut_off(), ..Withheld::default() };
     let mut doomed = std::collections::BTreeSet::new();

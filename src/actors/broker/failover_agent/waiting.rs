@@ -4,9 +4,9 @@ use crate::actors::failover::Failover;
 use crate::env::Millis;
 use crate::ha::member::Member;
 
-/// A start that waits logs why after this many ms, and then only when the reason changes.
+/// A broker that waits to join its replica group logs why after this time, and again only if the reason changes.
 const LOG_AFTER_MS: u64 = 2_000;
-/// The same while it copies the master, when the reason is its progress.
+/// Replaces [`LOG_AFTER_MS`] while the broker copies the master's log, when the logged reason shows the progress.
 const LOG_PROGRESS_AFTER_MS: u64 = 30_000;
 
 pub(super) struct WaitLog {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::future::{BoxFuture, FutureExt, Shared};
 use tokio::sync::oneshot;
 
-use super::{Asked, FlusherArguments};
+use super::{Submission, FlusherArguments};
 use crate::actors::broker::slave_sync::stamps::stamp;
 use crate::actors::log_writer::NotConfirmed;
 use crate::actors::state::Done;
@@ -13,10 +13,10 @@ use crate::broker::role::MASTER_ID;
 use crate::broker::Effect;
 use crate::env::{spawn, Canary};
 
-/// The set's word on one commit of the flusher; `None` where none is needed.
+/// The in-sync set's acknowledgement of the table changes in one commit of the flusher. `None` if none is needed.
 pub(super) struct Confirmation(Option<Shared<BoxFuture<'static, Result<(), NotConfirmed>>>>);
 
-/// Slaves copy offsets and deletions at once after such an effect.
+/// Whether `effect` resets offsets or deletes something, which slaves must copy at once.
 fn is_reset(effect: &Effect) -> bool {
     use Effect::{DropQueues, ForgetGroupOffsets, ForgetTopicOffsets, PersistOffsets};
     matches!(effect, PersistOffsets | DropQueues { .. } | ForgetTopicOffsets { .. } | ForgetGroupOffsets { .. })
@@ -28,11 +28,12 @@ fn is_change(effect: &Effect) -> bool {
 }
 
 impl Confirmation {
-    /// Stamps the effects that have just been applied. The flusher goes on meanwhile.
-    pub(super) fn begin(parts: &FlusherArguments, applied: &[Asked]) -> Confirmation {
+    /// Numbers the table changes just applied with a new stamp, and waits in the background for the in-sync set to save
+    /// them.
+    pub(super) fn begin(parts: &FlusherArguments, applied: &[Submission]) -> Confirmation {
         let FlusherArguments { node, tables, replication, .. } = parts;
-        let effects = || applied.iter().flat_map(|asked| &asked.effects);
-        // The id stays when a master is deposed, whose last changes must fail.
+        let effects = || applied.iter().flat_map(|submission| &submission.effects);
+        // Test the id, not the role: a deposed master keeps its id, and its last changes must fail.
         let has_led = node.member().is_some() && node.role.broker_id() == MASTER_ID;
         if !has_led || !effects().any(is_change) {
             return Confirmation(None);
@@ -58,7 +59,7 @@ impl Confirmation {
         Confirmation(Some(confirmed))
     }
 
-    /// Returns where to send the outcome of `effects`, so that `done` hears of success only with the set's word.
+    /// Wraps `done`, so that it receives success for `effects` only after the in-sync set has acknowledged them.
     pub(super) fn hold(&self, effects: &[Effect], done: Done) -> Done {
         let Some(confirmed) = self.0.clone().filter(|_| effects.iter().any(is_change)) else { return done };
         let (held, outcome) = oneshot::channel::<Result<(), String>>();

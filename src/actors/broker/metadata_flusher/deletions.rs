@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::FlusherArguments;
 use crate::broker::Effect;
 
-/// A step that fails does not hold up the next. The first failure is returned.
+/// Applies the deletions among `effects`. Continues after a failed step, and returns the first error.
 pub(super) async fn apply(parts: &FlusherArguments, effects: &[Effect]) -> Result<(), String> {
     let mut queues = Vec::new();
     let mut topics = Vec::new();
@@ -37,7 +37,7 @@ async fn forget_topics(
     topics: &[&str],
 ) -> Result<(), String> {
     let deleted = BTreeSet::from_iter(topics.iter().copied());
-    // First, or a ledger would publish its offset again.
+    // End the POP ledgers first, or one would write its offset back into the offset table.
     let ended = tables.end_ledgers(|ledger| deleted.contains(&*ledger.queue.topic)).await;
     tables.offsets().remove_topics(&deleted);
     node.statistics.forget_topics(&deleted);

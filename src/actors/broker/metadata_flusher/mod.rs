@@ -26,12 +26,12 @@ use crate::broker::clients::{Notices, TELL_EVERY_MS};
 use crate::broker::Effect;
 use crate::env::{offload_if_many, spawn, Canary, ConnectionId, LogLimit, Pass};
 
-/// How often members that are silent for too long are looked for.
+/// How often clients whose heartbeats have expired are looked for.
 const SCAN_EVERY: Duration = Duration::from_secs(10);
-/// How often the same is reported about the same.
+/// The shortest time between two warnings of the same kind about the same subject.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 
-/// How long a change of topics waits for the NameServers before it is answered.
+/// How long the response to a topic change waits for the registration with the NameServers.
 const REGISTER_WAIT: Duration = Duration::from_secs(1);
 /// How often statistics are sampled.
 const SAMPLE_EVERY: Duration = Duration::from_secs(1);
@@ -46,9 +46,9 @@ pub(crate) struct FlusherArguments {
     pub peers: Peers,
     pub replication: Arc<Replication>,
     pub maintenance: MaintenanceHandle,
-    /// `topics.json` and its changes
+    /// `topics.json` and its journal of changes.
     pub topics: Saved,
-    /// `subscriptionGroup.json` and its changes
+    /// `subscriptionGroup.json` and its journal of changes.
     pub groups: Saved,
     /// `consumerOffset.json`
     pub offsets: Saved,
@@ -56,44 +56,43 @@ pub(crate) struct FlusherArguments {
     pub locks: Saved,
     /// `messageRequestMode.json`. A program that wires a broker up through the released API has none.
     pub modes: Option<Saved>,
-    /// Settings that requests changed.
+    /// The file in which settings changed at run time are saved.
     pub settings: SettingsFile,
-    /// Who registers with the NameServers.
     pub registrar: RegistrarHandle,
 }
 
 #[doc(hidden)]
 pub struct State {
     arguments: FlusherArguments,
-    /// What is to be carried out with the `Commit` under way.
-    gathered: Vec<Asked>,
-    /// Files that could not be written as they should be.
+    /// The effects to apply at the next `Commit` message, which is already queued.
+    gathered: Vec<Submission>,
+    /// Whether the last save of the topics, or of the groups, failed and must be retried.
     topics_unsaved: bool,
     groups_unsaved: bool,
     notices: Notices,
     reported: LogLimit<(&'static str, Arc<str>)>,
 }
 
-/// Effects of one request.
-struct Asked {
+/// The effects of one request, with their result and the channel that receives it.
+struct Submission {
     effects: Vec<Effect>,
     done: Option<Done>,
     result: Result<(), String>,
 }
 
-impl Asked {
+impl Submission {
     fn wants(&self, effect: &Effect) -> bool {
         self.effects.contains(effect)
     }
 
-    /// The first failure counts.
+    /// Records the result of one step, keeping the first error.
     fn add(&mut self, result: Result<(), String>) {
         if self.result.is_ok() {
             self.result = result;
         }
     }
 
-    /// Whether it changes consumer offsets that have to be on disk before it is answered.
+    /// Whether the effects change consumer offsets, which must be saved before the response.
     fn wants_offsets(&self) -> bool {
         self.effects.iter().any(|effect| {
             let forgets = matches!(effect, Effect::ForgetTopicOffsets { .. } | Effect::ForgetGroupOffsets { .. });
@@ -137,7 +136,7 @@ impl Actor for MetadataFlusher {
                 if state.gathered.is_empty() {
                     myself.cast(FlusherMessage::Commit)?;
                 }
-                state.gathered.push(Asked { effects, done, result: Ok(()) });
+                state.gathered.push(Submission { effects, done, result: Ok(()) });
             }
             FlusherMessage::Commit => state.commit().await,
             FlusherMessage::SaveOffsets => {
@@ -170,32 +169,32 @@ impl Actor for MetadataFlusher {
     }
 }
 
-/// The next save is asked for once the last one is over: a slow disk would gather them, and whoever waits for a change
-/// would wait for all of them.
+/// Schedules the next periodic save of consumer offsets. With a fixed interval, saves would pile up on a slow disk and
+/// delay every request that waits for the flusher.
 fn save_offsets_later(myself: &ActorRef<FlusherMessage>, node: &Node) {
     let every = node.settings().config.flush_consumer_offset_interval;
     myself.send_after(Duration::from_millis(every), || FlusherMessage::SaveOffsets);
 }
 
 impl State {
-    /// Carries out what has gathered: files first, each once, then the rest in order.
+    /// Applies all queued effects: first saves each affected file once, then applies the rest in order.
     async fn commit(&mut self) {
         let mut gathered = std::mem::take(&mut self.gathered);
         self.apply(&mut gathered).await;
         let settings = [Effect::PersistTopics, Effect::PersistGroups, Effect::PersistModes];
-        if gathered.iter().any(|asked| settings.iter().any(|effect| asked.wants(effect))) {
+        if gathered.iter().any(|submission| settings.iter().any(|effect| submission.wants(effect))) {
             self.arguments.replication.metadata_changed.notify_waiters();
         }
         let confirmation = confirm::Confirmation::begin(&self.arguments, &gathered);
-        for Asked { effects, done, result } in gathered {
+        for Submission { effects, done, result } in gathered {
             let done = done.map(|done| confirmation.hold(&effects, done));
-            self.answer(done, result, effects.contains(&Effect::Register));
+            self.respond(done, result, effects.contains(&Effect::Register));
         }
     }
 
-    /// Answers who asked for effects. A change of topics is answered once the NameServers have it, so that whoever asks
-    /// them next finds it; a NameServer that is slow or gone delays that by a second and no more.
-    fn answer(&self, done: Option<Done>, result: Result<(), String>, registers: bool) {
+    /// Sends `result` to the submitter of the effects. A topic change is first registered with the NameServers, so that
+    /// the next route lookup finds it. A slow or dead NameServer delays the response by at most [`REGISTER_WAIT`].
+    fn respond(&self, done: Option<Done>, result: Result<(), String>, registers: bool) {
         match (done, registers) {
             (None, false) => {}
             (None, true) => self.arguments.registrar.register(),
@@ -211,34 +210,34 @@ impl State {
         }
     }
 
-    async fn apply(&mut self, gathered: &mut [Asked]) {
+    async fn apply(&mut self, gathered: &mut [Submission]) {
         for (effect, is_topics) in [(Effect::PersistTopics, true), (Effect::PersistGroups, false)] {
-            if gathered.iter().any(|asked| asked.wants(&effect)) {
+            if gathered.iter().any(|submission| submission.wants(&effect)) {
                 if is_topics && self.arguments.node.env.canary(Canary::TopicNotSaved) {
                     continue;
                 }
                 let saved = if is_topics { self.save_topics().await } else { self.save_groups().await };
-                gathered.iter_mut().filter(|asked| asked.wants(&effect)).for_each(|asked| asked.add(saved.clone()));
+                gathered.iter_mut().filter(|submission| submission.wants(&effect)).for_each(|submission| submission.add(saved.clone()));
             }
         }
         for (effect, is_locks) in [(Effect::PersistLocks, true), (Effect::PersistModes, false)] {
-            if gathered.iter().any(|asked| asked.wants(&effect)) {
+            if gathered.iter().any(|submission| submission.wants(&effect)) {
                 let saved = if is_locks { self.save_locks().await } else { self.save_modes().await };
-                gathered.iter_mut().filter(|asked| asked.wants(&effect)).for_each(|asked| asked.add(saved.clone()));
+                gathered.iter_mut().filter(|submission| submission.wants(&effect)).for_each(|submission| submission.add(saved.clone()));
             }
         }
-        for asked in gathered.iter_mut() {
-            let deleted = deletions::apply(&self.arguments, &asked.effects).await;
-            asked.add(deleted);
-            asked.effects.iter().for_each(|effect| self.apply_one(effect));
+        for submission in gathered.iter_mut() {
+            let deleted = deletions::apply(&self.arguments, &submission.effects).await;
+            submission.add(deleted);
+            submission.effects.iter().for_each(|effect| self.apply_one(effect));
         }
-        if gathered.iter().any(Asked::wants_offsets) {
+        if gathered.iter().any(Submission::wants_offsets) {
             let saved = self.save_offsets().await;
-            gathered.iter_mut().filter(|asked| asked.wants_offsets()).for_each(|asked| asked.add(saved.clone()));
+            gathered.iter_mut().filter(|submission| submission.wants_offsets()).for_each(|submission| submission.add(saved.clone()));
         }
     }
 
-    /// Carries out an effect that is no save and no deletion.
+    /// Applies an effect that is neither a save nor a deletion.
     fn apply_one(&mut self, effect: &Effect) {
         let node = &self.arguments.node;
         match effect {
@@ -253,24 +252,25 @@ impl State {
                     tracing::warn!(held_back, "{report}");
                 }
             }
-            // Carried out together, before this step.
+            // Deletions are applied together, before this step.
             Effect::DropQueues { .. } | Effect::ForgetTopicOffsets { .. } | Effect::ForgetGroupOffsets { .. } => {}
-            // Saved once for all requests, before and after this step.
+            // Files are saved once for all requests, before or after this step.
             Effect::PersistTopics
             | Effect::PersistGroups
             | Effect::PersistLocks
             | Effect::PersistOffsets
             | Effect::PersistModes => {}
-            // Done last, with the response.
+            // The registration happens last, just before the response.
             Effect::Register => {}
         }
     }
 
-    /// Tells the members of a group that it changed. A member that does not read misses it and asks within 20 s.
+    /// Notifies consumers that their group changed, so they rebalance. One that misses this rebalances within 20 s
+    /// anyway.
     fn notify(&self, group: &str, members: &[ConnectionId]) {
-        // The group's own switch, as it is now: members bring what they registered with only every 30 s.
-        let wanted = self.arguments.tables.group_directory.get(group).is_none_or(|group| group.notifies());
-        if members.is_empty() || !wanted {
+        // Use the group's current setting: heartbeats update the copy stored with each member only every 30 s.
+        let notifies = self.arguments.tables.group_directory.get(group).is_none_or(|group| group.notifies());
+        if members.is_empty() || !notifies {
             return;
         }
         for member in members {
@@ -318,8 +318,8 @@ impl State {
         tables.clients().on_scan(now, &mut effects);
         tables.locks().on_tick(now);
         tables.scan_groups();
-        // Whatever could not be saved is logged, and saved again.
-        self.apply(&mut [Asked { effects, done: None, result: Ok(()) }]).await;
+        // A failed save is logged and retried later.
+        self.apply(&mut [Submission { effects, done: None, result: Ok(()) }]).await;
     }
 
     async fn save_topics(&mut self) -> Result<(), String> {
@@ -386,7 +386,8 @@ impl State {
         Ok(())
     }
 
-    /// Saves offsets and locks, and what could not be saved before. Errors are logged, and it is tried again the next time.
+    /// Saves offsets, locks and consume modes, and any table that is due or whose last save failed. Errors are logged,
+    /// and the next call retries.
     async fn save_again(&mut self) {
         let _ = self.save_offsets().await;
         let _ = self.save_locks().await;

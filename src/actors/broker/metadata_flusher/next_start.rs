@@ -8,12 +8,13 @@ use crate::actors::state::Node;
 use crate::config::broker::{BrokerSettings, Conflict, SetError, Update, UpdateError};
 use crate::config::{used, values};
 
-/// The hosts that a broker advertises.
+/// The settings that hold a broker's advertised hosts.
 pub(super) const HOST_KEYS: [&str; 2] = ["brokerIP1", "brokerIP2"];
-/// How long a request waits for the address of one. No table is saved meanwhile.
+/// The timeout for resolving a new advertised host. The flusher saves no table meanwhile.
 const RESOLVE_LIMIT: Duration = Duration::from_secs(2);
 
-/// The settings that the next start would make of `changed`. The changes in `update` get the values that it would use.
+/// Validates `changed`, and returns the settings that the next start would derive from it. Replaces the values in
+/// `update` with those that would take effect.
 pub(super) async fn settings(
     node: &Node,
     changed: &BrokerSettings,
@@ -26,21 +27,22 @@ pub(super) async fn settings(
     }
     check_hosts(node, update).await?;
     if node.failover.is_none() {
-        // This key is live, and failover's default for it has to wait for the start that turns failover on.
+        // This setting applies at once, but its default under failover must wait for the restart that turns failover
+        // on.
         next.config.min_in_sync_replicas = changed.config.min_in_sync_replicas;
     }
     used::replace_changes(&mut update.changes);
     Ok(next)
 }
 
-/// Blames a change that the conflict names, or else the first.
+/// Turns a conflict between settings into an error about a changed key that it names, or else the first changed key.
 fn refusal(update: &Update, Conflict { keys, reason }: Conflict) -> SetError {
     let named = update.changes.iter().find(|(key, _)| keys.contains(&key.as_str()));
     let (key, value) = named.or(update.changes.first()).cloned().unwrap_or_default();
     SetError::bad_value(&key, &value, reason)
 }
 
-/// What the store and the controllers demand of a member. The error is the reason.
+/// Refuses a change of `key` that the store or the controllers forbid for a member of a failover group.
 fn check_membership(node: &Node, next: &BrokerSettings, key: &str) -> Result<(), String> {
     let running = node.settings();
     let cluster = &running.config.broker_cluster_name;
@@ -59,7 +61,7 @@ fn check_membership(node: &Node, next: &BrokerSettings, key: &str) -> Result<(),
     }
 }
 
-/// A broker cannot listen twice on one port. The error is the reason.
+/// Refuses a change of `key` that would make two of the broker's listeners share a port.
 fn check_port(BrokerSettings { config, extra, .. }: &BrokerSettings, key: &str) -> Result<(), String> {
     let ports = [
         ("listenPort", config.listen_port),

@@ -14,13 +14,13 @@ use crate::actors::state::{Node, Settings, SettingsError, Tables};
 use crate::broker::Effect;
 use crate::config::broker::{BrokerRole, Update};
 
-/// All changes of `text` or none. They are saved first, so that none is lost which was answered.
+/// Applies all settings in `text`, or none. They are saved first, so that no acknowledged change is lost.
 pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Update, SettingsError> {
     let FlusherArguments { node, tables, replication, settings: file, .. } = parts;
     let before = node.settings();
     let addresses_before = addresses(node);
     let mut stored = before.stored.clone();
-    // A slave may have taken its master's since the start.
+    // A slave may have adopted its master's segment size since the start.
     stored.config.mapped_file_size_commit_log = parts.log.store.segment_size();
     let mut update = stored.update(text)?;
     let stored = next_start::settings(node, &stored, &mut update).await?;
@@ -36,26 +36,28 @@ pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Updat
         let is_advertised = |key: &mut String| HOST_KEYS.contains(&key.as_str()) || key == "advertisedPort";
         update.now.extend(update.at_next_start.extract_if(.., is_advertised));
     }
-    // A master changes its kind at once. Only a promotion or a start makes a slave of a master, or the reverse.
+    // A switch between SYNC_MASTER and ASYNC_MASTER applies at once. One between master and slave needs a promotion or
+    // a restart.
     if node.role.takes_writes() && after.stored.config.broker_role != BrokerRole::Slave {
         update.now.extend(update.at_next_start.extract_if(.., |key| key == "brokerRole"));
         if update.now.iter().any(|key| key == "brokerRole" || key == "inSyncReplicas") {
             let nodes_needed = after.stored.config.replicas_needed();
             replication.ha.quorum().set_needed(nodes_needed);
-            // A slave that is promoted goes on with this number.
+            // Store the number with the replica group, so that a promoted slave keeps using it.
             replication.change_group(|group| group.nodes_needed = nodes_needed).await;
         }
     }
     Ok(update)
 }
 
-/// What a registration says of where this broker is.
+/// The addresses that this broker registers with the NameServers.
 fn addresses(node: &Node) -> [String; 4] {
     let extra = &node.settings().extra;
     [node.route_address(), node.route_ha_address(), extra.service_address.clone(), extra.outside_address.clone()]
 }
 
-/// `role` is the one for the next start.
+/// Saves the changed settings, and updates the promotion record if `brokerRole` changed. `role` is the role for the
+/// next start.
 async fn save(node: &Node, file: &SettingsFile, text: &str, update: &Update, role: BrokerRole) -> Result<(), String> {
     let config = &node.settings().config;
     let changes = &update.changes;
@@ -63,7 +65,8 @@ async fn save(node: &Node, file: &SettingsFile, text: &str, update: &Update, rol
     let record = PromotionRecord::of(&node.env, config);
     let promoted = record.read();
     if node.role.is_changing() && promoted.is_some_and(|promoted| promoted.settings() == text) {
-        // The promotion's record holds this already. As an override it would outlast a later demotion by the settings file.
+        // The promotion record already holds this role. Stored as an override, it would defeat a later demotion in the
+        // settings file.
         let _ = overrides.save(file, changes).await;
         return Ok(());
     }
@@ -96,7 +99,7 @@ fn hand_out(parts: &FlusherArguments, settings: &Settings) {
     replication.ha.set_transfer(ha_options(config));
 }
 
-/// Registers at once if routes change, or the NameServers that hold them.
+/// Registers at once if the new settings change the routes or the list of NameServers.
 fn register_changes(node: &Node, tables: &Tables, before: &Settings, after: &Settings) {
     let before = &before.config;
     let after = &after.config;

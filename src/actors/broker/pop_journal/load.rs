@@ -14,9 +14,9 @@ use crate::proto::message::{names, properties, system, RecordView};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{Boundary, ConsumeQueue, StoreError};
 
-/// Entries of a queue that are read at a time.
+/// The most consume queue entries that are read at a time.
 const READ_MAX: usize = 1024;
-/// Apache's timer delivers within this of a record's time, as long as it runs.
+/// A running Apache broker delivers a timed message at most this long after it is due.
 const TIMER_SLACK_MS: i64 = 5_000;
 
 #[derive(Debug, thiserror::Error)]
@@ -71,7 +71,8 @@ pub(super) async fn book(parts: &JournalArguments, is_promoted: bool) -> Result<
     Ok(book)
 }
 
-/// Ends the ledgers that a stay of the folder at Apache's broker has outdated. Their groups go on at the offsets that it left.
+/// Drops the POP ledgers that are stale because an Apache broker has run on this store since. Their groups resume at
+/// the offsets that it committed.
 fn drop_outdated(
     parts: &JournalArguments,
     book: &mut Book,
@@ -80,7 +81,8 @@ fn drop_outdated(
 ) -> Result<(), LoadError> {
     let JournalArguments { log, tables, .. } = parts;
     let was_at_apache = Apache::read(&log.store)?.has_run_after(last_written);
-    // Without its timer Apache leaves only offsets. After a crash or a promotion, those may be older than a reset.
+    // With its timer off, Apache leaves no trace but the committed offsets. After a crash or a promotion, those may
+    // predate an offset reset.
     let are_offsets_final = log.store.was_closed && !is_promoted;
     let is_overtaken = |ledger: &Ledger| {
         let offset = tables.offsets().committed_offset(&ledger.group, &ledger.queue.topic, ledger.queue.queue_id);
@@ -98,7 +100,8 @@ fn drop_outdated(
     }
 }
 
-/// What the last record says; the journal's start if that record is damaged.
+/// The journal offset at which replay begins, as the last record names it. The journal's start if that record is
+/// corrupt.
 fn replay_from(log: &Log, journal: &ConsumeQueue) -> Result<u64, LoadError> {
     let mut from = 0;
     let end = journal.stored_end().0;
@@ -120,7 +123,8 @@ fn decoded(view: &RecordView<'_>) -> Result<Option<(u64, Vec<Op>)>, LoadError> {
     }
 }
 
-/// An `Op::DeadLetter` and its dead letter are written together, but a power cut or a promotion can keep the first alone.
+/// Whether the dead letter of an `Op::DeadLetter` record follows it in the log. The two are written together, but a
+/// power cut or a promotion can leave only the first.
 fn is_before_dead_letter(log: &Log, op_record: &RecordView<'_>, bytes: u32) -> Result<bool, StoreError> {
     let behind = PhysicalOffset(op_record.physical_offset().0 + u64::from(op_record.total_size()));
     match restore::read(log, behind, &mut Vec::new()) {
@@ -132,7 +136,7 @@ fn is_before_dead_letter(log: &Log, op_record: &RecordView<'_>, bytes: u32) -> R
     }
 }
 
-/// Reads these records of a queue, confirmed or not, and passes over damaged ones.
+/// Calls `take` for each record of `queue` in the offset range, confirmed or not. Skips corrupt records.
 fn each_record(
     log: &Log,
     queue: &ConsumeQueue,
@@ -160,7 +164,8 @@ fn each_record(
     Ok(())
 }
 
-/// Enters the messages that an Apache broker had given out. They lie below their groups' offsets.
+/// Adds to `book` the unacknowledged POP messages that an Apache broker delivered. They are below their groups'
+/// committed offsets.
 fn take_over(parts: &JournalArguments, book: &mut Book) -> Result<(), LoadError> {
     let JournalArguments { node, log, tables, .. } = parts;
     let in_flight = apache_records(parts)?;
@@ -182,7 +187,7 @@ fn take_over(parts: &JournalArguments, book: &mut Book) -> Result<(), LoadError>
     Ok(())
 }
 
-/// The check points and acks that Apache has not worked through: in the revive topic, and still in the timer.
+/// Reads the POP checkpoints and acks that Apache has not processed, from the revive topic and the timer topic.
 fn apache_records(JournalArguments { node, log, tables, .. }: &JournalArguments) -> Result<InFlight, LoadError> {
     let topic = system::revive_topic(&node.settings().config.broker_cluster_name);
     let mut in_flight = InFlight::default();
@@ -219,7 +224,7 @@ fn apache_records(JournalArguments { node, log, tables, .. }: &JournalArguments)
     Ok(in_flight)
 }
 
-/// Only Apache's broker makes this file.
+/// Whether an Apache broker has run on this store. Only Apache creates `config/timercheck`.
 fn was_apache(log: &Log) -> bool {
     log.store.env.disk.exists(&log.store.root().join("config").join("timercheck"))
 }

@@ -20,9 +20,9 @@ use crate::proto::message::system;
 use crate::proto::PhysicalOffset;
 use crate::store::{AppendBatch, StoreError, SystemTopic, Trouble};
 
-/// How often offsets are published while there are ledgers.
+/// How often the POP groups' progress is copied to the consumer offset table, while any ledger exists.
 const TICK_EVERY: Duration = Duration::from_secs(1);
-/// The size of a record's body at which the next record begins, if a segment has four times as much.
+/// The body size at which a new journal record begins. A quarter of the segment size applies if that is smaller.
 const BODY_BYTES_MAX: u64 = 64 << 10;
 
 pub(crate) struct PopJournal;
@@ -35,21 +35,22 @@ pub(crate) struct JournalArguments {
     pub replication: Arc<Replication>,
 }
 
-/// What may leave the journal only once its records are fsynced.
+/// POP progress that may be passed to the offset table and to retention only once its journal records are fsynced.
 struct Published {
-    /// The oldest open offsets.
+    /// The oldest unacknowledged offset of each ledger in which it has moved.
     offsets: Vec<(Number, u64)>,
-    /// Retention may delete the log below this.
+    /// Retention may delete the log below this position.
     needed_from: Option<PhysicalOffset>,
 }
 
 pub(crate) struct State {
     parts: JournalArguments,
-    /// The last record is as safe as a send: an ack that repeats one in it needs no new record.
+    /// Whether the last journal record is as durable as an acknowledged send. If so, a repeated ack needs no new
+    /// record.
     is_safe: bool,
     published: FlushedProgress<Published>,
     pinned: Option<PhysicalOffset>,
-    /// Where the log began when expired messages were last looked for, and what the bucket had.
+    /// The log's start and the bytes in object storage at the last check for expired messages.
     begins: (PhysicalOffset, u64),
     is_ticking: bool,
     is_stopped: bool,
@@ -78,7 +79,7 @@ impl Actor for PopJournal {
         };
         if state.parts.node.role.takes_writes() {
             state.on_loaded(load::book(&state.parts, false).await?);
-            // What was taken over from Apache must be stored before the timer goes on with Apache's records.
+            // Store the state imported from Apache before the timer consumes Apache's records.
             state.write().await;
         }
         state.arm_tick(&myself);
@@ -152,20 +153,20 @@ impl State {
         if self.parts.node.role.takes_writes() && self.parts.tables.ledgers.has_any() {
             self.write().await;
             self.published.wait_for_flush(&self.parts.node, &self.parts.log).await;
-            // First what waited for the log, then what came after it.
+            // The first call publishes the snapshot that was waiting for the fsync, the second any progress made since.
             self.publish();
             self.publish();
         }
         self.is_stopped = true;
     }
 
-    /// One turn: stores what has gathered, and tells all who wait for it.
+    /// Appends the queued ledger changes and dead letters as one batch, and sends the result to every waiter.
     async fn write(&mut self) {
         let Gathered { waiting, mut dead_letters } = self.parts.tables.ledgers.take_gathered();
         let result = self.store(!waiting.is_empty(), &mut dead_letters).await;
         let ledgers = &self.parts.tables.ledgers;
         let now = self.parts.node.now();
-        // Those that are left were not stored.
+        // Fail the dead letters that `store` did not take.
         for DeadLetter { dead_lettering, saved, .. } in dead_letters {
             ledgers.settle(|book| book.end_dead_lettering(&dead_lettering, false, now));
             let _ = saved.send(result.clone().and(Err(failed("the dead letter was not stored"))));
@@ -226,8 +227,8 @@ impl State {
         result
     }
 
-    /// A lost ack only repeats a message, so consumers go on while slaves are missing. With failover they do not: a master
-    /// that the in-sync set does not confirm may have a successor, which gives out the same messages.
+    /// Decides whether a journal append counts as successful. A lost ack only repeats a message, so missing slaves are
+    /// tolerated, except with failover: an unconfirmed master may have a successor that delivers the same messages.
     fn judge(&self, appended: &Appended) -> Result<(), BrokerError> {
         match appended.durability {
             Durability::AsPromised => Ok(()),
@@ -243,12 +244,13 @@ impl State {
         }
     }
 
-    /// The turn's records, and how many they are. Behind them each dead letter follows its `Op::DeadLetter`, as one unit.
+    /// Builds the batch to append, and returns it with the number of records for `turn`. After those records, each dead
+    /// letter follows its `Op::DeadLetter` as one unit.
     fn batch(&self, turn: &Turn, letters: &[DeadLetter]) -> Result<(AppendBatch, usize), StoreError> {
         let node = &self.parts.node;
         let store = &self.parts.log.store;
         let journal = SystemTopic::open(store, system::POP_JOURNAL_TOPIC, 0, node.advertised)?;
-        // Consumers have to go on when the disk is too full for sends.
+        // Consumers must be able to continue when the disk is too full for sends.
         let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };
         let bytes_max = BODY_BYTES_MAX.min(store.segment_size() / 4) as usize;
         let bodies = records(&turn.ops, turn.replay_from, bytes_max);
@@ -272,7 +274,7 @@ impl State {
         Ok((batch, bodies.len()))
     }
 
-    /// Forgets open messages that retention has deleted.
+    /// Drops the unacknowledged POP messages that retention has deleted.
     fn expire(&mut self) {
         let JournalArguments { node, log, tables, .. } = &self.parts;
         let begins = (log.store.min(), log.store.tier.catalog(|catalog| catalog.bytes).unwrap_or(0));
@@ -296,7 +298,8 @@ impl State {
         tables.submit(effects);
     }
 
-    /// Hands the oldest open offsets to the offset table, and lets retention follow the States.
+    /// Copies each ledger's oldest unacknowledged offset to the offset table, and lets retention delete the journal
+    /// records that replay does not need.
     fn publish(&mut self) {
         let JournalArguments { log, tables, .. } = self.parts.clone();
         let mut effects = Vec::new();

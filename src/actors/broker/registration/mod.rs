@@ -27,7 +27,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use tokio::sync::oneshot;
 
 pub use self::request::Accepted;
-use self::request::{goodbye, reach, register_on, report_fenced, Notice, Refused};
+use self::request::{unregistration, reach, register_on, report_fenced, Notice, Refused};
 use super::handle::RoleHandle;
 use crate::actors::address::{Address, Stopping};
 use crate::actors::failover::Phase;
@@ -38,31 +38,32 @@ use crate::nameserver::Master;
 use crate::net::{ConnectionHandle, OwnedConnection};
 use crate::proto::remoting::Command;
 
-/// How long the goodbye of a stopping broker may take.
+/// The timeout of an UNREGISTER_BROKER request.
 const UNREGISTER_LIMIT: Duration = Duration::from_secs(3);
-/// A NameServer that does not answer is asked again after this, sooner than at the next period.
+/// The pause before a registration is retried after a NameServer did not respond.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
-/// The same for one whose port is closed. It starts without routes, so it has to hear of this broker soon.
+/// The pause before a retry when a NameServer's port is closed. It will restart without routes, so retry soon.
 const RETRY_REFUSED_AFTER: Duration = Duration::from_secs(1);
-/// The first attempt after a NameServer has closed its connection.
+/// The pause before reconnecting after a NameServer has closed the connection.
 const RECONNECT_AFTER: Duration = Duration::from_millis(500);
 
-/// With failover: how often a master registers, and how long a member without topics waits for the response.
+/// With failover: the interval of a master's registrations, and the base of every member's registration timeout.
 const REFRESH_EVERY: Duration = Duration::from_secs(3);
-/// What each topic adds to that wait.
+/// With failover, each topic adds this much to the registration timeout.
 const TIME_FOR_A_TOPIC: Duration = Duration::from_millis(1);
 
-/// How often a name that may stand for all NameServers is looked up.
+/// How often a DNS name that may resolve to all NameServers is looked up.
 const LOOK_UP_EVERY: Duration = Duration::from_secs(1);
 
-/// How often the same is said about another broker of this one's name.
-const SAY_EVERY: Duration = Duration::from_secs(300);
+/// The shortest time between two warnings about another broker with the same `brokerName`.
+const WARN_EVERY: Duration = Duration::from_secs(300);
 
 /// Messages of the `Registrar`.
 pub enum RegistrarMessage {
     /// Registers with every NameServer now, for example because the topics or the role have changed.
     Register {
-        /// Notified once the registration has succeeded or failed at every NameServer that is not silent.
+        /// Notified once the registration has succeeded or failed at every NameServer, except those that timed out last
+        /// time.
         done: Option<oneshot::Sender<()>>,
     },
     /// Starts the periodic registration (`registerNameServerPeriod`).
@@ -149,45 +150,46 @@ pub struct State {
     node: Arc<Node>,
     tables: Arc<Tables>,
     role: RoleHandle,
-    /// By number.
+    /// The NameServers, by the `index` in [`RegistrarMessage::Registered`].
     nameservers: BTreeMap<usize, NameServer>,
-    /// NameServers that were listed so far.
+    /// The number of NameServers ever listed, which is the index for the next one.
     listed: usize,
     period: Duration,
-    /// Changes so far.
+    /// A counter of the changes that required a registration.
     change: u64,
-    /// Who waits until every NameServer was told of a change.
+    /// The callers that wait for a registration, each with the value of `change` that it must cover.
     waiting: Vec<(u64, oneshot::Sender<()>)>,
-    /// What was said of brokers with this one's name.
-    said: LogLimit<String>,
-    /// It has said goodbye, and registers no more.
+    /// Rate-limits the warnings about other brokers with the same `brokerName`.
+    displaced_warnings: LogLimit<String>,
+    /// Whether the broker has unregistered for shutdown, and must not register again.
     has_left: bool,
-    /// [`follow_name`] runs.
+    /// Whether the [`follow_name`] task, which watches the NameServers' DNS name, has been started.
     follows_name: bool,
 }
 
 #[derive(Default)]
 struct NameServer {
     address: String,
-    /// What it took last, if the connection still works.
+    /// The last registration that this NameServer accepted, with its connection. `None` after a failure.
     accepted: Option<Accepted>,
-    /// The connection of the last failed attempt. It stays until there is another one: the route may hang on it.
+    /// The connection of the last failed attempt. It stays open until there is a newer one, since closing it may remove
+    /// the route.
     given_up: Option<OwnedConnection>,
-    /// The next registration brings the whole table, unless the NameServer confirms that it has it.
+    /// Whether the next registration sends the whole topic table, unless the NameServer confirms that it has the table.
     repairs: bool,
-    /// Up to which change it was told, or could not be.
-    told: u64,
-    /// A registration is under way; one more follows if something changed meanwhile.
+    /// The registrar's `change` counter as of the last finished attempt, successful or not.
+    attempted_change: u64,
+    /// `busy` is set while a registration is in flight, and `again` if another must follow it.
     busy: bool,
     again: bool,
-    /// The last attempt failed: said once, not every period.
+    /// Whether the last attempt failed. Only the first of a run of failures is logged as a warning.
     failing: bool,
     /// The last attempt timed out, so no change waits for this NameServer while another one responds.
     is_silent: bool,
     /// When the last attempt began, and when the next is due if that one failed.
     tried: Millis,
     retry_at: Option<Millis>,
-    /// To a slave: the master that it named last.
+    /// The master that this NameServer last named in its response to a slave.
     master: Option<Master>,
 }
 
@@ -197,7 +199,8 @@ impl NameServer {
         !self.busy && (has_closed || self.retry_at.is_some_and(|at| at <= now))
     }
 
-    /// After an attempt that has failed just now. Only one that cost next to nothing is repeated soon.
+    /// The pause before retrying a registration that has just failed. It is short only if the connection was refused or
+    /// closed at once.
     fn pause(&self, now: Millis) -> Duration {
         let is_quick = Duration::from_millis(now.since(self.tried)) < RECONNECT_AFTER;
         match is_quick && self.given_up.as_ref().is_none_or(|connection| connection.is_closed()) {
@@ -206,7 +209,8 @@ impl NameServer {
         }
     }
 
-    /// Closes the connection that was given up, if this attempt had a newer one.
+    /// Keeps the connection of a failed registration open, and closes the one kept from an earlier failure if there is
+    /// a newer one.
     fn on_outcome(&mut self, outcome: Result<Accepted, Option<ConnectionHandle>>) -> Option<Accepted> {
         self.given_up = match &outcome {
             Ok(_) => None,
@@ -241,7 +245,7 @@ impl Actor for Registrar {
             period,
             change: 0,
             waiting: Vec::new(),
-            said: LogLimit::new(SAY_EVERY),
+            displaced_warnings: LogLimit::new(WARN_EVERY),
             has_left: false,
             follows_name: false,
         })
@@ -261,7 +265,7 @@ impl Actor for Registrar {
             }
             RegistrarMessage::Tick => {
                 state.nameservers.values_mut().for_each(|nameserver| nameserver.repairs = true);
-                state.said.on_tick(state.node.now());
+                state.displaced_warnings.on_tick(state.node.now());
                 state.register_all(&myself);
             }
             RegistrarMessage::Retry => {
@@ -284,7 +288,7 @@ impl Actor for Registrar {
                     let accepted = nameserver.on_outcome(outcome);
                     state.registered(&myself, index, change, accepted).await;
                 }
-                // It left the list while this registration was under way, or the broker has said goodbye.
+                // The NameServer was removed from the list during this registration, or the broker has unregistered.
                 _ => state.leave(&myself, outcome.map_or_else(|failed| failed, |accepted| Some(accepted.connection))),
             },
             RegistrarMessage::Unregister { reply } => {
@@ -312,7 +316,7 @@ fn listed_nameservers(node: &Node) -> Vec<String> {
     node.env.servers_of(node.settings().config.name_servers())
 }
 
-/// Registers when the servers behind a name have changed.
+/// Registers again whenever the NameServers' DNS name resolves to different addresses.
 async fn follow_name(node: Weak<Node>, registrar: ActorRef<RegistrarMessage>) {
     let mut known = node.upgrade().map(|node| listed_nameservers(&node));
     while let Some(pause) = node.upgrade().map(|node| node.env.clock.sleep(LOOK_UP_EVERY)) {
@@ -340,27 +344,28 @@ impl State {
         for index in self.nameservers.keys().copied().collect::<Vec<_>>() {
             self.register(myself, index);
         }
-        self.answer_told();
+        self.notify_waiters();
     }
 
-    /// Makes the list that of the settings. As in RocketMQ, an empty `namesrvAddr` takes the broker out of no routes.
+    /// Updates the list of NameServers from the settings. As in RocketMQ, an empty `namesrvAddr` unregisters from none.
     fn update_list(&mut self, myself: &ActorRef<RegistrarMessage>) {
-        let wanted = self.wanted_nameservers();
-        if wanted.is_empty() {
+        let targets = self.target_nameservers();
+        if targets.is_empty() {
             return;
         }
         let is_one_name = only_name(&Vec::from_iter(self.node.settings().config.name_servers())).is_some();
         if is_one_name && !std::mem::replace(&mut self.follows_name, true) {
             spawn(follow_name(Arc::downgrade(&self.node), myself.clone()));
         }
-        let is_gone = |nameserver: &NameServer| !wanted.contains(&nameserver.address);
+        let is_gone = |nameserver: &NameServer| !targets.contains(&nameserver.address);
         let gone: Vec<usize> = self.nameservers.iter().filter(|(_, it)| is_gone(it)).map(|(index, _)| *index).collect();
         for index in gone {
             let Some(nameserver) = self.nameservers.remove(&index) else { continue };
             let connection = nameserver.accepted.map(|accepted| accepted.connection);
-            if Pinned::parse(&wanted[0]).is_some_and(|pinned| pinned.shared_address() == nameserver.address) {
+            if Pinned::parse(&targets[0]).is_some_and(|pinned| pinned.shared_address() == nameserver.address) {
                 crate::sometimes!("a NameServer's name came to stand for several");
-                // That NameServer is probably one of them. Its route hangs on this connection until there is a newer one.
+                // The old NameServer is probably among the name's new addresses. Closing this connection would remove
+                // the route, so keep it for one period.
                 let connection = connection.map(OwnedConnection);
                 spawn(self.node.env.clock.sleep(self.period).map(|()| drop(connection)));
             } else {
@@ -368,7 +373,7 @@ impl State {
                 self.leave(myself, connection);
             }
         }
-        for address in wanted {
+        for address in targets {
             if self.nameservers.values().all(|nameserver| nameserver.address != address) {
                 let new = NameServer { address, ..NameServer::default() };
                 self.nameservers.insert(self.listed, new);
@@ -377,37 +382,38 @@ impl State {
         }
     }
 
-    /// Those of `namesrvAddr`, and the NameServers of controllers that were added since. Where the two lists spell their
-    /// addresses differently, nobody can tell which are new.
-    fn wanted_nameservers(&self) -> Vec<String> {
-        let mut wanted = listed_nameservers(&self.node);
+    /// The NameServers to register with: those in `namesrvAddr`, and those of controllers added since. Controllers are
+    /// ignored if the two lists share no address, since the new ones cannot be told apart then.
+    fn target_nameservers(&self) -> Vec<String> {
+        let mut targets = listed_nameservers(&self.node);
         let controllers = self.node.member().map(|member| member.controllers()).unwrap_or_default();
-        if wanted.iter().any(|address| controllers.contains(address)) {
-            let added: Vec<String> = controllers.into_iter().filter(|address| !wanted.contains(address)).collect();
-            wanted.extend(added);
+        if targets.iter().any(|address| controllers.contains(address)) {
+            let added: Vec<String> = controllers.into_iter().filter(|address| !targets.contains(address)).collect();
+            targets.extend(added);
         }
-        wanted
+        targets
     }
 
-    /// Unregisters over a connection and closes it. Nobody waits for that.
+    /// Unregisters over `connection` and closes it, in the background.
     fn leave(&self, myself: &ActorRef<RegistrarMessage>, connection: Option<ConnectionHandle>) {
         let Some(connection) = connection.map(OwnedConnection) else { return };
         let clock = Arc::clone(&self.node.env.clock);
-        let goodbye = self.goodbye();
+        let unregistration = self.unregistration();
         let myself = myself.clone();
         spawn(async move {
-            let _ = connection.call(&*clock, goodbye, UNREGISTER_LIMIT).await;
-            // The NameServer may be on the list again, and this may have removed its new registration.
+            let _ = connection.call(&*clock, unregistration, UNREGISTER_LIMIT).await;
+            // Register again: the NameServer may be back on the list, and the request may have removed its new
+            // registration.
             let _ = myself.cast(RegistrarMessage::Tick);
         });
     }
 
-    /// Answers those whose change every NameServer was told of.
-    fn answer_told(&mut self) {
+    /// Notifies the waiters whose change has been registered, or has failed to be, at every responsive NameServer.
+    fn notify_waiters(&mut self) {
         let are_all_silent = self.nameservers.values().all(|nameserver| nameserver.is_silent);
         let awaited = self.nameservers.values().filter(|nameserver| are_all_silent || !nameserver.is_silent);
-        let told = awaited.map(|nameserver| nameserver.told).min().unwrap_or(u64::MAX);
-        for (_, done) in self.waiting.extract_if(.., |(change, _)| *change <= told) {
+        let attempted_change = awaited.map(|nameserver| nameserver.attempted_change).min().unwrap_or(u64::MAX);
+        for (_, done) in self.waiting.extract_if(.., |(change, _)| *change <= attempted_change) {
             let _ = done.send(());
         }
     }
@@ -415,16 +421,17 @@ impl State {
     fn register(&mut self, myself: &ActorRef<RegistrarMessage>, index: usize) {
         let limit = self.limit();
         let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
-        // It is stopping, has no id yet, or is about to start anew. Or it is a master that would refuse every user.
+        // Do not register while stopping, joining (no id yet) or reopening, or as a master that would refuse every
+        // user.
         let lacks_users = self.node.role.takes_writes() && self.node.access.table().is_provisional;
         let phase = self.node.failover.as_ref().map(|failover| failover.standing().phase);
         if self.has_left || lacks_users || matches!(phase, Some(Phase::Joining | Phase::Reopening)) {
-            nameserver.told = self.change;
+            nameserver.attempted_change = self.change;
             return;
         }
-        // Routes to a master that was fenced would keep clients from the slaves, which have what it lacks.
+        // Routes to a fenced master would keep clients away from the slaves, which have messages that it lacks.
         if self.node.role.is_fenced() {
-            nameserver.told = self.change;
+            nameserver.attempted_change = self.change;
             spawn(report_fenced(Arc::clone(&self.node), nameserver.address.clone()));
             return;
         }
@@ -456,15 +463,15 @@ impl State {
             let clock = Arc::clone(&node.env.clock);
             let on_notice = move |notice| match notice {
                 Notice::NewMaster => registrar.look_for_master(),
-                // Later, so that the close does not overtake the registration that makes up for it.
+                // Delay the new registration, so that the NameServer handles the closed connection first.
                 Notice::Misled => registrar.tick_after(&*clock, RECONNECT_AFTER),
                 Notice::Closed => {
                     registrar.retry_at(&clock, clock.monotonic_ms().plus(RECONNECT_AFTER.as_millis() as i64))
                 }
             };
             let outcome = match reach(&node, on_notice, &address, known).await {
-                Ok((connection, told)) => {
-                    let accepted = register_on(&node, &tables, &connection, told, repairs, limit).await;
+                Ok((connection, registered)) => {
+                    let accepted = register_on(&node, &tables, &connection, registered, repairs, limit).await;
                     accepted.map_err(|error| failed(Some(connection), error))
                 }
                 Err(error) => Err(failed(None, error)),
@@ -484,16 +491,16 @@ impl State {
         change: u64,
         accepted: Option<Accepted>,
     ) {
-        self.say_displaced(accepted.as_ref());
+        self.warn_if_displaced(accepted.as_ref());
         let failing = accepted.is_none();
         self.take_response(index, accepted);
-        // Before anybody hears of this registration, so that it finds the role as the response has left it.
+        // Update the role first, so that waiters for this registration see the role that results from the response.
         let views =
             self.nameservers.values().map(|it| NameServerView { master: it.master.clone(), failing: it.failing });
         let _ = self.role.report(Event::Registered(views.collect())).await;
         let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
         nameserver.busy = false;
-        nameserver.told = change;
+        nameserver.attempted_change = change;
         if std::mem::take(&mut nameserver.again) {
             self.register(myself, index);
         } else if failing {
@@ -502,16 +509,17 @@ impl State {
             nameserver.retry_at = Some(at);
             RegistrarHandle::from(myself.clone()).retry_at(&self.node.env.clock, at);
         }
-        self.answer_told();
+        self.notify_waiters();
     }
 
-    /// Notes what a NameServer has said, and reports what concerns the role.
+    /// Stores a NameServer's response, and reports to the `Broker` actor whether a newer master outranks this one.
     fn take_response(&mut self, index: usize, accepted: Option<Accepted>) {
         let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
         let failing = accepted.is_none();
         if let Some(accepted) = &accepted {
             nameserver.master.clone_from(&accepted.master);
-            // Only a promotion gives out the state versions that NameServers compare, so this is no mistake in a setting.
+            // Only a promotion raises the state version that NameServers compare, so being outranked is never a
+            // misconfiguration.
             self.role.notify(match accepted.outranked_by.clone() {
                 Some(by) => Event::Superseded { by },
                 None => Event::RoleAccepted { since: accepted.began },
@@ -534,11 +542,11 @@ impl State {
         }
     }
 
-    /// Two brokers with one name and id take each other's place at the NameServers, and clients reach now one and now the
-    /// other. A broker that was moved to another address says so once.
-    fn say_displaced(&mut self, accepted: Option<&Accepted>) {
+    /// Warns if this registration replaced another broker with the same name and id. Two such brokers keep replacing
+    /// each other, and clients reach them by turns. A broker that has only moved to another address warns once.
+    fn warn_if_displaced(&mut self, accepted: Option<&Accepted>) {
         let Some(other) = accepted.and_then(|accepted| accepted.displaced.as_ref()) else { return };
-        if self.said.pass(other.clone(), self.node.now()).is_some() {
+        if self.displaced_warnings.pass(other.clone(), self.node.now()).is_some() {
             tracing::warn!(
                 broker = self.node.settings().config.broker_name,
                 other,
@@ -548,16 +556,16 @@ impl State {
         }
     }
 
-    fn goodbye(&self) -> Command {
-        goodbye(&self.node, &self.node.route_address(), self.node.role.broker_id())
+    fn unregistration(&self) -> Command {
+        unregistration(&self.node, &self.node.route_address(), self.node.role.broker_id())
     }
 
     async fn unregister(&self) {
         let clock = &*self.node.env.clock;
-        let goodbye = self.goodbye();
+        let unregistration = self.unregistration();
         let calls = self.nameservers.values().filter_map(|nameserver| nameserver.accepted.as_ref()).map(|accepted| {
-            // A NameServer that does not hear it notices the closed connection.
-            accepted.connection.call(clock, goodbye.clone(), UNREGISTER_LIMIT)
+            // Errors are ignored: a NameServer that misses the request notices the closed connection.
+            accepted.connection.call(clock, unregistration.clone(), UNREGISTER_LIMIT)
         });
         futures::future::join_all(calls).await;
     }

@@ -22,56 +22,58 @@ use crate::proto::remoting::frame::MAX_FRAME_LEN;
 use crate::proto::remoting::requests::{RegisterBroker, RegisterBrokerResponse, UnregisterBroker};
 use crate::proto::remoting::{own_request, request, response, Command, Head, RawFrame};
 
-/// How long a connection attempt may take.
+/// The timeout for connecting to a NameServer.
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
-/// How long the response to the report of a fenced master, or of a former address, may take.
+/// The timeout for reporting a fenced master, and for unregistering a former address.
 const REPORT_LIMIT: Duration = Duration::from_secs(3);
 
-/// What a NameServer was told of topics.
+/// The state of the topic table that a NameServer has received. The next registration sends only what changed since.
 #[derive(Clone, Copy)]
-pub(super) struct ToldTopics {
-    /// As of this many changes.
+pub(super) struct RegisteredTopics {
+    /// The topic table's change counter at the registration.
     changes: u64,
-    /// By the broker of this id: a NameServer takes what a slave says for read-only, so a master has to say it all again.
+    /// The broker id that was registered. A NameServer treats a slave's topics as read-only, so a new master sends the
+    /// whole table again.
     broker_id: u64,
-    /// With these bits of their permissions.
+    /// The broker's permission mask, which was applied to every topic.
     permission: i32,
-    /// With or without the template for new topics, the trace topic, and the topics of the cluster's and the broker's name.
+    /// Which optional system topics were included: the template for new topics, the trace topic, and the topics named
+    /// after the cluster and the broker.
     shown: [bool; 4],
-    /// It has said after each registration since the last whole table that it has all of them.
+    /// Whether the NameServer has confirmed having the whole table, in every response since that table was last sent.
     is_confirmed: bool,
 }
 
-/// What one registration says of topics.
+/// The topics that one registration carries.
 struct Topics {
     rows: Rows,
-    /// The names that are gone; `None` if the rows are the whole table.
+    /// The deleted topics. `None` if `rows` is the whole table.
     removed: Option<Vec<String>>,
-    /// What the NameServer knows afterwards.
-    told: ToldTopics,
+    /// The state of the topic table at the NameServer after this registration.
+    registered: RegisteredTopics,
 }
 
-/// A registration that a NameServer has taken.
+/// A registration that a NameServer has accepted.
 pub struct Accepted {
-    /// Serves the next one.
+    /// The connection to the NameServer, which the next registration reuses.
     pub(super) connection: ConnectionHandle,
-    /// The address that it gave.
+    /// The broker address that was registered.
     address: Box<str>,
-    /// When it began.
+    /// The monotonic time at which the registration began.
     pub(super) began: Millis,
-    /// The topics that are known there.
-    pub(super) topics: ToldTopics,
-    /// Another broker had this one's name and id until then.
+    /// The state of the topic table that the NameServer has received.
+    pub(super) topics: RegisteredTopics,
+    /// The address of another broker with the same name and id, which this registration replaced.
     pub(super) displaced: Option<String>,
-    /// Another broker holds this one's name and id with a newer epoch.
+    /// The address of another broker that holds this one's name and id with a newer epoch.
     pub(super) outranked_by: Option<String>,
-    /// To a slave: the master of its name.
+    /// In a response to a slave: the master of its replica group.
     pub(super) master: Option<Master>,
-    /// Topics with a fixed list of queues.
+    /// The ordered topics, each with its fixed list of queues (`orderTopicConf`).
     pub(super) ordered: KvTable,
 }
 
-/// A NameServer has responded, and has not taken the registration.
+/// A NameServer's error response to a registration.
 #[derive(Debug, thiserror::Error)]
 #[error("refused with code {code}: {}", remark.escape_debug())]
 pub(super) struct Refused {
@@ -79,45 +81,46 @@ pub(super) struct Refused {
     remark: String,
 }
 
-/// A connection to a NameServer, and what it was told over that one.
+/// Connects to a NameServer, or reuses the connection of `known`. Also returns the topics already registered over it.
 pub(super) async fn reach(
     node: &Node,
     on_notice: impl Fn(Notice) + Send + Sync + 'static,
     address: &str,
     known: Option<Accepted>,
-) -> anyhow::Result<(ConnectionHandle, Option<ToldTopics>)> {
+) -> anyhow::Result<(ConnectionHandle, Option<RegisteredTopics>)> {
     if let Some(known) = known.filter(|known| !known.connection.is_closed()) {
         if *known.address == node.route_address() {
             return Ok((known.connection, Some(known.topics)));
         }
-        // The NameServer would take the former address for another broker of this name.
-        let goodbye = goodbye(node, &known.address, known.topics.broker_id);
-        let _ = known.connection.call(&*node.env.clock, goodbye, REPORT_LIMIT).await;
+        // Unregister the former address, or the NameServer would treat it as another broker of this name.
+        let unregistration = unregistration(node, &known.address, known.topics.broker_id);
+        let _ = known.connection.call(&*node.env.clock, unregistration, REPORT_LIMIT).await;
         return Ok((known.connection, None));
     }
     let notices = Arc::new(Notices(on_notice));
-    let told = Arc::clone(&notices);
-    let on_misled = move || (told.0)(Notice::Misled);
+    let service = Arc::clone(&notices);
+    let on_misled = move || (service.0)(Notice::Misled);
     let (connection, _) = by_name::connect(&node.env, address, notices, CONNECT_LIMIT, on_misled).await?;
     Ok((connection, None))
 }
 
-/// Registers what has changed since what was `told`. With `repairs`, a NameServer that may lack something gets the whole table.
+/// Registers the topics that changed since `registered`. With `repairs`, a NameServer that may lack some gets the whole
+/// table.
 pub(super) async fn register_on(
     node: &Arc<Node>,
     tables: &Tables,
     connection: &ConnectionHandle,
-    told: Option<ToldTopics>,
+    registered: Option<RegisteredTopics>,
     repairs: bool,
     limit: Duration,
 ) -> anyhow::Result<Accepted> {
-    let told = told.filter(|told| told.is_confirmed || !repairs);
-    let outcome = register_once(node, tables, connection, told, limit).await;
+    let registered = registered.filter(|registered| registered.is_confirmed || !repairs);
+    let outcome = register_once(node, tables, connection, registered, limit).await;
     let has_forgotten = match &outcome {
         Ok(accepted) => !accepted.topics.is_confirmed,
         Err(error) => error.is::<Refused>(),
     };
-    match repairs && told.is_some() && has_forgotten {
+    match repairs && registered.is_some() && has_forgotten {
         true => register_once(node, tables, connection, None, limit).await,
         false => outcome,
     }
@@ -127,19 +130,19 @@ async fn register_once(
     node: &Arc<Node>,
     tables: &Tables,
     connection: &ConnectionHandle,
-    told: Option<ToldTopics>,
+    registered: Option<RegisteredTopics>,
     limit: Duration,
 ) -> anyhow::Result<Accepted> {
-    // Taken now, not when the registration was asked for: what arrives last is then the newest.
+    // Read the state now, not when the registration was requested, so that the last one to arrive is the newest.
     let began = node.now();
     let address = node.route_address();
-    let to_tell = Topics::after(told, &node.settings().config, node.role.broker_id(), tables);
-    let mut topics = to_tell.told;
-    let rows = to_tell.rows.count();
+    let to_send = Topics::after(registered, &node.settings().config, node.role.broker_id(), tables);
+    let mut topics = to_send.registered;
+    let rows = to_send.rows.count();
     let encode = {
         let node = Arc::clone(node);
         let address = address.clone();
-        move || registration(&node, &address, to_tell)
+        move || registration(&node, &address, to_send)
     };
     let command = offload_if_many(&*node.env.disk, rows, encode).await;
     let answer = connection.call(&*node.env.clock, command, limit).await?;
@@ -149,7 +152,7 @@ async fn register_once(
     let displaced = answer.ext(DISPLACED_ADDRESS).map(str::to_owned);
     let outranked_by = answer.ext(OUTRANKED_BY).map(str::to_owned);
     let master = master_of(&answer)?;
-    // A NameServer without such topics sends none. One that says something else is registered with all the same.
+    // The body lists the ordered topics. The registration counts even if the body is empty or unreadable.
     let ordered = from_slice(&answer.body).unwrap_or_default();
     topics.is_confirmed &= answer.ext(HAS_TOPIC_TABLE) == Some("true");
     Ok(Accepted {
@@ -164,7 +167,7 @@ async fn register_once(
     })
 }
 
-/// The master that an answer names, to a slave.
+/// The master that a NameServer names in its response to a slave.
 fn master_of(answer: &Command) -> anyhow::Result<Option<Master>> {
     let answer = RegisterBrokerResponse::decode(&answer.ext_fields()?)?;
     let address = answer.master_addr.filter(|address| !address.is_empty());
@@ -175,28 +178,29 @@ fn master_of(answer: &Command) -> anyhow::Result<Option<Master>> {
 }
 
 impl Topics {
-    /// Those that changed since what was `told` under the same broker id and settings, if a registration can say that much. Else all.
-    fn after(told: Option<ToldTopics>, config: &BrokerConfig, broker_id: u64, tables: &Tables) -> Topics {
+    /// Selects the topics that changed since `registered`. Selects all if the broker id or the settings differ, or an
+    /// incremental registration cannot express the change.
+    fn after(registered: Option<RegisteredTopics>, config: &BrokerConfig, broker_id: u64, tables: &Tables) -> Topics {
         let permission = config.route_permission();
         let boot = boot_options(config);
         let shown = [boot.auto_create_topic, boot.trace_topic, boot.cluster_topic, boot.broker_topic];
         let table = tables.topics();
-        let now = ToldTopics { changes: table.changes(), broker_id, permission, shown, is_confirmed: true };
-        let told = told.filter(|told| (told.broker_id, told.permission, told.shown) == (broker_id, permission, shown));
-        let changed = told.and_then(|told| Some((table.routed_since(told.changes)?, told.is_confirmed)));
-        // A change of the trace topic can take it out of the routes.
+        let now = RegisteredTopics { changes: table.changes(), broker_id, permission, shown, is_confirmed: true };
+        let registered = registered.filter(|registered| (registered.broker_id, registered.permission, registered.shown) == (broker_id, permission, shown));
+        let changed = registered.and_then(|registered| Some((table.routed_since(registered.changes)?, registered.is_confirmed)));
+        // A change of the trace topic can take it out of the routes, which needs the whole table.
         match changed.filter(|((rows, _), _)| boot.trace_topic || !rows.has(boot.trace_topic_name)) {
-            // Other NameServers take a topic out of the routes only for a whole table.
+            // A NameServer that does not confirm having the table removes topics only when it gets the whole table.
             Some(((rows, removed), is_confirmed)) if is_confirmed || removed.is_empty() => {
-                Topics { rows, removed: Some(removed), told: ToldTopics { is_confirmed, ..now } }
+                Topics { rows, removed: Some(removed), registered: RegisteredTopics { is_confirmed, ..now } }
             }
-            _ => Topics { rows: table.routed_rows(), removed: None, told: now },
+            _ => Topics { rows: table.routed_rows(), removed: None, registered: now },
         }
     }
 }
 
-fn registration(node: &Node, address: &str, Topics { rows, removed, told }: Topics) -> Command {
-    let ToldTopics { broker_id, permission, .. } = told;
+fn registration(node: &Node, address: &str, Topics { rows, removed, registered }: Topics) -> Command {
+    let RegisteredTopics { broker_id, permission, .. } = registered;
     let settings = node.settings();
     let config = &settings.config;
     let mut topics = rows.into_table();
@@ -204,7 +208,7 @@ fn registration(node: &Node, address: &str, Topics { rows, removed, told }: Topi
     topics.topic_config_table.values_mut().for_each(|topic| topic.perm &= permission);
     let version = topics.data_version;
     let body = RegisterBrokerBody::new(topics, version);
-    // Some 80,000 topics are more than a frame unless they are compressed, and no route would lead here any more.
+    // Uncompressed, about 80,000 topics exceed the frame limit, and this broker would drop out of all routes.
     let plain = (!config.compressed_register).then(|| body.encode()).filter(|plain| plain.len() < MAX_FRAME_LEN - 4096);
     let compressed = plain.is_none();
     let body = plain.unwrap_or_else(|| body.encode_compressed());
@@ -237,8 +241,8 @@ fn registration(node: &Node, address: &str, Topics { rows, removed, told }: Topi
         .fold(command, |command, (field, address)| command.with(field, address))
 }
 
-/// The request that takes this broker, as it is registered, out of the routes.
-pub(super) fn goodbye(node: &Node, address: &str, broker_id: u64) -> Command {
+/// Builds the UNREGISTER_BROKER request for this broker's `address` and `broker_id`.
+pub(super) fn unregistration(node: &Node, address: &str, broker_id: u64) -> Command {
     let config = &node.settings().config;
     Command::request(request::UNREGISTER_BROKER).with_ext(&UnregisterBroker {
         broker_name: config.broker_name.as_str().into(),
@@ -264,17 +268,18 @@ pub(super) async fn report_fenced(node: Arc<Node>, nameserver: String) {
     }
 }
 
-/// What happens on a connection to a NameServer between two registrations.
+/// An event on a connection to a NameServer between two registrations.
 pub(super) enum Notice {
-    /// Another broker of this name has the lowest id now.
+    /// The lowest broker id in this replica group has changed, so there may be a new master.
     NewMaster,
-    /// The NameServer has forgotten this broker, or has stopped.
+    /// The connection was closed: the NameServer has dropped this broker, or has stopped.
     Closed,
-    /// The name had led to another NameServer, which may have forgotten this broker when that connection was closed.
+    /// A shared DNS name first led to the wrong NameServer, which may have dropped this broker when that connection
+    /// closed.
     Misled,
 }
 
-/// Calls its function with each [`Notice`].
+/// The service for a connection to a NameServer: calls the wrapped function with each [`Notice`].
 struct Notices<F>(F);
 
 impl<F: Fn(Notice) + Send + Sync + 'static> Service for Notices<F> {

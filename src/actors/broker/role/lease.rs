@@ -42,12 +42,12 @@ pub(crate) async fn is_still_master(node: &Node, tables: &Tables, replication: &
     if replication.ha.quorum().hears_enough(HEARD_WITHIN_MS) {
         return node.role.takes_writes();
     }
-    let asked = node.now();
-    let told = tables.apply(vec![Effect::Register]);
+    let began = node.now();
+    let registered = tables.apply(vec![Effect::Register]);
     let late = node.env.clock.sleep(ASK_LIMIT);
-    pin_mut!(told);
-    select(told, late).await;
-    let confirmed = replication.named_master.load(Ordering::Acquire) >= asked.0;
+    pin_mut!(registered);
+    select(registered, late).await;
+    let confirmed = replication.named_master.load(Ordering::Acquire) >= began.0;
     crate::sometimes!(!confirmed, "a master that is cut off gave out no locks");
     confirmed && node.role.takes_writes()
 }

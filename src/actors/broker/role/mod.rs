@@ -31,7 +31,8 @@ pub(crate) struct Broker;
 
 #[derive(Clone)]
 pub(crate) struct BrokerArguments {
-    /// Set before the actor's address is bound. The owner needs the log writer, which is a child and so starts later.
+    /// The actor's state, set before its address is bound. It needs the log writer, which is a child and so starts
+    /// later.
     pub owner: Arc<OnceLock<Arc<RoleOwner>>>,
 }
 

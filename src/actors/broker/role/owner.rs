@@ -37,7 +37,7 @@ pub(crate) struct RoleOwner {
     pub promotion: PromotionHandle,
     pub delay: DelayHandle,
     pub timer: TimerHandle,
-    /// Locked only because released methods of `Shared` use it synchronously.
+    /// The rules for role changes. Behind a mutex only because released methods of `Shared` use them synchronously.
     leadership: Mutex<Leadership>,
 }
 

@@ -52,7 +52,7 @@ const LEAVE_LIMIT: Duration = Duration::from_secs(5);
 pub(crate) const KNOWN_STATE_VERSION: &str = "stateVersion";
 
 /// The timeout of SUPERSEDE, the request that fences the old master.
-const TELL_LIMIT: Duration = Duration::from_secs(1);
+const SUPERSEDE_LIMIT: Duration = Duration::from_secs(1);
 /// The pause before an unanswered SUPERSEDE is retried.
 const SUPERSEDE_AGAIN_AFTER: Duration = Duration::from_secs(5);
 /// How often SUPERSEDE is retried: for about ten minutes. An old master that is unreachable for longer is fenced by the
@@ -74,7 +74,7 @@ impl PromotionHandle {
         self.tell(StepMessage::Run { step, despite_others, old_master });
     }
 
-    /// Tells the old master that it was replaced, until it responds or [`SUPERSEDE_TIMES`] retries are used up.
+    /// Sends SUPERSEDE to fence the old master, until it responds or [`SUPERSEDE_TIMES`] retries are used up.
     pub(super) fn keep_fencing(&self, address: String) {
         self.supersede(address, SUPERSEDE_TIMES);
     }
@@ -131,8 +131,8 @@ impl Actor for PromotionActor {
                 steps.role.notify(Event::StepDone(result));
             }
             StepMessage::Supersede { address, times } => {
-                let told = !steps.node.role.takes_writes() || steps.supersede(&address).await;
-                if let Some(times) = times.checked_sub(1).filter(|_| !told) {
+                let is_done = !steps.node.role.takes_writes() || steps.supersede(&address).await;
+                if let Some(times) = times.checked_sub(1).filter(|_| !is_done) {
                     myself.send_after(SUPERSEDE_AGAIN_AFTER, move || StepMessage::Supersede { address, times });
                 }
             }
@@ -205,7 +205,7 @@ impl PromotionArguments {
         Ok(participants(own_id, &asked))
     }
 
-    /// Sends SUPERSEDE to the old master. Returns whether it accepted the request within [`TELL_LIMIT`].
+    /// Sends SUPERSEDE to the old master. Returns whether it accepted the request within [`SUPERSEDE_LIMIT`].
     async fn supersede(&self, address: &str) -> bool {
         let Self { node, tables, .. } = self;
         if node.env.canary(Canary::OldMasterNotTold) {
@@ -213,11 +213,11 @@ impl PromotionArguments {
         }
         let state_version = tables.topics().version().state_version;
         let header = Supersede { state_version, address: node.route_address().into() };
-        let told =
-            members::ask(&node.env, address, Command::request(own_request::SUPERSEDE).with_ext(&header), TELL_LIMIT);
-        let late = node.env.clock.sleep(TELL_LIMIT);
-        pin_mut!(told);
-        matches!(select(told, late).await, Either::Left((Some(_), _)))
+        let response =
+            members::ask(&node.env, address, Command::request(own_request::SUPERSEDE).with_ext(&header), SUPERSEDE_LIMIT);
+        let late = node.env.clock.sleep(SUPERSEDE_LIMIT);
+        pin_mut!(response);
+        matches!(select(response, late).await, Either::Left((Some(_), _)))
     }
 
     /// Lowers the consumer offsets that lie beyond their queue's end. Their groups would otherwise skip new messages.

@@ -27,8 +27,8 @@ pub(crate) async fn check_master(node: &Node, tables: &Tables, replication: &Rep
         return Err(NotServing::NoMaster);
     }
     let is_confirmed = match node.member() {
-        // A slave or the controllers suffice: a replica group works without its controllers, and a master without
-        // slaves still serves reads.
+        // Confirmation by either a slave or the controllers suffices: a replica group works without its controllers,
+        // and a master without slaves still serves reads.
         Some(failover) => {
             let silent_ms = SILENT_AFTER_BEATS * node.settings().extra.broker_heartbeat_interval;
             replication.ha.quorum().hears_a_slave(silent_ms) || failover.probe_controllers().await

@@ -31,7 +31,8 @@ use crate::store::FlushMode;
 /// How long a starting master waits for a slave's promotion. All timeouts of a promotion have passed by then.
 const PROMOTION_LIMIT: Duration = Duration::from_secs(30);
 
-/// Runs before a master writes anything. When this returns, the `Broker` actor has fenced it if it must not serve.
+/// Checks, before a starting master writes anything, whether it was replaced or has lost data. If so, it is fenced when
+/// this returns.
 pub(crate) async fn check_master(
     node: &Node,
     log: &Log,
@@ -73,11 +74,11 @@ async fn successor(node: &Node, tables: &Tables) -> Option<String> {
     let mut retry = Retry::every(&node.env.clock, Duration::from_millis(500)).within(PROMOTION_LIMIT);
     let own = tables.topics().version().state_version;
     loop {
-        let asked = all_others(node).await.into_iter().map(|address| async move {
+        let queries = all_others(node).await.into_iter().map(|address| async move {
             let standing = standing_of(&node.env, &address).await?;
             Some(Member { address, state_version: standing.state_version, is_being_promoted: standing.is_changing })
         });
-        let members: Vec<Member> = join_all(asked).await.into_iter().flatten().collect();
+        let members: Vec<Member> = join_all(queries).await.into_iter().flatten().collect();
         match succession(own, &members) {
             Succession::By(address) => return Some(address),
             Succession::Pending if !retry.is_over() => {

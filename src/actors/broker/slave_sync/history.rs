@@ -16,19 +16,19 @@ use crate::proto::remoting::{request, response, Command};
 use crate::store::epoch::Epochs;
 
 const RESPONSE_LIMIT: Duration = Duration::from_secs(3);
-/// How long the `Replica` gets to compare the logs.
+/// How long the check waits for the `Replica` actor to compare this log with the master's.
 const COMPARISON_LIMIT: Duration = Duration::from_secs(3);
 
 /// A connection to a master, over which tables may be copied.
 pub(super) struct MasterConnection {
     ha: HaState,
     remote: Remote,
-    /// The last connection that has passed the check.
+    /// The last connection that has passed the check for a common log history.
     checked: Mutex<Weak<OwnedConnection>>,
 }
 
 impl MasterConnection {
-    /// `limit` is for connecting.
+    /// Creates the connection lazily. `limit` is the connect timeout.
     pub(super) fn new(ha: &HaState, address: &str, limit: Duration) -> MasterConnection {
         let remote = Remote::new(ha.env(), address, RemoteLimits::connect_within(limit));
         MasterConnection { ha: ha.clone(), remote, checked: Mutex::default() }
@@ -38,7 +38,7 @@ impl MasterConnection {
         self.remote.address()
     }
 
-    /// The connection, and whether it is a new one.
+    /// Returns the connection, and whether it is new. A new one must first pass the check for a common log history.
     pub(super) async fn open(&self) -> Result<(Arc<OwnedConnection>, bool)> {
         let connection = self.remote.connection().await.map_err(anyhow::Error::msg)?;
         let is_new = !lock(&self.checked).ptr_eq(&Arc::downgrade(&connection));
@@ -49,7 +49,7 @@ impl MasterConnection {
         Ok((connection, is_new))
     }
 
-    /// After a request has failed.
+    /// Closes the connection after a failed request. The next `open` reconnects.
     pub(super) fn close(&self) {
         self.remote.disconnect();
     }
@@ -59,7 +59,7 @@ async fn check_history(ha: &HaState, connection: &ConnectionHandle) -> Result<()
     let env = ha.env();
     let store = ha.store();
     let mut retry = Retry::every(&env.clock, Duration::from_millis(100)).within(COMPARISON_LIMIT);
-    // An empty log fits any master.
+    // An empty log is compatible with any master.
     while store.end() > store.min() && !env.canary(Canary::TablesBeforeHistory) {
         let theirs = epochs_of_master(ha, connection).await?;
         let own = ha.epochs();
@@ -81,9 +81,9 @@ async fn check_history(ha: &HaState, connection: &ConnectionHandle) -> Result<()
     Ok(())
 }
 
-/// `None` of an Apache master.
+/// Fetches the epochs of the master's log. `None` for an Apache master, which has none.
 async fn epochs_of_master(ha: &HaState, master: &ConnectionHandle) -> Result<Option<Epochs>> {
     let answer = master.call(&*ha.env().clock, Command::request(request::GET_BROKER_HA_STATUS), RESPONSE_LIMIT).await?;
-    let told = from_slice::<HaRuntimeInfo>(&answer.body).ok().filter(|_| answer.code == response::SUCCESS);
-    Ok(told.and_then(|told| Epochs::decode(told.epochs?.as_bytes()).ok()))
+    let info = from_slice::<HaRuntimeInfo>(&answer.body).ok().filter(|_| answer.code == response::SUCCESS);
+    Ok(info.and_then(|info| Epochs::decode(info.epochs?.as_bytes()).ok()))
 }

@@ -25,7 +25,7 @@ use super::registration::RegistrarHandle;
 use crate::actors::address::{Address, Stopping};
 use crate::actors::state::{Log, Node, Replication, Tables};
 
-/// How often copied progress checks whether the log that it depends on has been replicated.
+/// How often a slave checks whether its log has caught up with the delay and transaction progress that it copied.
 const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Messages of `MetadataSync`.
@@ -64,7 +64,7 @@ impl SlaveSyncHandle {
         self.tell(MetadataSyncMessage::Follow { address });
     }
 
-    /// When this returns, nothing more of the master's tables is applied.
+    /// Stops copying. When this returns, nothing more of the master's tables is applied.
     pub(crate) async fn stop(&self) -> Result<(), Stopping> {
         self.ask(|done| MetadataSyncMessage::Stop { done }).await
     }
@@ -79,7 +79,7 @@ pub(crate) struct MetadataSyncArguments {
     pub log: Arc<Log>,
     pub tables: Arc<Tables>,
     pub replication: Arc<Replication>,
-    /// Asks who the master is when this one is gone.
+    /// Looks up the current master at the NameServers when a poll fails.
     pub registrar: RegistrarHandle,
     /// Saves the delay progress.
     pub delay: DelayHandle,
@@ -89,7 +89,7 @@ pub(crate) struct MetadataSyncArguments {
 pub struct State {
     node: Arc<Node>,
     poller: Poller,
-    /// With failover.
+    /// Copies the tables from the elected master. `None` without failover.
     mirror: Option<Arc<Mirror>>,
     is_mirroring: bool,
 }
@@ -128,7 +128,7 @@ impl Actor for MetadataSync {
             MetadataSyncMessage::Follow { address } => {
                 let is_admitted = node.member().is_some_and(|failover| failover.standing().id.is_some());
                 match mirror.as_ref().filter(|_| is_admitted) {
-                    // It follows the elections by itself.
+                    // A running mirror switches to each newly elected master by itself.
                     Some(_) if std::mem::replace(is_mirroring, true) => {}
                     Some(mirror) => mirror.start(),
                     None => poller.follow(&myself, address),

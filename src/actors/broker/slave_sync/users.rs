@@ -24,7 +24,8 @@ use crate::proto::remoting::{own_request, request, response, Command};
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 const RESPONSE_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);
 
-/// Copies from `master` until the broker follows another one, or none. It needs inner credentials.
+/// Starts a task that copies users from `master` until the broker follows another master, or none. Does nothing without
+/// inner credentials.
 pub(super) fn copy_from(node: &Arc<Node>, ha: HaState, master: String) {
     if !are_copied(node) {
         return;
@@ -39,7 +40,7 @@ pub(super) fn are_copied(node: &Node) -> bool {
     node.access.has_members() && !node.access.is_from_file()
 }
 
-/// A master's table as it is now.
+/// Fetches a master's current table of users and policies.
 pub(super) async fn fetch(node: &Node, connection: &ConnectionHandle) -> Result<Table> {
     let header = WaitAccessChange { broker_id: node.role.broker_id() as i64, revision: None };
     let command = Command::request(own_request::WAIT_ACCESS_CHANGE).with_ext(&header);
@@ -57,7 +58,7 @@ pub(crate) struct UsersRefused {
     remark: String,
 }
 
-/// The same from the master of another broker name.
+/// Fetches the table of users and policies from another replica group's master, over a new connection.
 pub(crate) async fn fetch_from(node: &Node, master: &str) -> Result<Table> {
     let connection = OwnedConnection(connect(&node.env, master, Arc::new(NoRequests), CONNECT_LIMIT).await?);
     fetch(node, &connection.0).await
@@ -72,7 +73,7 @@ pub(super) async fn replace(node: &Node, new: Table) -> Result<()> {
     Ok(node.access.change(replace).await?)
 }
 
-/// There are no users to copy, so those of the settings count.
+/// Marks this broker's provisional users, those from its settings, as final. Called when there are no users to copy.
 pub(crate) async fn keep_own(node: &Node) -> Result<()> {
     let settle = |table: &mut Table| {
         table.is_provisional = false;
@@ -81,8 +82,8 @@ pub(crate) async fn keep_own(node: &Node) -> Result<()> {
     Ok(node.access.change(settle).await?)
 }
 
-/// A master that has never had users cannot have deleted any. The slave's are from before the inner credentials, and may be
-/// the only copy.
+/// Replaces the slave's users with the master's, unless the master has never had any and so cannot have deleted them.
+/// The slave's users then predate the inner credentials, and may be the only copy.
 fn overwrite(own: &mut Table, masters: Table) {
     if masters != Table::default() {
         *own = masters;
@@ -147,7 +148,8 @@ impl Copying {
         }
     }
 
-    /// Apache's list of users has their secrets. A master without ACL 2.0 refuses both requests, and nothing is copied.
+    /// Copies users, with their secrets, and ACLs from an Apache master. One without ACL 2.0 refuses both requests, and
+    /// nothing is copied.
     async fn copy_apaches(&self, connection: &ConnectionHandle) -> Result<()> {
         let ask = |code| connection.call(&*self.node.env.clock, Command::request(code), RESPONSE_LIMIT);
         let users = ask(request::AUTH_LIST_USER).await?;

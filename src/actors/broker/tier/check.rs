@@ -1,4 +1,4 @@
-//! `tier check`: compares the catalog with the bucket, beside the broker's other work.
+//! `metaq tier check`: compares the catalog of uploaded objects with the bucket, in the background.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,12 +19,13 @@ use crate::store::tier::{verify, Follower, Objects, TierError};
 
 const FINDINGS_MAX: usize = 100;
 const READS_MAX: usize = 4;
-/// How long each call outlasts a bucket that is unavailable.
-const PATIENCE: Duration = Duration::from_secs(30);
-/// A younger object may belong to an upload that is not in the catalog yet.
+/// How long each request is retried while the bucket is unavailable.
+const BUCKET_RETRY_TIMEOUT: Duration = Duration::from_secs(30);
+/// The age from which an object that the catalog lacks may be deleted. A younger one may belong to an unfinished
+/// upload.
 const ORPHAN_AGE_MS: u64 = 24 * HOUR_MS as u64;
 
-type Damage = BTreeMap<Name, TierError>;
+type CorruptObjects = BTreeMap<Name, TierError>;
 
 pub(crate) struct Check {
     pub parts: TierParts,
@@ -35,7 +36,7 @@ pub(crate) struct Check {
 }
 
 impl Check {
-    /// The status has its progress and its result.
+    /// Starts the check in the background. Its progress and result appear in the status of object storage.
     pub(crate) fn start(self) -> Result<(), &'static str> {
         let mut status = self.tier.report();
         if status.check.as_ref().is_some_and(|check| !check.is_done) {
@@ -54,7 +55,7 @@ impl Check {
         self.tier.report().check.as_mut().map(change);
     }
 
-    /// Looks at a copy of the catalog on a thread that may block. The work grows with the bucket.
+    /// Runs `inspect` on a copy of the catalog, on a blocking thread, since the work grows with the bucket.
     async fn catalog<T: Send + 'static>(
         &self,
         inspect: impl FnOnce(&Catalog) -> T + Send + 'static,
@@ -72,9 +73,9 @@ impl Check {
         if self.tier.fails(Concern::Catalog) {
             self.rebuild().await?;
         }
-        let (id, wanted) = self.catalog(|catalog| (catalog.id, needed(catalog).collect::<Vec<_>>())).await?;
-        let objects = self.tier.objects.of(id).with_patience(PATIENCE);
-        self.report(|report| report.objects = wanted.len() as u64);
+        let (id, expected) = self.catalog(|catalog| (catalog.id, needed(catalog).collect::<Vec<_>>())).await?;
+        let objects = self.tier.objects.of(id).with_patience(BUCKET_RETRY_TIMEOUT);
+        self.report(|report| report.objects = expected.len() as u64);
         let listed = objects.list("").await?;
         let by_name =
             async move { BTreeMap::from_iter(listed.into_iter().filter_map(|it| Some((Name::parse(&it.name)?, it)))) };
@@ -84,20 +85,20 @@ impl Check {
             let len = listed.get(&object.name).map(|it| it.len);
             async move { (object.name, self.examine(objects, object, len).await) }
         };
-        let mut results = stream::iter(wanted).map(examine).buffer_unordered(READS_MAX);
-        let mut damaged = BTreeMap::new();
+        let mut results = stream::iter(expected).map(examine).buffer_unordered(READS_MAX);
+        let mut corrupt = BTreeMap::new();
         while let Some((name, result)) = results.next().await {
             match result {
-                Err(error) if error.is_damage() => drop(damaged.insert(name, error)),
+                Err(error) if error.is_damage() => drop(corrupt.insert(name, error)),
                 result => result?,
             }
             self.report(|report| report.checked += 1);
             self.parts.node.env.clock.yield_now().await;
         }
         drop(results);
-        // Some may have been deleted by right meanwhile.
+        // Ignore the objects that expired and were deleted during the check.
         let findings =
-            move |it: &Catalog| BTreeMap::from_iter(needed(it).filter_map(|it| damaged.remove_entry(&it.name)));
+            move |it: &Catalog| BTreeMap::from_iter(needed(it).filter_map(|it| corrupt.remove_entry(&it.name)));
         let findings = self.repair(&objects, self.catalog(findings).await?).await?;
         let cure = "a restore would fail or lack messages; put the object back or let it expire, and run `metaq tier check` again";
         self.tier.note(Concern::Check, findings.values().next().map(|first| format!("{first}; {cure}")));
@@ -110,14 +111,15 @@ impl Check {
         self.sweep(&objects, listed).await
     }
 
-    /// Returns what stays damaged. Indexes come first, because a pack is compared with its index.
-    async fn repair(&self, objects: &Objects, damaged: Damage) -> Result<Damage, TierError> {
+    /// Uploads corrupt objects again, and returns those that stay corrupt. Indexes come first, because a pack is
+    /// compared with its index.
+    async fn repair(&self, objects: &Objects, corrupt: CorruptObjects) -> Result<CorruptObjects, TierError> {
         let job = Job { parts: self.parts.clone(), tier: Arc::clone(&self.tier), objects: objects.clone() };
         let may_write = !self.tier.report().is_read_only
             && self.tier.governance().known.is_some()
             && !self.tier.fails(Concern::Owner);
-        let mut left = Damage::new();
-        for (name, error) in damaged {
+        let mut left = CorruptObjects::new();
+        for (name, error) in corrupt {
             match may_write && job.repair(name).await? {
                 true => self.report(|report| report.repaired += 1),
                 false => drop(left.insert(name, error)),
@@ -132,16 +134,17 @@ impl Check {
         Object { name, len }: Object,
         listed: Option<u64>,
     ) -> Result<(), TierError> {
-        let was_damaged = self.tier.governance().damaged.contains(&name);
-        match self.is_deep || was_damaged {
+        let was_corrupt = self.tier.governance().damaged.contains(&name);
+        match self.is_deep || was_corrupt {
             true => objects.read(name, 0..len, |bytes: Bytes| verify(&bytes)).await,
             false if listed == Some(len) => Ok(()),
-            // A listing can be late.
+            // The listing may be out of date, so read the object's last byte.
             false => objects.read(name, len.saturating_sub(1)..len, |_| Ok(())).await,
         }
     }
 
-    /// Counts the orphans, and deletes the old ones if asked to. Backups go first, so none is left without its objects.
+    /// Counts the objects that the catalog lacks (orphans), and deletes the old ones if requested. Backups go first, so
+    /// none is left without its objects.
     async fn sweep(&self, objects: &Objects, mut listed: BTreeMap<Name, Listed>) -> Result<(), TierError> {
         let TierParts { node, tables, replication, .. } = &self.parts;
         let unknown = move |catalog: &Catalog| {
@@ -164,7 +167,7 @@ impl Check {
         // To a master that was replaced, all that its successor has written looks like an orphan.
         check_master(node, tables, replication).await.map_err(|error| TierError::Other(error.to_string()))?;
         for (name, listed) in orphans {
-            // An outage can hold up a range for longer than a day.
+            // Keep objects beyond the uploaded part of the log: an outage can delay an upload for longer than a day.
             let is_open = matches!(name, Name::Pack { from, .. } | Name::Index { from, .. } if from >= packed_to);
             if !is_open && node.env.expiry_time().since(listed.modified) >= ORPHAN_AGE_MS {
                 objects.delete(name).await?;
@@ -181,7 +184,7 @@ impl Check {
         let id = id
             .ok_or_else(|| TierError::Other("no record of the catalog can be read, so its id is unknown".to_owned()))?;
         let progress = |checked, objects| self.report(|report| (report.checked, report.objects) = (checked, objects));
-        let objects = self.tier.objects.of(id).with_patience(PATIENCE);
+        let objects = self.tier.objects.of(id).with_patience(BUCKET_RETRY_TIMEOUT);
         let catalog = rebuild(&self.parts.log.store, &objects, id, progress).await?;
         self.actor.adopt(catalog).await?;
         self.report(|report| (report.is_rebuilt, report.checked) = (true, 0));

@@ -15,28 +15,30 @@ use crate::env::{invariant, offload, Millis, Retry};
 use crate::proto::tier::{Added, Catalog, Change, KeptBackup, LogRange, Name};
 use crate::store::tier::{tail, Backup, Head, Objects, Packer, QueueIndex, TierError};
 
-/// Requests that a job has in flight.
+/// The most PUT requests that a job has in flight.
 const PUTS_MAX: usize = 2;
 const DELETES_MAX: usize = 8;
-/// After so many failures of one PUT, packing gives way. A full bucket needs the jobs that delete.
+/// An upload job gives up after this many failures of one PUT, so that the jobs that delete can free a full bucket.
 const PUT_FAILURES_MAX: u32 = 5;
 
 #[derive(Clone)]
 pub(super) struct Job {
     pub parts: TierParts,
     pub tier: Arc<Tier>,
-    /// Those of the catalog.
+    /// The bucket's objects under this catalog's id.
     pub objects: Objects,
 }
 
 impl Job {
-    /// By the settings and the table. The retention policy may keep messages longer.
+    /// The retention of `topic` by its attribute or the broker's setting. The bucket's retention policy may keep
+    /// messages longer.
     pub(super) fn retention_ms(&self, topic: &str) -> i64 {
         let own = self.parts.tables.topic_directory.get(topic).and_then(|topic| topic.reserve_ms());
         own.unwrap_or_else(|| i64::from(self.parts.node.settings().extra.tiered_store_file_reserved_time) * HOUR_MS)
     }
 
-    /// Topics of one class share packs.
+    /// The retention class of `topic`: the binary logarithm of its retention in hours. Topics of one class share pack
+    /// objects.
     pub(super) fn class_of(&self, topic: &str) -> u32 {
         (self.retention_ms(topic) / HOUR_MS).max(1).ilog2()
     }
@@ -58,22 +60,23 @@ impl Job {
         let mut names = Vec::new();
         let added = self.upload(packer, now, &mut names).await;
         if added.is_err() {
-            // What stays is an orphan.
+            // Delete the partial upload. Objects that remain are orphans, which `metaq tier check` finds.
             let _ = self.delete_all(names).await;
         }
         added.map(Change::Add)
     }
 
-    /// `names` gets each object before it is written.
+    /// Uploads the packs and the index of one log range. Adds each object to `names` before writing it, for cleanup
+    /// after a failure.
     async fn upload(&self, packer: Packer, now: Millis, names: &mut Vec<Name>) -> Result<Added, TierError> {
-        // The next pack is made while the last ones are on their way.
+        // Build the next pack while the previous ones are uploading.
         let (sender, packs) = futures::channel::mpsc::channel::<(Name, Bytes)>(0);
-        let puts = packs.inspect(|(name, _)| names.push(*name)).map(|(name, bytes)| self.put_patiently(name, bytes));
+        let puts = packs.inspect(|(name, _)| names.push(*name)).map(|(name, bytes)| self.put_with_retries(name, bytes));
         let puts = puts.buffer_unordered(PUTS_MAX).try_collect::<()>();
         let (packer, ()) = try_join(self.make_packs(packer, sender), puts).await?;
         let (index, added) = offload(&*self.parts.node.env.disk, async move { packer.finish(now) }).await?;
         names.push(added.range.index().name);
-        self.put_patiently(added.range.index().name, index).await?;
+        self.put_with_retries(added.range.index().name, index).await?;
         self.read_back(&added.range).await?;
         Ok(added)
     }
@@ -91,7 +94,7 @@ impl Job {
         }
     }
 
-    async fn put_patiently(&self, name: Name, bytes: Bytes) -> Result<(), TierError> {
+    async fn put_with_retries(&self, name: Name, bytes: Bytes) -> Result<(), TierError> {
         let mut retry = Retry::every(&self.parts.node.env.clock, Duration::from_secs(1))
             .with_backoff(2, Duration::from_secs(8))
             .at_most(PUT_FAILURES_MAX - 1);
@@ -106,12 +109,13 @@ impl Job {
         }
     }
 
-    /// Fails if the bucket has none of the catalog's newest objects. Going on in another place would spread the log over two.
+    /// Fails if the bucket has none of the catalog's newest objects. Uploading to the wrong bucket would split the log
+    /// between two.
     pub(super) async fn recognize_bucket(&self) -> Result<(), TierError> {
         let newest = |catalog: &Catalog| {
             let log = catalog.ranges.back().map(LogRange::index).into_iter().chain(catalog.tails.last().copied());
             let log = Vec::from_iter(log);
-            // A backup alone proves nothing if it is missing: a restored catalog may name one that is deleted.
+            // A missing backup alone proves nothing: a restored catalog may name one that has been deleted.
             let backup = catalog.backups.last().filter(|_| !log.is_empty()).map(|backup| backup.object);
             Vec::from_iter(log.into_iter().chain(backup))
         };
@@ -132,7 +136,7 @@ impl Job {
         })
     }
 
-    /// Any web server may respond to a PUT with success.
+    /// Reads the uploaded index back, since any web server may respond to a PUT with success.
     async fn read_back(&self, range: &LogRange) -> Result<(), TierError> {
         let LogRange { from, run, head_len, .. } = *range;
         let decode = move |bytes: Bytes| Head::decode(&bytes, from, run).map(drop);
@@ -153,10 +157,10 @@ impl Job {
         let run = env.rng.next_u64();
         while uploaded_to < backup.end {
             let store = Arc::clone(store);
-            let wanted = uploaded_to..backup.end;
-            let (name, bytes) = offload(&*env.disk, async move { tail(&store, wanted, run) }).await?;
+            let missing_range = uploaded_to..backup.end;
+            let (name, bytes) = offload(&*env.disk, async move { tail(&store, missing_range, run) }).await?;
             let object = self.objects.put(name, bytes).await?;
-            // The catalog must not name what the server has not stored.
+            // Read the object back: the catalog must not list one that the server has not stored.
             self.objects.read(name, 0..object.len.min(64), |_| Ok(())).await?;
             uploaded_to = name.tail().end;
             backup.tails.push(object);
@@ -173,7 +177,8 @@ impl Job {
         Ok(())
     }
 
-    /// Without its index a range expires too, but its queues' minimum stays too low. So that needs `is_overdue`.
+    /// Reads the indexes of the expired ranges, and returns the change that drops them. A range with a corrupt index is
+    /// dropped only if `is_overdue`, because its queues' minimum offsets then stay too low.
     pub(super) async fn expire(&self, mut expiry: Expiry, is_overdue: bool) -> Result<Change, TierError> {
         for range in std::mem::take(&mut expiry.ranges) {
             let LogRange { from, run, .. } = &range;

@@ -13,7 +13,8 @@ use crate::proto::tier::TierStatus;
 
 const LIMIT: Duration = Duration::from_secs(1);
 
-/// What the master waits for, if anything. A member that does not respond leaves the set anyway.
+/// Describes a slave in the in-sync set that has no bucket configured, if there is one. Unresponsive slaves are
+/// ignored, since they leave the set anyway.
 pub(super) async fn without_bucket(node: &Node) -> Option<String> {
     let group = node.member()?.group()?;
     let slaves = group.members.iter().filter(|(id, _)| group.set.contains(id) && group.master != Some(**id));

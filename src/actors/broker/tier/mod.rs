@@ -29,12 +29,12 @@ use crate::proto::tier::{Catalog, Change, Dropped};
 use crate::store::tier::{journal, Follower, TierError};
 
 const TICK_MS: u64 = 1_000;
-/// While something waits for an fsync or for slaves.
+/// The tick interval while a backup or a catalog change waits for an fsync or for slaves.
 const SHORT_TICK_MS: u64 = 200;
 /// How often a corrupt catalog is read again, since a record may have been repaired.
 const REREAD_MS: u64 = 10_000;
 
-/// Topics that the log line of an expiry names.
+/// The most topics that the log line about expired messages lists.
 const LOGGED_MAX: usize = 20;
 
 pub(crate) struct TierActor;
@@ -52,9 +52,9 @@ pub(crate) struct State {
     maintenance: MaintenanceHandle,
     follower: Follower,
     read_at: Millis,
-    /// `None` with `tieredStoreUrl=forget`.
+    /// Runs the jobs that access the bucket. `None` with `tieredStoreUrl=forget`.
     worker: Option<Worker>,
-    /// Changes that the log has refused so far.
+    /// Catalog changes that have yet to be appended to the log.
     unwritten: VecDeque<Change>,
     is_stopped: bool,
 }
@@ -119,7 +119,7 @@ impl Actor for TierActor {
 }
 
 impl State {
-    /// Returns the time until the next one.
+    /// Replays the catalog, starts the next job and updates the status. Returns the milliseconds until the next tick.
     async fn step(&mut self) -> u64 {
         let TierParts { node, log, .. } = self.parts.clone();
         if self.follower.flaw().is_some() && node.now().since(self.read_at) >= REREAD_MS {
@@ -130,7 +130,7 @@ impl State {
         let held = log.store.tier.hold();
         let is_master = node.role.takes_writes();
         self.follower.publish(&log.store, is_master, is_master && self.writes());
-        // Retention has tried in vain, and its next pass is seconds away.
+        // If uploads have released a segment that retention wants, run retention now: its next pass is seconds away.
         let free = |hold: u64| hold.min(log.store.unwanted().0) / log.store.segment_size();
         if free(log.store.tier.hold()) > free(held) {
             self.maintenance.clean(false);
@@ -168,7 +168,7 @@ impl State {
             return self.write(self.follower.id().unwrap_or_default(), &Change::Forget).await;
         }
         if self.follower.is_empty() && self.writes() {
-            // Before the minimum is looked at.
+            // Block retention before reading the log's minimum, at which the new catalog begins.
             self.follower.publish(&log.store, true, true);
             let awaited = members::without_bucket(&node).await;
             self.worker.iter().for_each(|worker| worker.tier.note(Concern::Members, awaited.as_ref()));
@@ -222,7 +222,8 @@ impl State {
         LogFacts { min: store.min().0, safe, payload_end, segment_size }
     }
 
-    /// Appends a change and applies it. What it allows waits until it is confirmed and fsynced.
+    /// Appends a catalog change to the log and applies it. The deletions that it allows wait until it is confirmed and
+    /// fsynced.
     async fn write(&mut self, id: u64, change: &Change) -> Result<(), TierError> {
         let TierParts { node, log, .. } = &self.parts;
         tracing::debug!(target: "metaq::catalog", "the catalog changes: {change}");
@@ -239,7 +240,7 @@ impl State {
                 break;
             }
         }
-        // If this fails, the next step applies the change. It must not be written twice.
+        // Ignore an error: the next step applies the change, which must not be written twice.
         let _ = self.follower.follow(&log.store, true);
         if matches!(change, Change::Drop(dropped) if !dropped.raised.is_empty()) {
             self.parts.tables.note_losses(&log.store);
@@ -247,7 +248,7 @@ impl State {
         Ok(written?)
     }
 
-    /// As after a restore, nothing expires for a day.
+    /// Makes this store the bucket's owner, for `metaq tier take-over`. As after a restore, nothing expires for a day.
     fn take_over(&mut self) {
         let (is_copy, own) = self.follower.restored();
         let rival = self.worker.as_ref().and_then(|worker| worker.tier.governance().rival);
@@ -264,7 +265,7 @@ impl State {
             return Ok(());
         }
         (catalog.is_read_only, catalog.paused_until) = self.follower.restored();
-        // No backup so far contains these Drops.
+        // Keep the discarded objects until there is a newer backup: the existing backups may still refer to them.
         let end = self.parts.log.store.end().0;
         catalog.trash.iter_mut().for_each(|trash| trash.dropped_at = end + 1);
         crate::sometimes!("a corrupt catalog was rebuilt from the bucket");

@@ -8,7 +8,8 @@ use crate::proto::tier::{Added, Catalog, Change, Dropped, Kept, KeptBackup, LogR
 use crate::store::tier::{Backup, Head, Objects, QueueIndex, TierError};
 use crate::store::Store;
 
-/// It refuses a bucket that may lack messages, since consumers would skip them. `progress` hears how many of how many indexes are read.
+/// Builds a catalog from the bucket's objects. Fails if the bucket may lack messages, since consumers would skip them.
+/// `progress` gets the number of index reads done, and their total.
 pub(super) async fn rebuild(
     store: &Store,
     objects: &Objects,
@@ -24,7 +25,8 @@ pub(super) async fn rebuild(
     let safe = store.confirmed().min(store.flushed()).0;
     let total = 2 * indexes.len() as u64;
 
-    // Each range by its end, with where the longest chain that leads to it begins. Orphans are chains that end early.
+    // Maps the end of each log range to the range and the start of the longest chain of ranges leading to it. Orphans
+    // form chains that end early.
     let mut chains = BTreeMap::<u64, (u64, LogRange)>::new();
     for (done, index) in (0..).zip(&indexes) {
         let (range, _) = read_index(objects, **index).await?;
@@ -70,7 +72,7 @@ pub(super) async fn rebuild(
         catalog.apply(Change::Drop(dropped), 0);
         progress(done, total);
     }
-    // Topics that were deleted long ago.
+    // Drop the queues of deleted topics, which the local store does not have.
     let deleted =
         catalog.queues.keys().filter(|(topic, id)| store.stored_end(topic, *id as i32) == 0).cloned().collect();
     catalog.apply(Change::Drop(Dropped { deleted, ..Dropped::default() }), 0);

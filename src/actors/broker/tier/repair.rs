@@ -10,7 +10,7 @@ use crate::proto::tier::{LogRange, Name};
 use crate::store::tier::{tail, Head, Packer, QueueIndex, TierError, BLOCK_SIZES};
 
 impl Job {
-    /// `Ok(false)` if the same bytes cannot be made any more.
+    /// Uploads the object `name` again from the local log. Returns `Ok(false)` if the same bytes cannot be reproduced.
     pub(super) async fn repair(&self, name: Name) -> Result<bool, TierError> {
         let store = Arc::clone(&self.parts.log.store);
         let bytes = match name {
@@ -36,7 +36,8 @@ impl Job {
         Ok(true)
     }
 
-    /// A topic that was deleted since, or has another retention, can change the packs. Then their sizes or the index differ.
+    /// Rebuilds a pack or an index from the local log. Returns `None` if the result differs from the original, as it
+    /// can after a topic was deleted or its retention changed.
     async fn pack_again(&self, name: Name, from: u64, run: u64, block_bytes: u64) -> Result<Option<Bytes>, TierError> {
         let store = Arc::clone(&self.parts.log.store);
         let found = store.tier.catalog(|catalog| {
@@ -46,7 +47,7 @@ impl Job {
         });
         let Some((range, before)) = found.flatten() else { return Ok(None) };
         let is_index = name == range.index().name;
-        // An index also lists the queues that its range has nothing of.
+        // An index also lists the queues that have no message in its range, so take them from the previous index.
         let known = match if is_index { before.as_ref() } else { Some(&range) } {
             Some(range) => self.queues_of(range).await,
             None => Ok(Vec::new()),

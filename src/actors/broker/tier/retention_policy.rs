@@ -17,14 +17,15 @@ const NEVER_WRITTEN: Name = Name::RetentionPolicy { serial: 0, run: 0 };
 struct Listing {
     /// The newest retention policy.
     known: Option<KnownPolicy>,
-    /// The names to delete.
+    /// The outdated policy objects to delete.
     stale: Vec<Name>,
-    /// The bucket has none.
+    /// Whether the bucket has no retention policy.
     is_missing: bool,
 }
 
 impl Job {
-    /// `Ok(false)` if it is unknown who owns the bucket. Uploads go on then, and deletions wait.
+    /// Reads the bucket's retention policy, and updates it if needed. Returns `Ok(false)` if it is unreadable, so the
+    /// bucket's owner is unknown: uploads continue then, and deletions wait.
     pub(super) async fn consult(&self) -> Result<bool, TierError> {
         let Listing { known, stale, is_missing } = match self.read_policy().await {
             Ok(read) => read,
@@ -58,7 +59,7 @@ impl Job {
         let in_force = desired.applied_to(known.as_ref().map(|it| &*it.in_force), self.parts.node.env.expiry_time());
         let mut known = KnownPolicy { in_force: Arc::new(in_force), saved: known.and_then(|it| it.saved) };
         self.log_changes(&known.in_force);
-        // A full bucket takes no retention policy, and needs the deletions.
+        // A failed save does not fail the job: a full bucket rejects the write, and needs the deletions to go ahead.
         let saved = self.save(&mut known, stale, is_missing).await;
         self.tier.note(Concern::RetentionPolicy, saved.err());
         let mut governance = self.tier.governance();
@@ -134,7 +135,8 @@ impl Job {
         }
     }
 
-    /// A broker on an empty disk begins a new store, and its operator may have meant to restore the old one.
+    /// Warns if this store is new and the bucket holds an earlier store of this broker name. The operator may have
+    /// meant to restore that one.
     async fn look_for_other_stores(&self) {
         let is_new = self.parts.log.store.tier.catalog(|catalog| catalog.backups.is_empty()) == Some(true);
         let Some(Ok(page)) = futures::future::OptionFuture::from(is_new.then(|| self.tier.objects.first_page())).await

@@ -22,7 +22,7 @@ const NOTICES_MAX: usize = 5;
 const KEY_TRIED_EVERY_MS: u64 = 600_000;
 const KEY_RETRY_MS: u64 = 10_000;
 
-/// What a job has changed in the bucket, and how it has ended.
+/// The catalog changes that a job has produced, and its result.
 type Outcome = (Vec<Change>, Result<(), TierError>);
 
 pub(super) struct Worker {
@@ -31,20 +31,22 @@ pub(super) struct Worker {
     actor: ActorRef<TierMessage>,
     turns: Turns,
     running: Option<AbortHandle>,
-    /// A job has succeeded since this broker became the master, so the bucket is the catalog's.
+    /// Whether a job has succeeded since this broker became the master, which proves that the bucket matches the
+    /// catalog.
     knows_bucket: bool,
-    /// A backup that waits until the log is safe and packed up to its end.
+    /// A prepared backup that waits until the log up to its end is confirmed, fsynced and uploaded.
     staged: Option<Backup>,
-    /// What the backup that is staged or being written holds, and what the last one of this run does.
+    /// The broker state captured by the backup in progress (`making`), and by the last finished one (`made`).
     making: Option<Moment>,
     made: Option<Moment>,
-    /// When a backup last held everything, by the wall clock; `None` until this master has looked.
+    /// The last wall-clock time at which a backup held everything. `None` until this master first updates its status.
     complete_at: Option<Millis>,
-    /// The default retention and the changes of the topics' table when the retention policy was last consulted for their sake.
+    /// The default retention and the topic table's change counter when the retention policy was last checked against
+    /// them.
     consulted: Option<(u32, u64)>,
-    /// Where the log's payload ended at this start.
+    /// The end of the log at this start, not counting the catalog's own records.
     first_end: Option<u64>,
-    /// When this broker last tried its key as a slave.
+    /// When this broker, as a slave, last tested its access key for the bucket.
     key_tried_at: Option<Millis>,
 }
 
@@ -91,7 +93,7 @@ impl Worker {
         self.knows_bucket = false;
         let mut governance = self.tier.governance();
         governance.known = None;
-        // What a slave was once told is no request to the master that it may become.
+        // Settings changed at a slave must not count as a request to shorten retention once it becomes the master.
         governance.started_with_hours = self.parts.node.settings().extra.tiered_store_file_reserved_time;
         governance.is_default_requested = false;
         governance.at_once.clear();
@@ -103,7 +105,8 @@ impl Worker {
             .for_each(|it| self.tier.note(it, None::<&str>));
     }
 
-    /// At a slave: lists the retention policies now and then, so that a stale key shows before an election.
+    /// At a slave: tests the access key periodically by listing the retention policies, so that a stale key shows
+    /// before an election.
     pub(super) fn try_key(&mut self) {
         let now = self.parts.node.now();
         let pause_ms = if self.tier.fails(Concern::Key) { KEY_RETRY_MS } else { KEY_TRIED_EVERY_MS };
@@ -121,7 +124,7 @@ impl Worker {
         });
     }
 
-    /// Whether the retention policy may no longer be what the settings and the table ask for.
+    /// Whether the bucket's retention policy may differ from what the settings and the topic table require.
     fn must_consult(&mut self, wall: Millis) -> bool {
         let TierParts { node, tables, .. } = &self.parts;
         let present = Some((node.settings().extra.tiered_store_file_reserved_time, tables.topics().changes()));
@@ -133,7 +136,7 @@ impl Worker {
         has_changed || is_due || has_failed || governance.known.is_none() || !governance.at_once.is_empty()
     }
 
-    /// Whether a backup waits for the log.
+    /// Whether a prepared backup waits for the log to be confirmed and uploaded.
     pub(super) fn is_waiting(&self) -> bool {
         self.staged.is_some() && self.running.is_none()
     }
@@ -150,7 +153,8 @@ impl Worker {
         }
     }
 
-    /// Starts the job whose turn it is. Or it returns a change that needs no bucket, and is to be called again after that.
+    /// Starts the next job, if none is running. May instead return a catalog change that needs no bucket access: the
+    /// caller writes it and calls again.
     pub(super) async fn next(&mut self, id: u64, log: &LogFacts) -> Option<Change> {
         if self.running.is_some() {
             return None;
@@ -167,7 +171,8 @@ impl Worker {
         let cut = tier.catalog(|catalog| rules::range_to_cut(catalog, log, node.wall()))?;
         let job = Job { parts: self.parts.clone(), tier: Arc::clone(&self.tier), objects: self.tier.objects.of(id) };
         for work in self.turns.ready(node.now()) {
-            // Before each Add, since `deletedTopics` forgets a topic once the segment of its deletion is gone.
+            // Drop the queues of deleted topics before each upload, since `deletedTopics` forgets a topic once the
+            // segment of its deletion is gone.
             if work == Work::Expire || work == Work::Pack && cut.is_some() {
                 let deletions = local.store.deletions().await;
                 let deletions = deletions.iter().map(|(topic, at)| (topic, at.0));
@@ -269,7 +274,8 @@ impl Worker {
         self.made.is_some_and(|made| log.payload_end <= made.end && made.marks == self.parts.tables.marks())
     }
 
-    /// INV-TIER-5: offsets and progress come before the log's end, and topics and groups after it.
+    /// Prepares a backup, if one is due. INV-TIER-5: offsets and delay progress are read before the log's end, and
+    /// topics and groups after it.
     async fn stage(&mut self, log: &LogFacts) {
         let TierParts { node, log: local, tables, replication } = &self.parts;
         let flushes = self.tier.report().flushes_asked;
@@ -312,7 +318,7 @@ impl Worker {
         backup.tables.extend([file(&offsets), file(&delays)]);
     }
 
-    fn notices(&self, has_news: bool) -> (Vec<Shortening>, Vec<String>) {
+    fn notices(&self, has_grown: bool) -> (Vec<Shortening>, Vec<String>) {
         let default_ms = i64::from(self.parts.node.settings().extra.tiered_store_file_reserved_time) * rules::HOUR_MS;
         let governance = self.tier.governance();
         let all = governance.known.iter().flat_map(|known| known.in_force.shortenings(default_ms));
@@ -329,11 +335,11 @@ impl Worker {
             }
         };
         let notices = shortenings.iter().take(NOTICES_MAX).map(notice).chain(governance.predecessor.clone());
-        let notices = notices.chain(self.why_no_backup().filter(|_| has_news).map(str::to_owned)).collect();
+        let notices = notices.chain(self.why_no_backup().filter(|_| has_grown).map(str::to_owned)).collect();
         (shortenings, notices)
     }
 
-    /// The notice for a broker whose log has grown, if it only reads its bucket.
+    /// The warning for a broker that accepts sends but makes no backups, because it only reads its bucket.
     fn why_no_backup(&self) -> Option<&'static str> {
         let node = &self.parts.node;
         if node.settings().extra.tiered_store_read_only && node.role.takes_writes() {
@@ -352,12 +358,12 @@ impl Worker {
         self.complete_at = match self.complete_at {
             _ if !writes => None,
             _ if self.is_backed_up(log) => Some(wall),
-            // An idle master's backup was complete until it left.
+            // An idle master's backup was complete until that master stopped.
             None => Some(newest.filter(|backup| backup.end < log.payload_end).map_or(wall, |backup| backup.time)),
             known => known,
         };
-        let has_news = log.payload_end > *self.first_end.get_or_insert(log.payload_end);
-        let (shortenings, notices) = self.notices(has_news);
+        let has_grown = log.payload_end > *self.first_end.get_or_insert(log.payload_end);
+        let (shortenings, notices) = self.notices(has_grown);
         let mut status = self.tier.report();
         status.shortenings = shortenings;
         status.notices = notices;

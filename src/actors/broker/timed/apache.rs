@@ -17,30 +17,30 @@ use crate::store::config_file::ConfigFile;
 use crate::store::timer::{Pending, PendingKind};
 use crate::store::Store;
 
-/// The file's length; RocketMQ maps it whole.
+/// The length of `config/timercheck`. RocketMQ maps the whole file.
 const FILE_BYTES: usize = 4096;
-/// What RocketMQ answers with of it.
+/// The length of the checkpoint in RocketMQ's response to GET_TIMER_CHECK_POINT.
 const BODY_BYTES: usize = 56;
 
 fn path(store: &Store) -> PathBuf {
     store.root().join("config").join("timercheck")
 }
 
-/// What a RocketMQ broker has delivered of a store that it left to us: `config/timercheck`. A slave of a
-/// RocketMQ broker has its master's ([`Progress`]); else metaq never writes it.
+/// The timer checkpoint of an Apache broker, `config/timercheck`: which timed messages it has delivered. metaq writes
+/// this file only as the slave of an Apache master ([`Progress`]).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Apache {
-    /// `lastReadTimeMs`: what was to come out before is delivered,
+    /// `lastReadTimeMs`: messages due before this time were delivered, if their offset is below `next`.
     read_to: i64,
-    /// `lastTimerQueueOffset`: if it was taken in, that is, its number is below.
+    /// `lastTimerQueueOffset`: the first offset of the timer topic that Apache had not indexed.
     next: QueueOffset,
 }
 
 impl Apache {
-    /// What the file says; nothing if there is none.
+    /// Reads the checkpoint. A missing or short file gives the default, in which nothing was delivered.
     ///
     /// # Errors
-    /// The disk's.
+    /// If the file cannot be read.
     pub fn read(store: &Store) -> io::Result<Apache> {
         let path = path(store);
         if !store.env.disk.exists(&path) {
@@ -60,25 +60,26 @@ impl Apache {
         self.read_to > time.0
     }
 
-    /// Whether RocketMQ has delivered a record. What it delivered in its last second may not be known.
+    /// Whether RocketMQ has delivered this timed message. Deliveries in its last second may be missing from the
+    /// checkpoint.
     pub fn has_delivered(&self, pending: &Pending) -> bool {
         let out_ms = DueSecond(pending.second).out_ms();
         pending.number < self.next && pending.kind != PendingKind::Roll && out_ms < self.read_to
     }
 }
 
-/// What an Apache master has delivered, as its slave knows it.
+/// An Apache master's timer checkpoint, as fetched by its slave.
 pub struct Progress {
     checkpoint: Vec<u8>,
-    /// Where the master's log ended afterwards: up to there are the copies of all that it has delivered.
+    /// The end of the master's log after the checkpoint was fetched. All delivered copies are below it.
     end: u64,
 }
 
 impl Progress {
-    /// Asks the master; `None` if it has no timer, or is too old to know the question.
+    /// Fetches the master's timer checkpoint. `None` if the master has no timer, or is too old to support the request.
     ///
     /// # Errors
-    /// If it does not answer, or not as RocketMQ does.
+    /// If a request times out, or its response cannot be parsed.
     pub async fn ask(
         connection: &ConnectionHandle,
         clock: &dyn Clock,
@@ -95,15 +96,15 @@ impl Progress {
         Ok(end.map(|end| Progress { checkpoint, end }))
     }
 
-    /// Whether the copies of all that is delivered are here, so that they may be left out after a promotion.
+    /// Whether the local log has the copies of all delivered messages, so that a promoted broker may skip them.
     pub fn is_covered(&self, store: &Store) -> bool {
         self.end <= store.end().0
     }
 
-    /// Keeps it for the timer, which reads it when this broker is promoted.
+    /// Saves the checkpoint as `config/timercheck`. The timer reads it when this broker is promoted.
     ///
     /// # Errors
-    /// What the disk said.
+    /// If the file cannot be read or written.
     pub async fn keep(mut self, store: &Store) -> anyhow::Result<()> {
         self.checkpoint.resize(FILE_BYTES, 0);
         let parse = |bytes: &[u8]| Ok::<_, Infallible>(bytes.to_vec());

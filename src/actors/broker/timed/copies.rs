@@ -10,24 +10,25 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::LogScan;
 use crate::store::{ConsumeQueue, Store, StoreError};
 
-/// Chunks of the log that are read before other messages get their turn.
+/// The most chunks of the log that one call reads, so that the actor can handle other messages in between.
 const STEPS_MAX: usize = 16;
 
 #[derive(Debug, Default)]
 pub(super) struct Copies {
-    /// All copies below this are noted. It is confirmed, so no master takes them back.
+    /// The log has been searched for delivered copies up to here. That part is confirmed, so it is never truncated.
     pub read_to: PhysicalOffset,
-    /// Runs of record numbers, from the first to behind the last. There is one more than records without a copy, at most.
+    /// The timer topic's offsets of the delivered messages, as half-open ranges. There is at most one range more than
+    /// there are undelivered messages.
     runs: BTreeMap<u64, u64>,
 }
 
 impl Copies {
-    /// Reads on in the confirmed log. Returns whether there is more.
+    /// Searches the next part of the confirmed log for delivered copies. Returns whether more remains.
     pub(super) fn follow(&mut self, store: &Store) -> Result<bool, StoreError> {
         let confirmed = store.confirmed();
         let queue = store.queue(system::TIMER_TOPIC, TIMER_QUEUE).filter(|queue| queue.stored_end() > queue.min());
         let Some(queue) = queue else {
-            // No record, no copy.
+            // Without timed messages there are no copies to find.
             self.read_to = self.read_to.max(confirmed);
             return Ok(false);
         };
@@ -35,7 +36,7 @@ impl Copies {
             expired.remove();
         }
         if self.read_to <= store.min() {
-            // A copy lies behind its record.
+            // Start at the oldest timed message, since every copy comes after its original.
             self.read_to = first_record(store, &queue).filter(|first| *first <= confirmed).unwrap_or(self.read_to);
         }
         let mut scan = LogScan::between(store, self.read_to, confirmed);
@@ -59,7 +60,7 @@ impl Copies {
         }
     }
 
-    /// If this record has a copy: the next one that has none.
+    /// If the timed message at offset `number` was delivered, returns the offset of the next undelivered one.
     pub(super) fn behind(&self, number: QueueOffset) -> Option<QueueOffset> {
         let (_, end) = self.runs.range(..=number.0).next_back()?;
         (*end > number.0).then_some(QueueOffset(*end))

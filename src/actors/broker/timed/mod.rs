@@ -34,17 +34,18 @@ pub use apache::Progress as ApacheProgress;
 use open::Recovered;
 pub use status::{TimerStatus, RECALLS_PER_SECOND_MAX};
 
-/// How often what is delivered is written down while the commit log is not on disk that far.
+/// How often the timer checks whether delivered copies are fsynced, to record their delivery in the timer log.
 const SETTLE_EVERY_MS: i64 = 200;
-/// Pause after an error of the timer log.
+/// The pause after an error of the timer log.
 const RETRY_MS: i64 = 1_000;
-/// The same record is put again for retention after so long, or once the log has grown by so many times what the last turn wrote.
+/// A pending message is moved for retention again only after this time, or once the log has grown by `TRIM_GROWTH`
+/// times the bytes last moved.
 const TRIM_EVERY_MS: i64 = 600_000;
 const TRIM_GROWTH: u64 = 16;
-/// How long a stop waits for the last deliveries to be on disk.
+/// How long a stop waits for the last delivered copies to be fsynced.
 const STOP_LIMIT: Duration = Duration::from_secs(2);
 
-/// Behind every record of the commit log.
+/// A position beyond every record of the commit log. As a pin, it keeps nothing from retention.
 const NOTHING: PhysicalOffset = PhysicalOffset(u64::MAX);
 
 /// Messages of the `TimerActor`.
@@ -71,12 +72,12 @@ pub enum TimerMessage {
 pub(crate) type TimerHandle = Address<TimerMessage>;
 
 impl TimerHandle {
-    /// Delivers what is due at this monotonic time.
+    /// Delivers the timed messages that are due at `now`, a monotonic time.
     pub(super) fn wake(&self, now: Millis) {
         self.tell(TimerMessage::Wake { at: now });
     }
 
-    /// Delivers no more, and fsyncs the timer log.
+    /// Stops delivering timed messages, and fsyncs the timer log.
     pub(crate) async fn stop(&self) -> Result<(), NotApplied> {
         self.ask(|done| TimerMessage::Stop { done }).await?.map_err(NotApplied)
     }
@@ -100,40 +101,41 @@ pub struct State {
     status: Arc<TimerStatus>,
     deliveries: Deliveries,
     recovered: Recovered,
-    /// The whole log when this broker became the master.
+    /// The extent of the log, unconfirmed records included, when this broker became the master.
     inherited: Option<Recovered>,
-    /// With failover: what this broker has noted as a slave.
+    /// With failover: the deliveries that this broker has seen in the log while it was a slave.
     copies: copies::Copies,
-    /// Once it could be opened.
+    /// The timer, once its log has been opened. `None` at a slave.
     open: Option<OpenTimer>,
-    /// The earliest wake and the earliest settling that are arranged.
+    /// The times of the earliest scheduled `Wake` and `Settle` messages.
     wake_armed: Option<Millis>,
     settle_armed: Option<Millis>,
-    /// A waiter stands in the timer topic's queue.
+    /// Whether a waiter is registered for the next message in the timer topic's queue.
     parked: bool,
     trims: Trims,
-    /// From where on the commit log is kept for what waits: all of it until that is known.
+    /// Retention keeps the commit log from this position on, for pending messages. It is 0 until those are known.
     pinned: PhysicalOffset,
-    /// When the timer log was synced last.
+    /// When the timer log was last fsynced.
     synced: Millis,
     stopped: bool,
     trouble: Trouble,
 }
 
-/// What waits is put again once in a while at most: a disk that is full of it would else be written for ever.
+/// Rate-limits the moving of pending messages to the log's end for retention. A disk full of them would otherwise be
+/// rewritten endlessly.
 #[derive(Default)]
 struct Trims {
-    /// What lies below is put again in this turn.
+    /// The current pass moves only messages below this position.
     limit: PhysicalOffset,
-    /// When the next turn may begin, in monotonic time.
+    /// When the next pass may begin, in monotonic time.
     next: Millis,
-    /// What this turn has put again.
+    /// The bytes that the current pass has moved.
     bytes: u64,
 }
 
 struct OpenTimer {
     timer: Timer<TimerLog>,
-    /// The timer topic's.
+    /// The timer topic's consume queue.
     queue: Arc<ConsumeQueue>,
     apache: Apache,
 }
@@ -213,7 +215,7 @@ impl State {
         Ok(())
     }
 
-    /// Arranges the next wake, unless an earlier one is arranged already.
+    /// Schedules the next wake-up, unless an earlier one is already scheduled.
     fn wake_at(&mut self, myself: &ActorRef<TimerMessage>, at: Millis) {
         if self.wake_armed.is_none_or(|armed| at < armed) {
             self.wake_armed = Some(at);
@@ -225,7 +227,7 @@ impl State {
         }
     }
 
-    /// Arranges the next settling, unless an earlier one is arranged already.
+    /// Schedules the next `Settle` message, unless an earlier one is already scheduled.
     fn settle_at(&mut self, myself: &ActorRef<TimerMessage>, at: Millis) {
         if self.settle_armed.is_none_or(|armed| at < armed) {
             self.settle_armed = Some(at);
@@ -234,7 +236,7 @@ impl State {
         }
     }
 
-    /// Writes down what is delivered as far as it is on disk.
+    /// Records in the timer log the deliveries whose copies are durable, and schedules the next `Settle` message.
     async fn settle(&mut self, myself: &ActorRef<TimerMessage>) {
         let was_trimming = self.is_trimming();
         let mut settled = self.try_settle().await;
@@ -249,14 +251,16 @@ impl State {
         match settled {
             Ok(Settled::Waits) => self.settle_at(myself, now.plus(SETTLE_EVERY_MS)),
             Ok(Settled::Unsynced) => self.settle_at(myself, self.synced.plus(self.sync_every_ms()).max(now.plus(1))),
-            // Where the search for copies begins after a crash has to follow the log, whatever goes into that.
+            // Keep settling while idle, so that the position from which crash recovery searches for copies advances
+            // with the log.
             Ok(Settled::All) => self.settle_at(myself, now.plus(self.sync_every_ms())),
             Ok(Settled::Unused) => {}
             Err(_) => self.settle_at(myself, now.plus(RETRY_MS)),
         }
     }
 
-    /// It is not known yet what waits, or retention wants something of what is kept.
+    /// Whether the timer's pin on the log needs review: the pending messages are still unknown, or retention wants a
+    /// pinned segment.
     fn is_pin_in_question(&self) -> bool {
         self.pinned == PhysicalOffset(0) || self.log.store.unwanted() > self.pinned
     }
@@ -280,8 +284,8 @@ impl State {
         let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(Settled::Unused) };
         let waits = timer.settle(flushed, end)?;
         let oldest = timer.oldest_record()?;
-        // What waits keeps its part of the log at once. What does not any more gives it free when that is safely known,
-        // and somebody wants it.
+        // A pending message pins its segment at once. The pin is raised only when retention wants the space, and after
+        // an fsync of the timer log.
         let frees = oldest.unwrap_or(NOTHING) > self.pinned && in_question;
         if sync_is_due || frees || timer.first_file_is_dead() {
             timer.log().sync().await?;
@@ -306,7 +310,8 @@ impl State {
         self.node.settings().config.flush_delay_offset_interval as i64
     }
 
-    /// The last settling, with all that was delivered.
+    /// At shutdown: records the last deliveries, waiting at most [`STOP_LIMIT`] for their copies, and fsyncs the timer
+    /// log.
     async fn settle_last(&mut self) -> Result<(), String> {
         let mut retry = Retry::every(&self.node.env.clock, Duration::from_millis(10)).within(STOP_LIMIT);
         while matches!(self.try_settle().await, Ok(Settled::Waits)) && !retry.is_over() {
@@ -317,14 +322,14 @@ impl State {
     }
 }
 
-/// What is left to do after settling.
+/// The work that remains after deliveries were recorded in the timer log.
 enum Settled {
-    /// Something is delivered and not on disk.
+    /// Some delivered copies are not durable yet.
     Waits,
-    /// All is written, but not synced.
+    /// All deliveries are recorded, but the timer log is not fsynced.
     Unsynced,
-    /// Nothing for now.
+    /// All deliveries are recorded and fsynced.
     All,
-    /// Nothing until the first timed message comes.
+    /// The timer is unused, so there is no work until the first timed message arrives.
     Unused,
 }

@@ -13,27 +13,28 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::{LogScan, Pending, TimerLog, Unit, UnitLog, UnitPosition};
 use crate::store::{ConsumeQueue, Store};
 
-/// What a start has recovered of the commit log, before anything new is stored.
+/// The extent of the commit log after recovery, before anything new is stored.
 #[derive(Clone, Copy, Debug)]
 pub struct Recovered {
-    /// Where it ends.
+    /// The end of the commit log.
     pub end: PhysicalOffset,
-    /// Records in the timer topic's queue.
+    /// The next offset in the timer topic's queue.
     pub next: QueueOffset,
 }
 
 impl Recovered {
-    /// All that the store has now.
+    /// The current extent of the log, unconfirmed records included.
     pub fn with_unconfirmed(store: &Store) -> Recovered {
         let queue = store.queue(system::TIMER_TOPIC, TIMER_QUEUE);
         Recovered { end: store.end(), next: queue.map_or(QueueOffset(0), |queue| queue.stored_end()) }
     }
 }
 
-/// Opens the timer of a store whose timer topic has this queue. The caller knows the copies below `known_to`.
+/// Recovers the timer. `queue` is the timer topic's queue. The caller already knows the delivered copies below
+/// `known_to`.
 ///
 /// # Errors
-/// The disk's; nothing is lost, and it can be tried again.
+/// On a disk error. Nothing is lost, and the call can be retried.
 pub async fn open(
     store: &Store,
     queue: &ConsumeQueue,
@@ -65,8 +66,8 @@ pub async fn open(
     Ok(timer)
 }
 
-/// The first unit that tells of what the commit log does not hold: it lost its end in a power cut. The units are in the
-/// order of the log, so nearly always the last one tells that there is none.
+/// The first unit of the timer log that refers to a record which the commit log lost in a power cut. Units are in
+/// commit log order, so checking the last one nearly always shows that there is none.
 fn first_foreign(
     log: &mut TimerLog,
     recovered: Recovered,
@@ -95,7 +96,7 @@ fn first_foreign(
     Ok(foreign)
 }
 
-/// Whether the timer topic's queue names the same record under this number. What has expired cannot be compared.
+/// Whether the timer topic's queue has the same record as `pending` at its offset. An expired entry counts as a match.
 fn matches(store: &Store, queue: &ConsumeQueue, pending: &Pending) -> io::Result<bool> {
     if pending.number < queue.min() {
         return Ok(true);

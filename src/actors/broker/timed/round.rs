@@ -23,15 +23,15 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::PendingKind;
 use crate::store::StoreError;
 
-/// Records taken in before others get their turn.
+/// The most new timed messages indexed in one round, before the actor handles its other messages.
 const TAKE_IN_MAX: usize = 1024;
-/// Messages delivered before others get their turn.
+/// The most timed messages delivered in one round, before the actor handles its other messages.
 const DELIVER_MAX: usize = 512;
 
-/// How often a new master looks whether its log is confirmed.
+/// How often a new master checks whether the log that it inherited is confirmed.
 const CONFIRMED_POLL_MS: i64 = 50;
 
-/// A message that is due, with what has to be known to copy it.
+/// A due timed message, with the data needed to build its copy.
 struct TimedDue {
     due: TimerDue,
     now: Millis,
@@ -60,7 +60,7 @@ impl Due for TimedDue {
 }
 
 impl State {
-    /// Takes in what has come and delivers a batch of what is due, then sleeps until more is.
+    /// Indexes new timed messages, delivers one batch of due ones, and schedules the next wake-up.
     pub(super) async fn round(&mut self, myself: &ActorRef<TimerMessage>) {
         // A slave holds its master's messages: only the master delivers them.
         if self.node.role.is_slave() {
@@ -73,7 +73,7 @@ impl State {
         }
         let store = &self.log.store;
         let inherited = *self.inherited.get_or_insert_with(|| Recovered::with_unconfirmed(store));
-        // Recalls and delivered copies may lie in the part of the log that the new in-sync set has yet to confirm.
+        // Recalls and delivered copies may be in the part of the log that the new in-sync set has yet to confirm.
         if self.node.member().is_some() && store.confirmed() < inherited.end {
             let at = self.node.now().plus(CONFIRMED_POLL_MS);
             return self.wake_at(myself, at);
@@ -89,7 +89,7 @@ impl State {
         }
     }
 
-    /// An acknowledged recall may be among the inherited records that slaves have yet to confirm again.
+    /// Whether an acknowledged recall may be among the inherited records that slaves have yet to confirm again.
     fn may_miss_a_recall(&self) -> bool {
         let open = self.open.as_ref().zip(self.inherited);
         open.is_some_and(|(open, inherited)| open.queue.max() < inherited.next.min(open.queue.stored_end()))
@@ -115,13 +115,13 @@ impl State {
         }
         let now = Now { wall: self.node.wall(), monotonic: self.node.now() };
         let waits = self.may_miss_a_recall();
-        // Whoever takes a message back after this is told that it is too late; whoever did before is seen below.
+        // Close this second for recalls: a later recall is refused as too late, and an earlier one is indexed below.
         self.status.begin(DueSecond::last_begun(now.wall));
         if !self.take_in(now.wall)? {
             self.wake_at(myself, now.monotonic);
             return Ok(());
         }
-        // What the timer has handed out before an error it does not hand out again.
+        // Deliver what was collected even after an error, since the timer hands out each message only once.
         let mut due = Vec::new();
         let mut again = Vec::new();
         let found = match waits {
@@ -137,7 +137,8 @@ impl State {
             crate::sometimes!("timed messages were moved ahead of retention");
             self.deliver(again, now, true).await;
         }
-        // A message that comes from a delay level has no other record once retention has taken the old one.
+        // Pin the log at once: a message moved here from a delay level has no other record after retention deletes the
+        // original.
         let is_unpinned = self.pinned == NOTHING && self.status.pending() > 0;
         if is_busy || is_unpinned || self.is_pin_in_question() {
             self.settle(myself).await;
@@ -147,7 +148,7 @@ impl State {
         found?;
         self.park(myself);
         if self.pinned < NOTHING {
-            // Retention does not say when it wants more.
+            // Poll, since retention sends no notification when it wants a pinned segment.
             self.wake_at(myself, now.monotonic.plus(self.retention_every_ms()));
         }
         let Some(OpenTimer { timer, .. }) = &self.open else { return Ok(()) };
@@ -162,10 +163,10 @@ impl State {
         Ok(())
     }
 
-    /// Takes in records of the timer topic; `false` if there are more.
+    /// Indexes a batch of new records of the timer topic in the timer log. Returns `false` if more remain.
     fn take_in(&mut self, now: Millis) -> io::Result<bool> {
         let Some(OpenTimer { timer, queue, apache }) = &mut self.open else { return Ok(true) };
-        // What could not be written before comes first: memory does not grow while the disk refuses.
+        // Write the units left from a failed attempt first, so that memory does not grow while the disk fails.
         timer.write()?;
         let max = queue.max();
         let mut entries = Vec::new();
@@ -215,7 +216,7 @@ impl State {
         self.node.env.threshold(Threshold::TimerRound, DELIVER_MAX)
     }
 
-    /// What is due, once it is known which messages are taken back.
+    /// Collects the due messages into `due`, after reading the recalls for their seconds.
     fn due(&mut self, now: Now, due: &mut Vec<TimerDue>) -> io::Result<()> {
         let deliver_max = self.deliver_max();
         let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(()) };
@@ -242,7 +243,8 @@ impl State {
         Ok(())
     }
 
-    /// The oldest records, if retention wants to delete the part of the log in which they wait.
+    /// Collects into `again` the oldest pending messages, if retention wants their segment. They are then moved to the
+    /// log's end.
     fn for_retention(&mut self, now: Now, again: &mut Vec<TimerDue>) -> io::Result<()> {
         let deliver_max = self.deliver_max();
         let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(()) };
@@ -260,10 +262,12 @@ impl State {
         Ok(())
     }
 
-    /// Copies messages to their real queues, or far ones and those to be put `again` into the timer topic.
+    /// Copies due messages to their real queues. Those due far in the future, and all if `again` is set, go back into
+    /// the timer topic.
     async fn deliver(&mut self, mut due: Vec<TimerDue>, now: Now, again: bool) {
         let Some(OpenTimer { timer, apache, .. }) = &mut self.open else { return };
-        // The timer log may be older than a stay of the folder at Apache's broker.
+        // Skip messages that an Apache broker delivered while it ran on this store. The timer log does not know of
+        // them.
         due.extract_if(.., |due| apache.has_delivered(&due.pending)).for_each(|due| timer.on_done(&due, None));
         let timed = |due: TimerDue| TimedDue {
             now: now.wall,
@@ -271,7 +275,8 @@ impl State {
             again: again || due.pending.kind == PendingKind::Roll,
             due,
         };
-        // What is due is not put again, so its delivery is what retention waits for.
+        // A due message is not moved, so retention waits for its delivery. That must succeed even on a nearly full
+        // disk.
         let is_unwanted = |due: &TimerDue| due.pending.record < self.log.store.unwanted();
         let mut is_in_the_way = again || due.iter().any(is_unwanted);
         if self.node.env.canary(Canary::DueKeepsDiskFull) {
@@ -307,7 +312,7 @@ impl State {
         self.tables.submit(effects);
     }
 
-    /// Waits for the next record of the timer topic.
+    /// Registers a waiter that sends `Arrived` when the timer topic gets its next record.
     fn park(&mut self, myself: &ActorRef<TimerMessage>) {
         let Some(OpenTimer { timer, queue, .. }) = &self.open else { return };
         if self.parked {
@@ -318,7 +323,7 @@ impl State {
         let arrived = Box::new(move |_| drop(to.cast(TimerMessage::Arrived)));
         match queue.add_waiter(timer.next(), arrived) {
             Ok(_) => self.parked = true,
-            // One has come meanwhile.
+            // A record has arrived meanwhile.
             Err(_) => drop(myself.cast(TimerMessage::Arrived)),
         }
     }
@@ -326,13 +331,13 @@ impl State {
 
 /// Why a record cannot be read.
 enum ReadError {
-    /// It never can.
+    /// The record is gone or corrupt for good.
     Never(DueError),
-    /// The disk refuses now.
+    /// The read failed, and a retry may succeed.
     Later(StoreError),
 }
 
-/// The unit for the record at a position.
+/// Reads the timed message at `at`, and builds its entry for the timer log.
 fn read_pending(
     log: &Log,
     bytes: &mut Vec<u8>,

@@ -10,28 +10,28 @@ use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::proto::QueueOffset;
 
-/// How many messages may be taken back in one second: their names are in memory while it is delivered.
+/// The most recalls of messages that are due in the same second. Their keys are held in memory during its delivery.
 pub const RECALLS_PER_SECOND_MAX: u32 = 65_536;
 
-/// A slave reads on once a second. It lags if it has not reached the log's end for so long.
+/// A slave scans its log for delivered copies once a second. It lags if it has not reached the log's end for this long.
 const SCAN_LAG_MS_MAX: i64 = 3_000;
 
-/// Shared between the timer, which writes it, and sessions.
+/// The timer's progress. The `TimerActor` writes it, and client sessions read it.
 #[derive(Debug)]
 pub struct TimerStatus {
     /// Deliveries have begun up to this second.
     frontier: AtomicI64,
     pending: AtomicU64,
     next: AtomicU64,
-    /// The first second that somebody waits for; `i64::MAX` if nobody does.
+    /// The earliest due second of a pending message, or `i64::MAX` if there is none.
     first: AtomicI64,
-    /// The last one; 0 if nobody waits.
+    /// The latest due second of a pending message, or 0 if there is none.
     last: AtomicI64,
-    /// Messages that are being delivered.
+    /// The number of messages that are being delivered.
     under_way: AtomicU64,
-    /// Messages to take back, by second.
+    /// The number of recalls for each due second.
     recalls: Mutex<BTreeMap<i64, u32>>,
-    /// At a slave: from this monotonic time on, its scan for delivered copies lags.
+    /// At a slave: the monotonic time from which its scan for delivered copies counts as lagging.
     scan_lags_from: AtomicI64,
 }
 
@@ -51,8 +51,8 @@ impl Default for TimerStatus {
 }
 
 impl TimerStatus {
-    /// From now on messages of seconds up to this one may come out. Told before the timer looks for the last messages
-    /// to take back.
+    /// Marks the start of delivery for all seconds up to `second`, so that later recalls fail. The timer calls this
+    /// before it reads the last recalls.
     pub fn begin(&self, second: DueSecond) {
         self.frontier.fetch_max(second.0, Ordering::SeqCst);
         let mut recalls = self.recalls.lock().unwrap_or_else(PoisonError::into_inner);
@@ -61,12 +61,12 @@ impl TimerStatus {
         }
     }
 
-    /// Whether messages of a second may have come out.
+    /// Whether messages due in `second` may already have been delivered.
     pub fn has_begun(&self, second: DueSecond) -> bool {
         self.frontier.load(Ordering::SeqCst) >= second.0
     }
 
-    /// Takes note of a message that takes another one back; `false` if its second has too many.
+    /// Counts a recall of a message due in `second`. Returns `false` if that second has too many.
     pub fn admit_recall(&self, second: DueSecond) -> bool {
         let mut recalls = self.recalls.lock().unwrap_or_else(PoisonError::into_inner);
         let count = recalls.entry(second.0).or_default();
@@ -75,17 +75,17 @@ impl TimerStatus {
         admitted
     }
 
-    /// [`TimerStatus::admit_recall`], with the refusal for the client.
+    /// Like [`TimerStatus::admit_recall`], but returns the error for the client.
     pub(crate) fn reserve_recall(&self, second: DueSecond) -> Result<(), BrokerError> {
         self.admit_recall(second).then_some(()).ok_or(BrokerError::TimerRecallsFull { limit: RECALLS_PER_SECOND_MAX })
     }
 
-    /// What the timer log says at the start.
+    /// Adds the recall counts per second that were recovered from the timer log.
     pub fn set_recalls(&self, known: impl Iterator<Item = (i64, u32)>) {
         self.recalls.lock().unwrap_or_else(PoisonError::into_inner).extend(known);
     }
 
-    /// How far the timer is; `first` is the first second that somebody waits for.
+    /// Publishes the timer's progress. `first` is the earliest due second of a pending message.
     pub fn set_progress(&self, pending: u64, next: QueueOffset, first: Option<i64>, under_way: u64) {
         self.pending.store(pending, Ordering::Relaxed);
         self.next.store(next.0, Ordering::Relaxed);
@@ -93,13 +93,13 @@ impl TimerStatus {
         self.under_way.store(under_way, Ordering::Relaxed);
     }
 
-    /// What waits for times below this one, as `TIMER_OUT_MS` counts them, is delivered.
+    /// The time below which all timed messages are delivered, on the scale of `TIMER_OUT_MS`.
     pub fn read_ms(&self) -> i64 {
         let begun = self.frontier.load(Ordering::SeqCst);
         DueSecond(begun.min(self.first.load(Ordering::Relaxed))).out_ms()
     }
 
-    /// What tools are told, with the timer topic's end.
+    /// The timer's lag, for admin tools. `end` is the end offset of the timer topic.
     pub fn facts(&self, wall: Millis, end: QueueOffset) -> TimerFacts {
         let first = self.first.load(Ordering::Relaxed);
         let late = if first == i64::MAX { 0 } else { wall.0 - DueSecond(first).begins().0 };
@@ -110,7 +110,7 @@ impl TimerStatus {
         }
     }
 
-    /// A slave has read all of the confirmed log.
+    /// Notes that this slave has scanned the whole confirmed log for delivered copies.
     pub(super) fn on_scanned(&self, now: Millis) {
         self.scan_lags_from.store(now.plus(SCAN_LAG_MS_MAX).0, Ordering::Relaxed);
     }
@@ -124,19 +124,19 @@ impl TimerStatus {
         self.last.store(second.unwrap_or(0), Ordering::Relaxed);
     }
 
-    /// When the last message that was taken in is due.
+    /// The latest delivery time among the indexed timed messages.
     pub(crate) fn last_due(&self) -> Option<Millis> {
         Some(self.last.load(Ordering::Relaxed))
             .filter(|second| *second > 0)
             .map(|second| DueSecond(second).deliver_at())
     }
 
-    /// Messages that wait, of those taken in.
+    /// The number of indexed timed messages that are still pending.
     pub fn pending(&self) -> u64 {
         self.pending.load(Ordering::Relaxed)
     }
 
-    /// The first record of the timer topic that is not taken in.
+    /// The first offset of the timer topic that is not indexed yet.
     pub fn next(&self) -> QueueOffset {
         QueueOffset(self.next.load(Ordering::Relaxed))
     }

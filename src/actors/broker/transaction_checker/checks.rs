@@ -26,7 +26,7 @@ use crate::store::AppendBatch;
 const STEP_MAX: usize = 256;
 /// A step takes no further transaction once its batch has this many bytes.
 const STEP_BYTES: usize = 4 << 20;
-/// A transaction is given up this many rounds before its half message expires.
+/// A transaction is given up this many back-check rounds before its half message expires.
 const ROUNDS_BEFORE_EXPIRY: u64 = 2;
 
 /// A round of back-checks in progress: the range of the half queue that is left to check. Rewritten half messages land
@@ -43,7 +43,7 @@ struct Step {
     /// The index in the batch of the rewritten half message, or of the op record.
     item: usize,
     /// The producers that could receive the back-check. One of them gets it.
-    asked: Vec<ConnectionId>,
+    recipients: Vec<ConnectionId>,
 }
 
 impl State {
@@ -57,7 +57,7 @@ impl State {
         self.follow();
         if let Some(ledger) = &self.ledger {
             self.pass = Some(Pass { from: QueueOffset(0), to: ledger.next() });
-            // This fails only if the actor is stopping.
+            // The cast fails only if the actor is stopping.
             let _ = myself.cast(TransactionMessage::Ask);
         }
     }
@@ -148,7 +148,7 @@ impl State {
         below.map(|half| Due { half: half.offset, position: half.position, kind: DueKind::Ask }).collect()
     }
 
-    /// Marks the transactions of deleted topics to be given up: a rewritten half message would lie behind the deletion,
+    /// Marks the transactions of deleted topics to be given up: a rewritten half message would come after the deletion,
     /// and could be committed into a new topic of that name. Returns whether all that are marked can be given up.
     async fn prepare_giving_up(&mut self, all: &mut [Due]) -> bool {
         for due in all.iter_mut() {
@@ -169,7 +169,7 @@ impl State {
         let mut bytes = Vec::new();
         let record = restore::read(&self.log, due.position, &mut bytes)?;
         let item = self.push_again(due.half, &record, false, batch)?;
-        Ok(item.map(|item| Step { due, id, item, asked: Vec::new() }))
+        Ok(item.map(|item| Step { due, id, item, recipients: Vec::new() }))
     }
 
     fn check_rules(&self) -> CheckRules {
@@ -216,12 +216,12 @@ impl State {
         let record = restore::read(&self.log, due.position, &mut bytes)?;
         if due.kind == DueKind::GiveUp {
             let item = self.push_given_up(due.half, &record, batch)?;
-            return Ok(Some(Step { due, id, item, asked: Vec::new() }));
+            return Ok(Some(Step { due, id, item, recipients: Vec::new() }));
         }
-        let asked = self.producers(&id);
-        let counts = self.counts_as_check(&asked);
-        crate::sometimes!(!asked.is_empty(), "a producer is asked about a transaction");
-        if asked.is_empty() {
+        let recipients = self.producers(&id);
+        let counts = self.counts_as_check(&recipients);
+        crate::sometimes!(!recipients.is_empty(), "a producer is asked about a transaction");
+        if recipients.is_empty() {
             // TXN-6: without a connected producer no back-check is counted. The group may reconnect, and decide then.
             crate::sometimes!("nobody was there to be asked about a transaction");
             self.tables.submit(vec![Effect::Report(Report::NobodyToAsk { group: id.group.clone() })]);
@@ -231,7 +231,7 @@ impl State {
             return Ok(None);
         }
         crate::sometimes!(!counts, "an unchecked half message was copied to the end of its queue");
-        Ok(self.push_again(due.half, &record, counts, batch)?.map(|item| Step { due, id, item, asked }))
+        Ok(self.push_again(due.half, &record, counts, batch)?.map(|item| Step { due, id, item, recipients }))
     }
 
     /// Adds a copy of a half message to `batch`, and returns its index. `counts` raises its number of back-checks.
@@ -300,12 +300,12 @@ impl State {
                 self.tables.submit(vec![Effect::Report(Report::TransactionGivenUp { id: step.id.clone(), checks })]);
                 continue;
             }
-            let counts = self.counts_as_check(&step.asked);
+            let counts = self.counts_as_check(&step.recipients);
             let Some(ledger) = &mut self.ledger else { return };
             ledger.on_put_again(half, place, counts);
             let record = outcomes.record(step.item);
-            let heard = record.is_some_and(|record| self.send_back_check(&step.asked, &record, &step.id));
-            if let Some(ledger) = self.ledger.as_mut().filter(|_| counts && !heard && !step.asked.is_empty()) {
+            let was_sent = record.is_some_and(|record| self.send_back_check(&step.recipients, &record, &step.id));
+            if let Some(ledger) = self.ledger.as_mut().filter(|_| counts && !was_sent && !step.recipients.is_empty()) {
                 ledger.on_not_asked(place.offset);
             }
         }

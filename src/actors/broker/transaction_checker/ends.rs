@@ -33,7 +33,7 @@ struct Writes {
 struct Write {
     /// The current half message and the outcome of the transaction that ends; `None` for a resume.
     ends: Option<(QueueOffset, Decision)>,
-    /// The index in the batch of the op record, or for a resume of the new half message.
+    /// The index in the batch of the op record or, for a resume, of the new half message.
     item: usize,
     /// For a commit: the index of the committed message, and the statistics of its topic.
     committed: Option<(usize, Arc<TopicCounters>)>,
@@ -132,8 +132,8 @@ impl State {
         let Some(ledger) = &self.ledger else { return Err(BrokerError::TransactionOnSlave) };
         let half = match ledger.on_end(end, self.node.now()) {
             Verdict::Decide(half) => half,
-            Verdict::Ended(stands) if !self.decides_again(stands, decision) => {
-                return self.already_decided(end, decision, stands);
+            Verdict::Ended(earlier) if !self.decides_again(earlier, decision) => {
+                return self.already_decided(end, decision, earlier);
             }
             Verdict::Ended(_) => end.offset,
             Verdict::Immune => {
@@ -148,7 +148,8 @@ impl State {
         }
         if decision == Decision::Commit && is_of_deleted_topic {
             crate::sometimes!("a commit into a deleted topic was refused");
-            // A new topic of that name is another topic.
+            // The half message predates the topic's deletion, so it must not be committed into a new topic of that
+            // name.
             return Err(BrokerError::TopicNotExist { topic: end.id.real_topic().to_owned() });
         }
         let mut op = ledger.op_of(half);
@@ -183,8 +184,8 @@ impl State {
     }
 
     /// Whether a bug planted for the simulator commits an ended transaction. Always `false` in production.
-    fn decides_again(&self, stands: Option<Decision>, decision: Decision) -> bool {
-        let canary = match stands {
+    fn decides_again(&self, earlier: Option<Decision>, decision: Decision) -> bool {
+        let canary = match earlier {
             Some(Decision::Rollback) => Canary::CommitAfterRollback,
             _ => Canary::CommitAgain,
         };
@@ -277,7 +278,7 @@ impl State {
     }
 
     /// Appends the batch, closes its transactions in the ledger, and responds to the requests.
-    async fn write(&mut self, writes: Writes, tell: Vec<Done>) {
+    async fn write(&mut self, writes: Writes, responders: Vec<Done>) {
         let Writes { batch, ends } = writes;
         if ends.is_empty() {
             return;
@@ -285,7 +286,7 @@ impl State {
         crate::sometimes!(ends.iter().any(|write| write.committed.is_some()), "a commit is about to be appended");
         let outcomes = self.append(batch).await;
         let mut outcome = Ok(());
-        for (write, done) in ends.iter().zip(tell) {
+        for (write, done) in ends.iter().zip(responders) {
             let stored = outcomes.stored(write.item);
             if let (Ok(stored), Some(ledger), Some((half, decision))) = (&stored, &mut self.ledger, write.ends) {
                 debug_invariant!(

@@ -15,7 +15,7 @@ use crate::proto::message::{sys_flag, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{AppendBatch, ConsumeQueue, StoreError};
 
-/// Entries of a queue that are read at a time.
+/// The most consume queue entries that are read at a time.
 const READ_MAX: usize = 1024;
 /// How many of a queue's last messages recovery searches for a commit without an op record. In a log that metaq wrote
 /// it is the very last, but RocketMQ's broker writes op records some seconds later.
@@ -64,7 +64,7 @@ impl State {
     pub(super) fn follow(&mut self) {
         let State { node, log, tables, queues, ledger: Some(ledger), followed, .. } = self else { return };
         let now = node.now();
-        // A new half message was stored after the last scan. That bounds its age even if the wall clock has jumped.
+        // Each new half message was stored after the last scan, which bounds its age even if the wall clock has jumped.
         let age_max_ms = now.since(*followed);
         let followed_now = half_queue(log, queues).and_then(|queue| {
             let mut skipped = Vec::new();
@@ -87,8 +87,8 @@ impl State {
 
     /// Stores op records for the half messages of ended transactions that lack one, after a crash or a retried send.
     pub(super) async fn store_missing_ops(&mut self) {
-        let owed = self.ledger.as_ref().map(HalfLedger::owed).unwrap_or_default();
-        for named in owed.chunks(HALVES_PER_OP_MAX) {
+        let missing = self.ledger.as_ref().map(HalfLedger::owed).unwrap_or_default();
+        for named in missing.chunks(HALVES_PER_OP_MAX) {
             let mut batch = AppendBatch::default();
             let group = batch.next_group();
             let Ok(item) = self.push_op(&mut batch, group, named) else { return };
@@ -197,7 +197,7 @@ fn each_half(
     Ok(next)
 }
 
-/// How many of these entries are read at a time.
+/// The number of entries from the start of `entries` to read in one call.
 fn count(log: &Log, entries: Range<QueueOffset>) -> usize {
     let read_max = log.store.env.threshold(Threshold::ReplayEntries, READ_MAX);
     (entries.end.0 - entries.start.0).min(read_max as u64) as usize

@@ -45,7 +45,7 @@ pub enum TransactionRequest {
     End {
         /// The location of the half message, from the send's response or from a back-check.
         half: Place,
-        /// The producer group.
+        /// The producer group, which must match that of the half message.
         group: String,
         /// The transaction's id, if the request has one. It must match the half message's UNIQ_KEY.
         id: Option<String>,
@@ -56,7 +56,7 @@ pub enum TransactionRequest {
     },
     /// Reopens a transaction that was given up, so that it is back-checked again.
     Resume {
-        /// The log position of its message in `TRANS_CHECK_MAX_TIME_TOPIC`.
+        /// The log position of the given-up message in `TRANS_CHECK_MAX_TIME_TOPIC`.
         position: PhysicalOffset,
     },
 }
@@ -129,7 +129,7 @@ impl HalfMessages {
 pub(crate) type TransactionHandle = Address<TransactionMessage>;
 
 impl TransactionHandle {
-    /// Ends or resumes a transaction. When this returns `Ok`, that is as durable as an acknowledged send.
+    /// Ends or resumes a transaction. When this returns `Ok`, the change is as durable as an acknowledged send.
     pub(crate) async fn request(&self, request: TransactionRequest) -> Result<(), BrokerError> {
         let done = self.ask(|done| TransactionMessage::Request { request, done }).await;
         done.map_err(|stopping| BrokerError::StoreFailed { what: stopping.into() })?
@@ -213,7 +213,8 @@ impl Actor for TransactionChecker {
         };
         let actor = myself.clone();
         state.log.store.holds.on_wanted_halves(Box::new(move || drop(actor.cast(TransactionMessage::Round))));
-        // Recover before anything else is appended: only now is a commit that lost its op record at the log's end.
+        // Recover before anything else is appended, while a commit that lost its op record is still the log's last
+        // record.
         state.load().await?;
         state.arm_check(&myself);
         state.arm_save(&myself);

@@ -17,19 +17,19 @@ use crate::store::snapshot::{self, Kind, SnapshotError, CONTENT_LEN_MAX};
 const KIND: Kind = Kind { magic: *b"mqRaftSt", version: 1 };
 const STATE: &str = "state";
 const NEXT: &str = "state.tmp";
-/// The last file that was given up, for whoever looks for the cause.
+/// The name under which the last discarded state file is kept for diagnosis.
 const DISCARDED: &str = "state.discarded";
 
-/// The content of the file.
+/// The content of the file `controller/state`.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Saved {
     pub voter: u64,
-    /// Binds the voter once it has an entry or a snapshot.
+    /// The id of the Raft cluster. The voter is bound to it once it has an entry or a snapshot.
     pub cluster: u64,
     pub ballot: Option<Ballot>,
-    /// May lag: it is saved only along with something else.
+    /// The last committed entry. It may lag on disk, since it is saved only along with other changes.
     pub committed: Option<Place>,
-    /// The entry before `records`.
+    /// The last entry purged from the log, directly before `records`.
     pub purged: Option<Place>,
     pub records: Vec<Record>,
     pub snapshot: Option<Image>,
@@ -40,7 +40,7 @@ impl Saved {
         self.records.last().map(|record| record.place).or(self.purged)
     }
 
-    /// The cluster that it is bound to.
+    /// The id of the cluster that this voter belongs to. `None` while it has neither an entry nor a snapshot.
     pub(super) fn bound(&self) -> Option<u64> {
         (self.last().is_some() || self.snapshot.is_some()).then_some(self.cluster)
     }
@@ -62,7 +62,7 @@ impl Files {
     /// Opens the folder. If it has no usable state, the voter gets the id `new_voter`.
     ///
     /// # Errors
-    /// The disk's; `WouldBlock` if the folder is in use; `Unsupported` if a newer version wrote the file.
+    /// Any disk error; `WouldBlock` if the folder is in use; `Unsupported` if a newer version wrote the file.
     pub(super) async fn open(disk: &Arc<dyn Disk>, folder: &Path, new_voter: u64) -> io::Result<Files> {
         disk.create_dir_all(folder)?;
         let lock = match disk.lock_dir(folder) {
@@ -81,13 +81,13 @@ impl Files {
             saved: Mutex::new(saved.unwrap_or(Saved { voter: new_voter, ..Saved::default() })),
             writer: tokio::sync::Mutex::new(Some(Writer { _lock: lock })),
         };
-        // Also what was read: the last process may have died before its last fsync.
+        // Fsync even the state that was just read: the previous process may have died before its last fsync.
         sync_names(&**disk, folder).await?;
         files.save().await?;
         Ok(files)
     }
 
-    /// The state in memory. A change is safe after the next [`Files::save`].
+    /// The state in memory. A change is durable after the next [`Files::save`].
     pub(super) fn state(&self) -> MutexGuard<'_, Saved> {
         self.saved.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -116,7 +116,7 @@ impl Files {
         self.writer.lock().await.take();
     }
 
-    /// Closes the files and gives them up: the next [`Files::open`] finds none.
+    /// Closes the state file and moves it aside, so that the next [`Files::open`] finds none.
     pub(super) async fn discard(&self) -> io::Result<()> {
         let _writer = self.writer.lock().await.take();
         self.disk.rename(&self.folder.join(STATE), &self.folder.join(DISCARDED))
@@ -133,7 +133,8 @@ fn load(disk: &dyn Disk, folder: &Path) -> io::Result<Option<Saved>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         bytes => bytes?,
     };
-    // By the file's own version, so that the checksum tells a newer format from a damaged version field.
+    // Decode with the file's own version, so that the checksum distinguishes a newer format from a corrupt version
+    // field.
     let version = bytes.get(8..).and_then(<[u8]>::first_chunk).map_or(0, |version| u32::from_be_bytes(*version));
     match snapshot::decode::<String>(Kind { version, ..KIND }, &bytes) {
         Err(damage @ (SnapshotError::Length | SnapshotError::Kind | SnapshotError::Checksum)) => {

@@ -35,10 +35,10 @@ async fn inv_fo_9_no_id_outlives_a_cut_or_changed_file() {
     for at in 0..bytes.len() {
         let mut changed = bytes.clone();
         changed[at] ^= 4;
-        for damaged in [&bytes[..at], &changed] {
-            put(&*disk, &folder.path().join(STATE), damaged);
+        for corrupt in [&bytes[..at], &changed] {
+            put(&*disk, &folder.path().join(STATE), corrupt);
             assert!(load(&*disk, folder.path()).unwrap().is_none(), "byte {at}");
-            assert_eq!(disk.read_to_end(&folder.path().join(DISCARDED), 1 << 20).unwrap(), damaged);
+            assert_eq!(disk.read_to_end(&folder.path().join(DISCARDED), 1 << 20).unwrap(), corrupt);
         }
     }
     let files = Files::open(&disk, folder.path(), 2).await.unwrap();

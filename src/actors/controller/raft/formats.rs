@@ -17,7 +17,7 @@ pub(super) type RaftMembership = StoredMembership<LeaderId, Members>;
 pub(super) type RaftMeta = openraft::SnapshotMeta<LeaderId, Members>;
 pub(super) type RaftSnapshot = openraft::Snapshot<LeaderId, Members, Image>;
 
-/// Of [`Envelope`] and everything in it.
+/// The version of the wire format between controllers: [`Envelope`] and everything in it.
 pub(super) const WIRE_VERSION: u32 = 1;
 
 /// Raft's vote. Ballots are ordered by term, then by candidate.
@@ -25,7 +25,7 @@ pub(super) const WIRE_VERSION: u32 = 1;
 pub(super) struct Ballot {
     pub term: u64,
     pub candidate: u64,
-    /// A majority has granted it.
+    /// Whether a majority has granted this vote.
     pub won: bool,
 }
 
@@ -41,7 +41,7 @@ impl From<Ballot> for RaftVote {
     }
 }
 
-/// Names an entry of the log.
+/// Identifies an entry of the Raft log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Place {
     pub term: u64,
@@ -61,12 +61,12 @@ impl From<Place> for RaftLogId {
     }
 }
 
-/// The controllers of a cluster.
+/// The membership of the Raft cluster: its voters and learners.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Roster {
-    /// One set, or the old and the new one during a change.
+    /// The set of voter ids, or the old and the new set during a membership change.
     pub voters: Vec<BTreeSet<u64>>,
-    /// Of voters and learners.
+    /// The addresses of all voters and learners, by id.
     pub addresses: BTreeMap<u64, String>,
 }
 
@@ -86,7 +86,7 @@ impl Roster {
         self.voters.iter().any(|voters| voters.contains(&id))
     }
 
-    /// Every address once, sorted.
+    /// The controllers' addresses, sorted and without duplicates.
     pub(super) fn listed(&self) -> Vec<String> {
         self.addresses.values().cloned().collect::<BTreeSet<_>>().into_iter().collect()
     }
@@ -97,7 +97,7 @@ impl Roster {
     }
 }
 
-/// An entry of the log.
+/// An entry of the Raft log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Record {
     pub place: Place,
@@ -107,7 +107,7 @@ pub(super) struct Record {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Content {
-    /// A leader's first entry.
+    /// The no-op entry with which a leader begins its term.
     Blank,
     Change(Change),
     Roster(Roster),
@@ -149,7 +149,7 @@ pub(super) fn is_sequence(before: Option<Place>, records: &[Record]) -> bool {
 #[serde(rename_all = "camelCase")]
 pub(super) struct Image {
     pub applied: Option<Place>,
-    /// The entry that holds `roster`.
+    /// The Raft log entry that holds `roster`, the cluster's membership.
     pub roster_place: Option<Place>,
     pub roster: Roster,
     pub groups: Groups,
@@ -173,9 +173,9 @@ pub(super) struct Envelope {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Call {
-    /// Who is at this address?
+    /// Requests the identity and state of the controller at this address.
     Hello,
-    /// Served only by this voter of this cluster.
+    /// A Raft message. The receiver refuses it unless it is this `voter` of this `cluster`.
     To { cluster: u64, voter: u64, message: Message },
 }
 
@@ -205,7 +205,7 @@ pub(super) enum Message {
         successor: u64,
         last: Option<Place>,
     },
-    /// The process `run` holds files that must not vote. It discards them and draws a new id.
+    /// Orders the process with the id `run` to discard its Raft state, which must not vote, and to draw a new voter id.
     Renew {
         run: u64,
     },
@@ -216,9 +216,9 @@ pub(super) enum Message {
 pub(super) enum Reply {
     Hello(Hello),
     Done,
-    /// The log does not have the entry `after`.
+    /// The receiver's log lacks the entry that the append was to follow.
     Conflict,
-    /// The receiver's ballot: after a snapshot, or instead of an append if it is higher.
+    /// The receiver's current vote: the reply to a snapshot, or to an append with a lower vote.
     Ballot(Ballot),
     Vote {
         ballot: Ballot,
@@ -227,23 +227,24 @@ pub(super) enum Reply {
     },
 }
 
-/// What a controller says about itself.
+/// A controller's identity and state, in response to [`Call::Hello`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Hello {
     pub voter: u64,
-    /// Drawn when the process starts. It tells two addresses of one process from two copies of one folder.
+    /// A random id drawn when the process starts. It distinguishes two addresses of one process from two copies of one
+    /// folder.
     pub run: u64,
-    /// `None` while its log is empty.
+    /// The id of the controller's Raft cluster. `None` while its log is empty.
     pub cluster: Option<u64>,
-    /// Its `controllerPeers`, sorted.
+    /// The controller's setting `controllerPeers`, sorted.
     pub peers: Vec<String>,
     pub roster: Roster,
-    /// Whether it leads or follows a leader.
+    /// Whether the controller is the leader or follows one.
     pub led: bool,
-    /// It can read pending changes and the other steps that release 0.3 lacks.
+    /// Whether the controller can read pending changes and the other log entries that release 0.3 lacks.
     #[serde(default)]
     pub knows_marks: bool,
-    /// It can read [`Step::MarkShared`], which release 0.4 lacks.
+    /// Whether the controller can read [`Step::MarkShared`], which release 0.4 lacks.
     #[serde(default)]
     pub knows_shared_marks: bool,
 }

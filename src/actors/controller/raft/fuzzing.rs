@@ -7,7 +7,8 @@ use super::serve::decode;
 use crate::controller::Groups;
 use crate::env::Canaries;
 
-/// A request. Its entries and its snapshot go through openraft's types, and then into `groups`.
+/// Checks that a request survives re-encoding. Its entries and snapshot pass through openraft's types, and are applied
+/// to `groups`.
 pub(crate) fn call(body: &[u8], groups: &mut Groups) -> Option<()> {
     let encoded = json(&Envelope { version: WIRE_VERSION, call: decode(body).ok()? });
     let call = decode(&encoded).expect("an encoded call can be decoded");
@@ -34,7 +35,7 @@ pub(crate) fn call(body: &[u8], groups: &mut Groups) -> Option<()> {
     Some(())
 }
 
-/// A response.
+/// Checks that a response survives re-encoding.
 pub(crate) fn reply(body: &[u8]) -> Option<()> {
     let encoded = json(&serde_json::from_slice::<Reply>(body).ok()?);
     let reply: Reply = serde_json::from_slice(&encoded).expect("an encoded reply can be decoded");

@@ -31,12 +31,12 @@ impl Links {
         self.links.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Closes the connections to all other addresses.
+    /// Closes the connections to the addresses for which `is_needed` is false.
     pub(super) fn keep(&self, is_needed: impl Fn(&String) -> bool) {
         self.links().retain(|address, _| is_needed(address));
     }
 
-    /// See [`Remote::disconnect`].
+    /// Closes the connection to `address`, so that the next call connects anew.
     pub(super) fn redial(&self, address: &str) {
         self.links().get(address).inspect(|remote| remote.disconnect());
     }
@@ -48,7 +48,7 @@ impl Links {
         }
     }
 
-    /// The error is the reason, without the address.
+    /// Sends a request to the controller at `address`. The error text does not include the address.
     pub(super) async fn call(&self, address: &str, call: Call, limit: Duration) -> Result<Reply, String> {
         let new = || Arc::new(Remote::new(&self.env, address, LIMITS));
         let remote = Arc::clone(self.links().entry(address.to_owned()).or_insert_with(new));

@@ -1,4 +1,4 @@
-//! openraft's log on [`Files`].
+//! openraft's log storage, kept in the state file of [`Files`].
 
 use std::fmt::Debug;
 use std::io;
@@ -55,7 +55,8 @@ impl RaftLogStorage<Types> for Log {
         Ok(self.0.state().committed.map(Into::into))
     }
 
-    /// Waits for the disk on purpose: a leader whose disk hangs falls silent, and the others elect another.
+    /// Waits for the fsync on purpose: a leader whose disk hangs then stops sending heartbeats, and the others elect
+    /// another.
     async fn append<I>(&mut self, entries: I, flushed: IOFlushed<Types>) -> io::Result<()>
     where
         I: IntoIterator<Item = RaftEntry> + Send,
@@ -72,7 +73,7 @@ impl RaftLogStorage<Types> for Log {
         self.0.save().await
     }
 
-    /// The snapshot that covers these entries is saved already. They leave the file with the next save.
+    /// Drops entries that a saved snapshot covers. They leave the file with the next save.
     async fn purge(&mut self, last: RaftLogId) -> io::Result<()> {
         let mut state = self.0.state();
         state.records.retain(|record| record.place.index > last.index);

@@ -55,7 +55,7 @@ impl Machine {
 
     async fn save(&self, image: &Image) -> io::Result<()> {
         {
-            // One that the leader sent may have overtaken one that was being built.
+            // Keep the newer snapshot: one from the leader may have overtaken one that was being built here.
             let saved = &mut self.files.state().snapshot;
             if saved.as_ref().is_none_or(|saved| saved.applied < image.applied) {
                 *saved = Some(image.clone());

@@ -42,7 +42,7 @@ use crate::controller::{Change, Groups, Refusal};
 use crate::env::{spawn, Env};
 use crate::proto::controller::{ControllerChange, ControllerReport};
 
-/// The pause before files that have failed are opened again.
+/// The pause before the Raft state file is reopened after a failure.
 const REOPEN_PAUSE: Duration = Duration::from_secs(1);
 /// How long a stop waits for the disk.
 const STOP_LIMIT: Duration = Duration::from_secs(2);
@@ -64,7 +64,7 @@ impl fmt::Display for Proposal {
     }
 }
 
-/// The id of a voter or a cluster, in messages.
+/// Formats the id of a voter or a cluster for logs and errors.
 struct Id(u64);
 
 impl fmt::Display for Id {
@@ -73,18 +73,18 @@ impl fmt::Display for Id {
     }
 }
 
-/// What a controller starts with.
+/// The arguments with which a controller starts.
 pub(crate) struct Setup {
-    /// With the process's TLS and inner credentials.
+    /// The environment, including the process's TLS settings and inner credentials.
     pub env: Env,
     pub folder: PathBuf,
-    /// Sorted.
+    /// The addresses in `controllerPeers`, sorted.
     pub peers: Vec<String>,
     pub listens_on: SocketAddr,
     pub observer: Option<Observer>,
 }
 
-/// This process's part in the consensus. It outlives a voter whose disk fails or who has to draw a new id.
+/// Runs this process's Raft node, and restarts it after a disk failure or when it must draw a new voter id.
 pub(super) struct Consensus {
     site: Arc<Site>,
     voter: Mutex<Option<Arc<Voter>>>,
@@ -92,20 +92,20 @@ pub(super) struct Consensus {
     stopped: Notify,
 }
 
-/// The groups as this controller knows them.
+/// The replica groups as this controller knows them.
 pub(super) struct View<'a> {
     pub groups: &'a Groups,
-    /// It is the leader, and may propose.
+    /// Whether this controller is the leader, and may propose.
     pub leads: bool,
-    /// It has caught up with its cluster since it started.
+    /// Whether this controller has caught up with its cluster since it started.
     pub is_informed: bool,
 }
 
 impl Consensus {
-    /// `on_applied` is called after the groups may have changed.
+    /// Starts the Raft node. `on_applied` is called whenever the replica groups may have changed.
     ///
     /// # Errors
-    /// If the folder cannot be used until the operator acts. After other errors it is tried again and again.
+    /// If the folder cannot be used until the operator acts. Other errors are retried in the background.
     pub(super) async fn start(setup: Setup, on_applied: Box<dyn Fn() + Send + Sync>) -> io::Result<Arc<Consensus>> {
         let site = Arc::new(Site::new(setup, on_applied));
         let lasts =
@@ -147,7 +147,7 @@ impl Consensus {
         self.stopped.notify_one();
     }
 
-    /// `None` after a stop.
+    /// Runs one Raft node on `files`, and returns why it ended. `None` if the controller was stopped.
     async fn run_voter(&self, files: &Arc<Files>, stopping: impl std::future::Future + Unpin) -> Option<End> {
         let end = match Voter::start(&self.site, files).await.map(Arc::new) {
             Ok(voter) => {
@@ -185,7 +185,7 @@ impl Consensus {
         Declined::NotLeader { leader: self.status().leader }
     }
 
-    /// Reads the groups. Nothing is applied meanwhile.
+    /// Calls `read` with the replica groups. No Raft entry is applied meanwhile.
     pub(super) fn view<T>(&self, read: impl FnOnce(View<'_>) -> T) -> T {
         let Some(voter) = self.voter() else {
             return read(View { groups: &Groups::default(), leads: false, is_informed: false });
@@ -215,7 +215,7 @@ impl Consensus {
         self.voter().map(|voter| voter.roster().listed()).unwrap_or_default()
     }
 
-    /// The cluster's controllers by address, or the peers while this one is in none.
+    /// The cluster's controllers, sorted by address. Before this controller has joined a cluster, its configured peers.
     pub(super) fn controllers(&self) -> Vec<ControllerReport> {
         let Some((roster, voter)) = self.voter().map(|it| (it.roster(), it)).filter(|(it, _)| !it.voters.is_empty())
         else {
@@ -245,7 +245,8 @@ impl Consensus {
         Ok(written.map_err(Declined::Unsure)?.map_err(lost)?.data?)
     }
 
-    /// A controller that cannot read an entry takes no later one either, until it is upgraded.
+    /// Refuses `change` if a live controller is too old to read it. That controller would accept no later entry until
+    /// it is upgraded.
     async fn refuse_old_controllers(&self, voter: &Voter, change: &Change) -> Result<(), Refusal> {
         let roster = voter.roster();
         let others = roster.addresses.iter().filter(|(id, _)| **id != voter.id && voter.is_alive(**id));
@@ -265,7 +266,7 @@ impl Consensus {
         }
     }
 
-    /// Returns once the groups here hold all that was committed before the call.
+    /// A linearizable read barrier: returns once everything committed before the call is applied here.
     pub(super) async fn catch_up(&self) -> Result<(), Declined> {
         let voter = self.leading_voter()?;
         let read = scoped(&self.site.env, voter.within(voter.raft.ensure_linearizable(ReadPolicy::ReadIndex)).boxed());
@@ -281,14 +282,14 @@ impl Consensus {
         Ok(scoped(&self.site.env, changing).await.map_err(Refusal::Because)?)
     }
 
-    /// Answers another controller's request. The error is the remark.
+    /// Serves another controller's request. The error is the remark for the response.
     pub(super) async fn serve(&self, body: &[u8]) -> Result<Vec<u8>, String> {
         let absent = || self.site.trouble().unwrap_or_else(|| "this controller is starting or stopping".to_owned());
         let voter = self.voter().ok_or_else(absent)?;
         scoped(&self.site.env, voter.serve(body).boxed()).await
     }
 
-    /// Hands over if it leads, and closes the files.
+    /// Transfers the leadership if this controller leads, then stops Raft and closes the state file.
     pub(super) async fn stop(&self) {
         if let Some(voter) = self.voter() {
             scoped(&self.site.env, voter.hand_over().boxed()).await;

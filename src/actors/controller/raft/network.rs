@@ -19,7 +19,7 @@ use super::formats::{Call, Image, Message, RaftSnapshot, RaftVote, Reply};
 use super::links::{Links, CALL_LIMIT, UNEXPECTED};
 use super::Types;
 
-/// For requests that wait for the receiver's disk.
+/// The timeout of requests that wait for an fsync at the receiver.
 pub(super) const STORE_LIMIT: Duration = Duration::from_secs(5);
 
 #[derive(Clone)]

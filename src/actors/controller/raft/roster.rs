@@ -14,11 +14,11 @@ use super::Id;
 use crate::config::controller::{check_peer, CONTROLLERS_MAX};
 use crate::env::{name_and_port, Retry};
 
-/// How long [`Voter::add`] waits for the newcomer to learn the log.
+/// How long [`Voter::add`] waits for the new controller to catch up with the log.
 const LEARN_LIMIT: Duration = Duration::from_secs(8);
 
 impl Voter {
-    /// Makes the empty controller at `address` a voter. The error is the reason.
+    /// Adds the empty controller at `address` to the cluster as a voter.
     pub(super) async fn add(&self, address: &str) -> Result<(), String> {
         check_peer(address)?;
         let _changing = self.changing.try_lock().map_err(|_| BUSY)?;
@@ -27,11 +27,11 @@ impl Voter {
             return Err(format!("a cluster can have {CONTROLLERS_MAX} controllers at most"));
         }
         let mut retry = Retry::every(&self.site.env.clock, Duration::from_millis(50)).within(LEARN_LIMIT);
-        let mut has_answered = false;
+        let mut has_responded = false;
         while !retry.is_over() {
             match self.site.links.hello(address).await {
                 Ok(hello) => {
-                    has_answered = true;
+                    has_responded = true;
                     self.enrol(address, &hello).await?;
                     self.settle().await?;
                     let roster = self.roster();
@@ -39,8 +39,8 @@ impl Voter {
                         return Ok(());
                     }
                 }
-                // It is drawing a new id.
-                Err(_) if has_answered => {}
+                // The new controller is restarting its Raft node with a new id, so retry.
+                Err(_) if has_responded => {}
                 Err(reason) => {
                     return Err(format!(
                         "no controller answers at {address} ({reason}). Start a NameServer there whose --peers names \
@@ -56,7 +56,7 @@ impl Voter {
         ))
     }
 
-    /// Takes the controller at `address` out of the cluster, dead or alive. The error is the reason.
+    /// Removes the controller at `address` from the cluster, whether or not it is running.
     pub(super) async fn remove(&self, address: &str) -> Result<(), String> {
         let _changing = self.changing.try_lock().map_err(|_| BUSY)?;
         self.settle().await?;
@@ -86,7 +86,8 @@ impl Voter {
         Ok(())
     }
 
-    /// Takes the next step to make the process that sent `hello` the controller at `address`.
+    /// Takes the next step to enrol the process that sent `hello` at `address`: adds it as a learner, or makes it
+    /// discard stale state.
     pub(super) async fn enrol(&self, address: &str, hello: &Hello) -> Result<(), String> {
         let cluster = self.files.state().cluster;
         if let Some(theirs) = hello.cluster.filter(|theirs| *theirs != cluster) {
@@ -121,7 +122,8 @@ impl Voter {
         self.site.links.call(address, renew, CALL_LIMIT).await.map(drop)
     }
 
-    /// The process at `address` has the id of the voter at `home`. It may discard its files only if they are a copy.
+    /// Checks that the process at `address`, which has the id of the voter at `home`, runs on a copy of that voter's
+    /// files. Only then may it discard them.
     async fn check_copy(&self, address: &str, home: &str, hello: &Hello) -> Result<(), String> {
         let may_be_stale = name_and_port(address).is_some() && self.roster().at(address).next().is_some();
         match self.site.links.hello(home).await {
@@ -135,8 +137,8 @@ impl Voter {
         }
     }
 
-    /// Finishes a change that another leader began, or lets a learner that has caught up vote in place of the voter of
-    /// its address.
+    /// Finishes a membership change that another leader began, or promotes a learner that has caught up. The learner
+    /// replaces any voter at the same address.
     pub(super) async fn settle(&self) -> Result<(), String> {
         let roster = self.roster();
         let [voters] = &roster.voters[..] else {

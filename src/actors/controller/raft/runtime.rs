@@ -24,7 +24,8 @@ openraft_rt::task_local! {
     static ENV: Arc<Env>;
 }
 
-/// openraft subtracts time-outs from the present, and a monotonic clock may begin at 0.
+/// An offset added to the monotonic clock, which may begin at 0, because openraft subtracts timeouts from the current
+/// time.
 const CLOCK_BASE: Duration = Duration::from_secs(3600);
 
 /// Runs `work`, which calls openraft, on `env`.
@@ -94,7 +95,7 @@ impl AsyncRuntime for EnvRuntime {
     }
 }
 
-/// Runs a task of openraft's with the `Env` of the one that starts it.
+/// Spawns an openraft task, with the `Env` of the task that starts it.
 fn spawn_boxed(task: BoxFuture<'static, ()>) {
     let env = ENV.get();
     if env.is_simulated() {

@@ -1,4 +1,4 @@
-//! Answers the requests of other controllers.
+//! Serves the requests of other controllers.
 
 use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest};
 use openraft::Snapshot;
@@ -9,7 +9,7 @@ use super::voter::Voter;
 use super::{Id, Observation};
 
 impl Voter {
-    /// The body of the response, or the reason for a refusal.
+    /// Serves another controller's request. Returns the body of the response, or the reason for a refusal.
     pub(super) async fn serve(&self, body: &[u8]) -> Result<Vec<u8>, String> {
         let reply = match decode(body)? {
             Call::Hello => Reply::Hello(self.hello()),
@@ -84,8 +84,8 @@ impl Voter {
                 Ok(reply)
             }
             Message::Vote { ballot, last, trial, invited } => {
-                // The request does not say who invited, so it counts as this voter's leader. That ends the leader's lease
-                // early, on which no read depends.
+                // The request does not name the leader that transferred the leadership, so assume this voter's leader.
+                // That may end its lease early, but no read depends on the lease.
                 let inviter = self.files.state().ballot.filter(|_| invited);
                 let request = VoteRequest {
                     vote: ballot.into(),

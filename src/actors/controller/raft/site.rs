@@ -9,14 +9,14 @@ use super::links::Links;
 use super::{Observation, Observer, Setup};
 use crate::env::{Canary, Env};
 
-/// A trouble that lasts is logged again after this long, and a different one no sooner than after the other.
+/// A persisting problem is logged again after this long. A different problem waits only for `OTHER_TROUBLE_EVERY`.
 const SAME_TROUBLE_EVERY: Duration = Duration::from_secs(60);
 const OTHER_TROUBLE_EVERY: Duration = Duration::from_secs(2);
 
 pub(super) struct Site {
     pub env: Arc<Env>,
     pub folder: PathBuf,
-    /// `controllerPeers`, sorted. They matter until the controller is in a cluster; then the log's roster does.
+    /// `controllerPeers`, sorted. Once the controller is in a cluster, the membership in the Raft log applies instead.
     pub peers: Vec<String>,
     pub run: u64,
     pub links: Arc<Links>,
@@ -67,7 +67,8 @@ impl Site {
         self.troubles().present = None;
     }
 
-    /// Notes what keeps the controller from working. `is_wrong`: it lasts until the operator acts.
+    /// Records and logs what keeps the controller from working. `is_wrong` marks a problem that only an operator can
+    /// fix.
     pub(super) fn report(&self, text: String, is_wrong: bool) {
         let mut trouble = self.troubles();
         let now = self.env.clock.monotonic();
@@ -84,7 +85,7 @@ impl Site {
     }
 }
 
-/// Above 0, and of 52 bits, which every JSON reader keeps.
+/// Draws a random id above 0. It has 52 bits, so that every JSON reader preserves it.
 pub(super) fn draw_id(env: &Env) -> u64 {
     (env.rng.next_u64() >> 12).max(1)
 }

@@ -7,17 +7,17 @@ use super::Id;
 use crate::config::keys::shown;
 use crate::env::name_and_port;
 
-/// Each address that was asked, with its response or the reason why there is none.
+/// The response of each queried controller, or the reason why there is none, by address.
 pub(super) type Responses = BTreeMap<String, Result<Hello, String>>;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Finding {
     Fine,
-    /// This controller founds a cluster of these voters.
+    /// This controller must bootstrap a cluster with these voters.
     Found(BTreeMap<u64, String>),
-    /// It ends once other processes run.
+    /// A problem that ends by itself once other processes are running.
     Waiting(String),
-    /// It ends only if the operator acts.
+    /// A problem that only an operator can fix.
     Wrong(String),
 }
 
@@ -35,7 +35,7 @@ pub(super) fn other_cluster(address: &str, theirs: u64, ours: u64) -> String {
     )
 }
 
-/// The name `address` leads to the controller that the cluster has at `home`.
+/// The error text for a name `address` that resolves to the controller which the cluster lists at `home`.
 pub(super) fn misled(address: &str, home: &str) -> String {
     format!(
         "{address} leads to the controller {home}. {}Correct the name, or start each node with its own --data",
@@ -43,12 +43,13 @@ pub(super) fn misled(address: &str, home: &str) -> String {
     )
 }
 
-/// What comes before advice about an address that is a name.
+/// A hint about stale DNS, which precedes the advice in an error text if `address` is a host name.
 fn unless_stale(address: &str) -> &'static str {
     name_and_port(address).map_or("", |_| "A stale DNS entry can cause this for a while. If it persists: ")
 }
 
-/// Whether `address` is a name that may have led to the wrong node, which has sent `hello`. An empty controller knows nobody.
+/// Whether `address` is a host name that may have resolved to the wrong node, judging by that node's `hello`. A
+/// controller without a cluster cannot verify any name.
 pub(super) fn is_unverified(own: &Hello, address: &str, hello: &Hello) -> bool {
     let Some(cluster) = own.cluster else { return name_and_port(address).is_some() };
     let expected: Vec<u64> = own.roster.at(address).collect();
@@ -56,21 +57,22 @@ pub(super) fn is_unverified(own: &Hello, address: &str, hello: &Hello) -> bool {
     name_and_port(address).is_some() && (is_other_voter || hello.cluster.is_some_and(|theirs| theirs != cluster))
 }
 
-/// `responses` has the addresses of `own.peers` and of `own.roster`.
+/// Decides from the peers' responses whether this controller is fine, must bootstrap, must wait or is misconfigured.
+/// `responses` covers `own.peers` and `own.roster`.
 pub(super) fn judge(own: &Hello, responses: &Responses) -> Finding {
-    let answered: Vec<(&String, &Hello)> =
+    let responded: Vec<(&String, &Hello)> =
         responses.iter().filter_map(|(address, response)| Some((address, response.as_ref().ok()?))).collect();
     let silent =
         responses.iter().filter_map(|(address, response)| Some(format!("{address} ({})", response.as_ref().err()?)));
     let silent = silent.collect::<Vec<_>>().join(", ");
-    let mut clusters = answered.iter().filter_map(|(address, hello)| Some((*address, hello.cluster?)));
+    let mut clusters = responded.iter().filter_map(|(address, hello)| Some((*address, hello.cluster?)));
     let Some(cluster) = own.cluster else {
-        let Some((first, cluster)) = clusters.next() else { return first_start(own, &answered, &silent) };
+        let Some((first, cluster)) = clusters.next() else { return first_start(own, &responded, &silent) };
         return match clusters.find(|(_, other)| *other != cluster) {
             Some((second, _)) => Finding::Wrong(format!(
                 "two clusters are mixed up: --peers names {first} and {second}, which belong to different ones. Correct --peers"
             )),
-            None => newcomer(own, &answered),
+            None => newcomer(own, &responded),
         };
     };
     if let Some((address, theirs)) = clusters.find(|(_, other)| *other != cluster) {
@@ -79,8 +81,8 @@ pub(super) fn judge(own: &Hello, responses: &Responses) -> Finding {
     if own.led {
         return Finding::Fine;
     }
-    // A follower that lags may not list this controller yet, so all have to agree.
-    let mut informed = answered.iter().filter(|(_, hello)| is_informed(hello)).peekable();
+    // A lagging follower may not list this controller yet, so it counts as removed only if all informed peers agree.
+    let mut informed = responded.iter().filter(|(_, hello)| is_informed(hello)).peekable();
     if informed.peek().is_some() && informed.all(|(_, hello)| !hello.roster.addresses.contains_key(&own.voter)) {
         return Finding::Wrong(
             "this controller was removed from its cluster. Start it without --peers, or add it again with \
@@ -91,14 +93,14 @@ pub(super) fn judge(own: &Hello, responses: &Responses) -> Finding {
     without_leader(own, responses, &silent)
 }
 
-/// Whether its list of controllers counts. A new controller hears from the leader before it has that list.
+/// Whether the peer's membership list is reliable. A new controller knows the leader before it has received that list.
 fn is_informed(hello: &Hello) -> bool {
     hello.led && hello.roster.addresses.contains_key(&hello.voter)
 }
 
-/// All that have answered are empty.
-fn first_start(own: &Hello, answered: &[(&String, &Hello)], silent: &str) -> Finding {
-    if let Some((address, other)) = answered.iter().find(|(_, other)| other.peers != own.peers) {
+/// Decides whether to bootstrap, when neither this controller nor any responding peer is in a cluster.
+fn first_start(own: &Hello, responded: &[(&String, &Hello)], silent: &str) -> Finding {
+    if let Some((address, other)) = responded.iter().find(|(_, other)| other.peers != own.peers) {
         return Finding::Wrong(format!(
             "the peer lists differ: this controller has `{}`, and {address} has `{}`. Start all with the same --peers",
             list(&own.peers),
@@ -106,9 +108,9 @@ fn first_start(own: &Hello, answered: &[(&String, &Hello)], silent: &str) -> Fin
         ));
     }
     let mut voters = BTreeMap::new();
-    for (address, hello) in answered {
+    for (address, hello) in responded {
         if let Some(first) = voters.insert(hello.voter, (*address).clone()) {
-            let is_one = answered.iter().all(|(_, other)| other.voter != hello.voter || other.run == hello.run);
+            let is_one = responded.iter().all(|(_, other)| other.voter != hello.voter || other.run == hello.run);
             return Finding::Wrong(if is_one {
                 format!(
                     "{first} and {address} are one process. {}List each controller once in --peers",
@@ -122,9 +124,9 @@ fn first_start(own: &Hello, answered: &[(&String, &Hello)], silent: &str) -> Fin
     if !silent.is_empty() {
         return Finding::Waiting(format!("the first start needs all peers; waiting for {silent}"));
     }
-    match answered.iter().position(|(_, hello)| hello.run == own.run) {
+    match responded.iter().position(|(_, hello)| hello.run == own.run) {
         Some(0) => Finding::Found(voters),
-        Some(_) => Finding::Waiting(format!("waiting for {} to bootstrap the cluster", answered[0].0)),
+        Some(_) => Finding::Waiting(format!("waiting for {} to bootstrap the cluster", responded[0].0)),
         None => Finding::Wrong(not_listed(own)),
     }
 }
@@ -133,12 +135,12 @@ fn not_listed(own: &Hello) -> String {
     format!("no address in --peers `{}` leads to this NameServer. Add its own address to the list", list(&own.peers))
 }
 
-/// This controller is empty, and a peer is in a cluster.
-fn newcomer(own: &Hello, answered: &[(&String, &Hello)]) -> Finding {
-    let Some((_, led)) = answered.iter().find(|(_, hello)| is_informed(hello)) else {
+/// Explains what an empty controller waits for, when a peer is already in a cluster.
+fn newcomer(own: &Hello, responded: &[(&String, &Hello)]) -> Finding {
+    let Some((_, led)) = responded.iter().find(|(_, hello)| is_informed(hello)) else {
         return Finding::Waiting("this controller is empty; waiting for the others to elect a leader".to_owned());
     };
-    let mut own_addresses = answered.iter().filter(|(_, hello)| hello.run == own.run).map(|(address, _)| *address);
+    let mut own_addresses = responded.iter().filter(|(_, hello)| hello.run == own.run).map(|(address, _)| *address);
     match own_addresses.clone().find(|address| led.roster.at(address).next().is_some()) {
         Some(address) => Finding::Waiting(format!("this controller is empty; waiting to take its place as {address}")),
         None => match own_addresses.next() {
@@ -151,7 +153,7 @@ fn newcomer(own: &Hello, answered: &[(&String, &Hello)]) -> Finding {
     }
 }
 
-/// This controller is in a cluster that has no leader, as far as it knows.
+/// Explains why this controller, which is in a cluster, knows no leader.
 fn without_leader(own: &Hello, responses: &Responses, silent: &str) -> Finding {
     let voters = own.roster.voters.first().cloned().unwrap_or_default();
     let stranger = |id: &u64| {
@@ -164,7 +166,7 @@ fn without_leader(own: &Hello, responses: &Responses, silent: &str) -> Finding {
             return Finding::Waiting(misled(address, home));
         }
     }
-    // Several names can lead to one process.
+    // Count processes, since several names can resolve to the same one.
     let processes: BTreeSet<u64> = strangers.iter().map(|(_, hello)| hello.run).collect();
     if processes.len() * 2 >= voters.len().max(1) {
         let lost: Vec<String> = strangers.iter().map(|(address, _)| (*address).clone()).collect();
@@ -206,7 +208,7 @@ mod tests {
         Hello { cluster: Some(7), roster: Roster { voters: vec![[1, 2, 3].into()], addresses }, ..empty(voter) }
     }
 
-    /// What the first of three concludes.
+    /// The finding of the first of three controllers, given the `Hello` of each.
     fn finding(hellos: [Option<Hello>; 3]) -> String {
         let own = hellos[0].clone().unwrap();
         let responses = PEERS.iter().zip(hellos).map(|(at, hello)| ((*at).to_owned(), hello.ok_or("down".to_owned())));

@@ -13,49 +13,50 @@ use super::Id;
 use crate::env::Canary;
 
 const PAUSE: Duration = Duration::from_millis(100);
-/// How often a controller asks its peers about themselves: while it is empty, while one is absent, and otherwise.
+/// How often a controller queries its peers while it has no cluster. The next two apply during a problem, and
+/// otherwise.
 const EMPTY_SURVEY_EVERY: Duration = Duration::from_millis(100);
 const TROUBLED_SURVEY_EVERY: Duration = Duration::from_millis(500);
 const CALM_SURVEY_EVERY: Duration = Duration::from_secs(10);
 
-/// What the log has said last.
+/// The state that was last logged, so that only changes are logged.
 #[derive(Default)]
-struct Said {
+struct Logged {
     leader: Option<String>,
     listed: Vec<String>,
     absent: BTreeSet<String>,
 }
 
 impl Voter {
-    /// Never returns.
+    /// Runs the background work forever: queries the peers, bootstraps the cluster, and completes membership changes.
     pub(super) async fn keep_up(&self) {
         let clock = &self.site.env.clock;
-        let mut said = Said::default();
+        let mut logged = Logged::default();
         let mut surveyed: Option<Duration> = None;
         loop {
             let roster = self.roster();
             let leads = self.leads();
             let leader = self.leader().and_then(|id| roster.addresses.get(&id));
-            if let Some(leader) = leader.filter(|leader| said.leader.as_ref() != Some(leader)) {
+            if let Some(leader) = leader.filter(|leader| logged.leader.as_ref() != Some(leader)) {
                 tracing::info!(leader, term = self.term(), "the controllers have a leader");
                 self.site.clear_trouble();
                 surveyed = None;
             }
-            said.leader = leader.cloned();
-            if leader.is_some() && said.listed != roster.listed() {
-                said.listed = roster.listed();
-                self.compare_peers(&said.listed);
+            logged.leader = leader.cloned();
+            if leader.is_some() && logged.listed != roster.listed() {
+                logged.listed = roster.listed();
+                self.compare_peers(&logged.listed);
             }
             let has_absent = leads && roster.addresses.keys().any(|id| !self.is_alive(*id));
             let every = if roster.voters.is_empty() {
                 EMPTY_SURVEY_EVERY
-            } else if leader.is_none() || has_absent || !said.absent.is_empty() || self.site.trouble().is_some() {
+            } else if leader.is_none() || has_absent || !logged.absent.is_empty() || self.site.trouble().is_some() {
                 TROUBLED_SURVEY_EVERY
             } else {
                 CALM_SURVEY_EVERY
             };
             if surveyed.is_none_or(|at| clock.monotonic() >= at + every) {
-                self.survey(&mut said.absent).await;
+                self.survey(&mut logged.absent).await;
                 surveyed = Some(clock.monotonic());
             }
             if let Some(_changing) = self.changing.try_lock().ok().filter(|_| self.leads()) {
@@ -104,7 +105,8 @@ impl Voter {
         }
     }
 
-    /// At the leader: takes in whoever answers at a controller's address with another id. The text is why one is refused.
+    /// At the leader: enrols any process that responds at a controller's address with another id, and logs absent
+    /// controllers. Returns the reason if one is refused.
     async fn look_after(&self, responses: &Responses, absent: &mut BTreeSet<String>) -> Option<String> {
         let _changing = self.changing.try_lock().ok()?;
         let mut refusal = None;
@@ -142,7 +144,7 @@ impl Voter {
             Err(error) if error.api_error().is_some() => {
                 self.renew("this state has a vote from a cluster that no longer exists")
             }
-            // `ended` reports it.
+            // Raft has failed, which [`Voter::ended`] reports.
             Err(_) => {}
         }
     }

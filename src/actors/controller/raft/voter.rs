@@ -21,13 +21,13 @@ use super::site::Site;
 use super::{Observation, Types};
 use crate::env::{Canary, Retry, Threshold};
 
-/// A controller that has not answered for this long counts as absent.
+/// A controller that has not responded for this long counts as absent.
 const SILENCE: Duration = Duration::from_secs(1);
 /// How long a write or a read may wait for a majority.
 const MAJORITY_LIMIT: Duration = Duration::from_secs(3);
-/// How long a leader that stops waits for its successor.
+/// How long a stopping leader waits for its successor to be elected.
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(1);
-/// Entries between two snapshots. Half as many stay in the log after one.
+/// The number of Raft log entries between two snapshots. Half as many stay in the log after one.
 const SNAPSHOT_EVERY: usize = 32;
 
 pub(super) struct Voter {
@@ -36,9 +36,9 @@ pub(super) struct Voter {
     pub files: Arc<Files>,
     pub machine: Machine,
     pub raft: Raft<Types, Machine>,
-    /// Held while an empty voter may become part of a cluster.
+    /// Held while a voter with an empty log may be joining a cluster, so that it joins only one.
     pub binding: tokio::sync::Mutex<()>,
-    /// Held during a change of the roster.
+    /// Held during a change of the cluster's membership.
     pub changing: tokio::sync::Mutex<()>,
     notes: Mutex<Notes>,
     renewing: Notify,
@@ -46,12 +46,12 @@ pub(super) struct Voter {
 
 #[derive(Default)]
 struct Notes {
-    /// The last leader that this voter followed, and when.
+    /// The last leader whose request this voter accepted, and when.
     heard: Option<(u64, Moment)>,
-    /// What was committed when it first heard from a leader.
+    /// The commit position in the first request from a leader since this voter started.
     first_committed: Option<Place>,
     has_led: bool,
-    /// Why it has to give up its files.
+    /// Why this voter must discard its Raft state, if it must.
     renewal: Option<&'static str>,
 }
 
@@ -116,7 +116,7 @@ impl Voter {
         Moment::of(&self.site.env) - moment < SILENCE
     }
 
-    /// The newest roster in its log, committed or not.
+    /// The newest membership in this voter's log, committed or not.
     pub(super) fn roster(&self) -> Roster {
         self.metrics(|metrics| metrics.membership_config.membership().into())
     }
@@ -125,7 +125,7 @@ impl Voter {
         self.metrics(|metrics| metrics.current_term)
     }
 
-    /// Whether it is the leader, has applied an entry of its own, and a majority has answered lately.
+    /// Whether this voter is the leader, has applied an entry of its term, and has recent responses from a majority.
     pub(super) fn leads(&self) -> bool {
         let applied = self.machine.image().applied;
         let leads = self.metrics(|metrics| {
@@ -139,43 +139,44 @@ impl Voter {
         leads
     }
 
-    /// The leader, if this voter has heard from it lately.
+    /// The leader's id, if this voter is the leader or has recently accepted a request from it.
     pub(super) fn leader(&self) -> Option<u64> {
         let heard = self.notes().heard.filter(|(_, at)| self.is_recent(*at));
         self.leads().then_some(self.id).or(heard.map(|(leader, _)| leader))
     }
 
-    /// A leader's request was accepted.
+    /// Notes that a request of `leader` was accepted.
     pub(super) fn heard(&self, leader: u64, committed: Option<Place>) {
         let mut notes = self.notes();
         notes.heard = Some((leader, Moment::of(&self.site.env)));
         notes.first_committed = notes.first_committed.or(committed);
     }
 
-    /// Whether it has caught up with its cluster since it started. Before that, its groups may be old or another cluster's.
+    /// Whether this voter has caught up with its cluster since it started. Before that, its replica groups may be stale
+    /// or another cluster's.
     pub(super) fn is_informed(&self) -> bool {
         let applied = self.machine.image().applied;
         let leads = self.notes().has_led;
         leads || self.notes().first_committed.is_some_and(|committed| Some(committed) <= applied)
     }
 
-    /// At the leader: whether this controller answers.
+    /// At the leader: whether the controller `id` has responded recently.
     pub(super) fn is_alive(&self, id: u64) -> bool {
-        let answered = self.metrics(|metrics| *metrics.heartbeat.as_ref()?.get(&id)?);
-        id == self.id || answered.is_some_and(|at| self.is_recent(at.into_inner()))
+        let responded = self.metrics(|metrics| *metrics.heartbeat.as_ref()?.get(&id)?);
+        id == self.id || responded.is_some_and(|at| self.is_recent(at.into_inner()))
     }
 
-    /// At the leader: the last entry that this controller is known to have.
+    /// At the leader: the last entry that the controller `id` is known to have.
     fn matched(&self, id: u64) -> Option<Place> {
         self.metrics(|metrics| *metrics.replication.as_ref()?.get(&id)?).map(Into::into)
     }
 
-    /// At the leader: whether this controller has the newest roster.
+    /// At the leader: whether the controller `id` has the entry with the newest membership.
     pub(super) fn has_caught_up(&self, id: u64) -> bool {
         self.matched(id) >= self.metrics(|metrics| metrics.membership_config.log_id().map(Into::into))
     }
 
-    /// Bounds a wait for a majority.
+    /// Runs `work`, which waits for a majority, with the timeout [`MAJORITY_LIMIT`].
     pub(super) async fn within<T>(&self, work: impl Future<Output = T>) -> Result<T, String> {
         match select(pin!(work), self.site.env.clock.sleep(MAJORITY_LIMIT)).await {
             Either::Left((result, _)) => Ok(result),
@@ -183,7 +184,7 @@ impl Voter {
         }
     }
 
-    /// Ends this voter. Its successor starts empty, with a new id.
+    /// Ends this voter and discards its state. The controller restarts with an empty log and a new id.
     pub(super) fn renew(&self, reason: &'static str) {
         self.notes().renewal = Some(reason);
         self.renewing.notify_one();
@@ -199,7 +200,8 @@ impl Voter {
         renewal.map_or_else(|| End::Failed(failure.unwrap_or_else(|| "Raft has panicked".to_owned())), End::Renew)
     }
 
-    /// If it leads, has the voter with the longest log elected, so that the cluster does not wait for a time-out.
+    /// At the leader: transfers the leadership to the voter with the longest log, so that the cluster need not wait for
+    /// an election timeout.
     pub(super) async fn hand_over(&self) {
         let roster = self.roster();
         let others = roster.voters.iter().flatten().copied().filter(|id| *id != self.id && self.is_alive(*id));
@@ -207,7 +209,7 @@ impl Voter {
         let term = self.term();
         let retry = Retry::every(&self.site.env.clock, Duration::from_millis(10)).within(HAND_OVER_LIMIT);
         if self.raft.trigger().transfer_leader(successor).await.is_ok() {
-            // Its vote may be needed, and its acknowledgement of the successor's first entry.
+            // Keep running: the successor may need this node's vote, and its acknowledgement of the first entry.
             let has_ended = || self.machine.image().applied.is_some_and(|applied| applied.term > term);
             retry.until(has_ended).await;
         }

@@ -33,7 +33,8 @@ pub(super) struct Elected {
     lag_ms_max: u64,
     /// The in-sync set; `None` while this broker is not the master.
     set: Mutex<Option<InSyncSet>>,
-    /// The highest confirmed stamp; `None` while this broker is not the master.
+    /// The highest stamp (table change number) that the whole in-sync set has saved. `None` while this broker is not
+    /// the master.
     tables: Published<Option<u64>>,
     /// Wakes the `FailoverAgent` when the in-sync set may have to grow or shrink.
     review_due: Notify,
@@ -76,7 +77,7 @@ impl Quorum {
         self.0.elected.get().is_some()
     }
 
-    /// Sets whether the next truncation may drop the tail without quarantining it.
+    /// Sets whether the next truncation may drop the log's tail without keeping a copy in the quarantine folder.
     pub(crate) fn set_tail_is_unconfirmed(&self, is_unconfirmed: bool) {
         self.0.elected.get().inspect(|elected| elected.tail_is_unconfirmed.store(is_unconfirmed, Ordering::Release));
     }
@@ -178,15 +179,15 @@ impl Quorum {
         self.with_set(|set| (set.group().epoch, set.counted().collect()))
     }
 
-    /// Raises the stamp after the master has saved a change of its tables. Returns the new stamp, or 0 if this broker
-    /// is not an elected master.
+    /// Raises the stamp, the counter of table changes, after the master has saved one. Returns the new stamp, or 0 if
+    /// this broker is not an elected master.
     pub(crate) fn tables_changed(&self) -> u64 {
         let stamp = self.with_set(InSyncSet::on_tables_changed).unwrap_or(0);
         self.0.elected.get().inspect(|elected| elected.confirm_tables());
         stamp
     }
 
-    /// The stamp of the last change: 1 when an epoch begins, 0 if this is no elected master.
+    /// The stamp (number) of the last table change: 1 when an epoch begins, 0 if this broker is not an elected master.
     pub(crate) fn tables_stamp(&self) -> u64 {
         self.with_set(|set| set.stamp()).unwrap_or(0)
     }
@@ -204,7 +205,8 @@ impl Quorum {
         }
     }
 
-    /// Completes once the whole set has saved the change with this stamp; without failover, at once.
+    /// Completes once the whole in-sync set has saved the table change numbered `stamp`. Without failover, completes at
+    /// once.
     pub(crate) async fn tables_confirmed(&self, stamp: u64) -> Result<(), NotConfirmed> {
         let Some(elected) = self.0.elected.get() else { return Ok(()) };
         let mut tables = elected.tables.subscribe();

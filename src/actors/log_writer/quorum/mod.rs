@@ -39,7 +39,7 @@ struct Inner {
     /// Whether sends wait for slaves.
     waits: AtomicBool,
     /// Whether the log writer has yet to handle a `Replicated` message. No second one is sent meanwhile.
-    told: AtomicBool,
+    is_wake_pending: AtomicBool,
     writer: OnceLock<ActorRef<LogMessage>>,
     /// Set with failover. The in-sync set then decides what is replicated, and `replicas` only lists the slaves.
     elected: OnceLock<Elected>,
@@ -56,7 +56,7 @@ impl Quorum {
             gap_max: AtomicU64::new(limits.gap_max),
             in_sync_min: AtomicUsize::new(limits.in_sync_min),
             waits: AtomicBool::new(needed > 1),
-            told: AtomicBool::new(false),
+            is_wake_pending: AtomicBool::new(false),
             writer: OnceLock::new(),
             elected: OnceLock::new(),
         }))
@@ -64,7 +64,7 @@ impl Quorum {
 
     /// Sets the log writer that acknowledgements wake.
     pub(super) fn set_writer(&self, writer: ActorRef<LogMessage>) {
-        // Only the start of a broker calls this, once.
+        // The writer is set only once, at the broker's start, so the result can be ignored.
         let _ = self.0.writer.set(writer);
     }
 
@@ -89,7 +89,7 @@ impl Quorum {
         self.replicas().set_needed(needed);
         self.0.waits.store(needed > 1, Ordering::Relaxed);
         // The log writer does not clear this flag while sends do not wait for slaves.
-        self.0.told.store(false, Ordering::Release);
+        self.0.is_wake_pending.store(false, Ordering::Release);
         self.wake_writer();
     }
 
@@ -103,7 +103,7 @@ impl Quorum {
     /// The position up to which enough replicas have the log. `None` if there are too few or, with failover, if this
     /// broker is not the master. After this call, the next acknowledgement wakes the log writer again.
     pub fn replicated(&self) -> Option<u64> {
-        self.0.told.store(false, Ordering::Release);
+        self.0.is_wake_pending.store(false, Ordering::Release);
         let end = self.0.store.end().0;
         match self.0.elected.get() {
             Some(elected) => elected.with(|set| set.replicated(end)),
@@ -174,7 +174,7 @@ impl Quorum {
     pub fn acked(&self, id: SlaveId, connection: u64, acked: u64) {
         let end = if self.0.env.canary(Canary::SlaveOffsetTrusted) { u64::MAX } else { self.0.store.end().0 };
         self.replicas().on_acked(id, connection, acked, end, self.now());
-        self.tell();
+        self.wake_writer_if_waiting();
     }
 
     /// Whether the slave has a registered connection.
@@ -187,11 +187,11 @@ impl Quorum {
         self.replicas().is_current(id, connection)
     }
 
-    /// A slave's connection has ended.
+    /// Records that a slave's connection has ended.
     pub fn closed(&self, id: SlaveId, connection: u64) {
         self.replicas().on_closed(id, connection);
         self.member_closed(connection);
-        self.tell();
+        self.wake_writer_if_waiting();
     }
 
     /// The status of each slave, for operators and metrics.
@@ -206,7 +206,7 @@ impl Quorum {
     }
 
     /// Wakes the log writer if sends wait for slaves. One message covers all acknowledgements until it is handled.
-    fn tell(&self) {
+    fn wake_writer_if_waiting(&self) {
         if self.waits() {
             self.wake_writer();
         }
@@ -214,8 +214,8 @@ impl Quorum {
 
     fn wake_writer(&self) {
         let Some(writer) = self.0.writer.get() else { return };
-        if !self.0.told.swap(true, Ordering::AcqRel) {
-            // This fails only if the writer has stopped.
+        if !self.0.is_wake_pending.swap(true, Ordering::AcqRel) {
+            // The cast fails only if the writer has stopped.
             let _ = writer.cast(LogMessage::Replicated);
         }
     }

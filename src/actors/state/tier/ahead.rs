@@ -13,14 +13,15 @@ use crate::proto::tier::LogRange;
 use crate::store::tier::{Block, BlockEntry, Flaw, Key, TierError, Value};
 use crate::store::ConsumeQueue;
 
-/// Queues that are read ahead in at a time.
+/// The most queues with a read-ahead in progress.
 const TASKS_MAX: usize = 64;
-/// Ranges that one look ahead goes through. A sparse topic has one block in each.
+/// The most log ranges that one read-ahead covers. A sparse topic has one block in each.
 const RANGES_MAX: usize = 8;
 const GET_BYTES_MAX: u32 = 1 << 20;
 
 impl Tier {
-    /// A reader has begun the block that has `offset`.
+    /// Starts loading the next blocks of `queue` in the background, when a reader has begun the block that contains
+    /// `offset`.
     pub(crate) fn read_ahead(self: &Arc<Self>, queue: &Arc<ConsumeQueue>, offset: u64) {
         let (block, cache_bytes) = {
             let mut cache = self.store.tier.cache();
@@ -36,13 +37,14 @@ impl Tier {
         let tier = Arc::clone(self);
         let queue = Arc::clone(queue);
         spawn(async move {
-            // The reader hears of a failure when it gets there.
+            // Ignore an error: the reader gets it when it reaches that block.
             let _ = tier.fill_window(&queue, offsets.end, window).await;
             lock(&tier.reads.reading_ahead).remove(&queue.serial());
         });
     }
 
-    /// It waits until half of the window is missing, or the GETs would shrink to one block each.
+    /// Loads the missing blocks within `window` bytes from `offset`. Does nothing until half the window is missing, or
+    /// the GETs would shrink to one block each.
     async fn fill_window(
         self: &Arc<Self>,
         queue: &Arc<ConsumeQueue>,
@@ -77,7 +79,7 @@ impl Tier {
         Ok(())
     }
 
-    /// A reader that needs one of these blocks meanwhile waits for this GET.
+    /// Starts one GET for a run of adjacent blocks. A reader that needs one of them meanwhile waits for this GET.
     async fn begin_get(self: &Arc<Self>, queue: &Arc<ConsumeQueue>, range: &LogRange, run: Vec<BlockEntry>) {
         let permit = Arc::clone(&self.reads.ahead_gets).acquire_owned().await;
         let keys = Vec::from_iter(run.iter().map(|entry| Key::Block(queue.serial(), entry.end)));

@@ -18,9 +18,10 @@ use crate::proto::tier::{Catalog, Change, Name, Object, TierRetentionPolicy, Tie
 use crate::store::tier::{Objects, TierError};
 use crate::store::Store;
 
-/// A read that has failed is reported for so long, unless a later one shows that the bucket is back.
+/// How long a failed read from the bucket is reported, unless a later read succeeds.
 const READ_FAILURE_MS: u64 = 600_000;
-/// A little longer than a command waits. Later, an order could meet a retention that nobody has confirmed.
+/// How long an order to shorten retention stays valid: a little longer than the command waits. Later, it could apply to
+/// a retention that no operator has confirmed.
 const ORDER_MS: i64 = 70_000;
 const LAST_BACKUP_LIMIT: Duration = Duration::from_secs(3);
 
@@ -47,7 +48,7 @@ impl TierHandle {
         self.tell(TierMessage::Wake);
     }
 
-    /// Puts a rebuilt catalog in place of a corrupt one.
+    /// Replaces a corrupt catalog with a rebuilt one.
     pub(crate) async fn adopt(&self, catalog: Catalog) -> Result<(), TierError> {
         let written = self.ask(|done| TierMessage::Rebuilt { catalog: Box::new(catalog), done }).await;
         written.map_err(|stopping| TierError::Other(stopping.into()))?
@@ -58,18 +59,18 @@ impl TierHandle {
         self.tell(TierMessage::TakeOver);
     }
 
-    /// Asks for a backup, and waits a moment for it. A bucket that is known to fail gets no time.
+    /// At shutdown: requests a last backup, and waits briefly for it. Returns at once if the bucket is known to fail.
     pub(crate) async fn back_up_last(&self, tier: &Tier) {
         if tier.report().backup_age_ms.is_none() || !tier.errors().is_empty() {
             return;
         }
-        let asked = {
+        let requested = {
             let mut status = tier.report();
             status.flushes_asked += 1;
             status.flushes_asked
         };
         let mut retry = Retry::every(&tier.env.clock, Duration::from_millis(30)).within(LAST_BACKUP_LIMIT);
-        while tier.report().flushes_done < asked {
+        while tier.report().flushes_done < requested {
             if retry.is_over() {
                 return tracing::warn!("stopping without a last backup");
             }
@@ -78,13 +79,13 @@ impl TierHandle {
         }
     }
 
-    /// Gives up what is being uploaded. It never waits for the bucket.
+    /// Abandons any upload in progress, and stops the actor's work. Never waits for the bucket.
     pub(crate) async fn stop(&self) -> Result<(), Stopping> {
         self.ask(|done| TierMessage::Stop { done }).await
     }
 }
 
-/// What can fail on its own.
+/// An aspect of object storage that can fail independently, and is reported separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Concern {
     /// Another store has taken the bucket over.
@@ -95,46 +96,46 @@ pub(crate) enum Concern {
     Members,
     Job(Work),
     RetentionPolicy,
-    /// A slave cannot list the bucket.
+    /// A slave cannot list the bucket with its access key.
     Key,
-    /// The last check has left damage.
+    /// The last `metaq tier check` found corruption that it could not repair.
     Check,
     Reads,
     /// An object is missing or corrupt.
     Damage,
 }
 
-/// What a master knows of the retention policy, and is to change in it.
+/// A master's knowledge of the bucket's retention policy, and the changes that it has yet to make to it.
 #[derive(Default)]
 pub(crate) struct Governance {
-    /// `None` until it was read, and while it cannot be.
+    /// The retention policy. `None` until it has been read, and while it is unreadable.
     pub known: Option<KnownPolicy>,
     /// `tieredStoreFileReservedTime` when this broker became the master, and whether a request has changed it since.
     pub started_with_hours: u32,
     pub is_default_requested: bool,
-    /// Orders to shorten that are not carried out yet, each with the monotonic time at which it lapses.
+    /// The pending orders to shorten a topic's retention at once, each with the monotonic time at which it lapses.
     pub at_once: BTreeMap<Option<String>, Millis>,
-    /// The retention policy's owner, while that is another store.
+    /// The owner named in the retention policy, if that is another store.
     pub rival: Option<Millis>,
-    /// What the last check could not repair. The next one reads these whole.
+    /// The objects that the last check could not repair. The next check reads them in full.
     pub damaged: BTreeSet<Name>,
-    /// What there is to say of an earlier store of this broker name.
+    /// A notice for the operator if the bucket holds an earlier store of this broker name.
     pub predecessor: Option<String>,
 }
 
 #[derive(Clone)]
 pub(crate) struct KnownPolicy {
     pub in_force: Arc<TierRetentionPolicy>,
-    /// The newest in the bucket.
+    /// The newest policy that is stored in the bucket, and its object.
     pub saved: Option<(Object, Arc<TierRetentionPolicy>)>,
 }
 
 pub(crate) struct Tier {
     env: Env,
     store: Arc<Store>,
-    /// Of the broker's name, not of one catalog.
+    /// The bucket's objects for this broker name, across all catalogs.
     pub objects: Objects,
-    /// Without errors and traffic.
+    /// The status for operators, except for errors and traffic, which [`Tier::status`] adds.
     status: Mutex<TierStatus>,
     failures: Mutex<BTreeMap<Concern, (String, Millis)>>,
     governance: Mutex<Governance>,
@@ -171,12 +172,12 @@ impl Tier {
         lock(&self.governance)
     }
 
-    /// `None` is the default retention.
+    /// Orders the retention of `topic` to be shortened at once. `None` stands for the default retention.
     pub(crate) fn order_shortening(&self, topic: Option<String>) {
         self.governance().at_once.insert(topic, self.env.clock.monotonic_ms().plus(ORDER_MS));
     }
 
-    /// For changing the status.
+    /// Locks the status, to read or change it.
     pub(crate) fn report(&self) -> MutexGuard<'_, TierStatus> {
         lock(&self.status)
     }
@@ -185,14 +186,14 @@ impl Tier {
         let mut failures = lock(&self.failures);
         let now = self.env.clock.monotonic_ms();
         failures.retain(|concern, (_, at)| *concern < Concern::Reads || now.since(*at) < READ_FAILURE_MS);
-        // A bucket that fails a job fails its read of the retention policy for the same reason.
+        // Omit the retention policy's error if a job has failed too, since both have the same cause.
         let has_failed_job =
             failures.keys().any(|concern| matches!(concern, Concern::Job(work) if *work != Work::Consult));
-        let told = failures.iter().filter(|(concern, _)| **concern != Concern::RetentionPolicy || !has_failed_job);
-        let told = told.filter(|(concern, _)| {
+        let reported = failures.iter().filter(|(concern, _)| **concern != Concern::RetentionPolicy || !has_failed_job);
+        let reported = reported.filter(|(concern, _)| {
             **concern != Concern::Job(Work::Consult) || !failures.contains_key(&Concern::RetentionPolicy)
         });
-        let mut errors = Vec::from_iter(told.map(|(_, (what, _))| what.clone()));
+        let mut errors = Vec::from_iter(reported.map(|(_, (what, _))| what.clone()));
         errors.dedup();
         errors
     }
@@ -208,7 +209,7 @@ impl Tier {
         lock(&self.failures).contains_key(&concern)
     }
 
-    /// Logs when a concern begins to fail, and when it works again.
+    /// Records the current failure of `concern`, or its absence. Logs when it begins to fail, and when it works again.
     pub(crate) fn note(&self, concern: Concern, failure: Option<impl ToString>) {
         let mut failures = lock(&self.failures);
         match failure.map(|failure| failure.to_string()) {
@@ -223,7 +224,7 @@ impl Tier {
         }
     }
 
-    /// Notes how a read for a client has ended.
+    /// Records the result of a client's read from the bucket, for the status.
     pub(crate) fn note_read<T>(&self, result: &Result<T, TierError>) {
         match result {
             Err(error) if error.is_damage() => self.note(Concern::Damage, Some(error)),

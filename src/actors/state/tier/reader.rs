@@ -24,28 +24,28 @@ use crate::store::tier::{Block, BlockEntry, Flaw, Head, Key, QueueIndex, TierErr
 use crate::store::{ConsumeQueue, StoreError};
 
 const GETS_MAX: usize = 16;
-/// Loads and searches that run or wait.
+/// The most loads and searches in the bucket that may be running or waiting.
 const TASKS_MAX: usize = 256;
-/// Reading ahead leaves some GETs to readers that wait.
+/// The most GETs for read-ahead. The rest of `GETS_MAX` is left to readers that are waiting.
 const AHEAD_GETS_MAX: usize = 12;
-/// Below the 3 s after which most clients give a request up.
+/// How long a request waits for the bucket. Most clients time out after 3 s.
 const WAIT: Duration = Duration::from_millis(2_500);
-/// Where a queue was last read is remembered for so long.
+/// How long the position of a queue's last read is remembered, as a hint for the next search.
 const PLACE_MS: u64 = 30_000;
 
 type Outcome<T> = oneshot::Receiver<Result<T, TierError>>;
-/// Without a block, the offset has expired meanwhile.
+/// The shared result of loading a block from the bucket. `None` if the offset has expired meanwhile.
 pub(crate) type Load = Shared<Outcome<Option<Arc<Block>>>>;
 
 pub(super) struct Reads {
     gets: Semaphore,
     pub ahead_gets: Arc<Semaphore>,
     tasks: Arc<Semaphore>,
-    /// By the queue's serial and the offset.
+    /// The loads in progress, by the queue's serial number and the offset.
     loads: Mutex<BTreeMap<(u32, u64), Load>>,
-    /// Who holds one fetches that entry of the cache.
+    /// A lock for each cache entry that is being fetched, so that other readers wait instead of fetching it again.
     pub fetching: Mutex<BTreeMap<Key, Weak<futures::lock::Mutex<()>>>>,
-    /// By serial: the offset and the range of the last load, and its time.
+    /// The last load of each queue, by serial number: its offset, the start of its log range, and its time.
     places: Mutex<BTreeMap<u32, (u64, u64, Millis)>>,
     pub readers: Mutex<Readers>,
     pub reading_ahead: Mutex<BTreeSet<u32>>,
@@ -88,7 +88,7 @@ impl Tier {
         }
     }
 
-    /// Waits for a task as long as a client can.
+    /// Waits for a task that reads the bucket, for at most [`WAIT`].
     pub(crate) async fn wait<T>(
         &self,
         task: impl Future<Output = Result<Result<T, TierError>, oneshot::Canceled>>,
@@ -103,7 +103,8 @@ impl Tier {
         Err(StoreError::Bucket { what: what.into() })
     }
 
-    /// Runs `work` once the connection has a turn. The error is an outcome that says that there are too many.
+    /// Spawns `work`, which runs once the connection has a permit for the bucket. If there are too many tasks, returns
+    /// `Err` with an outcome that has already failed.
     pub(super) fn spawn<T: Send + 'static>(
         self: &Arc<Self>,
         lane: &Lane,
@@ -128,7 +129,7 @@ impl Tier {
         Ok(outcome)
     }
 
-    /// It counts as a use of the cache's entry.
+    /// Whether `key` is cached or being fetched. The check counts as a use of the cache entry.
     pub(super) fn is_loaded_or_loading(&self, key: Key) -> bool {
         let is_cached = self.store.tier.cache().get(key).is_some();
         is_cached || lock(&self.reads.fetching).contains_key(&key)
@@ -166,7 +167,8 @@ impl Tier {
         self.block_before(queue, range, entry, entry.end).await
     }
 
-    /// `pack_end` is the queue's first offset behind the block's pack, for an error.
+    /// Loads the block of `entry`. `pack_end`, the queue's first offset after the block's pack object, is only for the
+    /// error text.
     async fn block_before(
         &self,
         queue: &ConsumeQueue,
@@ -189,10 +191,11 @@ impl Tier {
         }
     }
 
-    /// The first block of the queue that ends above `offset`, and those that follow it in its range.
+    /// Finds the first block of the queue that ends above `offset`, and returns it with those that follow in its log
+    /// range.
     ///
-    /// Next offsets rise from index to index. The search gallops from a position `near` below the block, or else tries the
-    /// oldest range and bisects.
+    /// A queue's next offset rises from range to range. The search gallops from the log position `near`, which is below
+    /// the block. Without one, it tries the oldest range and then bisects.
     pub(super) async fn locate(
         &self,
         queue: &ConsumeQueue,
@@ -217,14 +220,15 @@ impl Tier {
             if !index.blocks.is_empty() {
                 return Ok(Some((range, index.blocks)));
             }
-            // They expired with an index that was missing.
+            // These offsets expired while their index was missing, so continue after them.
             offset = index.next;
             from = range.to;
         }
         Ok(None)
     }
 
-    /// Of the ranges within `positions`, the one `step` places behind the first; the middle one at most.
+    /// Among the log ranges within `positions`, picks the one `step` places after the first, but at most the middle
+    /// one.
     fn range_between(&self, positions: Range<u64>, step: usize) -> Option<LogRange> {
         let pick = self.store.tier.catalog(|catalog| {
             let low = catalog.range_after(positions.start);
@@ -234,7 +238,7 @@ impl Tier {
         pick.flatten()
     }
 
-    /// [`Tier::locate`] from where the queue's last reader was.
+    /// Like [`Tier::locate`], but starts the search at the position of the queue's last read.
     pub(super) async fn find(
         &self,
         queue: &ConsumeQueue,

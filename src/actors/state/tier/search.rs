@@ -15,13 +15,14 @@ use crate::store::tier::{Block, Head, PositionPage, TierError, Value};
 use crate::store::{Boundary, ConsumeQueue, StoreError};
 
 impl Log {
-    /// Begins to load what a read has missed; `None` for other errors.
+    /// Starts loading the block that a read failed to find locally (`StoreError::InBucket`). `None` for other errors.
     pub(crate) fn begin_load(&self, lane: &Lane, error: &StoreError) -> Option<Load> {
         let StoreError::InBucket { topic, queue_id, offset } = error else { return None };
         Some(self.tier.get()?.load(lane, &self.store.queue(topic, *queue_id)?, offset.0))
     }
 
-    /// Loads what a read has missed, or returns its error. The block stays in the cache while the result lives.
+    /// Loads the block that a read failed to find locally, or returns any other `error`. The block stays cached while
+    /// the result lives.
     pub(crate) async fn load(&self, lane: &Lane, error: StoreError) -> Result<Option<Arc<Block>>, StoreError> {
         match self.tier.get().zip(self.begin_load(lane, &error)) {
             Some((tier, load)) => tier.wait(load).await,
@@ -29,7 +30,7 @@ impl Log {
         }
     }
 
-    /// Runs a read on a thread that may block, and again once the block that it has missed is loaded.
+    /// Runs `read` on a thread that may block. If it needs a block from the bucket, loads that and runs it again.
     pub(crate) async fn read<T: Send + 'static>(
         &self,
         lane: &Lane,
@@ -42,7 +43,8 @@ impl Log {
         lane.run(read).await
     }
 
-    /// A read of these offsets came from the device or began a block of the bucket, so the next ones are worth loading.
+    /// Prefetches the messages after `read`, from the bucket or the disk. Call it after a read that hit the disk or
+    /// began a block of the bucket.
     pub(crate) fn read_ahead(&self, queue: &Arc<ConsumeQueue>, read: Range<u64>) {
         if let Some(tier) = self.tier.get().filter(|_| read.start < queue.min().0) {
             tier.read_ahead(queue, read.start);
@@ -51,7 +53,8 @@ impl Log {
         }
     }
 
-    /// [`Store::offset_by_time`](crate::store::Store::offset_by_time) over the whole queue.
+    /// Like [`Store::offset_by_time`](crate::store::Store::offset_by_time), but also searches the queue's part in the
+    /// bucket.
     pub(crate) async fn offset_by_time(
         &self,
         lane: &Lane,
@@ -89,7 +92,7 @@ impl Log {
         Ok(block.and_then(|block| block.first_from(Millis(i64::MIN))).map(|(_, time)| time))
     }
 
-    /// What a local look-up of the message at `at` has found, or else the record from the bucket.
+    /// Returns the record that a local lookup has found or, if the local log lacks it, fetches it from the bucket.
     pub(crate) async fn or_from_bucket(
         &self,
         lane: &Lane,
@@ -114,7 +117,8 @@ impl Tier {
         self.wait(outcome).await
     }
 
-    /// The offset of the first message in the bucket that was stored at or after `time`, or of the next to come.
+    /// The offset of the first message in the bucket that was stored at or after `time`. If there is none, the offset
+    /// after the bucket's last message.
     async fn first_from(&self, queue: &ConsumeQueue, time: Millis) -> Result<Option<(u64, Millis)>, TierError> {
         let Some(kept) = self.store.in_bucket(queue)? else { return Ok(None) };
         let range = self.store.whole_catalog(|catalog| {
@@ -142,7 +146,7 @@ impl Tier {
             return Ok(None);
         };
         let Some((name, offset)) = page.find(*first, at.0) else { return Ok(None) };
-        // Expired, or of a deleted topic.
+        // Give up if the queue is gone or has that offset locally: the message has expired, or its topic was deleted.
         let Some(queue) = self.store.queue(&name.0, name.1).filter(|queue| queue.min().0 > *offset) else {
             return Ok(None);
         };

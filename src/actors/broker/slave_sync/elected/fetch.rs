@@ -22,30 +22,31 @@ use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
 use crate::proto::remoting::{own_request, request, response, Command};
 use crate::proto::PhysicalOffset;
 
-/// How long any response may take.
+/// The timeout of every request to the master. It allows for the hold time of a long poll.
 const RESPONSE_LIMIT: Duration = Duration::from_millis(HOLD_MS + 5_000);
 
-/// The broker responded, but not with success. Its connection is still good.
+/// An error response from the master. The connection is still usable.
 #[derive(Debug, thiserror::Error)]
-#[error("request {asked} was refused with code {code}: {remark}")]
+#[error("request {request_code} was refused with code {code}: {remark}")]
 pub(super) struct Refusal {
-    asked: i32,
+    request_code: i32,
     code: i32,
     remark: String,
 }
 
 impl Refusal {
-    /// Whether it concerns the question, as from a master that is still in its promotion. Then no table was fetched in vain.
-    pub(super) fn is_of_question(&self) -> bool {
-        self.asked == own_request::WAIT_TABLE_CHANGE
+    /// Whether the long poll itself was refused, as by a master that is still being promoted. No table was fetched
+    /// then.
+    pub(super) fn is_of_long_poll(&self) -> bool {
+        self.request_code == own_request::WAIT_TABLE_CHANGE
     }
 }
 
-/// The tables that one poll of the master fetched. A table that cannot be read fails all of it:
-/// the slave must not report what it lacks.
+/// The tables that one poll of the master fetched. One unreadable table fails the whole poll: the slave must not
+/// acknowledge changes that it lacks.
 #[derive(Default)]
 pub(super) struct Fetched {
-    /// Its marks are those of the tables that the slave has afterwards.
+    /// The response to the long poll. Its `marks` are the table versions that the slave has after applying this poll.
     pub news: News,
     pub topics: Option<TopicConfigSerializeWrapper>,
     pub groups: Option<StoredGroups>,
@@ -56,23 +57,25 @@ pub(super) struct Fetched {
     pub progress: Option<LogProgress>,
     pub deleted: Option<DeletedTopics>,
     pub expired: Option<ExpiredQueues>,
-    /// How long offsets and delay progress took, if they were fetched.
+    /// How long fetching the offsets and the delay progress took, if they were fetched.
     pub progress_ms: Option<u64>,
 }
 
 pub(super) struct Fetch<'a> {
     pub node: &'a Node,
     pub connection: &'a ConnectionHandle,
-    /// Before this, offsets and delay progress come only with a reset.
+    /// Until this time, offsets and delay progress are fetched only after an offset reset or a deletion. This limits
+    /// the master's load.
     pub rests_until: Millis,
-    /// The own log has missed records since the master last told of its expired queues.
+    /// Whether the start of this slave's log has moved since it last fetched the offsets of the master's expired
+    /// queues.
     pub has_new_start: bool,
 }
 
 impl Fetch<'_> {
     pub(super) async fn run(&self, question: &Question) -> Result<Fetched> {
-        let asked = Command::request(own_request::WAIT_TABLE_CHANGE).with_body(to_vec(question));
-        let mut news: News = from_slice(&self.call(asked).await?.body)?;
+        let long_poll = Command::request(own_request::WAIT_TABLE_CHANGE).with_body(to_vec(question));
+        let mut news: News = from_slice(&self.call(long_poll).await?.body)?;
         let marks = news.marks;
         let seen = question.seen.filter(|seen| seen.run == news.marks.run);
         let moved = |mark: fn(&TableMarks) -> u64| seen.is_none_or(|seen| mark(&seen) != mark(&marks));
@@ -100,13 +103,15 @@ impl Fetch<'_> {
                 fetched.progress_ms = (wants_offsets || delays.is_some()).then(|| self.node.now().since(begun));
             }
         }
-        // A deletion takes the numbers of a newer topic.
+        // Fetch the offsets of expired queues after a deletion too, since it can erase those of a newer topic of the
+        // same name.
         let has_missed = news.log_min > 0 && (was_reset || self.has_new_start);
         fetched.expired = self.pages(has_missed, own_request::GET_EXPIRED_QUEUES).await?;
         fetched.deleted = self.pages(was_reset, own_request::GET_DELETED_TOPICS).await?;
 
         if fetched.has_tables() {
-            // A connection outlasts the run of a master, and any broker responds to those requests.
+            // Check that the peer is still the same master: the connection survives a reopening of its store, and any
+            // broker serves tables.
             let check = Command::request(own_request::CHECK_MASTER).with("epoch", &question.epoch.to_string());
             let master: StillMaster = from_slice(&self.call(check).await?.body)?;
             ensure!(master.run == marks.run, "the master has reopened its store");
@@ -120,25 +125,25 @@ impl Fetch<'_> {
     }
 
     async fn call(&self, command: Command) -> Result<Command> {
-        let asked = command.code;
+        let request_code = command.code;
         let answer = self.connection.call(&*self.node.env.clock, command, RESPONSE_LIMIT).await?;
         match answer.code {
             response::SUCCESS => Ok(answer),
-            code => Err(Refusal { asked, code, remark: answer.remark.unwrap_or_default() }.into()),
+            code => Err(Refusal { request_code, code, remark: answer.remark.unwrap_or_default() }.into()),
         }
     }
 
-    async fn table<T: DeserializeOwned>(&self, wanted: bool, code: i32) -> Result<Option<T>> {
-        if !wanted {
+    async fn table<T: DeserializeOwned>(&self, needed: bool, code: i32) -> Result<Option<T>> {
+        if !needed {
             return Ok(None);
         }
         let answer = self.call(Command::request(code)).await?;
         from_slice(&answer.body).map(Some).with_context(|| format!("cannot read the response to request {code}"))
     }
 
-    async fn pages<T: Paged>(&self, wanted: bool, code: i32) -> Result<Option<T>> {
+    async fn pages<T: Paged>(&self, needed: bool, code: i32) -> Result<Option<T>> {
         let mut pages = Pages::new(code, PAGE_BYTES);
-        let mut next = wanted.then(|| pages.first());
+        let mut next = needed.then(|| pages.first());
         while let Some(command) = next {
             let answer = self.call(command).await?;
             next = pages.take(&answer).with_context(|| format!("cannot read the response to request {code}"))?;
@@ -148,7 +153,7 @@ impl Fetch<'_> {
 }
 
 impl Fetched {
-    /// Whether anything came by requests of its own.
+    /// Whether any table was fetched by a separate request, besides the long poll.
     fn has_tables(&self) -> bool {
         let Fetched { topics, groups, modes, locks, users, deleted, expired, progress_ms, .. } = self;
         let settings = topics.is_some() || groups.is_some() || modes.is_some() || locks.is_some() || users.is_some();

@@ -33,26 +33,27 @@ use crate::proto::PhysicalOffset;
 use crate::store::Trouble;
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(1);
-/// A master that is still in its promotion refuses, and its sends wait for this slave.
+/// The pause after a refused long poll. It is short because a master refuses during its promotion, and its sends then
+/// wait for this slave.
 const RETRY_SOON: Duration = Duration::from_millis(25);
-/// After so many refusals in a row the slave logs them, and asks less often.
+/// After this many consecutive refusals, the slave logs them and retries less often.
 const QUIET_FAILURES: u32 = 40;
 const RETRY_LATER: Duration = Duration::from_millis(100);
-/// After any other failure, which costs a new connection or whole tables. An election ends the pause.
+/// The pause after a failure that needs a new connection or whole tables. An election ends the pause early.
 const RETRY_ANEW: Duration = Duration::from_millis(500);
 
 pub(super) struct Mirror {
     parts: MetadataSyncArguments,
     failover: Failover,
-    /// The log was empty when this run began.
+    /// Whether the log was empty when the store was opened.
     began_empty: bool,
-    /// A task copies while this is what it was at the task's start.
+    /// A generation counter. The copying task stops when it changes.
     round: Changes,
-    /// Locked while tables are taken over.
+    /// Copied progress that waits for the log to be replicated that far. Locked while fetched tables are applied.
     held: futures::lock::Mutex<HeldProgress>,
 }
 
-/// The master that a standing names, and what this slave is called there.
+/// The elected master to copy from, with this slave's member id and start number.
 #[derive(Clone, PartialEq, Eq)]
 struct Source {
     address: String,
@@ -68,14 +69,14 @@ impl Source {
     }
 }
 
-/// What a slave remembers between its questions to one master.
+/// The state that a slave keeps between its long polls of one master.
 struct Session {
     source: Source,
     round: u64,
     question: Question,
     master: MasterConnection,
     rests_until: Millis,
-    /// Where the own log began when the master last told of its expired queues.
+    /// The start of this slave's log when it last fetched the offsets of the master's expired queues.
     numbered_at: Option<PhysicalOffset>,
 }
 
@@ -91,7 +92,7 @@ impl Mirror {
         })
     }
 
-    /// Copies from each master that the standing names, until [`Mirror::stop`].
+    /// Starts the task that copies the tables from whichever master is elected, until [`Mirror::stop`].
     pub(super) fn start(self: &Arc<Self>) {
         let mirror = Arc::clone(self);
         let round = self.round.count();
@@ -105,35 +106,37 @@ impl Mirror {
         });
     }
 
-    /// Ends the task without waiting for it.
+    /// Stops the copying task without waiting for it.
     pub(super) fn cancel(&self) {
         self.round.add();
     }
 
-    /// When this returns, nothing more of a master's tables is applied. It waits for no other broker.
+    /// Stops copying. When this returns, nothing more of a master's tables is applied. Never waits for another broker.
     pub(super) async fn stop(&self) {
         self.cancel();
         self.release_last(&mut *self.held.lock().await);
     }
 
-    /// The next master's log may go on otherwise, so progress that the confirmed log does not bear out is dropped.
+    /// Applies the held progress that the confirmed log covers, and drops the rest: the next master's log may diverge
+    /// there.
     fn release_last(&self, held: &mut HeldProgress) {
         self.release(held);
-        // The delay actor saves this only once the log is fsynced that far.
+        // Delay progress may be applied before the fsync, since the `DelayActor` saves it only once the log is fsynced
+        // that far.
         while let Some(progress) = held.release(self.parts.log.store.confirmed()) {
             self.take_progress(LogProgress { transactions: None, ..progress });
         }
         *held = HeldProgress::default();
     }
 
-    /// Completes when the task is stopped, or the standing names another master than `source`.
+    /// Completes when the copying task is stopped, or the elected master differs from `source`.
     async fn left(&self, source: Option<&Source>, round: u64) {
         let mut standing = self.failover.watch();
         let changed = standing.wait_for(|standing| (Source::of(standing).as_ref() != source).then_some(()));
         select(pin!(changed), pin!(self.round.since(round))).await;
     }
 
-    /// `None` if the master was left first.
+    /// Runs `work`. Returns `None` if copying is stopped or the master changes first.
     async fn unless_left<T>(&self, source: &Source, round: u64, work: impl Future<Output = T>) -> Option<T> {
         match select(pin!(self.left(Some(source), round)), pin!(work)).await {
             Either::Left(_) => None,
@@ -161,7 +164,7 @@ impl Mirror {
             }
             let (outcome, pause) = match fetched {
                 Ok(fetched) => (self.take_and_save(&mut session, fetched).await, RETRY_ANEW),
-                Err(error) if !error.downcast_ref::<Refusal>().is_some_and(Refusal::is_of_question) => {
+                Err(error) if !error.downcast_ref::<Refusal>().is_some_and(Refusal::is_of_long_poll) => {
                     session.master.close();
                     (Err(error), RETRY_ANEW)
                 }
@@ -209,7 +212,7 @@ impl Mirror {
         pause_point!(node.env, TableCopy);
         let stamp = fetched.news.stamp;
         let marks = fetched.news.marks;
-        // After a failure from here on, everything is fetched and saved again.
+        // Clear `seen`, so that after a failure from here on every table is fetched and saved again.
         let is_whole = session.question.seen.take().is_none_or(|seen| seen.run != marks.run);
         if let Some(took_ms) = fetched.progress_ms {
             session.rests_until = node.now().plus(PROGRESS_EVERY_MS.max(rest_ms(took_ms) as i64));
@@ -224,7 +227,7 @@ impl Mirror {
             if is_whole {
                 effects.extend([Effect::PersistTopics, Effect::PersistGroups, Effect::PersistModes]);
             }
-            // The report must not wait for the NameServers.
+            // The acknowledgement to the master must not wait for the NameServers.
             let registers = effects.extract_if(.., |effect| *effect == Effect::Register).collect();
             let saved = tables.apply(effects);
             tables.submit(registers);
@@ -240,12 +243,13 @@ impl Mirror {
         Ok(())
     }
 
-    /// Returns the effects that save the tables.
+    /// Applies the fetched tables, and returns the effects that save them.
     async fn take_over(&self, fetched: Fetched, held: &mut HeldProgress) -> Result<Vec<Effect>> {
         let Fetched { news, topics, groups, modes, locks, users, offsets, progress, deleted, expired, .. } = fetched;
         let MetadataSyncArguments { node, log, tables, .. } = &self.parts;
         let mut effects = Vec::new();
-        // Only the master knows which messages still wait for their time, and which retention is in force.
+        // Keep the log that the master keeps: only the master knows which timed messages are pending, and which
+        // retention applies.
         log.store.pin(Some(PhysicalOffset(news.log_min)));
         settings::follow(node, tables, &self.failover, &news).await?;
         let ha = &self.parts.replication.ha;
@@ -263,7 +267,7 @@ impl Mirror {
             effects.push(Effect::PersistOffsets);
         }
         if offsets.is_some() {
-            // These offsets are the new topics'.
+            // The fetched offsets already belong to any recreated topics, so a promotion must not drop them.
             log.store.take_topics_begun_anew().await;
         }
         if let Some(expired) = expired {
@@ -289,7 +293,7 @@ impl Mirror {
         Ok(effects)
     }
 
-    /// Messages of deleted topics go, and those of newer topics of the same names stay.
+    /// Drops the messages of the topics that the master has deleted. A newer topic of the same name keeps its messages.
     async fn delete(&self, deleted: DeletedTopics) -> Result<()> {
         let log = &self.parts.log;
         log.knows_deletions.store(true, Ordering::Release);
@@ -298,14 +302,14 @@ impl Mirror {
         log.drop_queues_below(&deletions).await.map_err(anyhow::Error::msg)
     }
 
-    /// Completes when no progress waits for the log any more.
+    /// Applies held progress as the log catches up, and completes when none is left.
     async fn release_when_safe(&self) {
         while !self.release(&mut *self.held.lock().await) {
             self.parts.node.env.clock.sleep(RELEASE_POLL_INTERVAL).await;
         }
     }
 
-    /// Takes over the progress that no power cut and no other master can take the log of. Returns whether that was all.
+    /// Applies the held progress whose log records are confirmed and fsynced. Returns whether none is left.
     fn release(&self, held: &mut HeldProgress) -> bool {
         let store = &self.parts.log.store;
         while let Some(progress) = held.release(store.confirmed().min(store.flushed())) {

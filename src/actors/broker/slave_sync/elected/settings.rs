@@ -1,5 +1,5 @@
-//! The settings that a slave copies from its elected master: a drain, an unfinished retirement, and the promised
-//! settings that requests have changed.
+//! The settings that a slave copies from its elected master: whether it is drained of sends, an unfinished retirement
+//! of the replica group, and run-time changes of the settings that all members must share.
 
 use std::sync::atomic::Ordering;
 
@@ -15,7 +15,7 @@ use crate::ha::member::messages::StartRefusal;
 use crate::proto::body::permission::WRITE;
 use crate::store::Store;
 
-/// When this returns `Ok`, they are saved.
+/// Applies the master's settings from `news`. When this returns `Ok`, they are saved.
 pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, news: &News) -> Result<()> {
     let own = node.settings();
     if news.writable.is_some_and(|writable| writable != own.config.is_writable()) {
@@ -39,7 +39,8 @@ pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, ne
     Ok(())
 }
 
-/// Fails the broker if a setting has given its new store other segments than the master's. It could not copy the log.
+/// Fails the broker if its new store is configured with another segment size than the master's, since it could not
+/// replicate the log.
 pub(super) fn check_segment_size(store: &Store, failover: &Failover, news: &News) -> Result<()> {
     let own = store.segment_size();
     let Some(of_master) = news.segment_size else { return Ok(()) };
@@ -54,8 +55,9 @@ pub(super) fn check_segment_size(store: &Store, failover: &Failover, news: &News
     bail!("{reason}")
 }
 
-/// After the first [`follow`] of a run. A member that was down or wiped may have got values that need a restart. Then it
-/// acknowledges no copy, and so cannot join the in-sync set, until it has opened its store again.
+/// Called after the first [`follow`] since the store was opened. Fails if a copied setting needs a restart, as it may
+/// for a member that was down or wiped. That member acknowledges nothing, and so cannot join the in-sync set, until it
+/// reopens its store.
 pub(super) fn finish_first_copy(node: &Node, ha: &HaState) -> Result<()> {
     let settings = node.settings();
     if settings.promises != settings.stored_promises {
@@ -66,7 +68,7 @@ pub(super) fn finish_first_copy(node: &Node, ha: &HaState) -> Result<()> {
     Ok(())
 }
 
-/// Changes a setting as a request does.
+/// Changes and saves one setting, as an operator's request would.
 async fn take(tables: &Tables, key: &str, value: &str) -> Result<()> {
     let mut text = String::new();
     properties::write(&mut text, key, value);

@@ -1,4 +1,5 @@
-//! An elected master's side of [`table_copy`](crate::broker::table_copy): it stamps changes, and waits for the in-sync set.
+//! An elected master's side of [`table_copy`](crate::broker::table_copy): it numbers each table change with a stamp,
+//! and waits for the in-sync set to acknowledge that stamp.
 
 use std::future::Future;
 use std::pin::pin;
@@ -11,10 +12,11 @@ use crate::actors::state::{Log, Node, Replication, Tables};
 use crate::broker::table_copy::{News, Question, StillMaster};
 use crate::broker::BrokerError;
 
-/// How often a held question looks for changes that have no stamp, and for the end of its connection.
+/// How often a slave's long poll checks for changes that send no notification, and for a closed connection.
 const POLL_INTERVAL_MS: u64 = 500;
 
-/// Stamps the tables as they are now. The future completes once the whole set has saved that.
+/// Raises the stamp, the counter of table changes. The future completes once the whole in-sync set has saved the tables
+/// up to it.
 pub(crate) fn stamp(replication: &Replication) -> impl Future<Output = Result<(), NotConfirmed>> + use<> {
     let quorum = replication.ha.quorum().clone();
     let stamp = quorum.tables_changed();
@@ -27,7 +29,7 @@ pub(crate) fn stamp(replication: &Replication) -> impl Future<Output = Result<()
     }
 }
 
-/// For a switch-over: completes once the whole set has the offsets and the delay progress as they are now.
+/// For a switch-over: completes once the whole in-sync set has the current consumer offsets and delay progress.
 pub(crate) async fn copy_progress(tables: &Tables, replication: &Replication) -> Result<(), NotConfirmed> {
     tables.on_reset();
     stamp(replication).await
@@ -47,27 +49,28 @@ pub(crate) fn check_master(
     }
 }
 
-/// Takes a slave's report, and waits until there is something to tell it.
+/// Serves a slave's long poll: records its acknowledgement, then waits until there are table changes to return.
 pub(crate) async fn news(
     (node, log, tables, replication): (&Node, &Log, &Tables, &Replication),
     question: &Question,
     is_closed: impl Fn() -> bool,
 ) -> Result<News, BrokerError> {
     let quorum = replication.ha.quorum();
-    let asked = node.now();
+    let began = node.now();
     let failover = node.member().ok_or(BrokerError::NotAMaster)?;
     let mut standing = failover.watch();
     loop {
-        // It gets every notification from here on.
+        // Subscribe before the checks, so that no notification is missed.
         let changed = replication.metadata_changed.notified();
         standing.mark_unchanged();
         let run = check_master(node, log, replication, question.epoch)?.run;
-        // Again after each wait: the set takes no report of a member that it does not know yet.
+        // Record the acknowledgement after each wait: the in-sync set ignores one from a member that it does not know
+        // yet.
         quorum.tables_saved(question.id, question.start, question.epoch, question.stamp);
-        // The stamp first, so that the marks cover it.
+        // Read the stamp first, so that the table versions in `marks` include every change up to it.
         let stamp = quorum.tables_stamp();
         let marks = tables.table_marks();
-        let waited_ms = node.now().since(asked);
+        let waited_ms = node.now().since(began);
         let lacks_subscriptions = waited_ms >= question.rest_ms
             && question.subscriptions.is_some_and(|digest| digest != tables.clients().consumers.kept.digest());
         if question.is_due(stamp, &marks, waited_ms) || lacks_subscriptions || is_closed() {

@@ -26,27 +26,27 @@ use crate::proto::body::DeletedTopics;
 use crate::proto::PhysicalOffset;
 use crate::store::Trouble;
 
-/// How long a connection attempt may take.
+/// The timeout for connecting to the master.
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 
 pub(super) struct Poller {
     arguments: MetadataSyncArguments,
     master: Option<Arc<MasterConnection>>,
     round: u64,
-    /// How far the tables are that were taken over last.
+    /// The versions of the master's tables that were applied last.
     seen: Option<Marks>,
-    /// The process of the master that they came from.
+    /// Identifies the master's process that the tables came from. It changes when the master restarts.
     incarnation: Option<u64>,
-    /// What an Apache master has delivered of timed messages; kept once the log is here that has the copies.
+    /// An Apache master's timer checkpoint. It is saved once the delivered copies that it covers are replicated.
     timed: Option<ApacheProgress>,
-    /// Some master has told this process its offsets.
-    has_heard: bool,
+    /// Whether this process has received consumer offsets from any master.
+    has_received_offsets: bool,
     held: HeldProgress,
-    /// A `Release` is on its way.
+    /// Whether a `Release` message is scheduled.
     release_armed: bool,
-    /// Where the own log began when the master last told of its expired queues.
+    /// The start of this slave's log when it last fetched the offsets of the master's expired queues.
     numbered_at: Option<PhysicalOffset>,
-    /// The part of the rest between two copies that remains after the current pause.
+    /// The remainder of the pause between two copies of the tables, after the part that is being waited now.
     rest_left_ms: u64,
     copying: Trouble,
 }
@@ -60,7 +60,7 @@ impl Poller {
             seen: None,
             incarnation: None,
             timed: None,
-            has_heard: false,
+            has_received_offsets: false,
             held: HeldProgress::default(),
             release_armed: false,
             numbered_at: None,
@@ -141,7 +141,7 @@ impl Poller {
                 self.seen = None;
                 self.release_last(myself);
                 self.master_is_away();
-                // Perhaps it is gone for good, and another one takes its place.
+                // The master may be gone for good, so ask the NameServers for a successor.
                 self.arguments.registrar.look_for_master();
                 Duration::from_millis(RETRY_MS)
             }
@@ -155,7 +155,8 @@ impl Poller {
         tables.offsets().master_is_away(node.now(), |topic, id| log.store.stored_end(topic, id));
     }
 
-    /// Takes over the progress that the log bears out by now, for good: no power cut and no other master takes that part away.
+    /// Applies the copied delay and transaction progress whose log records are confirmed and fsynced, and so cannot be
+    /// lost.
     fn release(&mut self, myself: &ActorRef<MetadataSyncMessage>) {
         let MetadataSyncArguments { node, log, tables, .. } = &self.arguments;
         let mut effects = Vec::new();
@@ -177,13 +178,14 @@ impl Poller {
         }
     }
 
-    /// The log may go on otherwise than it did at who told this progress.
+    /// Applies the held progress that the log covers, and drops the rest: the next master's log may diverge there.
     fn release_last(&mut self, myself: &ActorRef<MetadataSyncMessage>) {
         self.release(myself);
         self.held = HeldProgress::default();
     }
 
-    /// Before it is replaced, and before a promotion: what the copied log does not cover would be left out for good.
+    /// Saves an Apache master's timer checkpoint, if the replicated log covers it. Otherwise a promotion would skip
+    /// messages whose delivered copies never arrived.
     async fn keep_timed(&mut self) {
         let store = &self.arguments.log.store;
         let Some(timed) = self.timed.take_if(|timed| timed.is_covered(store)) else { return };
@@ -192,7 +194,7 @@ impl Poller {
         }
     }
 
-    /// Returns the time until the next poll.
+    /// Applies the tables that a poll fetched. Returns the pause until the next poll.
     async fn take_over(&mut self, copied: Copied) -> Duration {
         let Copied {
             marks,
@@ -211,14 +213,14 @@ impl Poller {
             timed,
         } = copied;
         let incarnation = marks.map(|marks| marks.incarnation);
-        // An Apache master does not say whether it was restarted: it may have been whenever its connection ended.
+        // An Apache master does not report restarts, so assume one at every new connection.
         let anew = if marks.is_some() { incarnation != self.incarnation } else { connected };
         let promoted = group
             .as_ref()
             .is_some_and(|group| group.state_version != self.arguments.replication.group.get().state_version);
         let teller = match anew {
             false => Teller::Same,
-            true if promoted || !self.has_heard => Teller::Unknown,
+            true if promoted || !self.has_received_offsets => Teller::Unknown,
             true => Teller::Restarted,
         };
         if anew {
@@ -231,7 +233,7 @@ impl Poller {
         }
         let MetadataSyncArguments { node, log, tables, replication, .. } = &self.arguments;
         if offsets.is_some() {
-            // These offsets are the new topics'.
+            // The fetched offsets already belong to any recreated topics, so a promotion must not drop them.
             log.store.take_topics_begun_anew().await;
         }
         if node.env.canary(Canary::ExpiredQueuesForgotten) {
@@ -258,16 +260,18 @@ impl Poller {
                 let is_lost = |group: &str| !listed.contains(group) && tables.group_directory.get(group).is_some();
                 tables.modes().follow(modes, is_lost, &mut effects);
             }
-            // Also what is kept for a master that may have lost it. Offsets that the master still has come next.
+            // Remove all offsets of deleted groups, even those kept in case the master lost them. Those that the master
+            // still has are applied next.
             for group in deleted.iter().filter(|_| offsets.is_some()) {
                 tables.offsets().remove_group(group);
             }
-            // At once: after a crash the saved groups would not show that these offsets are a deleted group's.
+            // Save the offsets at once: after a crash, the saved groups would not show that these offsets belong to a
+            // deleted group.
             effects.extend((!deleted.is_empty()).then_some(Effect::PersistOffsets));
         }
         if let Some(offsets) = offsets {
             tables.offsets().follow(offsets, teller, node.now(), &mut effects);
-            self.has_heard = true;
+            self.has_received_offsets = true;
         }
         if let Some(rewinds) = rewinds {
             tables.offsets().follow_rewinds(&rewinds, node.now());
@@ -291,7 +295,8 @@ impl Poller {
         Duration::from_millis(if marks.is_some() { self.next_pause_ms(took) } else { ASK_EVERY_MS })
     }
 
-    /// A long rest is taken in parts, with a poll for the replica group between them.
+    /// The pause until the next poll. A long pause is split up, with a poll for the replica group's state between the
+    /// parts.
     fn next_pause_ms(&mut self, took: Duration) -> u64 {
         let rest = self.rest_left_ms.max(rest_ms(took.as_millis() as u64));
         let pause =
@@ -300,7 +305,8 @@ impl Poller {
         pause
     }
 
-    /// What waits in the log for its time the master knows: what it still has stays here too.
+    /// Keeps retention from deleting the log that the master still has. Only the master knows which timed messages are
+    /// pending.
     fn keep_log(&self, log_min: Option<PhysicalOffset>) {
         let MetadataSyncArguments { node, log, .. } = &self.arguments;
         if node.env.canary(Canary::SlaveDeletesFirst) {
@@ -311,12 +317,13 @@ impl Poller {
         }
     }
 
-    /// Messages of deleted topics go, and those of newer topics of the same names stay. `anew`: a process of the master tells
-    /// its offsets for the first time.
+    /// Drops the messages and offsets of topics that the master has deleted. A newer topic of the same name keeps its
+    /// messages. `anew` is set for the first offsets from a new or restarted master.
     async fn delete(&self, deleted: DeletedTopics, anew: bool) {
         let MetadataSyncArguments { node, log, tables, .. } = &self.arguments;
         if anew {
-            // The log may have shown the deletion already, so what the store knows says nothing of the offsets.
+            // The store may already know the deletion from the replicated log, so it cannot tell whether the offsets
+            // were cleared.
             tables.offsets().forget_told(|topic| deleted.deleted.contains_key(topic), node.now());
         }
         log.knows_deletions.store(true, Ordering::Release);
@@ -324,7 +331,8 @@ impl Poller {
             tracing::error!(%error, "cannot clear the topic deletions recorded for a former master");
         }
         let deletions = Vec::from_iter(deleted.deleted.iter().map(|(topic, at)| (topic.as_str(), PhysicalOffset(*at))));
-        // A slave that was away may see the topic before and after, and never without.
+        // A disconnected slave may have missed that a topic was deleted and recreated, and still hold the old topic's
+        // offsets.
         let mut missed = BTreeSet::new();
         for &(topic, deleted_at) in &deletions {
             if self.seen.is_none() && log.store.deleted_at(topic).await < deleted_at {

@@ -21,25 +21,25 @@ use crate::proto::remoting::requests::{MetadataMarks, Standing};
 use crate::proto::remoting::{own_request, request, response, Command};
 use crate::proto::PhysicalOffset;
 
-/// How long the answer to a question for changes may take, and how long a table.
+/// The timeout of the long poll for changes. `TABLE_LIMIT` is that of a request for a table.
 const WAIT_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);
 const TABLE_LIMIT: Duration = Duration::from_secs(10);
 
 /// The tables that one poll of the master fetched.
 #[derive(Default)]
 pub struct Copied {
-    /// How far the master's tables were when it answered; `None` of an Apache master.
+    /// The versions of the master's tables when it responded. `None` for an Apache master.
     pub(super) marks: Option<Marks>,
-    /// The connection was made for this question.
+    /// Whether this poll opened a new connection.
     pub(super) connected: bool,
-    /// How long the tables took.
+    /// How long fetching the tables took.
     pub(super) took: Duration,
-    /// Where the master's log begins, if it says so.
+    /// The start of the master's commit log, if the master reports it.
     pub(super) log_min: Option<PhysicalOffset>,
     pub(super) group: Option<ReplicaGroup>,
     pub(super) topics: Option<TopicConfigSerializeWrapper>,
     pub(super) deleted: Option<DeletedTopics>,
-    /// With where the own log began when they were asked for.
+    /// The offsets of the master's expired queues, with the start of this slave's log when they were requested.
     pub(super) expired: Option<(ExpiredQueues, PhysicalOffset)>,
     pub(super) groups: Option<StoredGroups>,
     pub(super) modes: Option<RequestModes>,
@@ -49,8 +49,8 @@ pub struct Copied {
     pub(super) timed: Option<ApacheProgress>,
 }
 
-/// Waits for changes and copies the tables that have changed. While the slave `rests`, it copies only the replica group, unless
-/// the master has restarted.
+/// Long-polls the master for changes, and fetches the tables that have changed. With `rests`, during the pause between
+/// two copies, it fetches only the replica group's state, unless the master has restarted.
 pub(super) async fn poll(
     node: &Node,
     log: &Log,
@@ -63,11 +63,11 @@ pub(super) async fn poll(
     let (connection, connected) = master.open().await?;
     let address = master.address();
     let clock = &*node.env.clock;
-    // A new member that copies before its group is adopted has no id for the master to remember.
+    // A failover member that polls before the controllers adopt its group has no id for the master to remember.
     let broker_id = if node.member().is_some() { 0 } else { node.role.broker_id() as i64 };
     let question = MetadataMarks { broker_id, ..header(seen) };
     let waiting = Command::request(own_request::WAIT_METADATA_CHANGE).with_ext(&question);
-    // A resting slave sends an empty replica group, because the master responds at once if the group differs from its own.
+    // Between two copies, send an empty replica group: the master responds at once if the group differs from its own.
     let known_group = if rests { ReplicaGroup::default() } else { replication.group.get() };
     let answer = connection.call(clock, waiting.with_body(to_vec(&known_group)), WAIT_LIMIT).await?;
     let marks = match answer.code {
@@ -82,36 +82,37 @@ pub(super) async fn poll(
     }
 
     let log_min = log_min(node, &connection, &answer).await?;
-    let wanted = marks.map_or(Tables::ALL, |marks| marks.since(seen.as_ref()));
+    let needed = marks.map_or(Tables::ALL, |marks| marks.since(seen.as_ref()));
     let begun = clock.monotonic();
     pause_point!(node.env, TableFetch);
-    let topics = pages(node, &connection, wanted.topics, request::GET_ALL_TOPIC_CONFIG).await?;
-    let groups = pages(node, &connection, wanted.groups, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?;
+    let topics = pages(node, &connection, needed.topics, request::GET_ALL_TOPIC_CONFIG).await?;
+    let groups = pages(node, &connection, needed.groups, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?;
     let mut offsets =
-        pages(node, &connection, wanted.offsets || wanted.groups, request::GET_ALL_CONSUMER_OFFSET).await?;
+        pages(node, &connection, needed.offsets || needed.groups, request::GET_ALL_CONSUMER_OFFSET).await?;
     let rewinds = answer.ext(REWINDS).and_then(|text| from_slice(text.as_bytes()).ok());
     let modes = match marks.is_none() || answer.ext(HAS_MODES).is_some() {
-        true => pages(node, &connection, wanted.groups, request::GET_ALL_MESSAGE_REQUEST_MODE).await?,
+        true => pages(node, &connection, needed.groups, request::GET_ALL_MESSAGE_REQUEST_MODE).await?,
         false => Some(RequestModes::default()),
     };
-    let delays = table(node, &connection, wanted.delays, request::GET_ALL_DELAY_OFFSET).await?;
+    let delays = table(node, &connection, needed.delays, request::GET_ALL_DELAY_OFFSET).await?;
     let transactions = offsets.as_mut().map(take_transactions).filter(|theirs| !theirs.offset_table.is_empty());
     let progress = match delays.is_some() || transactions.is_some() {
         true => Some(LogProgress { end: log_end(node, &connection, marks.is_some()).await?, delays, transactions }),
         false => None,
     };
-    // A master of ours keeps it in its log.
+    // Only an Apache master has a timer checkpoint to fetch. A metaq master's timer progress is in its log.
     let timed = match marks {
         Some(_) => None,
         None => ApacheProgress::ask(&connection, clock, TABLE_LIMIT).await?,
     };
-    // A log that begins anew has missed records, of some queues all; and a deletion takes the numbers of a newer topic.
+    // Fetch the offsets of expired queues if this log's start has moved, since it may lack every record of a queue. A
+    // topic deletion can also erase those of a newer topic.
     let own_min = log.store.min();
     let has_missed =
-        marks.is_some() && log_min > Some(PhysicalOffset(0)) && (wanted.topics || numbered_at != Some(own_min));
+        marks.is_some() && log_min > Some(PhysicalOffset(0)) && (needed.topics || numbered_at != Some(own_min));
     let expired = pages(node, &connection, has_missed, own_request::GET_EXPIRED_QUEUES).await?.zip(Some(own_min));
-    // Behind the topics: whatever is missing among them has been noted as deleted.
-    let deleted = pages(node, &connection, marks.is_some() && wanted.topics, own_request::GET_DELETED_TOPICS).await?;
+    // Fetch the deletions after the topics, so that every topic missing from that table is listed as deleted.
+    let deleted = pages(node, &connection, marks.is_some() && needed.topics, own_request::GET_DELETED_TOPICS).await?;
     let took = clock.monotonic().saturating_sub(begun);
     Ok(Copied {
         marks,
@@ -131,20 +132,20 @@ pub(super) async fn poll(
     })
 }
 
-/// Where the master's log begins, as its answer to the question for changes says; an Apache master is asked for it.
+/// The start of the master's log, from its response to the long poll. An Apache master needs a separate request.
 async fn log_min(
     node: &Node,
     connection: &ConnectionHandle,
     answer: &Command,
 ) -> anyhow::Result<Option<PhysicalOffset>> {
     if answer.code == response::SUCCESS {
-        let told = MetadataMarks::decode(&answer.ext_fields()?)?.min_phy_offset;
-        return Ok(u64::try_from(told).ok().map(PhysicalOffset));
+        let min = MetadataMarks::decode(&answer.ext_fields()?)?.min_phy_offset;
+        return Ok(u64::try_from(min).ok().map(PhysicalOffset));
     }
     position_in_facts(node, connection, "commitLogMinOffset").await
 }
 
-/// Where the master's log ends now; 0 if it does not say.
+/// The current end of the master's log, or 0 if the master does not report it.
 async fn log_end(node: &Node, connection: &ConnectionHandle, is_ours: bool) -> anyhow::Result<PhysicalOffset> {
     if !is_ours {
         return Ok(position_in_facts(node, connection, "commitLogMaxOffset").await?.unwrap_or_default());
@@ -162,16 +163,17 @@ async fn position_in_facts(
     Ok(facts.and_then(|facts| facts.table.get(name)?.parse().ok()).map(PhysicalOffset))
 }
 
-/// Copies one table, if it is wanted, in pages. An Apache master does not know of pages: it gives all, or cuts the connection
-/// when all is more than a frame. A table that cannot be read is reported and keeps no other away (REP-6).
+/// Fetches one table in pages, if `needed`. An Apache master ignores paging: it sends everything, or closes the
+/// connection if that exceeds a frame. An unreadable table is logged and skipped, so the others are still copied
+/// (REP-6).
 async fn pages<T: Paged>(
     node: &Node,
     connection: &ConnectionHandle,
-    wanted: bool,
+    needed: bool,
     code: i32,
 ) -> anyhow::Result<Option<T>> {
     let mut pages = Pages::new(code, PAGE_BYTES);
-    let mut next = wanted.then(|| pages.first());
+    let mut next = needed.then(|| pages.first());
     while let Some(command) = next.take() {
         let answer = connection.call(&*node.env.clock, command, TABLE_LIMIT).await?;
         if answer.code != response::SUCCESS || answer.body.is_empty() {
@@ -189,18 +191,19 @@ async fn pages<T: Paged>(
     Ok(pages.into_table())
 }
 
-/// Copies one table, if it is wanted, in one frame. One that cannot be read is reported and keeps no other away (REP-6).
+/// Fetches one table in one frame, if `needed`. An unreadable table is logged and skipped, so the others are still
+/// copied (REP-6).
 async fn table<T: serde::de::DeserializeOwned>(
     node: &Node,
     connection: &ConnectionHandle,
-    wanted: bool,
+    needed: bool,
     code: i32,
 ) -> anyhow::Result<Option<T>> {
-    if !wanted {
+    if !needed {
         return Ok(None);
     }
     let answer = connection.call(&*node.env.clock, Command::request(code), TABLE_LIMIT).await?;
-    // An Apache master without delayed messages has no progress to tell.
+    // An Apache master without delayed messages has no delay progress to send.
     if answer.code != response::SUCCESS || answer.body.is_empty() {
         tracing::debug!(code, answer = answer.code, remark = answer.remark, "the master has no such table");
         return Ok(None);
@@ -214,7 +217,7 @@ async fn table<T: serde::de::DeserializeOwned>(
     }
 }
 
-/// As it goes over the wire: the bits of each count.
+/// Converts table versions to their request header, casting each counter bit for bit to `i64`.
 pub fn header(marks: Option<Marks>) -> MetadataMarks {
     let Marks { incarnation, topics, groups, offsets, delays } = marks.unwrap_or_default();
     MetadataMarks {
@@ -228,7 +231,7 @@ pub fn header(marks: Option<Marks>) -> MetadataMarks {
     }
 }
 
-/// See [`header`].
+/// Converts a header back to table versions. The inverse of [`header`].
 pub fn marks(header: &MetadataMarks) -> Marks {
     Marks {
         incarnation: header.incarnation as u64,
